@@ -34,6 +34,9 @@
 //
 // Proven: the ledger's key has signed a list that has this entry, and no entry before the pin was changed, dropped, added or moved since.
 //
+// VerifyLatest proves that a version is the key's newest one among so many entries, or that the key has none. VerifyRange proves the same of
+// all keys in a range. Both say of how many entries: what came later is not looked at. docs/proofs.md has every byte of these proofs.
+//
 // Not proven by Get or Verify:
 //
 //   - that a version is the key's newest, unless a seq was asked for, and that a key has none. A server can hold back what is new;

@@ -36,7 +36,7 @@ func (b *late) Barrier(ctx context.Context) error {
 // not answered, on no route that reads.
 func TestKeysChangeDuringARead(t *testing.T) {
 	for _, target := range []string{"/v1/kv/a", "/v1/kv/large", "/v1/kv/none", "/v1/history/a?values=1", "/v1/range", "/v1/entries", "/verify/a",
-		"/v1/proof/consistency?from=1", "/checkpoint", "/tile/0/000.p/1", "/tile/entries/000.p/1"} {
+		"/v1/proof/consistency?from=1", "/v1/proof/latest/a", "/v1/proof/range", "/checkpoint", "/tile/0/000.p/1", "/tile/entries/000.p/1"} {
 		for _, accept := range []string{"Accept: */*", "Accept: application/x-ndjson"} {
 			m := newModel()
 			m.put("a", "written later")

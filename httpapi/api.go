@@ -109,6 +109,8 @@ func (a *API) routes() {
 		writes: true, batch: true})
 	get("/verify/*key", classVerify, (*call).verify)
 	get("/v1/proof/consistency", classConsistency, (*call).consistencyProof)
+	get("/v1/proof/latest/*key", classLatestProof, (*call).latestProof)
+	get("/v1/proof/range", classRangeProof, (*call).rangeProof)
 	get("/v1/manifest", classManifest, (*call).manifest)
 	get("/v1/segments", classManifest, (*call).segments)
 	a.add("/v1/admin/seal", &route{class: classAdmin, method: http.MethodPost, handler: (*call).seal})

@@ -26,6 +26,10 @@ type Backend interface {
 	// Covering returns the signed checkpoint that is shown once it covers so many entries, and has one signed if need be. Errors:
 	// sign.ErrNoSigner while nobody can sign, *member.Unavailable.
 	Covering(ctx context.Context, size uint64) (sign.Signed, error)
+	// Provable prepares proofs of absence, which know of sealed entries only. It returns once they are as of the ledger's first size
+	// entries at least, and know the newest versions of the keys in [start, end); a nil end is no bound. What is missing is sealed.
+	// Errors: *member.Unavailable.
+	Provable(ctx context.Context, start, end []byte, size uint64) error
 	// Seal makes everything committed before the call part of durable, recorded segments.
 	Seal(ctx context.Context) (member.SealResult, error)
 	// Compact merges segments until nothing more is due or, with all set, until as few are left as the limits allow.
@@ -98,6 +102,10 @@ type Reader interface {
 	AppendBundle(dst []byte, index uint64, width int) ([]byte, error)
 	// Signing is what is known of the ledger's signatures; nil while it has no key.
 	Signing() *sign.State
+	// ProveLatest proves which version of a key is the newest in the segments that are recorded and installed here, or that it has none.
+	// ProveRange proves that of a range of keys. ledger.ErrUnrecorded, merkle.ErrRange.
+	ProveLatest(key []byte, cover ledger.Cover) (*ledger.LatestProof, error)
+	ProveRange(opts ledger.RangeProofOptions, cover ledger.Cover) (*ledger.RangeProof, error)
 	// Manifest is the recorded state: version, applied index, segments.
 	Manifest() ledger.ManifestInfo
 }

@@ -13,6 +13,8 @@ const (
 	classBatch
 	classVerify
 	classConsistency
+	classLatestProof
+	classRangeProof
 	classCheckpoint
 	classTile
 	classManifest
@@ -45,6 +47,10 @@ func (c class) String() string {
 		return "verify"
 	case classConsistency:
 		return "consistency"
+	case classLatestProof:
+		return "latest_proof"
+	case classRangeProof:
+		return "range_proof"
 	case classCheckpoint:
 		return "checkpoint"
 	case classTile:

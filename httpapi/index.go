@@ -45,6 +45,8 @@ func (c *call) index() error {
 		"entries":     "/v1/entries",
 		"verify":      "/verify/{key}",
 		"consistency": "/v1/proof/consistency",
+		"latest":      "/v1/proof/latest/{key}",
+		"complete":    "/v1/proof/range",
 		"manifest":    "/v1/manifest",
 		"segments":    "/v1/segments",
 		"seal":        "/v1/admin/seal",

@@ -585,3 +585,13 @@ func (m *model) segment() {
 	descriptor := strings.Repeat("\x01", 24) + strings.Repeat("\xff", 32)
 	m.append("", tlog.OpSegment, []byte(tlog.SegmentID(0, 0)), []byte(descriptor), "")
 }
+
+func (m *model) ProveLatest([]byte, ledger.Cover) (*ledger.LatestProof, error) {
+	return &ledger.LatestProof{}, nil
+}
+
+func (m *model) ProveRange(o ledger.RangeProofOptions, _ ledger.Cover) (*ledger.RangeProof, error) {
+	return &ledger.RangeProof{Start: o.Start, End: o.End}, nil
+}
+
+func (m *model) Provable(context.Context, []byte, []byte, uint64) error { return nil }

@@ -25,6 +25,8 @@ func routeNeeds() map[string][]access.Need {
 		"GET /v1/entries":           {access.Inspect},
 		"GET /verify/*key":          {access.Inspect},
 		"GET /v1/proof/consistency": {access.Inspect},
+		"GET /v1/proof/latest/*key": {access.InspectAll}, // these two show the neighbours of what they are of
+		"GET /v1/proof/range":       {access.InspectAll},
 		"GET /checkpoint":           {access.Inspect},
 		"GET /tile/*tile":           {access.Inspect}, // and the entries that go with tiles, which have keys, InspectAll
 		"GET /v1/manifest":          {access.InspectAll, access.Operate},

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/scribe-ledger/scribe/catchup"
 	"github.com/scribe-ledger/scribe/identity"
@@ -54,6 +55,7 @@ type Node struct {
 	undecided  undecided
 	keyring    keyring
 	sealing    chan struct{} // capacity 1: one explicit seal at a time
+	sealedAt   time.Time     // the last one for the sake of proofs; guarded by sealing
 	compacting chan struct{} // capacity 1: one explicit compaction at a time
 	space      space
 	shortages  shortages

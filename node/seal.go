@@ -15,13 +15,9 @@ func (n *Node) Seal(ctx context.Context) (member.SealResult, error) {
 	}
 	defer func() { <-n.sealing }()
 	before, _ := n.ledger.Installed()
-	result, err := n.submit(ctx, newProposal(ledger.SealNow()))
+	through, err := n.sealAll(ctx)
 	if err != nil {
 		return member.SealResult{}, err
-	}
-	through := result.Receipt.FirstSeq
-	if err := n.ledger.WaitInstalled(ctx, through); err != nil {
-		return member.SealResult{}, unfinished("sealed, but not all is in segments yet", err)
 	}
 	out := member.SealResult{Segments: []string{}, Any: through > 0}
 	if through > 0 {
@@ -33,4 +29,17 @@ func (n *Node) Seal(ctx context.Context) (member.SealResult, error) {
 		}
 	}
 	return out, nil
+}
+
+// sealAll seals what is committed, and returns how many entries are in segments then. The caller has the place in sealing.
+func (n *Node) sealAll(ctx context.Context) (through uint64, err error) {
+	result, err := n.submit(ctx, newProposal(ledger.SealNow()))
+	if err != nil {
+		return 0, err
+	}
+	through = result.Receipt.FirstSeq
+	if err := n.ledger.WaitInstalled(ctx, through); err != nil {
+		return 0, unfinished("sealed, but not all is in segments yet", err)
+	}
+	return through, nil
 }

@@ -127,3 +127,11 @@ func (a *absent) Covering(context.Context, uint64) (sign.Signed, error) {
 func (a *absent) Consistency(_, _ uint64) (fromRoot, toRoot merkle.Hash, proof []merkle.Hash, err error) {
 	return fromRoot, toRoot, nil, a.err()
 }
+
+func (a *absent) ProveLatest([]byte, ledger.Cover) (*ledger.LatestProof, error) { return nil, a.err() }
+
+func (a *absent) ProveRange(ledger.RangeProofOptions, ledger.Cover) (*ledger.RangeProof, error) {
+	return nil, a.err()
+}
+
+func (a *absent) Provable(context.Context, []byte, []byte, uint64) error { return a.err() }

@@ -1,0 +1,325 @@
+package httpapi
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"sort"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
+	"pgregory.net/rapid"
+)
+
+// forger is a server that lies as well as it can. It has all entries and all segments that were ever recorded, computes every hash
+// rightly, and shows whatever it likes. What it cannot do is sign.
+type forger struct {
+	t       *rapid.T
+	x       *life
+	leaves  []merkle.Hash // of the ledger tree
+	records []int         // seqs of the entries that record segments
+	signed  sign.Signed
+}
+
+func newForger(t *rapid.T, x *life) *forger {
+	f := &forger{t: t, x: x}
+	for i := range x.all {
+		f.leaves = append(f.leaves, x.all[i].Record.LeafHash())
+		if x.all[i].Op == tlog.OpSegment {
+			f.records = append(f.records, i)
+		}
+	}
+	var err error
+	if f.signed, err = x.Covering(t.Context(), 0); err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+// lies draws whether it lies now.
+func (f *forger) lies() bool { return rapid.IntRange(0, 9).Draw(f.t, "lie") == 0 }
+
+// leavesOff draws whether it ends the proof here, whatever is missing.
+func (f *forger) leavesOff() bool { return rapid.IntRange(0, 99).Draw(f.t, "leave off") == 0 }
+
+// forged is a segment that was recorded once.
+type forged struct {
+	ledger.SegmentInclusion
+	tlog.Descriptor
+	order  []ledger.Entry // as its leaves stand
+	leaves []merkle.Hash
+}
+
+func pathOf(t *rapid.T, leaves []merkle.Hash, index int) []merkle.Hash {
+	proof, err := merkle.InclusionProof(uint64(index), uint64(len(leaves)), func(level uint, i uint64) (merkle.Hash, error) {
+		return merkle.RootOf(leaves[i<<level : (i+1)<<level]), nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return proof
+}
+
+func recordOf(t *rapid.T, e *ledger.Entry) []byte {
+	b, err := tlog.AppendRecord(nil, &e.Record)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// segment picks one that ends before an entry, or any. There are some for every end of one.
+func (f *forger) segment(next uint64) *forged {
+	fits := slices.DeleteFunc(slices.Clone(f.records), func(i int) bool {
+		d, err := tlog.ParseDescriptor(f.x.all[i].Value)
+		return err != nil || d.LastSeq+1 != next
+	})
+	if len(fits) == 0 || f.lies() {
+		fits = f.records
+	}
+	i := rapid.SampledFrom(fits).Draw(f.t, "record")
+	s := &forged{SegmentInclusion: ledger.SegmentInclusion{Seq: uint64(i), Record: recordOf(f.t, &f.x.all[i]), Descriptor: f.x.all[i].Value,
+		Inclusion: pathOf(f.t, f.leaves, i)}}
+	s.Descriptor, _ = tlog.ParseDescriptor(f.x.all[i].Value)
+	s.order = slices.Clone(f.x.all[s.FirstSeq : s.LastSeq+1])
+	sort.SliceStable(s.order, func(i, j int) bool {
+		a, b := &s.order[i], &s.order[j]
+		if a.Op == tlog.OpSegment || b.Op == tlog.OpSegment {
+			return a.Op == tlog.OpSegment && b.Op != tlog.OpSegment
+		}
+		c := bytes.Compare(a.Key, b.Key)
+		return c < 0 || c == 0 && a.Seq > b.Seq
+	})
+	for i := range s.order {
+		s.leaves = append(s.leaves, s.order[i].Record.LeafHash())
+	}
+	return s
+}
+
+// find returns where the versions of a key begin whose seq is below a size, or would.
+func (s *forged) find(key string, asOf uint64) int {
+	return sort.Search(len(s.order), func(i int) bool {
+		e := &s.order[i]
+		return e.Op != tlog.OpSegment && (string(e.Key) > key || string(e.Key) == key && e.Seq < asOf)
+	})
+}
+
+// anySize draws where a segment ended once.
+func (f *forger) anySize() uint64 {
+	d, _ := tlog.ParseDescriptor(f.x.all[rapid.SampledFrom(f.records).Draw(f.t, "as of")].Value)
+	return d.LastSeq + 1
+}
+
+func (f *forger) latest(key string) []byte {
+	p := &ledger.LatestProof{AsOf: f.anySize(), Checkpoint: f.signed}
+	for next := p.AsOf; next > 0 && len(p.Segments) < 50 && !f.leavesOff(); {
+		s := f.segment(next)
+		at := s.find(key, ^uint64(0))
+		from, to := max(at-1, 0), min(at, len(s.order)-1)
+		if f.lies() {
+			from = rapid.IntRange(0, len(s.order)-1).Draw(f.t, "first leaf")
+			to = min(from+rapid.IntRange(0, 2).Draw(f.t, "further leaves"), len(s.order)-1)
+		}
+		part := ledger.PlaceInSegment{SegmentInclusion: s.SegmentInclusion}
+		for _, i := range slices.Compact([]int{from, to}) {
+			part.Leaves = append(part.Leaves, ledger.LeafOfSegment{Ordinal: uint64(i), Record: recordOf(f.t, &s.order[i]),
+				Inclusion: pathOf(f.t, s.leaves, i)})
+		}
+		p.Segments = append(p.Segments, part)
+		if e := &s.order[to]; e.Op != tlog.OpSegment && string(e.Key) == key {
+			if p.Newest = e; !f.lies() {
+				break
+			}
+		}
+		next = s.FirstSeq
+	}
+	if f.lies() {
+		p.Newest = f.x.newest(key, rapid.Uint64Range(0, p.AsOf).Draw(f.t, "older"))
+	}
+	return appendLatest(nil, []byte(key), p)
+}
+
+// TestForgedLatest: whatever a server shows, what it can convince others of is true. The client is convinced whenever a stranger is.
+func TestForgedLatest(t *testing.T) {
+	believed, refused := 0, 0
+	rapid.Check(t, func(t *rapid.T) {
+		x := newLife(t)
+		for range 3 {
+			x.live(t)
+		}
+		x.seal()
+		x.work(100)
+		f := newForger(t, x)
+		for range 30 {
+			key := rapid.SampledFrom(append(lifeKeys(), "hot", "none")).Draw(t, "key")
+			answer := f.latest(key)
+			asOf, seq, ok, live, err := strangerLatest(answer, key, x.key.Verifier())
+			l, err2 := client.CheckLatest(answer, client.LatestClaim{Key: key, Verifiers: []string{x.key.Verifier()}})
+			if (err == nil) != (err2 == nil) {
+				t.Fatalf("a stranger says %v, the client %v, to\n%s", err, err2, answer)
+			}
+			if err != nil {
+				refused++
+				continue
+			}
+			believed++
+			want := x.newest(key, asOf)
+			if ok != (want != nil) || ok && (seq != want.Seq || live != (want.Op == tlog.OpPut)) || l.AsOf != asOf || (l.Newest != nil) != ok {
+				t.Fatalf("as of %d, the newest version of %q is taken for %d (%v, %v), and is %+v:\n%s", asOf, key, seq, ok, live, want, answer)
+			}
+		}
+	})
+	if believed < 100 || refused < 100 {
+		t.Errorf("%d answers were believed, %d refused: too few", believed, refused)
+	}
+}
+
+func (f *forger) rangeOf(start, end string, asOf uint64) []byte {
+	p := &ledger.RangeProof{AsOf: max(asOf, f.anySize()), Start: []byte(start), Checkpoint: f.signed}
+	if end != "" {
+		p.End = []byte(end)
+	}
+	for next := p.AsOf; next > 0 && len(p.Segments) < 50 && !f.leavesOff(); {
+		s := f.segment(next)
+		from, to := max(s.find(start, asOf)-1, 0), len(s.order)-1
+		if end != "" {
+			to = min(s.find(end, ^uint64(0)), to)
+		}
+		if f.lies() {
+			from = rapid.IntRange(0, to).Draw(f.t, "first leaf")
+		}
+		if f.lies() {
+			to = rapid.IntRange(from, to).Draw(f.t, "last leaf")
+		}
+		part := ledger.RunOfSegment{SegmentInclusion: s.SegmentInclusion, First: uint64(from), FirstProof: pathOf(f.t, s.leaves, from),
+			LastProof: pathOf(f.t, s.leaves, to)}
+		for i := from; i <= to; i++ {
+			part.Records = append(part.Records, recordOf(f.t, &s.order[i]))
+		}
+		if len(part.Records) > 2 && f.lies() {
+			part.Records = slices.Delete(part.Records, 1, 2)
+		}
+		p.Segments = append(p.Segments, part)
+		next = s.FirstSeq
+	}
+	return appendRange(nil, p, "")
+}
+
+// TestForgedRange is the same for ranges.
+func TestForgedRange(t *testing.T) {
+	believed, refused := 0, 0
+	rapid.Check(t, func(t *rapid.T) {
+		x := newLife(t)
+		for range 3 {
+			x.live(t)
+		}
+		x.seal()
+		x.work(100)
+		f := newForger(t, x)
+		for range 30 {
+			start := rapid.SampledFrom(append(lifeKeys(), "", "hot")).Draw(t, "start")
+			end := rapid.SampledFrom([]string{"", start + "\x00", start + "0", "\xff\xff\xff"}).Draw(t, "end")
+			asOf := uint64(0)
+			if rapid.Bool().Draw(t, "a later page") {
+				asOf = f.anySize()
+			}
+			answer := f.rangeOf(start, end, asOf)
+			of, _, newest, _, err := strangerRange(answer, start, asOf, x.key.Verifier())
+			c, err2 := client.CheckComplete(answer, client.CompleteClaim{Start: start, End: end, Verifiers: []string{x.key.Verifier()}, AsOf: asOf})
+			if (err == nil) != (err2 == nil) {
+				t.Fatalf("a stranger says %v, the client %v, to\n%s", err, err2, answer)
+			}
+			if err != nil {
+				refused++
+				continue
+			}
+			believed++
+			if asOf == 0 {
+				asOf = of
+			}
+			var want []uint64
+			for _, key := range slices.Sorted(slices.Values(append(lifeKeys(), "hot", "first"))) {
+				if e := x.newest(key, asOf); e != nil && key >= start && (end == "" || key < end) {
+					want = append(want, e.Seq)
+				}
+			}
+			var got, got2 []uint64
+			for i := range newest {
+				got = append(got, newest[i].seq)
+			}
+			for i := range c.Newest {
+				got2 = append(got2, c.Newest[i].Seq)
+			}
+			if !slices.Equal(got, want) || !slices.Equal(got2, want) {
+				t.Fatalf("from %q to %q as of %d there are entries %d, a stranger takes it for %d, the client for %d:\n%s", start, end, asOf, want,
+					got, got2, answer)
+			}
+		}
+	})
+	if believed < 100 || refused < 100 {
+		t.Errorf("%d answers were believed, %d refused: too few", believed, refused)
+	}
+}
+
+// answers are proofs of a ledger with several segments, and what checks each.
+func answers(t *testing.T) (x *life, checks map[string]func([]byte) error) {
+	x = newLife(t)
+	for i := range 4 {
+		for _, key := range lifeKeys() {
+			x.write(key, tlog.OpPut, string(rune('a'+i)))
+		}
+		x.seal()
+		x.work(2) // it is installed, and not merged yet
+	}
+	checks = map[string]func([]byte) error{}
+	for _, key := range []string{"a", "none", "é"} {
+		checks["/v1/proof/latest/"+inURL(key)] = func(b []byte) error {
+			_, err := client.CheckLatest(b, client.LatestClaim{Key: key, Verifiers: []string{x.key.Verifier()}})
+			_, _, _, _, err2 := strangerLatest(b, key, x.key.Verifier())
+			if (err == nil) != (err2 == nil) {
+				t.Errorf("a stranger says %v, the client %v, to\n%s", err, err2, b)
+			}
+			return err
+		}
+	}
+	for _, start := range []string{"a", "a/"} {
+		checks["/v1/proof/range?start="+start+"&end=b&limit=2"] = func(b []byte) error {
+			_, err := client.CheckComplete(b, client.CompleteClaim{Start: start, End: "b", Verifiers: []string{x.key.Verifier()}})
+			return err
+		}
+	}
+	return x, checks
+}
+
+// TestEveryByteCounts: an answer with another byte is refused, unless it says the very same.
+func TestEveryByteCounts(t *testing.T) {
+	x, checks := answers(t)
+	r := rand.New(rand.NewPCG(1, 1))
+	for target, every := range map[string]int{"/v1/proof/latest/%61": 1, "/v1/proof/latest/%6e%6f%6e%65": 4,
+		"/v1/proof/range?start=a/&end=b&limit=2": 4} {
+		answer := x.get(target)
+		if err := checks[target](answer); err != nil {
+			t.Fatalf("%s: %v", target, err)
+		}
+		want, same := readDocument(t, answer), 0
+		if want["next"] != nil {
+			t.Fatalf("%s is not the whole range, whose end would be another claim", target)
+		}
+		for i := r.IntN(every); i < len(answer); i += every {
+			old := answer[i]
+			answer[i] ^= byte(1 + r.IntN(255))
+			if checks[target](answer) == nil {
+				if same++; !reflect.DeepEqual(readDocument(t, answer), want) {
+					t.Errorf("%s: %q in place of %q at %d is accepted", target, answer[i], old, i)
+				}
+			}
+			answer[i] = old
+		}
+		t.Logf("%s: %d bytes, of which %d may be others", target, len(answer), same)
+	}
+}

@@ -1,0 +1,130 @@
+package httpapi
+
+import (
+	"bytes"
+	"net/http"
+	"strconv"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// rangeProof answers /v1/proof/range. Each page is a proof of its own, of the part of the range that it names. A cursor has where the
+// next part begins, and how many entries the first page was as of.
+func (c *call) rangeProof() error {
+	q, err := parseQuery(c.rawQuery())
+	if err != nil {
+		return err
+	}
+	opts, position, err := c.partOf(&q)
+	if err != nil {
+		return err
+	}
+	size, err := c.provable(&q, opts.Start, opts.End, opts.AsOf)
+	if err != nil {
+		return err
+	}
+	// A page of records, their text, and the hashes beside them.
+	page := int64(c.api.opt.MaxPageBytes)
+	if err := c.hold(page); err != nil {
+		return err
+	}
+	opts.Bytes = int(page / 3)
+	p, err := c.backend.ProveRange(opts, c.cover)
+	if err == nil && p.AsOf < size {
+		err = merkle.ErrRange
+	}
+	if err != nil {
+		return unproven(err)
+	}
+	next := ""
+	if p.More {
+		if position.pinned == 0 {
+			position.pinned = p.AsOf
+		}
+		position.last = p.End
+		next = position.encode()
+	}
+	c.out = appendRange(c.out[:0], p, next)
+	c.unhold(max(0, page-int64(len(c.out))))
+	c.sendJSON(http.StatusOK, c.out)
+	return nil
+}
+
+// partOf returns which part of a range a query wants, and the cursor for the next part but for where that begins.
+func (c *call) partOf(q *query) (opts ledger.RangeProofOptions, position cursor, err error) {
+	if opts.Start, opts.End, err = q.bounds(); err != nil {
+		return opts, position, err
+	}
+	if opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
+		return opts, position, badRequest("no key can lie in the range: start is below end, and both agree with prefix")
+	}
+	if opts.Keys, err = q.limit(); err != nil {
+		return opts, position, err
+	}
+	if opts.Keys == 0 {
+		opts.Keys = defaultLimit
+	}
+	opts.Keys = min(opts.Keys, maxLimit)
+	at, err := q.pin()
+	if err != nil {
+		return opts, position, err
+	}
+	if at.bySeq || at.byTime {
+		return opts, position, badRequest("the proof is of the newest versions; as_of is how many entries it must be as of at least")
+	}
+	position.bounds = ^boundsHash(opts.Start, opts.End) // no list's
+	token, _, err := q.get("cursor")
+	if err != nil || token == "" {
+		return opts, position, err
+	}
+	from, err := decodeCursor(token)
+	if err != nil {
+		return opts, position, err
+	}
+	if from.bounds != position.bounds || from.reverse || from.clamped || from.pinned == 0 || bytes.Compare(from.last, opts.Start) <= 0 ||
+		opts.End != nil && bytes.Compare(from.last, opts.End) >= 0 {
+		return opts, position, badRequest("the cursor belongs to another query; repeat the query that it came from")
+	}
+	position.pinned = from.pinned
+	opts.AsOf, opts.Start = from.pinned, from.last
+	return opts, position, nil
+}
+
+func appendRange(dst []byte, p *ledger.RangeProof, next string) []byte {
+	dst = append(dst, '{')
+	dst = appendBytesField(dst, "start", p.Start)
+	if p.End != nil {
+		dst = append(dst, ',')
+		dst = appendBytesField(dst, "end", p.End)
+	}
+	dst = append(dst, `,"as_of":`...)
+	dst = strconv.AppendUint(dst, p.AsOf, 10)
+	dst = append(dst, `,"checkpoint":`...)
+	dst = appendString(dst, p.Checkpoint.Note)
+	dst = append(dst, `,"segments":[`...)
+	for i := range p.Segments {
+		s := &p.Segments[i]
+		dst = appendRecorded(dst, i, &s.SegmentInclusion)
+		dst = append(dst, `,"first":`...)
+		dst = strconv.AppendUint(dst, s.First, 10)
+		dst = append(dst, `,"records":[`...)
+		for j, record := range s.Records {
+			if j > 0 {
+				dst = append(dst, ',')
+			}
+			dst = appendBase64(dst, record)
+		}
+		dst = append(dst, `],"first_proof":`...)
+		dst = appendHashes(dst, s.FirstProof)
+		dst = append(dst, `,"last_proof":`...)
+		dst = appendHashes(dst, s.LastProof)
+		dst = append(dst, '}')
+	}
+	dst = append(dst, ']')
+	if next != "" {
+		dst = append(dst, `,"next":`...)
+		dst = appendString(dst, next)
+	}
+	return append(dst, "}\n"...)
+}
