@@ -27,18 +27,20 @@ var floors = map[string]struct {
 	"vfs":       {0, nil},
 	"wire":      {0, nil},
 
-	"access":   {1, []string{"wire"}},
-	"wal":      {1, []string{"raft", "vfs", "metricset"}},
-	"founding": {1, []string{"raft", "vfs"}},
-	"segfile":  {1, []string{"vfs"}},
-	"tlog":     {1, []string{"merkle"}},
-	"manifest": {1, []string{"merkle", "wire"}},
+	"access":      {1, []string{"wire"}},
+	"idempotency": {1, []string{"merkle", "wire"}},
+	"wal":         {1, []string{"raft", "vfs", "metricset"}},
+	"founding":    {1, []string{"raft", "vfs"}},
+	"segfile":     {1, []string{"vfs"}},
+	"tlog":        {1, []string{"merkle"}},
+	"manifest":    {1, []string{"merkle", "wire"}},
 
-	"sign":     {2, []string{"tlog"}},
-	"identity": {2, []string{"founding", "merkle", "raft", "vfs", "wal"}},
-	"memtable": {2, []string{"tlog", "merkle"}},
-	"sstable":  {2, []string{"segfile", "tlog", "merkle", "vfs", "wire"}},
-	"objstore": {2, []string{"segfile", "tlog", "merkle", "vfs", "metricset", "wire"}},
+	"sign":      {2, []string{"tlog"}},
+	"identity":  {2, []string{"founding", "merkle", "raft", "vfs", "wal"}},
+	"partition": {2, []string{"manifest", "merkle"}},
+	"memtable":  {2, []string{"tlog", "merkle"}},
+	"sstable":   {2, []string{"segfile", "tlog", "merkle", "vfs", "wire"}},
+	"objstore":  {2, []string{"segfile", "tlog", "merkle", "vfs", "metricset", "wire"}},
 
 	"keyfile":          {3, []string{"sign", "vfs"}},
 	"command":          {3, []string{"access", "sign", "manifest", "tlog", "merkle", "wire"}},
@@ -48,7 +50,7 @@ var floors = map[string]struct {
 	"member":  {3, []string{"merkle", "objstore"}},
 	"witness": {3, []string{"merkle", "metricset", "sign"}},
 
-	"ledger":    {4, []string{"access", "command", "sign", "memtable", "sstable", "segfile", "tlog", "manifest", "merkle", "vfs", "metricset", "ratelimit", "wire"}},
+	"ledger":    {4, []string{"access", "command", "idempotency", "partition", "sign", "memtable", "sstable", "segfile", "tlog", "manifest", "merkle", "vfs", "metricset", "ratelimit", "wire"}},
 	"config":    {4, []string{"sign"}},
 	"transport": {4, []string{"raft"}},
 	"catchup":   {5, []string{"member", "raft", "ledger", "manifest", "merkle", "metricset", "ratelimit", "vfs", "wire"}},
@@ -62,10 +64,10 @@ var floors = map[string]struct {
 	"client":             {7, []string{"access", "merkle", "sign", "tlog"}},
 	"objstore/open":      {7, []string{"config", "objstore", "objstore/s3store", "vfs"}},
 	"audit":              {7, []string{"archive", "identity", "manifest", "merkle", "objstore", "segfile", "sign", "sstable", "tlog", "vfs"}},
-	"fsck":               {7, []string{"access", "command", "founding", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs"}},
+	"fsck":               {7, []string{"access", "command", "founding", "idempotency", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs"}},
 	"readonly":           {7, []string{"access", "ledger", "archive", "objstore", "sign", "tier", "tlog", "merkle", "vfs", "metricset", "member"}},
 	"cmd/scribe-node":    {8, []string{"access", "tier", "archive", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},
-	"cmd/scribe":         {8, []string{"access", "command", "archive", "audit", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "identity", "ledger", "manifest", "merkle", "raft", "readonly", "recovery", "segfile", "sstable", "objstore", "objstore/open", "tlog", "vfs", "wal", "witness"}},
+	"cmd/scribe":         {8, []string{"access", "command", "archive", "audit", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "idempotency", "identity", "ledger", "manifest", "merkle", "raft", "readonly", "recovery", "segfile", "sstable", "objstore", "objstore/open", "tlog", "vfs", "wal", "witness"}},
 	"cmd/scribe-demo":    {8, []string{"client"}},
 	"cmd/scribe-cluster": {8, []string{"certs", "client", "config", "keyfile", "sign", "vfs"}},
 }
@@ -154,7 +156,7 @@ func TestPureCores(t *testing.T) {
 	for _, name := range goFiles(t) {
 		pkg := filepath.ToSlash(filepath.Dir(name))
 		switch pkg {
-		case "raft", "merkle", "tlog", "manifest", "founding", "command", "wire":
+		case "raft", "merkle", "tlog", "manifest", "founding", "command", "wire", "idempotency":
 		default:
 			continue
 		}

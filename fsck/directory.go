@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/access"
 	"github.com/scribe-ledger/scribe/founding"
+	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/manifest"
@@ -153,7 +154,7 @@ func (c *checker) checkOpaque(file string) {
 			c.damage(KindManifest, file, 0, lost, restoreManifest, "the members in it: %v", err)
 		}
 	}
-	if _, err := ledger.WindowSize(c.state.Idempotency); err != nil {
+	if _, err := idempotency.Count(c.state.Idempotency); err != nil {
 		c.damage(KindManifest, file, 0, lost, restoreManifest, "the idempotency window in it: %v", err)
 	}
 	if _, err := access.Decode(c.state.Access); err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/archive"
+	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -187,7 +188,7 @@ func (b *bucketChecker) readManifest(name string) *manifest.State {
 func (b *bucketChecker) checkState() {
 	const lost = "what a restored cluster begins with"
 	name := b.places.manifest
-	if _, err := ledger.WindowSize(b.state.Idempotency); err != nil {
+	if _, err := idempotency.Count(b.state.Idempotency); err != nil {
 		b.damage(KindManifest, name, 0, lost, doManifest, "the idempotency window in it: %v", err)
 	}
 	if _, ok := frontierRoot(b.state); !ok {

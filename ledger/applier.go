@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/memtable"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -56,7 +57,7 @@ type applier struct {
 	next          uint64 // seq of the next entry
 	lastTime      int64  // of the last entry, microseconds
 	sealedThrough uint64 // entries below are in sealed memtables or segments
-	window        *idempotencyWindow
+	window        *idempotency.Window
 	members       []byte
 
 	command  command.Command // the one that is being applied
@@ -71,7 +72,7 @@ type missingLeaf struct {
 }
 
 // restart begins behind the seal point of a state.
-func (a *applier) restart(state *manifest.State, active *memtable.Table, window *idempotencyWindow) {
+func (a *applier) restart(state *manifest.State, active *memtable.Table, window *idempotency.Window) {
 	a.active, a.window = active, window
 	a.next, a.sealedThrough = state.TreeSize, state.TreeSize
 	a.lastTime, a.members = state.LastTime, state.Members

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/memtable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -57,7 +58,7 @@ func (a *applier) applyWrite(w *Command, found Findings, now int64, commandBytes
 		return nil
 	}
 	if w.IdempotencyKey != "" {
-		if r := a.window.match(w); r != nil {
+		if r := a.window.Match(w.IdempotencyKey, w.SentKey(), w.RequestHash); r != nil {
 			return a.applyReplay(w, r, res)
 		}
 	}
@@ -74,10 +75,10 @@ func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Resu
 	res.Receipt = Receipt{FirstSeq: a.next, Count: uint64(len(w.Ops)), Time: now}
 	a.receipts = append(a.receipts, missingLeaf{a.next, &res.Receipt.LeafHash})
 	if w.IdempotencyKey != "" {
-		r := &rememberedWrite{key: w.IdempotencyKey, request: w.RequestHash, firstSeq: a.next,
-			count: uint64(len(w.Ops)), time: now}
-		a.receipts = append(a.receipts, missingLeaf{a.next, &r.leaf})
-		a.window.add(r)
+		r := &idempotency.Write{Key: w.IdempotencyKey, Request: w.RequestHash, FirstSeq: a.next,
+			Count: uint64(len(w.Ops)), Time: now}
+		a.receipts = append(a.receipts, missingLeaf{a.next, &r.Leaf})
+		a.window.Add(r)
 	}
 	var e Entry
 	for i := range w.Ops {
@@ -92,17 +93,17 @@ func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Resu
 }
 
 // applyReplay applies a write under an idempotency key that has been used.
-func (a *applier) applyReplay(w *Command, r *rememberedWrite, res *Result) error {
-	if r.request != w.RequestHash {
+func (a *applier) applyReplay(w *Command, r *idempotency.Write, res *Result) error {
+	if r.Request != w.RequestHash {
 		res.Err = ErrIdempotencyMismatch
 		return nil
 	}
-	if r.firstSeq >= a.l.published.Load() { // it is pending, and has no leaf hash yet
+	if r.FirstSeq >= a.l.published.Load() { // it is pending, and has no leaf hash yet
 		if err := a.publish(); err != nil {
 			return err
 		}
 	}
-	res.Receipt = Receipt{FirstSeq: r.firstSeq, Count: r.count, Time: r.time, LeafHash: r.leaf, Replayed: true}
+	res.Receipt = Receipt{FirstSeq: r.FirstSeq, Count: r.Count, Time: r.Time, LeafHash: r.Leaf, Replayed: true}
 	return nil
 }
 
@@ -120,7 +121,7 @@ func (a *applier) applySeal(first, index, term uint64) {
 		frontier:  a.l.tree.Load().Frontier(),
 		time:      a.lastTime,
 		partition: a.l.partition.Load(),
-		window:    a.window.snapshot(),
+		window:    a.window.Snapshot(),
 		members:   a.members,
 		access:    a.l.access.Load(),
 		signing:   a.l.signing.Load(),
@@ -138,11 +139,11 @@ func (a *applier) applySeal(first, index, term uint64) {
 // merged one after its merge was decided. The leader may propose a record twice, and the second one does nothing.
 func (a *applier) applyRecord(d tlog.Descriptor, now int64) error {
 	before := a.l.partition.Load()
-	next := before.withRecorded(manifest.Recorded{FirstSeq: d.FirstSeq, LastSeq: d.LastSeq, Root: d.Root})
+	next := before.WithRecorded(manifest.Recorded{FirstSeq: d.FirstSeq, LastSeq: d.LastSeq, Root: d.Root})
 	if next == nil || d.LastSeq >= a.sealedThrough {
 		return nil
 	}
-	s, err := a.compareRecord(d, d.LastSeq < before.size())
+	s, err := a.compareRecord(d, d.LastSeq < before.Size())
 	if err != nil {
 		return err
 	}
@@ -192,10 +193,10 @@ func (a *applier) compareRecord(d tlog.Descriptor, merge bool) (*sealed, error) 
 // merge of some of them is pending: then the leader has proposed the merge twice, or too late.
 func (a *applier) applyMerge(r manifest.Range) bool {
 	p := a.l.partition.Load()
-	if !p.canMerge(r) {
+	if !p.CanMerge(r) {
 		return false
 	}
-	a.l.partition.Store(p.withMerge(r))
+	a.l.partition.Store(p.WithMerge(r))
 	a.l.notifyPartition()
 	return true
 }

@@ -33,16 +33,16 @@ func (l *Ledger) Candidate() *manifest.State {
 func (l *Ledger) Archive(candidate *manifest.State) (state *manifest.State, swallowed bool, err error) {
 	p, installed := l.partition.Load(), l.peek().state
 	size := candidate.TreeSize
-	if size == 0 || p.size() < size {
+	if size == 0 || p.Size() < size {
 		return nil, false, nil
 	}
-	if last := p.recorded[p.indexOf(size-1)]; last.LastSeq >= size {
+	if last := p.Recorded[p.IndexOf(size-1)]; last.LastSeq >= size {
 		return nil, true, nil
 	}
 	out := *candidate
 	out.Segments, out.Recorded, out.Merges = nil, nil, nil
 	objects := make(map[manifest.Range]manifest.Recorded)
-	for _, r := range p.recorded[:p.indexOf(size-1)+1] {
+	for _, r := range p.Recorded[:p.IndexOf(size-1)+1] {
 		g, ok := installed.Segment(r.FirstSeq)
 		if !r.Object.Exists() || !ok || g.FirstSeq != r.FirstSeq || g.LastSeq != r.LastSeq || g.Root != r.Root {
 			return nil, false, nil

@@ -87,7 +87,7 @@ func checkRecords(t *testing.T, l *Ledger) {
 	t.Helper()
 	line, p := recordsOf(t, l), l.partition.Load()
 	var recorded []tlog.Descriptor
-	for _, r := range p.recorded {
+	for _, r := range p.Recorded {
 		recorded = append(recorded, describe(r))
 	}
 	if !slices.Equal(line, recorded) {
@@ -135,10 +135,10 @@ func TestArchiveAndRestore(t *testing.T) {
 			},
 			"merge": func() {
 				p := r.l.partition.Load()
-				if n := len(p.recorded); n > 1 {
+				if n := len(p.Recorded); n > 1 {
 					from := rapid.IntRange(0, n-2).Draw(rt, "from")
 					to := rapid.IntRange(from+1, n-1).Draw(rt, "to")
-					c.add(command.EncodeMerge(manifest.Range{FirstSeq: p.recorded[from].FirstSeq, LastSeq: p.recorded[to].LastSeq}))
+					c.add(command.EncodeMerge(manifest.Range{FirstSeq: p.Recorded[from].FirstSeq, LastSeq: p.Recorded[to].LastSeq}))
 					c.feed(r.l)
 				}
 			},
@@ -217,8 +217,8 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 	}
 	for n := range state.AppliedIndex { // what was written under a key once is not written again
 		cmd := &Command{IdempotencyKey: fmt.Sprintf("id-%d", n), Ops: []WriteOp{{Op: tlog.OpPut, Key: []byte("x")}}}
-		if a.l.applier.window.find(cmd.IdempotencyKey) != nil && origin.applier.window.find(cmd.IdempotencyKey) == nil &&
-			len(origin.applier.window.order) < testWindow {
+		if a.l.applier.window.Find(cmd.IdempotencyKey) != nil && origin.applier.window.Find(cmd.IdempotencyKey) == nil &&
+			len(origin.applier.window.Snapshot()) < testWindow {
 			rt.Fatalf("%s is remembered", cmd.IdempotencyKey)
 		}
 	}
@@ -235,10 +235,10 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 	}
 	checkRecords(t, a.l)
 	p := a.l.partition.Load()
-	if p.size() != state.TreeSize || len(p.recorded) != len(state.Segments) || len(p.merges) > 0 {
+	if p.Size() != state.TreeSize || len(p.Recorded) != len(state.Segments) || len(p.Merges) > 0 {
 		rt.Fatalf("recorded are %+v", p)
 	}
-	for i, r := range p.recorded {
+	for i, r := range p.Recorded {
 		if r.Object != state.Segments[i].Object || r.Root != state.Segments[i].Root {
 			rt.Fatalf("segment %d is recorded as %+v, restored was %+v", i, r, state.Segments[i])
 		}

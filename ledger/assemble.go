@@ -5,9 +5,11 @@ import (
 	"path"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/memtable"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/partition"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -65,7 +67,7 @@ func (l *Ledger) restore() error {
 type derivedState struct {
 	view   *view
 	tree   *tlog.Tree
-	window *idempotencyWindow
+	window *idempotency.Window
 	access *access.Table
 
 	signing *sign.State
@@ -115,7 +117,7 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 		return fail(&vfs.CorruptError{File: l.dir.segmentDir(), Reason: err.Error() +
 			"; a segment's stored tree nodes are wrong: restore the segments from a peer or a backup"})
 	}
-	m, err := decodeWindow(state.Idempotency, l.opts.windowSize)
+	m, err := idempotency.Decode(state.Idempotency, l.opts.windowSize)
 	if err != nil {
 		return fail(err)
 	}
@@ -150,7 +152,7 @@ func (l *Ledger) replaceState(a *derivedState) error {
 	l.published.Store(state.TreeSize)
 	l.swapMu.Unlock()
 	l.applier.restart(state, a.view.active, a.window)
-	l.partition.Store(partitionOf(&state.SealPoint))
+	l.partition.Store(partition.Of(&state.SealPoint))
 	l.checks.restart(state.TreeSize, l.opts.CheckEvery)
 	l.applied.Store(state.AppliedIndex)
 	if old != nil {

@@ -48,7 +48,7 @@ func (x *machine) tieredAny(t *rapid.T) {
 	case 1:
 		g.LastSeq++
 	case 2:
-		if _, ok := x.l.partition.Load().exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}); ok {
+		if _, ok := x.l.partition.Load().Exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}); ok {
 			t.Skip("it is recorded")
 		}
 	}

@@ -44,10 +44,10 @@ func (s coldSource) explain(off int64, err error) error {
 // isMerged says whether the log has recorded a merge that this segment is part of.
 func (t *table) isMerged() bool {
 	p := t.owner.partition.Load()
-	if p == nil || t.last >= p.size() {
+	if p == nil || t.last >= p.Size() {
 		return false
 	}
-	r := p.recorded[p.indexOf(t.last)]
+	r := p.Recorded[p.IndexOf(t.last)]
 	return r.FirstSeq < t.first || r.FirstSeq == t.first && t.last < r.LastSeq
 }
 

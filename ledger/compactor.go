@@ -16,7 +16,7 @@ import (
 //
 //	leader: plan → merge command → all: build → roots agreed on → record command → install → remove the inputs
 //
-// The log decides and records merges (partition.go), and each replica builds and installs them in its own time. Either may be
+// The log decides and records merges (package partition), and each replica builds and installs them in its own time. Either may be
 // ahead: a replica that was away builds a merge later, perhaps several at once, and a replica that replays its log has merges
 // installed that the log decides only then.
 
@@ -94,13 +94,13 @@ func (c *compactor) installMerged() (worked bool, err error) {
 	built := slices.Clone(c.l.progress.merges)
 	c.l.progress.mu.Unlock()
 	for _, m := range built {
-		recorded, ok := p.exact(m.span)
+		recorded, ok := p.Exact(m.span)
 		switch {
 		case ok && recorded.Root != m.info.Root:
 			return true, sameDescriptor(describe(recorded), descriptorOf(m.info))
 		case ok:
 			return true, c.installMerge(m)
-		case !p.mergePending(m.span): // part of a larger one by now
+		case !p.MergePending(m.span): // part of a larger one by now
 			c.removeMerge(m)
 			m.table.markObsolete()
 			m.table.release()
@@ -189,10 +189,10 @@ func (c *compactor) nextMerge() (span manifest.Range, inputs []*table, err error
 	}
 	defer v.release()
 	p := c.l.partition.Load()
-	spans := append(v.adoptable(p), p.merges...)
+	spans := append(v.adoptable(p), p.Merges...)
 	// A recorded segment that consists of several tables here is a merge that this replica lacks.
-	for _, r := range p.recorded {
-		if r := (manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}); !p.merging(r) {
+	for _, r := range p.Recorded {
+		if r := (manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}); !p.Merging(r) {
 			spans = append(spans, r)
 		}
 	}

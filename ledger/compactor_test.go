@@ -352,8 +352,8 @@ func TestCompactChecksLeaves(t *testing.T) {
 	entryOf(m, m.At(m.First())).Value[0] ^= 1 // the memtable's own copy, as it is a small one
 	c.segment(1, false)
 	c.wants()
-	if p := l.partition.Load(); len(p.merges) != 1 {
-		t.Fatalf("%d merges are decided", len(p.merges))
+	if p := l.partition.Load(); len(p.Merges) != 1 {
+		t.Fatalf("%d merges are decided", len(p.Merges))
 	}
 	name := l.dir.segmentFile(l.Manifest().Segments[1].ID)
 	var corrupt *vfs.CorruptError

@@ -7,6 +7,7 @@ import (
 	"path"
 	"runtime"
 
+	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -91,7 +92,7 @@ func (f *flusher) build(s *sealed) error {
 	now := f.l.opts.Now()
 	took := now.Sub(began)
 	if s.mem.Bytes() >= f.l.opts.SealBytes {
-		f.l.pace.flushed(now, took)
+		f.l.pace.Flushed(now, took)
 	}
 	f.l.metrics.flushSeconds.Observe(took.Seconds())
 	f.l.metrics.flushedBytes.Add(float64(info.Bytes))
@@ -168,10 +169,10 @@ func (f *flusher) install(v *view, s *sealed) error {
 		AppliedTerm:  s.term,
 		LastTime:     s.time,
 		Frontier:     s.frontier.Marshal(),
-		Recorded:     s.partition.recorded,
-		Merges:       s.partition.merges,
+		Recorded:     s.partition.Recorded,
+		Merges:       s.partition.Merges,
 		Members:      s.members,
-		Idempotency:  encodeWindow(s.window),
+		Idempotency:  idempotency.Encode(s.window),
 		Access:       s.access.Encode(),
 	})
 	if encoded := s.signing.Encode(); err == nil && encoded != state.Setting(signingSetting) {

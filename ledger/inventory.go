@@ -46,7 +46,7 @@ func (l *Ledger) Manifest() ManifestInfo {
 	for _, s := range v.state.Segments {
 		info := infoOf(s)
 		// The log may have recorded an object that the manifest on disk does not list yet.
-		if r, ok := p.exact(manifest.Range{FirstSeq: s.FirstSeq, LastSeq: s.LastSeq}); ok && r.Root == s.Root &&
+		if r, ok := p.Exact(manifest.Range{FirstSeq: s.FirstSeq, LastSeq: s.LastSeq}); ok && r.Root == s.Root &&
 			r.Object.Exists() && !s.Object.Exists() {
 			s.Tier, s.Object = manifest.Both, r.Object
 		}
@@ -79,7 +79,7 @@ func (l *Ledger) Placed() []Placed {
 	out := make([]Placed, len(v.tables))
 	for i, t := range v.tables {
 		g := v.state.Segments[i]
-		if r, ok := p.exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}); ok && r.Root == g.Root &&
+		if r, ok := p.Exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}); ok && r.Root == g.Root &&
 			!g.Object.Exists() {
 			g.Object = r.Object
 		}
@@ -89,20 +89,20 @@ func (l *Ledger) Placed() []Placed {
 }
 
 // Recorded returns the recorded segments by ascending seq, as of the last applied command. The caller must not change them.
-func (l *Ledger) Recorded() []manifest.Recorded { return l.partition.Load().recorded }
+func (l *Ledger) Recorded() []manifest.Recorded { return l.partition.Load().Recorded }
 
 // Holder returns the recorded segment that has all of these seqs; false when there is none.
 func (l *Ledger) Holder(r manifest.Range) (manifest.Recorded, bool) {
 	p := l.partition.Load()
-	if r.FirstSeq > r.LastSeq || r.LastSeq >= p.size() {
+	if r.FirstSeq > r.LastSeq || r.LastSeq >= p.Size() {
 		return manifest.Recorded{}, false
 	}
-	h := p.recorded[p.indexOf(r.LastSeq)]
+	h := p.Recorded[p.IndexOf(r.LastSeq)]
 	return h, h.FirstSeq <= r.FirstSeq
 }
 
 // LacksObject says whether a segment is recorded exactly as it is given, and has no object.
 func (l *Ledger) LacksObject(g *manifest.Segment) bool {
-	r, ok := l.partition.Load().exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq})
+	r, ok := l.partition.Load().Exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq})
 	return ok && r.Root == g.Root && !r.Object.Exists()
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/partition"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -19,13 +20,13 @@ type Ledger struct {
 	metrics *metrics
 	cache   *sstable.BlockCache
 
-	views                                  // what readers see
-	tree      atomic.Pointer[tlog.Tree]    // replaced by Install only
-	partition atomic.Pointer[partition]    // what the log says of segments; the applier replaces it
-	access    atomic.Pointer[access.Table] // the keys of clients; the applier replaces it
-	signing   atomic.Pointer[sign.State]   // what is known of the ledger's signatures; the applier replaces it
-	applied   atomic.Uint64                // raft index of the last applied command
-	published atomic.Uint64                // size of the ledger, as readers see it
+	views                                         // what readers see
+	tree      atomic.Pointer[tlog.Tree]           // replaced by Install only
+	partition atomic.Pointer[partition.Partition] // what the log says of segments; the applier replaces it
+	access    atomic.Pointer[access.Table]        // the keys of clients; the applier replaces it
+	signing   atomic.Pointer[sign.State]          // what is known of the ledger's signatures; the applier replaces it
+	applied   atomic.Uint64                       // raft index of the last applied command
+	published atomic.Uint64                       // size of the ledger, as readers see it
 	stuck     atomic.Pointer[stuckApply]
 
 	applier   applier
@@ -35,7 +36,7 @@ type Ledger struct {
 	progress  progress
 	checks    checks
 	plans     plans
-	pace      writePace
+	pace      partition.Pace
 
 	dir      *directory
 	files    *fileUse

@@ -340,13 +340,13 @@ func (x *machine) check(t *rapid.T) {
 		next = s.LastSeq + 1
 	}
 	p := x.l.partition.Load()
-	for i, r := range p.recorded {
+	for i, r := range p.Recorded {
 		want := x.m.parts[i]
 		if r.FirstSeq != want.FirstSeq || r.LastSeq != want.LastSeq || r.Root != x.m.ever[want] || r.Object != x.objects[want] {
 			t.Fatalf("recorded segment %d is %+v, want %+v", i, r, want)
 		}
 	}
-	if len(p.recorded) != len(x.m.parts) || len(p.merges) != len(x.m.merges) {
+	if len(p.Recorded) != len(x.m.parts) || len(p.Merges) != len(x.m.merges) {
 		t.Fatalf("%+v, want %+v and merges %+v", p, x.m.parts, x.m.merges)
 	}
 	x.checkFiles(t)

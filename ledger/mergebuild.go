@@ -43,7 +43,7 @@ func (c *compactor) buildNext() (worked bool, err error) {
 }
 
 func (c *compactor) buildMerge(span manifest.Range, id string, inputs []*table) error {
-	if recorded, ok := c.l.partition.Load().exact(span); ok {
+	if recorded, ok := c.l.partition.Load().Exact(span); ok {
 		if done, err := c.adoptObject(recorded, inputs); done || err != nil {
 			return err
 		}
@@ -87,7 +87,7 @@ func (c *compactor) adoptFinished(span manifest.Range, id string, inputs []*tabl
 	}
 	t, err := c.l.segments.openUnknown(c.l.dir.segmentFile(id), span)
 	if err == nil {
-		if recorded, ok := c.l.partition.Load().exact(span); ok && t.Info().Root != recorded.Root {
+		if recorded, ok := c.l.partition.Load().Exact(span); ok && t.Info().Root != recorded.Root {
 			t.release()
 			err = &vfs.CorruptError{File: c.l.dir.segmentFile(id), Reason: "its root is not the recorded one"}
 		}
@@ -127,7 +127,7 @@ func (c *compactor) placeMerge(temporary string, span manifest.Range, info sstab
 	if err != nil {
 		return err
 	}
-	if recorded, ok := c.l.partition.Load().exact(span); ok && recorded.Root != info.Root {
+	if recorded, ok := c.l.partition.Load().Exact(span); ok && recorded.Root != info.Root {
 		t.release()
 		return sameDescriptor(describe(recorded), descriptorOf(info))
 	}
@@ -161,8 +161,8 @@ func (c *compactor) stillWanted(span manifest.Range, inputs []*table) bool {
 		}
 	}
 	p := c.l.partition.Load()
-	_, recorded := p.exact(span)
-	return recorded || p.mergePending(span)
+	_, recorded := p.Exact(span)
+	return recorded || p.MergePending(span)
 }
 
 // writeMerge writes the segment of a range to a temporary file and syncs it.

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"sync"
 	"time"
 )
 
@@ -67,37 +66,4 @@ func (c *compactor) rate() float64 {
 		return 0
 	}
 	return float64(c.l.opts.CompactBytesPerSecond) * (1 + float64(len(c.l.peek().tables)/doubleRateEvery))
-}
-
-const (
-	// busyFanIn is the factor by which CompactFanIn grows while writes come fast.
-	busyFanIn = 4
-	// Writes come fast when the flusher works for one part in busyShare of the time, or more.
-	busyShare = 6
-	// maxFill bounds the time between two full memtables while writes come fast, on however slow a machine.
-	maxFill = 30 * time.Second
-)
-
-// writePace says whether writes come fast for this machine. Then merges are proposed later and are wider, so that each entry
-// is merged fewer times while the processor is busy with writes. It influences only what a leader proposes, never what a
-// replica builds.
-type writePace struct {
-	mu   sync.Mutex
-	last time.Time     // when a full memtable had been flushed; guarded by mu
-	gap  time.Duration // from the one before to it; guarded by mu
-	took time.Duration // how long its flush took; guarded by mu
-}
-
-// flushed notes that a full memtable was flushed.
-func (p *writePace) flushed(now time.Time, took time.Duration) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.gap, p.last, p.took = now.Sub(p.last), now, took
-}
-
-// fast says that the last two full memtables followed each other fast, and that the next one is not overdue.
-func (p *writePace) fast(now time.Time) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.gap < min(busyShare*p.took, maxFill) && now.Sub(p.last) < 2*p.gap
 }

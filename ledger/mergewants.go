@@ -6,6 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/command"
 	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/partition"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -14,15 +15,12 @@ import (
 type plans struct {
 	mu        sync.Mutex
 	state     *manifest.State
-	partition *partition
+	partition *partition.Partition
 	fanIn     int
 	ranges    []manifest.Range
 
 	unsettled unsettledCache
 }
-
-// maxMergeInputs bounds how many segments become one: each is read through a block of its own.
-const maxMergeInputs = 64
 
 // WantedMerges returns the merges of neighbouring segments that are due, the most useful first. While writes come fast, it
 // takes four times CompactFanIn segments to make a merge, so that each entry is merged fewer times. What is due by
@@ -32,37 +30,37 @@ func (l *Ledger) WantedMerges() []Want {
 		return nil
 	}
 	p, state, limits := l.partition.Load(), l.peek().state, l.planLimits()
-	if l.pace.fast(l.opts.Now()) {
-		limits.fanIn = min(busyFanIn*limits.fanIn, limits.maxFanIn)
+	if l.pace.Fast(l.opts.Now()) {
+		limits.FanIn = min(partition.BusyFanIn*limits.FanIn, limits.MaxFanIn)
 	}
 	c := &l.plans
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.state != state || c.partition != p || c.fanIn != limits.fanIn {
-		c.state, c.partition, c.fanIn = state, p, limits.fanIn
-		c.ranges = planMerges(planInput(p, state), limits, manifest.MaxMerges-len(p.merges))
+	if c.state != state || c.partition != p || c.fanIn != limits.FanIn {
+		c.state, c.partition, c.fanIn = state, p, limits.FanIn
+		c.ranges = partition.Plan(p.Parts(state), limits, manifest.MaxMerges-len(p.Merges))
 	}
 	return mergeWants(c.ranges)
 }
 
-func (l *Ledger) planLimits() planLimits {
+func (l *Ledger) planLimits() partition.Limits {
 	fanIn := l.opts.CompactFanIn
 	if fanIn < 0 {
-		fanIn = defaultFanIn // for MergesLeft
+		fanIn = partition.DefaultFanIn // for MergesLeft
 	}
 	fanIn = max(fanIn, 2)
-	return planLimits{fanIn: fanIn, maxFanIn: maxMergeInputs, maxBytes: uint64(l.opts.CompactMaxBytes),
-		maxEntries: sstable.MaxEntries}
+	return partition.Limits{FanIn: fanIn, MaxFanIn: partition.MaxFanIn, MaxBytes: uint64(l.opts.CompactMaxBytes),
+		MaxEntries: sstable.MaxEntries}
 }
 
 // MergesLeft returns the commands of the merges that are due and not pending: those of the plan, or, with all set, those that
 // leave as few segments as the limits allow.
 func (l *Ledger) MergesLeft(all bool) []Want {
-	p, limits, plan := l.partition.Load(), l.planLimits(), planMerges
+	p, limits, plan := l.partition.Load(), l.planLimits(), partition.Plan
 	if all {
-		plan = planAll
+		plan = partition.PlanAll
 	}
-	return mergeWants(plan(planInput(p, l.peek().state), limits, manifest.MaxMerges-len(p.merges)))
+	return mergeWants(plan(p.Parts(l.peek().state), limits, manifest.MaxMerges-len(p.Merges)))
 }
 
 // mergeWants encodes the commands anew each time, because the log owns what was proposed.
@@ -77,11 +75,11 @@ func mergeWants(ranges []manifest.Range) (out []Want) {
 // MergesDone says whether every merge that the log has decided is recorded and installed here.
 func (l *Ledger) MergesDone() bool {
 	p, v := l.partition.Load(), l.peek()
-	if len(p.merges) > 0 {
+	if len(p.Merges) > 0 {
 		return false
 	}
 	segments := v.state.Segments
-	for _, r := range p.recorded {
+	for _, r := range p.Recorded {
 		for len(segments) > 0 && segments[0].LastSeq < r.FirstSeq {
 			segments = segments[1:]
 		}

@@ -57,7 +57,7 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 // addState adds gauges of the ledger's state.
 func (m *metrics) addState(l *Ledger) {
 	m.GaugeFunc("scribe_ledger_compactions_pending", "Merges that were decided and are not recorded yet.",
-		func() float64 { return float64(len(l.partition.Load().merges)) })
+		func() float64 { return float64(len(l.partition.Load().Merges)) })
 	m.GaugeFunc("scribe_ledger_entries", "Entries in the ledger.", func() float64 { return float64(l.NextSeq()) })
 	m.GaugeFunc("scribe_ledger_installed_entries", "Entries in segments that the manifest lists.", func() float64 {
 		through, _ := l.Installed()

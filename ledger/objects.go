@@ -12,25 +12,13 @@ import (
 // applyTiered gives the recorded segment of exactly these entries its object, if it has none. Otherwise the command was
 // proposed twice, by two uploaders, or too late: the segment is part of a merged one by now.
 func (a *applier) applyTiered(t *command.Tiered) bool {
-	next := a.l.partition.Load().withObject(t)
+	next := a.l.partition.Load().WithObject(t.Range, t.Root, t.Object)
 	if next == nil {
 		return false
 	}
 	a.l.partition.Store(next)
 	a.l.notifyPartition()
 	return true
-}
-
-// withObject returns the partition in which a recorded segment has its object; nil when there is no such segment, or it has
-// one already.
-func (p *partition) withObject(t *command.Tiered) *partition {
-	at, to, ok := p.find(t.Range)
-	if !ok || at != to || p.recorded[at].Root != t.Root || p.recorded[at].Object.Exists() {
-		return nil
-	}
-	next := &partition{recorded: append([]manifest.Recorded(nil), p.recorded...), merges: p.merges}
-	next.recorded[at].Object = t.Object
-	return next
 }
 
 // TieredWant is the want to record that a segment has its object. Whoever has uploaded the object and read all of it back
@@ -50,8 +38,8 @@ func (l *Ledger) UntieredInMerges() []manifest.Segment { return l.untiered(true)
 
 func (l *Ledger) untiered(merging bool) (out []manifest.Segment) {
 	p, state := l.partition.Load(), l.peek().state
-	for _, r := range p.recorded {
-		if r.Object.Exists() || p.merging(manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}) != merging {
+	for _, r := range p.Recorded {
+		if r.Object.Exists() || p.Merging(manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}) != merging {
 			continue
 		}
 		g, ok := state.Segment(r.FirstSeq)
@@ -65,7 +53,7 @@ func (l *Ledger) untiered(merging bool) (out []manifest.Segment) {
 // Objects returns the recorded segments that have objects, by ascending seq, as of the last applied command.
 func (l *Ledger) Objects() []manifest.Recorded {
 	var out []manifest.Recorded
-	for _, r := range l.partition.Load().recorded {
+	for _, r := range l.partition.Load().Recorded {
 		if r.Object.Exists() {
 			out = append(out, r)
 		}
@@ -80,7 +68,7 @@ func (l *Ledger) Outdated(id string) (manifest.Object, bool) {
 		if g.Tier != manifest.Cold || infoOf(g).ID != id {
 			continue
 		}
-		for _, r := range l.partition.Load().recorded {
+		for _, r := range l.partition.Load().Recorded {
 			if r.FirstSeq <= g.FirstSeq && g.LastSeq <= r.LastSeq && r.LastSeq-r.FirstSeq > g.LastSeq-g.FirstSeq {
 				return g.Object, true
 			}

@@ -6,7 +6,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/partition"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -76,9 +78,6 @@ type Options struct {
 	Registerer prometheus.Registerer                // default none
 }
 
-// defaultFanIn is Options.CompactFanIn's default.
-const defaultFanIn = 4
-
 func (o Options) withDefaults() Options {
 	if o.Origin == "" {
 		o.Origin = "scribe/" + o.ClusterID
@@ -96,7 +95,7 @@ func (o Options) withDefaults() Options {
 		o.BlockCacheBytes = 64 << 20
 	}
 	if o.CompactFanIn == 0 {
-		o.CompactFanIn = defaultFanIn
+		o.CompactFanIn = partition.DefaultFanIn
 	}
 	if o.CompactMaxBytes == 0 {
 		o.CompactMaxBytes = 16 << 30
@@ -111,7 +110,7 @@ func (o Options) withDefaults() Options {
 		o.ColdTimeout = 2 * time.Minute
 	}
 	if o.windowSize == 0 {
-		o.windowSize = windowSize
+		o.windowSize = idempotency.Size
 	}
 	if o.Now == nil {
 		o.Now = time.Now

@@ -6,7 +6,9 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/memtable"
+	"github.com/scribe-ledger/scribe/partition"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -76,8 +78,8 @@ type sealed struct {
 	index, term uint64 // of the raft entry that sealed it
 	frontier    *tlog.Frontier
 	time        int64
-	partition   *partition
-	window      []*rememberedWrite
+	partition   *partition.Partition
+	window      []*idempotency.Write
 	members     []byte
 	access      *access.Table
 	signing     *sign.State

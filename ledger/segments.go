@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/partition"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -21,7 +22,7 @@ type segments struct {
 	damage    *damageReports
 	cache     *sstable.BlockCache
 	closing   context.Context // ends with Interrupt, at the latest when the ledger is closed
-	partition *atomic.Pointer[partition]
+	partition *atomic.Pointer[partition.Partition]
 }
 
 // openListed opens the segments of the manifest on disk.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -152,7 +153,7 @@ func sameState(t testing.TB, a, b *Ledger) {
 	if x, y := a.peek().state.Encode(), b.peek().state.Encode(); !bytes.Equal(x, y) {
 		t.Fatal("manifests differ")
 	}
-	if x, y := a.applier.window.snapshot(), b.applier.window.snapshot(); !slices.EqualFunc(x, y, func(p, q *rememberedWrite) bool { return *p == *q }) {
+	if x, y := a.applier.window.Snapshot(), b.applier.window.Snapshot(); !slices.EqualFunc(x, y, func(p, q *idempotency.Write) bool { return *p == *q }) {
 		t.Fatal("idempotency windows differ")
 	}
 	if !bytes.Equal(a.Access().Encode(), b.Access().Encode()) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/partition"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -21,10 +22,10 @@ const stagedSuffix = ".staged" + partialSuffix
 func withRecorded(state *manifest.State) *manifest.State {
 	out := *state
 	out.Segments = slices.Clone(state.Segments)
-	p := partitionOf(&state.SealPoint)
+	p := partition.Of(&state.SealPoint)
 	for i := range out.Segments {
 		g := &out.Segments[i]
-		r, ok := p.exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq})
+		r, ok := p.Exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq})
 		if ok && r.Root == g.Root && r.Object.Exists() && !g.Object.Exists() {
 			g.Object = r.Object
 		}

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/partition"
 )
 
 // A ledger that was restored from its archive begins at a seal point, and the log behind it is lost. With it were lost the
@@ -18,15 +19,8 @@ import (
 type unsettledCache struct {
 	mu        sync.Mutex
 	state     *manifest.State
-	partition *partition
-	todo      missingRecords
-}
-
-// missingRecords is what the log lacks of the segments that are here.
-type missingRecords struct {
-	merges  []manifest.Range
-	records []manifest.Segment
-	objects []manifest.Segment
+	partition *partition.Partition
+	todo      partition.Missing
 }
 
 // Unsettled returns what a restored ledger needs to have in the log: the records of its segments, and that they have objects.
@@ -41,34 +35,14 @@ func (l *Ledger) Unsettled() (out []Want) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.state != state || u.partition != p {
-		u.state, u.partition, u.todo = state, p, p.unsettled(state.Segments)
+		u.state, u.partition, u.todo = state, p, p.Missing(state.Segments)
 	}
-	out = mergeWants(u.todo.merges)
-	for _, g := range u.todo.records {
+	out = mergeWants(u.todo.Merges)
+	for _, g := range u.todo.Records {
 		out = append(out, RecordWant(descriptorOf(infoOf(g))))
 	}
-	for _, g := range u.todo.objects {
+	for _, g := range u.todo.Objects {
 		out = append(out, TieredWant(g, g.Object))
-	}
-	return out
-}
-
-// unsettled compares the segments that are here with what the log says of them.
-func (p *partition) unsettled(segments []manifest.Segment) (out missingRecords) {
-	room := manifest.MaxMerges - len(p.merges)
-	for _, g := range segments {
-		span := manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}
-		r, recorded := p.exact(span)
-		switch {
-		case recorded && !r.Object.Exists() && g.Object.Exists() && g.Root == r.Root && !p.merging(span):
-			out.objects = append(out.objects, g)
-		case recorded:
-		case g.LastSeq >= p.size(), p.mergePending(span):
-			out.records = append(out.records, g)
-		case room > 0 && p.canMerge(span):
-			out.merges = append(out.merges, span)
-			room--
-		}
 	}
 	return out
 }

@@ -75,7 +75,7 @@ func (l *Ledger) WaitInstalled(ctx context.Context, through uint64) error {
 // WaitRecorded waits until this ledger has installed the segments that the log has recorded by now, as WaitInstalled does. From then
 // on its proofs are as of these.
 func (l *Ledger) WaitRecorded(ctx context.Context) error {
-	return l.WaitInstalled(ctx, l.partition.Load().size())
+	return l.WaitInstalled(ctx, l.partition.Load().Size())
 }
 
 // notify tells the owner that Wanted or Installed may have changed.
@@ -106,7 +106,7 @@ func (l *Ledger) MergedRoots() []tlog.Descriptor {
 	l.progress.mu.Lock()
 	defer l.progress.mu.Unlock()
 	for _, m := range l.progress.merges {
-		if p.mergePending(m.span) {
+		if p.MergePending(m.span) {
 			out = append(out, descriptorOf(m.info))
 		}
 	}

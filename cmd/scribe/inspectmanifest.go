@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/raft"
@@ -123,7 +124,7 @@ func (in *inspection) manifestDoc(name string, s *manifest.State) (*manifestJSON
 			doc.Members = append(doc.Members, memberJSON{mb.ID, mb.Role.String(), mb.RaftAddr, mb.HTTPAddr})
 		}
 	}
-	n, err := ledger.WindowSize(s.Idempotency)
+	n, err := idempotency.Count(s.Idempotency)
 	if err != nil {
 		return doc, in.damage(name, 0, "the idempotency window", err.Error())
 	}

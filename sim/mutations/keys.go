@@ -55,7 +55,7 @@ func clientKeys() []Mutation {
 			Tests: []string{"./node"}, Unseen: "all its programs are of this version, whatever they tell"},
 		{Bug: 83, Name: "retry-behind-protection", What: "a write from before the first key is applied again when it is repeated with a key",
 			Edits: []Edit{{File: "ledger/apply.go", In: "func (a *applier) applyWrite(",
-				Old: "a.window.match(w)", New: "a.window.find(w.IdempotencyKey)"}},
+				Old: "a.window.Match(w.IdempotencyKey, w.SentKey(), w.RequestHash)", New: "a.window.Find(w.IdempotencyKey)"}},
 			Tests: []string{"./ledger"}, Unseen: "its clients name an attempt as the principal"},
 	}
 }

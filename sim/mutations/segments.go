@@ -142,8 +142,8 @@ func merges() []Mutation {
 				Old: "s.Segments[to+1:]", New: "s.Segments[min(to+2, len(s.Segments)):]"}},
 			Tests: []string{"./manifest", "./sim"}},
 		{Bug: 53, Name: "merge-decided-twice", What: "a merge is decided of segments that another one is about",
-			Edits: []Edit{{File: "ledger/partition.go", In: "func (p *partition) canMerge(",
-				Old: " && !p.merging(r)", New: ""}},
+			Edits: []Edit{{File: "partition/partition.go", In: "func (p *Partition) CanMerge(",
+				Old: " && !p.Merging(r)", New: ""}},
 			Tests: []string{"./ledger", "./sim"}},
 	}
 }

@@ -1,4 +1,4 @@
-package ledger
+package partition
 
 import (
 	"math"
@@ -9,15 +9,15 @@ import (
 	"github.com/scribe-ledger/scribe/manifest"
 )
 
-func partsOfSizes(sizes ...uint64) (parts []planned) {
+func partsOfSizes(sizes ...uint64) (parts []Part) {
 	for i, n := range sizes {
-		parts = append(parts, planned{manifest.Range{FirstSeq: uint64(i) * 10, LastSeq: uint64(i)*10 + 9}, n, true})
+		parts = append(parts, Part{manifest.Range{FirstSeq: uint64(i) * 10, LastSeq: uint64(i)*10 + 9}, n, true})
 	}
 	return parts
 }
 
 func TestPlan(t *testing.T) {
-	limits := planLimits{fanIn: 4, maxFanIn: 8, maxBytes: 1000, maxEntries: 1 << 20}
+	limits := Limits{FanIn: 4, MaxFanIn: 8, MaxBytes: 1000, MaxEntries: 1 << 20}
 	for _, c := range []struct {
 		name  string
 		sizes []uint64
@@ -33,7 +33,7 @@ func TestPlan(t *testing.T) {
 		{"small ones between", []uint64{100, 1, 100, 1, 90, 2, 100}, 0, 7},
 		{"no more than the limit", []uint64{300, 300, 300, 300}, 0, 0},
 	} {
-		got := planMerges(partsOfSizes(c.sizes...), limits, 1)
+		got := Plan(partsOfSizes(c.sizes...), limits, 1)
 		want := []manifest.Range{}
 		if c.n > 0 {
 			want = append(want, manifest.Range{FirstSeq: uint64(c.from) * 10, LastSeq: uint64(c.from+c.n)*10 - 1})
@@ -49,29 +49,29 @@ func TestPlan(t *testing.T) {
 func TestPlanSettles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		fanIn := rapid.IntRange(2, 5).Draw(t, "fan-in")
-		limits := planLimits{fanIn: fanIn, maxFanIn: maxMergeInputs, maxBytes: 1 << 30, maxEntries: 1 << 40}
-		var parts []planned
+		limits := Limits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: 1 << 30, MaxEntries: 1 << 40}
+		var parts []Part
 		var stored, written uint64
 		for i := range rapid.IntRange(1, 300).Draw(t, "segments") {
 			size := rapid.Uint64Range(1, 1000).Draw(t, "size")
-			parts = append(parts, planned{manifest.Range{FirstSeq: uint64(i), LastSeq: uint64(i)}, size, true})
+			parts = append(parts, Part{manifest.Range{FirstSeq: uint64(i), LastSeq: uint64(i)}, size, true})
 			stored += size
 			limits := limits
 			if rapid.Bool().Draw(t, "fast") {
-				limits.fanIn *= busyFanIn
+				limits.FanIn *= BusyFanIn
 			}
 			for {
-				merges := planMerges(parts, limits, 4)
+				merges := Plan(parts, limits, 4)
 				if len(merges) == 0 {
 					break
 				}
 				for _, r := range merges {
 					from, to := placeOfSeq(parts, r.FirstSeq), placeOfSeq(parts, r.LastSeq)
-					whole := planned{Range: r, free: true}
+					whole := Part{Range: r, free: true}
 					for _, p := range parts[from : to+1] {
 						whole.bytes += p.bytes
 					}
-					if n := to - from + 1; n < limits.fanIn || n > limits.maxFanIn || whole.bytes > limits.maxBytes {
+					if n := to - from + 1; n < limits.FanIn || n > limits.MaxFanIn || whole.bytes > limits.MaxBytes {
 						t.Fatalf("%d segments of %d bytes are merged", n, whole.bytes)
 					}
 					written += whole.bytes
@@ -83,17 +83,17 @@ func TestPlanSettles(t *testing.T) {
 		for n := stored; n > 1; n /= 2 {
 			log++
 		}
-		if len(parts) > maxMergeInputs || written > uint64(4*log)*stored {
+		if len(parts) > MaxFanIn || written > uint64(4*log)*stored {
 			t.Fatalf("%d segments are left, %d bytes written for %d", len(parts), written, stored)
 		}
-		if left := planAll(parts, planLimits{maxFanIn: 64, maxBytes: 1 << 40, maxEntries: 1 << 40}, 4); len(parts) > 1 &&
+		if left := PlanAll(parts, Limits{MaxFanIn: 64, MaxBytes: 1 << 40, MaxEntries: 1 << 40}, 4); len(parts) > 1 &&
 			len(left) == 0 {
 			t.Fatalf("of %d segments nothing is left to merge", len(parts))
 		}
 	})
 }
 
-func placeOfSeq(parts []planned, seq uint64) int {
+func placeOfSeq(parts []Part, seq uint64) int {
 	for i := range parts {
 		if parts[i].LastSeq >= seq {
 			return i
@@ -115,8 +115,8 @@ func TestPlanUnderLoad(t *testing.T) {
 		{145, 1, 2, 3.4, 23, 9},
 		{480, 1.8, 2, 4.3, 27, 11},
 	} {
-		load, all, most := mergesOfLoad(c.flushes, busyFanIn*defaultFanIn)
-		_, plain, plainMost := mergesOfLoad(c.flushes, defaultFanIn)
+		load, all, most := mergesOfLoad(c.flushes, BusyFanIn*DefaultFanIn)
+		_, plain, plainMost := mergesOfLoad(c.flushes, DefaultFanIn)
 		if math.Abs(load-c.load)+math.Abs(all-c.all)+math.Abs(plain-c.plain) > 0.15 || most != c.most || plainMost != c.plainMost {
 			t.Errorf("%d flushes: merged %.2f times under load and %.2f in all, at most %d segments; without wide merges %.2f, %d",
 				c.flushes, load, all, most, plain, plainMost)
@@ -128,29 +128,29 @@ func TestPlanUnderLoad(t *testing.T) {
 // merges that are left for rest, and how many segments there are at most.
 func mergesOfLoad(flushes, fanIn int) (load, all float64, most int) {
 	const size = 35 << 20
-	var parts []planned
+	var parts []Part
 	written := uint64(0)
 	merge := func(fanIn int) {
-		limits := planLimits{fanIn: fanIn, maxFanIn: maxMergeInputs, maxBytes: 1 << 40, maxEntries: 1 << 40}
+		limits := Limits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: 1 << 40, MaxEntries: 1 << 40}
 		for {
-			merges := planMerges(parts, limits, 1)
+			merges := Plan(parts, limits, 1)
 			if len(merges) == 0 {
 				return
 			}
 			from, to := placeOfSeq(parts, merges[0].FirstSeq), placeOfSeq(parts, merges[0].LastSeq)
-			whole := planned{Range: merges[0], free: true}
+			whole := Part{Range: merges[0], free: true}
 			whole.bytes = (whole.LastSeq - whole.FirstSeq + 1) * size
 			written += whole.bytes
 			parts = append(append(parts[:from:from], whole), parts[to+1:]...)
 		}
 	}
 	for i := range uint64(flushes) {
-		parts = append(parts, planned{manifest.Range{FirstSeq: i, LastSeq: i}, size, true})
+		parts = append(parts, Part{manifest.Range{FirstSeq: i, LastSeq: i}, size, true})
 		merge(fanIn)
 		most = max(most, len(parts))
 	}
 	stored := float64(flushes * size)
 	load = float64(written) / stored
-	merge(defaultFanIn)
+	merge(DefaultFanIn)
 	return load, float64(written) / stored, most
 }

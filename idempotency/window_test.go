@@ -1,0 +1,80 @@
+package idempotency
+
+import (
+	"bytes"
+	"reflect"
+	"runtime"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+func TestRoundTrip(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		window := rapid.IntRange(1, 6).Draw(t, "window")
+		m := newWindow(window)
+		var all []*Write
+		keys := rapid.SliceOfNDistinct(rapid.StringN(1, 16, 64), 0, 12, rapid.ID).Draw(t, "keys")
+		for i, key := range keys {
+			r := &Write{Key: key, Request: merkle.Hash{byte(i)}, FirstSeq: rapid.Uint64().Draw(t, "seq"),
+				Count: rapid.Uint64().Draw(t, "count"), Time: rapid.Int64().Draw(t, "time"), Leaf: merkle.Hash{1, byte(i)}}
+			m.Add(r)
+			all = append(all, r)
+		}
+		kept := all[max(0, len(all)-window):]
+		for i, r := range all {
+			if found := m.Find(r.Key); (found != nil) != (i >= len(all)-len(kept)) {
+				t.Fatalf("of %d keys in a window of %d, key %d is found: %v", len(all), window, i, found)
+			}
+		}
+		back, err := Decode(Encode(m.Snapshot()), window)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(back.order) != len(kept) || len(back.byKey) != len(kept) {
+			t.Fatalf("%d keys come back, want %d", len(back.order), len(kept))
+		}
+		for i, r := range kept {
+			if !reflect.DeepEqual(back.order[i], r) || back.Find(r.Key) != back.order[i] {
+				t.Fatalf("key %d comes back as %+v, want %+v", i, back.order[i], r)
+			}
+		}
+		if len(kept) == window {
+			if _, err := Decode(Encode(kept), window-1); err == nil {
+				t.Fatal("more keys than the window holds are taken")
+			}
+		}
+	})
+}
+
+func FuzzDecode(f *testing.F) {
+	one := &Write{Key: "one", FirstSeq: 1, Count: 2, Time: 3, Leaf: merkle.Hash{4}}
+	two := &Write{Key: "two", Request: merkle.Hash{5}}
+	f.Add([]byte{})
+	f.Add(Encode([]*Write{one}))
+	f.Add(Encode([]*Write{one, two}))
+	f.Add(Encode([]*Write{one, one}))
+	f.Add(Encode([]*Write{{}}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var m *Window
+		var err error
+		// A write takes at least 97 bytes of the input and some more in memory, with its place in a map.
+		if n := allocated(func() { m, err = Decode(b, Size) }); n > 8*uint64(len(b))+1<<20 {
+			t.Fatalf("%d bytes allocated for %d", n, len(b))
+		}
+		if err == nil && !bytes.Equal(Encode(m.Snapshot()), b) {
+			t.Fatalf("%x decodes to what encodes as %x", b, Encode(m.Snapshot()))
+		}
+	})
+}
+
+// allocated is how many bytes fn allocates, at most: other goroutines count too.
+func allocated(fn func()) uint64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	fn()
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc
+}

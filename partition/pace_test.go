@@ -1,0 +1,38 @@
+package partition
+
+import (
+	"testing"
+	"time"
+)
+
+func TestPace(t *testing.T) {
+	at := func(ms int) time.Time { return time.UnixMilli(1_000_000 + int64(ms)) }
+	var p Pace
+	check := func(now int, want bool) {
+		t.Helper()
+		if got := p.Fast(at(now)); got != want {
+			t.Errorf("at %d ms: fast is %v", now, got)
+		}
+	}
+	const took = 300 * time.Millisecond // 1.8 s is the least gap that is not fast
+	check(0, false)
+	p.Flushed(at(0), took)
+	check(1, false) // one tells nothing
+	p.Flushed(at(1000), took)
+	check(1001, true)
+	check(2999, true)
+	check(3000, false) // the next one is overdue
+	p.Flushed(at(2800), took)
+	check(2801, false)
+	p.Flushed(at(4599), took)
+	check(4599, true)
+	p.Flushed(at(4700), took/50) // the flusher has little to do
+	check(4701, false)
+	p.Flushed(at(4730), took)
+	check(4731, true)
+	check(4790, false)
+	p.Flushed(at(34_729), 20*time.Second) // a slow machine
+	check(34_730, true)
+	p.Flushed(at(64_729), 20*time.Second)
+	check(64_730, false) // too slow to wait for
+}
