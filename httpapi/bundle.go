@@ -39,7 +39,7 @@ func (c *call) readBundle(t merkle.Tile) error {
 
 // takesGzip reads Accept-Encoding (RFC 9110 §12.5.3). What names nothing gets what is stored.
 func takesGzip(lines []string) bool {
-	any := false
+	wildcard := false
 	for _, line := range lines {
 		for item := range strings.SplitSeq(line, ",") {
 			name, params, _ := strings.Cut(item, ";")
@@ -47,9 +47,9 @@ func takesGzip(lines []string) bool {
 			case strings.EqualFold(name, "gzip"), strings.EqualFold(name, "x-gzip"):
 				return weight(params) > 0
 			case name == "*":
-				any = weight(params) > 0
+				wildcard = weight(params) > 0
 			}
 		}
 	}
-	return any
+	return wildcard
 }

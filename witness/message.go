@@ -56,7 +56,7 @@ func (a *answer) size() (uint64, bool) {
 	return n, true
 }
 
-// refusal says what an answer means that is neither a cosignature nor a size.
+// refusal says what an answer means that is neither a cosignature nor another size.
 func (a *answer) refusal(to *ask) (Trouble, string) {
 	switch {
 	case a.status == 0:
@@ -65,9 +65,9 @@ func (a *answer) refusal(to *ask) (Trouble, string) {
 		return Refuses, "it does not know this ledger, or its URL in the policy is wrong; its operator has to add the key that GET /checkpoint/key shows"
 	case a.status == http.StatusForbidden:
 		return Refuses, "it knows no key that has signed the checkpoint; its operator has to add the one that GET /checkpoint/key shows"
-	case a.status == http.StatusUnprocessableEntity && to.old > 0:
-		return Forked, fmt.Sprintf("the %d entries that it has cosigned are not the first ones of this ledger: the ledger was restored or "+
-			"changed, or somebody else signs with its key", to.old)
+	case a.status == http.StatusUnprocessableEntity && to.old > 0, a.status == http.StatusConflict && to.old == to.size:
+		return Forked, fmt.Sprintf("it says that the %d entries that it has cosigned are not the first ones of this ledger: the ledger may "+
+			"have been restored or changed, or somebody else signs with its key", to.old)
 	case a.status >= 300 && a.status < 400:
 		return Wrong, "it redirects to another place, which the policy has to name"
 	case a.status >= 500 || a.status == http.StatusTooManyRequests || a.status == http.StatusRequestTimeout:

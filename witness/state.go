@@ -18,6 +18,9 @@ const (
 	Forked  Trouble = "forked"  // it has cosigned other entries than the ledger has
 )
 
+// disagrees says that the witness reports another history than the ledger's. Only a cosignature ends such a trouble.
+func (t Trouble) disagrees() bool { return t == Ahead || t == Forked }
+
 const (
 	// The pauses after requests that bring no cosignature: each is twice the one before.
 	firstPause = time.Second
@@ -36,7 +39,8 @@ const (
 // state is what is known of a witness.
 type state struct {
 	size   uint64    // of the checkpoint that it has cosigned last, as far as is known
-	signed time.Time // when it has; zero for not since this node started
+	signed time.Time // when it has; zero unless this node has asked for it
+	sent   uint64    // size of the last checkpoint that it was sent and has not cosigned; 0 for none
 	asked  bool      // a request is under way
 	next   time.Time // it is not asked before
 	heard  time.Time // when it has answered last, or failed to
@@ -70,7 +74,7 @@ func (s *state) judge(key *Key, to *ask, a *answer, newest uint64, now time.Time
 	case named && size != to.old && s.steps < maxSteps:
 		s.steps++
 		s.size, s.next, s.ahead = size, now, time.Time{}
-	case named:
+	case named && (size != to.size || to.old != to.size):
 		s.fail(Wrong, fmt.Sprintf("it has cosigned %d entries, as it says, and takes no checkpoint that goes on from there", size), now)
 	default:
 		trouble, detail := a.refusal(to)
@@ -84,10 +88,12 @@ func (s *state) judge(key *Key, to *ask, a *answer, newest uint64, now time.Time
 func (s *state) fail(t Trouble, detail string, now time.Time) {
 	s.failures++
 	s.steps = 0
-	s.detail = detail
 	s.next = now.Add(pause(s.failures))
-	ledgers := s.trouble == Ahead || s.trouble == Forked
-	if t != Silent || s.failures >= silentAfter && !ledgers {
+	if s.trouble.disagrees() && !t.disagrees() {
+		return
+	}
+	s.detail = detail
+	if t != Silent || s.failures >= silentAfter {
 		s.trouble = t
 	}
 }
@@ -111,6 +117,6 @@ func (s *state) isAhead(size, newest uint64, now time.Time) {
 	if now.Sub(s.ahead) >= aheadAfter {
 		t = Ahead
 	}
-	s.fail(t, fmt.Sprintf("it has cosigned %d entries of this ledger, which has signed %d: the ledger may have lost entries, or somebody "+
-		"else signs with its key", size, newest), now)
+	s.fail(t, fmt.Sprintf("it says that it has cosigned %d entries of this ledger, which has signed %d: the ledger may have lost entries, "+
+		"or somebody else signs with its key", size, newest), now)
 }

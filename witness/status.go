@@ -13,7 +13,7 @@ import (
 type Status struct {
 	Name    string
 	Entries uint64    // of the newest checkpoint that it has cosigned
-	Signed  time.Time // when it has; zero for not since this node started
+	Signed  time.Time // when it has; zero unless this node has asked for it
 	Trouble Trouble
 	Problem string // what it did last instead of cosigning, in words
 }
@@ -44,23 +44,26 @@ func (c *Cosigner) learn(published sign.Signed) {
 	if published.Note == "" || published.Note == c.read {
 		return
 	}
+	if c.roster.text != "" && published.Origin != c.roster.origin {
+		return // the checkpoint is from before a restore
+	}
 	c.read = published.Note
 	if signed, err := c.o.Policy.Signers(&published); err == nil {
-		c.roster.learn(signed, published.Size)
+		c.roster.learn(published.Origin, signed, published.Size)
 	}
 }
 
 // Problem says what an operator has to look into, since no witness can mend it; empty when there is nothing.
 func (c *Cosigner) Problem() string {
 	for _, s := range c.Status() {
-		if s.Trouble == Ahead || s.Trouble == Forked {
+		if s.Trouble.disagrees() {
 			return "witness " + s.Name + " does not agree with this ledger: " + s.Problem
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.foreign != nil {
-		return "the witnesses are in vain: " + c.foreign.Error()
+		return "the witness policy does not fit this ledger: " + c.foreign.Error()
 	}
 	return ""
 }
