@@ -96,6 +96,7 @@ func TestWitnessesThatAreNeeded(t *testing.T) {
 			t.Errorf("node %d shows %+v, %v", n.opts.NodeID, s, err)
 		}
 	}
+	c.tick(63) // the reason stays when the entry is long overdue
 	if p := c.leader().SigningStatus().Problem; !strings.Contains(p, "w1 does not answer") {
 		t.Errorf("the leader says %q", p)
 	}
@@ -130,5 +131,36 @@ func TestWitnessesAreNotHurried(t *testing.T) {
 	}
 	if len(w.calls) < 2 {
 		t.Errorf("the witnesses were asked %d times", len(w.calls))
+	}
+}
+
+// Checkpoints are published while callers keep the leader signing without a pause.
+func TestWitnessesAreAskedUnderDemand(t *testing.T) {
+	c, w := newWatched(t, false)
+	c.until("all show a cosigned checkpoint", func() bool { return w.shown(c, true) })
+	n := c.leader()
+	before := n.ledger.Signing().Shown.Size
+	c.nodes[n.opts.NodeID-1].lazy["sign"] = true
+	for range 30 {
+		n.BeginCovering(c.mustWrite(n, "key", "v").FirstSeq+1, time.Time{})
+		c.tick(1)
+		if _, err := n.SignStep(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if s := n.ledger.Signing(); s.Shown.Size == before {
+		t.Errorf("%d entries are signed, and %d published", s.Newest.Size, s.Shown.Size)
+	}
+}
+
+// A caller that needs witnesses waits for their next turn, a second away, and for their answer.
+func TestWitnessesAreWaitedFor(t *testing.T) {
+	c, w := newWatched(t, true)
+	c.until("all show a cosigned checkpoint", func() bool { return w.shown(c, true) })
+	n := c.follower()
+	p := n.BeginCovering(c.mustWrite(n, "key", "v").FirstSeq+1, time.Time{})
+	c.now = c.now.Add(1500 * time.Millisecond)
+	if _, err, done := p.Outcome(); done {
+		t.Errorf("the caller is told: %v", err)
 	}
 }

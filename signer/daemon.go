@@ -127,6 +127,7 @@ func (d *Daemon) Step() (worked bool) {
 		d.pause = d.host.Heartbeat
 	case d.leads(st):
 		worked = d.lead(state, st, now) || worked
+		worked = d.cosign(state, now) || worked // beside the rounds, which never pause while callers wait
 	default:
 		d.round = nil
 		worked = d.demand(state, st, now) || worked

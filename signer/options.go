@@ -20,7 +20,7 @@ type Options struct {
 
 	// Interval is the time between two signatures while entries come in. Default 800 ms.
 	Interval time.Duration
-	// Patience is how long a caller waits for a signature. Default 1 s.
+	// Patience is how long a caller waits for a signature. Default 1 s; 3 s with CosignRequired, since witnesses are asked only once a second.
 	Patience time.Duration
 	// Cosign has witnesses sign a checkpoint, too. It returns the note with their signatures, and whether these are enough for the
 	// checkpoint to be published; if not, err says why. It is called with the newest checkpoint, at most once a second, and again with
@@ -37,6 +37,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Patience <= 0 {
 		o.Patience = time.Second
+		if o.CosignRequired {
+			o.Patience += 2 * cosignPause
+		}
 	}
 	return o
 }

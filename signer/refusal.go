@@ -94,6 +94,7 @@ func (d *Daemon) look(state *sign.State, size uint64, now time.Time) {
 		w.since = time.Time{}
 	case w.since.IsZero() || stood:
 		w.since = now
+	case d.trouble.Load() != nil && d.leads(d.host.Status()): // the leader keeps the reason that it knows
 	case now.Sub(w.since) > overdue:
 		d.fail(reasonLate, "the newest entries wait for a signature; the leader may know why", w.since)
 	}

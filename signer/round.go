@@ -41,7 +41,7 @@ func (d *Daemon) lead(state *sign.State, st *raft.Status, now time.Time) (worked
 	}
 	if r == nil {
 		if !d.due(state, now) {
-			return d.cosign(state, now) || d.spread(state, st, now)
+			return d.spread(state, st, now)
 		}
 		if r = d.newRound(state, st, now); r == nil {
 			return true
