@@ -1,6 +1,7 @@
 package sign
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"strings"
@@ -68,8 +69,14 @@ func Open(text string, verifiers ...string) (tlog.Checkpoint, error) {
 			known = append(known, v)
 		}
 	}
-	if _, err := note.Open([]byte(text), note.VerifierList(known...)); err != nil {
+	n, err := note.Open([]byte(text), note.VerifierList(known...))
+	if err != nil {
 		return tlog.Checkpoint{}, fmt.Errorf("%w: %w", ErrUnsigned, err)
+	}
+	for _, s := range n.Sigs { // package note ignores the padding bits of base64, so one byte could be changed unnoticed
+		if _, err := base64.StdEncoding.Strict().DecodeString(s.Base64); err != nil {
+			return tlog.Checkpoint{}, fmt.Errorf("%w: %w", ErrUnsigned, &note.InvalidSignatureError{Name: s.Name, Hash: s.Hash})
+		}
 	}
 	return c, nil
 }

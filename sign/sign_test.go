@@ -122,3 +122,13 @@ func TestOpen(t *testing.T) {
 		t.Error("a key signs for another origin")
 	}
 }
+
+// The last digit of a signature has two bits that encode nothing.
+func TestPaddingOfASignature(t *testing.T) {
+	k := newKey(t, origin, 1)
+	text := []byte(signed(t, 10, k))
+	text[len(text)-len("A=\n")]++
+	if _, err := sign.Open(string(text), k.Verifier()); !errors.Is(err, sign.ErrUnsigned) {
+		t.Errorf("%v:\n%s", err, text)
+	}
+}
