@@ -23,8 +23,11 @@ func (c *Client) prove(ctx context.Context, claim Claim, consistency Consistency
 // settle checks the checkpoint of a proof that holds by itself.
 func (c *Client) settle(ctx context.Context, e *Evidence) error {
 	earlier := c.Pin()
+	_, err := c.Accept(ctx, e.proof.Ledger.Checkpoint)
+	if errors.As(err, new(*UnwitnessedError)) {
+		err = c.proveCosigned(ctx, e, err)
+	}
 	note := e.proof.Ledger.Checkpoint
-	_, err := c.Accept(ctx, note)
 	var unsigned *UnsignedError
 	switch {
 	case errors.As(err, &unsigned) && len(unsigned.By) == 0:
@@ -114,6 +117,9 @@ func (c *Client) writeProven(ctx context.Context, r *call, claim Claim) (Receipt
 		var e *Evidence
 		if e, err = p.Check(claim); err == nil {
 			err = c.settle(ctx, e)
+		}
+		if err == nil && e.proof != p { // a cosigned proof has replaced the receipt's
+			out.Proof, err = e.Portable()
 		}
 	}
 	if err != nil {

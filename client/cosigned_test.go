@@ -1,0 +1,37 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+)
+
+// An entry that was written just now is proven once its witnesses have cosigned, and refused if they never do.
+func TestWitnessesAreAwaited(t *testing.T) {
+	for _, cosign := range []bool{true, false} {
+		f, c, k := signedFake(t, Options{Policy: quorum(22)})
+		f.signer.shown = f.checkpoint(20)
+		var waited time.Duration
+		c.opts.Sleep = func(_ context.Context, d time.Duration) error {
+			if waited += d; cosign && waited == time.Second {
+				f.signer.shown = ""
+				f.add(OpPut, "more", "x", "")
+			}
+			return nil
+		}
+		r, err := c.Put(t.Context(), "new", []byte("x"), PutOptions{Prove: true})
+		if !cosign {
+			if !errors.As(err, new(*UnwitnessedError)) || waited != cosignWait {
+				t.Errorf("without witnesses, after %v: %v", waited, err)
+			}
+			continue
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if e, err := CheckPortable(r.Proof, k.Verifier()); err != nil || e.CheckPolicy(quorum(22), k.Verifier()) != nil {
+			t.Errorf("the receipt's proof does not meet the policy (%v):\n%s", err, r.Proof)
+		}
+	}
+}
