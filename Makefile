@@ -8,6 +8,8 @@ S3DATA ?= scribe-s3
 FUZZTIME ?= 60s
 SEEDS ?= 2000
 OPS ?= 10000
+# The module judges needs a newer Go than the ledger does. The go command fetches it.
+JUDGES_GO ?= GOTOOLCHAIN=go1.27.3 $(GO)
 
 .PHONY: help
 help: ## this list
@@ -61,6 +63,11 @@ e2e: ## the end-to-end tests in full: 30 leaders killed, 100,000 operations unde
 	@mkdir -p $(BIN)
 	$(GO) test ./e2e -v -timeout 60m -artifacts -outputdir $(BIN) -kills 30 -operations 100000 -catchup 1024
 
+.PHONY: judges
+judges: build ## Tessera, torchwood, litewitness and sumdb check real clusters; JUDGES takes flags of go test
+	$(JUDGES_GO) build -C judges -o ../$(BIN)/judges/ tool
+	$(JUDGES_GO) test -C judges -count 1 -parallel 8 -timeout 20m $(JUDGES)
+
 .PHONY: sim
 sim: ## SEEDS (2000) simulated clusters under faults, 100 s each, and 10,000 checks of every property of raft
 	@mkdir -p $(BIN)
@@ -88,6 +95,7 @@ format:
 vet:
 	$(GO) vet ./...
 	$(GO) vet -C bench/cold ./...
+	$(JUDGES_GO) vet -C judges ./...
 
 .PHONY: portable
 portable: ## build the command-line client for Windows and macOS
