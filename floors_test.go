@@ -44,7 +44,7 @@ var floors = map[string]struct {
 
 	"keyfile":          {3, []string{"sign", "vfs"}},
 	"command":          {3, []string{"access", "sign", "manifest", "tlog", "merkle", "wire"}},
-	"archive":          {3, []string{"objstore", "manifest", "tlog", "merkle", "vfs"}},
+	"archive":          {3, []string{"objstore", "manifest", "sign", "tlog", "merkle", "vfs"}},
 	"objstore/s3store": {3, []string{"objstore"}},
 
 	"member":  {3, []string{"merkle", "objstore"}},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -22,8 +23,11 @@ const (
 type Identity struct {
 	Format   int    `json:"format"` // 0 to Claim is the one that it writes
 	LedgerID string `json:"ledger_id"`
-	Origin   string `json:"origin"` // first line of all its checkpoints
+	Origin   string `json:"origin"` // with which the ledger began
 }
+
+// HasOrigin says whether a checkpoint's origin is one of this ledger's: the first, or one under which it went on after a restore.
+func (id *Identity) HasOrigin(origin string) bool { return sign.Descends(id.Origin, origin) }
 
 // Claim makes the store the archive of a ledger, unless it is: it puts ledger.json if there is none. *ForeignError when it
 // is another ledger's, *vfs.CorruptError when ledger.json cannot be read, and the store's errors.

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // moveLatest has latest name the state, and the cluster that publishes it as the owner, if latest still is what was read: the
@@ -20,31 +19,6 @@ func (w *publisher) moveLatest(ctx context.Context, now *Latest, etag string) er
 		return err
 	}
 	return w.move(ctx, objstore.LatestName, b, etag)
-}
-
-// moveCheckpoint has checkpoint be the state's, unless it is, or a newer one.
-func (w *publisher) moveCheckpoint(ctx context.Context) error {
-	var b []byte
-	var o objstore.Object
-	err := w.retry(ctx, func(ctx context.Context) (err error) {
-		b, o, err = objstore.ReadAll(ctx, w.store, objstore.CheckpointName, tlog.MaxCheckpointBytes)
-		return err
-	})
-	switch {
-	case errors.Is(err, objstore.ErrNotFound):
-		return w.move(ctx, objstore.CheckpointName, w.p.Checkpoint, "")
-	case err != nil && !isDamage(err):
-		return failed(w.store, "read "+objstore.CheckpointName, err)
-	}
-	now, _, perr := tlog.ParseCheckpoint(string(b))
-	if err == nil && perr == nil && now.Origin == w.p.Identity.Origin && now.Size >= w.size() {
-		if now.Size == w.size() && now.Root != w.root {
-			return &ConflictError{Store: w.store.Name(), Object: objstore.CheckpointName, Size: now.Size, Published: now.Root,
-				Own: w.root}
-		}
-		return nil
-	}
-	return w.move(ctx, objstore.CheckpointName, w.p.Checkpoint, o.ETag)
 }
 
 // move replaces a pointer, or makes it when etag is empty. errMoved when it is not what it was when the ETag was read, or

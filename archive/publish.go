@@ -70,6 +70,7 @@ type publisher struct {
 	root    merkle.Hash // of the state's entries
 	encoded []byte      // the state
 	latest  Latest      // without its version
+	note    []byte      // the checkpoint as it stands under its size; nil until that is known
 }
 
 func newPublisher(s objstore.Store, p Publication) (*publisher, error) {
@@ -84,7 +85,7 @@ func newPublisher(s objstore.Store, p Publication) (*publisher, error) {
 	if err != nil {
 		return refuse(err)
 	}
-	if c.Origin != p.Identity.Origin || c.Size != p.State.TreeSize {
+	if !p.Identity.HasOrigin(c.Origin) || c.Size != p.State.TreeSize {
 		return refuse(fmt.Errorf("a checkpoint of %.200q at %d entries for a state of %.200q with %d", c.Origin, c.Size,
 			p.Identity.Origin, p.State.TreeSize))
 	}
@@ -202,14 +203,14 @@ func (w *publisher) checkMerges(ctx context.Context, now *Latest) error {
 }
 
 // prepare puts all that latest will name, beside the segments, which are there: from is how many entries are published.
-func (w *publisher) prepare(ctx context.Context, from uint64) error {
+func (w *publisher) prepare(ctx context.Context, from uint64) (err error) {
 	if err := w.putTiles(ctx, from); err != nil {
 		return err
 	}
-	if err := w.putCheckpoint(ctx); err != nil {
+	if w.note, err = w.putCheckpoint(ctx); err != nil {
 		return err
 	}
-	err := w.putOnce(ctx, w.latest.Manifest, w.encoded)
+	err = w.putOnce(ctx, w.latest.Manifest, w.encoded)
 	if errors.Is(err, objstore.ErrChanged) {
 		return damaged(w.store, w.latest.Manifest, "the object that stands there does not have the SHA-256 in its name; delete it")
 	}
@@ -224,31 +225,6 @@ func (w *publisher) putOnce(ctx context.Context, name string, data []byte) error
 	})
 	if err != nil {
 		return failed(w.store, "put "+name, err)
-	}
-	return nil
-}
-
-// putCheckpoint puts the checkpoint under its size. One that stands there may have other signatures.
-func (w *publisher) putCheckpoint(ctx context.Context) error {
-	name := objstore.CheckpointNameAt(w.size())
-	err := w.putOnce(ctx, name, w.p.Checkpoint)
-	if !errors.Is(err, objstore.ErrChanged) {
-		return err
-	}
-	var b []byte
-	err = w.retry(ctx, func(ctx context.Context) (err error) {
-		b, err = readObject(ctx, w.store, name, tlog.MaxCheckpointBytes)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	c, _, err := tlog.ParseCheckpoint(string(b))
-	if err != nil {
-		return damaged(w.store, name, "%v; delete it", err)
-	}
-	if c != (tlog.Checkpoint{Origin: w.p.Identity.Origin, Size: w.size(), Root: w.root}) {
-		return &ConflictError{Store: w.store.Name(), Object: name, Size: w.size(), Published: c.Root, Own: w.root}
 	}
 	return nil
 }

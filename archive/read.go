@@ -133,9 +133,9 @@ func (p *Published) readCheckpoint(ctx context.Context, s objstore.Store, latest
 	if err != nil {
 		return damaged(s, name, "%v; %s", err, restoreObject)
 	}
-	if want := (tlog.Checkpoint{Origin: p.Identity.Origin, Size: latest.TreeSize, Root: latest.Root}); c != want {
+	if !p.Identity.HasOrigin(c.Origin) || c.Size != latest.TreeSize || c.Root != latest.Root {
 		return damaged(s, name, "it says that %.200q has root %s at %d entries, and the manifest's is %s of %.200q at %d; %s",
-			c.Origin, c.Root, c.Size, want.Root, want.Origin, want.Size, restoreObject)
+			c.Origin, c.Root, c.Size, latest.Root, p.Identity.Origin, latest.TreeSize, restoreObject)
 	}
 	p.Checkpoint, p.Note = c, b
 	return nil

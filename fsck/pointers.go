@@ -294,7 +294,7 @@ func (b *bucketChecker) readCheckpoint(name string) (note []byte, c tlog.Checkpo
 		return nil, c, false
 	}
 	b.report.Archive.Checkpoints++
-	if b.hasID && c.Origin != b.identity.Origin {
+	if b.hasID && !b.identity.HasOrigin(c.Origin) {
 		b.damage(KindCheckpoint, name, 0, lost, doAll, "it is of %q, %s says %q", c.Origin, objstore.LedgerName,
 			b.identity.Origin)
 	}

@@ -12,7 +12,7 @@ func (l *Ledger) checkpointOver(seq uint64, cover Cover) (c sign.Signed, err err
 			return c, err
 		}
 	}
-	c.Checkpoint = tlog.Checkpoint{Origin: l.opts.Origin, Size: l.NextSeq()}
+	c.Checkpoint = tlog.Checkpoint{Origin: l.Origin(), Size: l.NextSeq()}
 	if c.Root, err = l.tree.Load().RootAt(c.Size, l); err != nil {
 		return c, err
 	}

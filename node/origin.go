@@ -2,10 +2,10 @@ package node
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/sign"
 )
 
 // chooseOrigin has a new directory note the origin of a ledger, unless it follows from the ledger's id. Older programs would give the
@@ -22,7 +22,7 @@ func (n *Node) chooseOrigin(id *identity.Record, origin string) {
 func (n *Node) checkOrigin() error {
 	want, is := n.opts.Ledger.Origin, n.ledger.Origin()
 	unknown := n.ledger.Signing() == nil && len(n.identity.Founding) == 0
-	if want == "" || want == is || strings.HasPrefix(want, is+"/") || unknown {
+	if want == "" || sign.Descends(is, want) || unknown {
 		return nil
 	}
 	return &RefusedError{Dir: n.opts.Dir, Reason: fmt.Sprintf("its ledger has the origin %q for good, and the configuration says %q; use "+

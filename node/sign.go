@@ -103,15 +103,6 @@ func (n *Node) BeginCovering(size uint64, deadline time.Time) *signer.Pending {
 	return n.signer.Begin(size, deadline)
 }
 
-// SignedAt returns the signed checkpoint of exactly the ledger's first size entries, for the archive. Errors: those of Covering, and of
-// reading the tree.
-func (n *Node) SignedAt(ctx context.Context, size uint64) (string, error) {
-	if err := n.canSign(); err != nil {
-		return "", err
-	}
-	return n.signer.At(ctx, size)
-}
-
 // SigningStatus says how this node sees the ledger's signatures. It waits for nothing.
 func (n *Node) SigningStatus() member.SigningStatus { return n.signer.Status() }
 

@@ -33,7 +33,7 @@ func TestSignedAlone(t *testing.T) {
 	if c, err := sign.Open(signed.Note, stored[0].Verifier()); err != nil || c != signed.Checkpoint {
 		t.Errorf("%+v, %v", c, err)
 	}
-	text, err := n.SignedAt(ctx, 2)
+	text, err := n.signer.ForArchive(ctx, 2)
 	if err != nil {
 		t.Fatal(err)
 	}

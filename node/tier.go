@@ -29,6 +29,7 @@ func (n *Node) openTier() {
 		NumberedNames:  func() bool { return n.status.Load().Members.Level >= levelSegmentNames },
 		RestoredFrom:   n.restoredFrom,
 		MayTakeOver:    n.inherits,
+		Checkpoint:     func(ctx context.Context, size uint64) (string, error) { return n.signer.ForArchive(ctx, size) },
 		WakeRaftLoop:   func() { wake(n.wake) },
 		Send:           func(to uint64, payload []byte) bool { return n.net().SendRequest(to, payload) },
 		Incarnation:    func() uint64 { return n.forwards.life },

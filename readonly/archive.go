@@ -193,8 +193,6 @@ func (e *edition) continues(before *edition) error {
 	switch {
 	case e.Identity != before.Identity:
 		return contradiction("it is of ledger %s, %s was served", e.Identity.LedgerID, before.Identity.LedgerID)
-	case now.Origin != old.Origin:
-		return contradiction("its checkpoint is of %q, that of %q was served", now.Origin, old.Origin)
 	case now.Size < old.Size:
 		return contradiction("it has %d entries, %d were served", now.Size, old.Size)
 	}

@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	"golang.org/x/mod/sumdb/note"
-
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // ErrKey says that a text is no key. What it says is in no message, since it may be a private one.
@@ -85,22 +83,3 @@ func (k *Key) GoString() string { return k.verifier }
 
 // LogValue is the public key, too.
 func (k *Key) LogValue() slog.Value { return slog.StringValue(k.verifier) }
-
-// CheckOrigin says why a text cannot be the origin of a ledger: it names the ledger in every checkpoint, and its keys.
-func CheckOrigin(origin string) error {
-	switch {
-	case origin == "":
-		return errors.New("an origin is not empty")
-	case len(origin) > MaxOriginBytes:
-		return fmt.Errorf("an origin has at most %d bytes, and this one %d", MaxOriginBytes, len(origin))
-	case strings.Contains(origin, "+"):
-		return fmt.Errorf("the origin %q has a +, which separates the parts of a key", origin)
-	case len(strings.Fields(origin)) != 1 || strings.TrimSpace(origin) != origin:
-		return fmt.Errorf("the origin %q has a space; it is one word, like example.com/ledger", origin)
-	}
-	c := tlog.Checkpoint{Origin: origin}
-	if _, err := c.Text(); err != nil {
-		return fmt.Errorf("the origin %q has a character that no line of text has", origin)
-	}
-	return nil
-}

@@ -2,7 +2,6 @@ package signer
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/command"
@@ -137,11 +136,7 @@ func (d *Daemon) nextOrigin(state *sign.State) string {
 	} else if d.host.ClusterID == d.host.LedgerID {
 		return origin
 	}
-	own := "/" + d.host.ClusterID[:min(8, len(d.host.ClusterID))]
-	for len(origin)+len(own) > sign.MaxOriginBytes && strings.Contains(origin, "/") {
-		origin = origin[:strings.LastIndexByte(origin, '/')]
-	}
-	return origin[:min(len(origin), sign.MaxOriginBytes-len(own))] + own
+	return sign.NextOrigin(d.host.Ledger().Origin(), origin, d.host.ClusterID)
 }
 
 // change returns the change that begins with a key of this node, and that key; nil when it has none to begin with.

@@ -133,7 +133,12 @@ func (d *Daemon) Covering(ctx context.Context, size uint64) (sign.Signed, error)
 		return s, nil
 	}
 	deadline, _ := ctx.Deadline()
-	p := d.Begin(size, deadline)
+	return d.Begin(size, deadline).wait(ctx)
+}
+
+// wait waits for the outcome.
+func (p *Pending) wait(ctx context.Context) (sign.Signed, error) {
+	d := p.d
 	var late <-chan time.Time
 	for {
 		news := d.waiting.news()

@@ -2,10 +2,12 @@ package signer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
 
+	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -36,9 +38,41 @@ func (d *Daemon) prefix(state *sign.State, size uint64) (tlog.Checkpoint, error)
 	return tlog.Checkpoint{Origin: state.Origin, Size: size, Root: root}, nil
 }
 
-// At returns the signed checkpoint of exactly the ledger's first size entries. Errors: those of Covering, and of reading the tree.
-func (d *Daemon) At(ctx context.Context, size uint64) (string, error) {
-	signed, err := d.Covering(ctx, size)
+// archivePatience is how long a publication waits for its signature.
+const archivePatience = 5 * time.Second
+
+// ForArchive returns the checkpoint of exactly the ledger's first size entries. It is unsigned when no signature comes in time: the copy
+// of the data does not wait for a key that may be lost. Errors: those of reading the tree, and the context's.
+func (d *Daemon) ForArchive(ctx context.Context, size uint64) (string, error) {
+	l := d.host.Ledger()
+	for began := d.host.Now(); l.Signing() != nil; {
+		note, err := d.at(ctx, size)
+		if !errors.Is(err, sign.ErrNoSigner) && !errors.As(err, new(*member.Unavailable)) {
+			return note, err
+		}
+		if d.host.Manual || d.host.Now().Sub(began) > archivePatience {
+			d.host.Logger.Warn("the archive gets a checkpoint without a signature; later ones are signed once somebody can sign", "entries", size,
+				"reason", err)
+			break
+		}
+		select {
+		case <-time.After(d.host.Heartbeat):
+		case <-ctx.Done():
+			return "", ctx.Err()
+		}
+	}
+	return l.Checkpoint(size)
+}
+
+// at returns the signed checkpoint of exactly the ledger's first size entries. Errors: those of Covering, and of reading the tree.
+func (d *Daemon) at(ctx context.Context, size uint64) (string, error) {
+	p := d.Begin(size, time.Time{})
+	signed, err, done := p.Outcome()
+	if !done && d.host.Manual {
+		err = sign.ErrNoSigner
+	} else if !done {
+		signed, err = p.wait(ctx)
+	}
 	if err != nil || signed.Size == size {
 		return signed.Note, err
 	}

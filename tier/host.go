@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"context"
 	"log/slog"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 )
 
 // Host is what a Daemon and a Scrubber need of their node. Any goroutine may call its functions. They do not block, except
-// Repairing, which may write the manifest.
+// Repairing, which may write the manifest, and Checkpoint, which may wait for a signature.
 type Host struct {
 	NodeID              uint64
 	ClusterID, LedgerID string
@@ -39,6 +40,9 @@ type Host struct {
 	// RestoredFrom says whether this ledger was restored from this publication. MayTakeOver says whether this cluster may
 	// take over the archive whose newest publication this is.
 	RestoredFrom, MayTakeOver func(*archive.Latest) bool
+
+	// Checkpoint returns the checkpoint of the ledger's first size entries, signed unless nobody can sign.
+	Checkpoint func(ctx context.Context, size uint64) (string, error)
 
 	// WakeRaftLoop has the raft loop read Daemon.Wants.
 	WakeRaftLoop func()

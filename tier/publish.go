@@ -105,7 +105,7 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 	if state == nil || err != nil {
 		return was, candidate, err
 	}
-	note, err := t.host.Ledger().Checkpoint(state.TreeSize)
+	note, err := t.host.Checkpoint(ctx, state.TreeSize)
 	if err != nil {
 		return was, candidate, err
 	}
