@@ -50,7 +50,7 @@ var floors = map[string]struct {
 	"member":  {3, []string{"merkle", "objstore"}},
 	"witness": {3, []string{"merkle", "metricset", "sign"}},
 
-	"ledger":    {4, []string{"access", "command", "idempotency", "partition", "sign", "memtable", "sstable", "segfile", "tlog", "manifest", "merkle", "vfs", "metricset", "ratelimit", "wire"}},
+	"ledger":    {4, []string{"access", "command", "idempotency", "partition", "sign", "memtable", "sstable", "segfile", "tlog", "manifest", "merkle", "vfs", "metricset", "ratelimit"}},
 	"config":    {4, []string{"sign"}},
 	"transport": {4, []string{"raft"}},
 	"catchup":   {5, []string{"member", "raft", "ledger", "manifest", "merkle", "metricset", "ratelimit", "vfs", "wire"}},
@@ -67,7 +67,7 @@ var floors = map[string]struct {
 	"fsck":               {7, []string{"access", "command", "founding", "idempotency", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs"}},
 	"readonly":           {7, []string{"access", "ledger", "archive", "objstore", "sign", "tier", "tlog", "merkle", "vfs", "metricset", "member"}},
 	"cmd/scribe-node":    {8, []string{"access", "tier", "archive", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},
-	"cmd/scribe":         {8, []string{"access", "command", "archive", "audit", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "idempotency", "identity", "ledger", "manifest", "merkle", "raft", "readonly", "recovery", "segfile", "sstable", "objstore", "objstore/open", "tlog", "vfs", "wal", "witness"}},
+	"cmd/scribe":         {8, []string{"access", "command", "archive", "audit", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "idempotency", "identity", "ledger", "manifest", "merkle", "raft", "readonly", "recovery", "segfile", "sign", "sstable", "objstore", "objstore/open", "tlog", "vfs", "wal", "witness"}},
 	"cmd/scribe-demo":    {8, []string{"client"}},
 	"cmd/scribe-cluster": {8, []string{"certs", "client", "config", "keyfile", "sign", "vfs"}},
 }

@@ -23,6 +23,7 @@ const (
 	CodeIdempotencyMismatch Code = "idempotency_mismatch"
 	CodeAccessKeyNotFound   Code = "access_key_not_found"
 	CodeAccessKeyConflict   Code = "access_key_conflict"
+	CodeSigningKeyConflict  Code = "signing_key_conflict"
 	CodeOverloaded          Code = "overloaded"
 	CodeNoLeader            Code = "no_leader"
 	CodeNotReady            Code = "not_ready"

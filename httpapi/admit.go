@@ -147,3 +147,11 @@ func (c *call) writable(key []byte) error {
 
 // readsValues says whether lists may show values to who asks.
 func (c *call) readsValues() bool { return c.who == nil || c.who.May(access.Read) }
+
+// principal is the name of who asks; empty in an open ledger.
+func (c *call) principal() string {
+	if c.who == nil {
+		return ""
+	}
+	return c.who.Name
+}

@@ -133,6 +133,8 @@ func (a *API) routes() {
 	}
 	get("/checkpoint", classCheckpoint, (*call).checkpoint)
 	get("/checkpoint/key", classCheckpoint, (*call).checkpointKey)
+	get("/checkpoint/key/changes", classCheckpoint, (*call).keyChanges)
+	a.add("/v1/admin/signing/rotate", &route{class: classAdmin, method: http.MethodPost, handler: (*call).rotateSigningKey, writes: true})
 	get("/tile/*tile", classTile, (*call).tile)
 	get("/health", classHealth, (*call).health)
 	get("/livez", classHealth, (*call).livez)

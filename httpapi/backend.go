@@ -26,6 +26,9 @@ type Backend interface {
 	// Covering returns the signed checkpoint that is shown once it covers so many entries, and has one signed if need be. Errors:
 	// sign.ErrNoSigner while nobody can sign, *member.Unavailable.
 	Covering(ctx context.Context, size uint64) (sign.Signed, error)
+	// ReplaceKey gives the ledger a new key to sign with. Errors: *member.KeyElsewhereError, *member.ChangeError, sign.ErrNoSigner (nothing
+	// was changed for any of these), and *member.Unavailable.
+	ReplaceKey(ctx context.Context, principal string, r member.KeyReplacement) (member.ReplacedKey, error)
 	// Provable prepares proofs of absence, which know of sealed entries only. It returns once they are as of the ledger's first size
 	// entries at least, and know the newest versions of the keys in [start, end); a nil end is no bound. What is missing is sealed.
 	// Errors: *member.Unavailable.
@@ -102,6 +105,8 @@ type Reader interface {
 	AppendBundle(dst []byte, index uint64, width int) ([]byte, error)
 	// Signing is what is known of the ledger's signatures; nil while it has no key.
 	Signing() *sign.State
+	// KeyChanges returns the signed notes of the changes of those keys, the oldest first.
+	KeyChanges() ([]string, error)
 	// ProveLatest proves which version of a key is the newest in the segments that are recorded and installed here, or that it has none.
 	// ProveRange proves that of a range of keys. ledger.ErrUnrecorded, merkle.ErrRange.
 	ProveLatest(key []byte, cover ledger.Cover) (*ledger.LatestProof, error)

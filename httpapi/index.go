@@ -47,6 +47,8 @@ func (c *call) index() error {
 		"consistency": "/v1/proof/consistency",
 		"latest":      "/v1/proof/latest/{key}",
 		"complete":    "/v1/proof/range",
+		"checkpoint":  "/checkpoint",
+		"tiles":       "/tile/{level}/{index}",
 		"manifest":    "/v1/manifest",
 		"segments":    "/v1/segments",
 		"seal":        "/v1/admin/seal",

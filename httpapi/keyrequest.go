@@ -20,15 +20,20 @@ type keyRequest struct {
 // maxKeyBody bounds the body: all prefixes that a key may have, with every byte escaped.
 const maxKeyBody = 16<<10 + 6*access.MaxPrefixes*access.MaxPrefixBytes
 
-// readKeyRequest reads the body for a new key or, with made unset, for a rotation, which needs none.
-func (c *call) readKeyRequest(made bool) (*keyRequest, error) {
+// readKeyBody reads the JSON body of a request about a key.
+func (c *call) readKeyBody() ([]byte, error) {
 	if err := checkJSONType(c.r.Header.Get("Content-Type")); err != nil {
 		c.unread = true
 		return nil, err
 	}
-	body, err := c.readBody(maxKeyBody, func() *problem {
+	return c.readBody(maxKeyBody, func() *problem {
 		return badRequest("the body that asks for a key has at most " + strconv.Itoa(maxKeyBody) + " bytes")
 	})
+}
+
+// readKeyRequest reads the body for a new key or, with made unset, for a rotation, which needs none.
+func (c *call) readKeyRequest(made bool) (*keyRequest, error) {
+	body, err := c.readKeyBody()
 	if err != nil {
 		return nil, err
 	}
@@ -41,6 +46,11 @@ func (c *call) readKeyRequest(made bool) (*keyRequest, error) {
 
 // decode reads the body, as strictly as a batch is read: a prefix under a misspelled name would be left out, and open the whole ledger.
 func (r *keyRequest) decode(body []byte, made bool) error {
+	return decodeObject(body, func(s *jsonScanner, name string) (bool, error) { return r.member(s, name, made) })
+}
+
+// decodeObject reads a body that is one object, in which member knows every name and none stands twice.
+func decodeObject(body []byte, member func(s *jsonScanner, name string) (known bool, err error)) error {
 	s := &jsonScanner{b: body}
 	seen := make(map[string]bool)
 	err := s.object(func(raw []byte) (err error) {
@@ -49,7 +59,7 @@ func (r *keyRequest) decode(body []byte, made bool) error {
 			return s.errorf("the name %q stands twice", name[:min(len(name), 40)])
 		}
 		seen[name] = true
-		if known, err := r.member(s, name, made); err != nil || known {
+		if known, err := member(s, name); err != nil || known {
 			return err
 		}
 		return s.unknown(raw)
@@ -78,11 +88,7 @@ func (r *keyRequest) member(s *jsonScanner, name string, made bool) (known bool,
 			}
 		}
 	case name == "overlap" && !made:
-		if text, err = s.text(); err == nil {
-			if r.overlap, err = time.ParseDuration(text); err != nil || r.overlap < 0 {
-				err = s.errorf("overlap is how long the key before goes on, such as 24h, 90m or 0s")
-			}
-		}
+		r.overlap, err = scanOverlap(s)
 	case !made:
 		return false, nil
 	case name == "name":
@@ -123,4 +129,17 @@ func (r *keyRequest) member(s *jsonScanner, name string, made bool) (known bool,
 		return false, nil
 	}
 	return true, err
+}
+
+// scanOverlap reads how long an old key goes on beside a new one.
+func scanOverlap(s *jsonScanner) (time.Duration, error) {
+	text, err := s.text()
+	if err != nil {
+		return 0, err
+	}
+	overlap, err := time.ParseDuration(text)
+	if err != nil || overlap < 0 {
+		return 0, s.errorf("overlap is how long the key before goes on, such as 24h, 90m or 0s")
+	}
+	return overlap, nil
 }

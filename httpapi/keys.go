@@ -158,11 +158,7 @@ var errHolds = errors.New("the keys are as they were asked to be")
 func (c *call) changeKeys(change func(*access.Table) (access.Change, error)) error {
 	wait := c.patience()
 	defer wait.end()
-	principal := ""
-	if c.who != nil {
-		principal = c.who.Name
-	}
-	err := c.backend.ChangeKeys(wait, principal, func(keys *access.Table) (access.Change, error) {
+	err := c.backend.ChangeKeys(wait, c.principal(), func(keys *access.Table) (access.Change, error) {
 		if _, err := c.judge(keys); err != nil {
 			return access.Change{}, err
 		}

@@ -54,6 +54,8 @@ var outsiders = []struct{ request, body, in string }{
 	{"GET /v1/proof/range?prefix=own/", "", "reader writer auditor admin"},
 	{"GET /checkpoint", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /checkpoint/key", "", everybody},
+	{"GET /checkpoint/key/changes", "", "reader reader-own writer writer-own auditor auditor-own admin"},
+	{"POST /v1/admin/signing/rotate", "", "admin"},
 	{"GET /tile/0/000.p/1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /tile/9/000", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /tile/entries/000.p/1", "", "reader writer auditor admin"},

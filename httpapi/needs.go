@@ -51,8 +51,10 @@ func routeNeeds() map[string][]access.Need {
 		"POST /v1/admin/keys":              {access.Administer},
 		"DELETE /v1/admin/keys/:name":      {access.Administer},
 		"POST /v1/admin/keys/:name/rotate": {access.Administer},
+		"POST /v1/admin/signing/rotate":    {access.Administer},
 
-		"GET /checkpoint/key": {access.Nothing},
+		"GET /checkpoint/key":         {access.Nothing},
+		"GET /checkpoint/key/changes": {access.Inspect},
 
 		"GET /health": {access.Nothing}, // this and /readyz tell operators more
 		"GET /readyz": {access.Nothing},

@@ -40,6 +40,7 @@ const (
 	codeForbidden        = "forbidden"
 	codeKeyUnknown       = "access_key_not_found"
 	codeKeyConflict      = "access_key_conflict"
+	codeSigningConflict  = "signing_key_conflict"
 	codeRateLimited      = "rate_limited"
 	codeOverloaded       = string(member.Overloaded)
 	codeNoLeader         = string(member.NoLeader)
@@ -260,6 +261,8 @@ func (p *problem) title() string {
 		return "There is no such access key"
 	case codeKeyConflict:
 		return "The access keys do not allow it"
+	case codeSigningConflict:
+		return "The ledger's key cannot be replaced so"
 	case codeForbidden:
 		return "The key is not enough for this"
 	case codeNoColdTier:

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/mod/sumdb/note"
-
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -60,7 +58,7 @@ func Read(fsys vfs.FS, name string) ([]*sign.Key, error) {
 		}
 		key, err := sign.ParseKey(line)
 		switch {
-		case err != nil && isPublic(line):
+		case err != nil && sign.IsVerifier(line):
 			return nil, wrong("holds a public key; the private one, which signs, begins with PRIVATE+KEY+")
 		case err != nil:
 			return nil, wrong("must hold a private key of a ledger, which is one line that begins with PRIVATE+KEY+, and nothing else")
@@ -73,11 +71,6 @@ func Read(fsys vfs.FS, name string) ([]*sign.Key, error) {
 		return nil, wrong("is empty, and must hold a private key")
 	}
 	return keys, nil
-}
-
-func isPublic(text string) bool {
-	_, err := note.NewVerifier(text)
-	return err == nil
 }
 
 // reason is an error without the path, which is said already.

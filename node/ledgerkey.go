@@ -16,8 +16,8 @@ import (
 func (n *Node) UseKeys(read func(had []*sign.Key) []*sign.Key) { n.signer.Use(read) }
 
 // ReplaceKey gives the ledger a new key to sign checkpoints with, and returns once that is an entry of the ledger, and applied here.
-// Errors: *member.KeyElsewhereError, *member.ChangeError, sign.ErrNoSigner for a ledger without a key, ledger.ErrAnonymous, what storing the
-// new key met, and *Unavailable.
+// Errors: *member.KeyElsewhereError, *member.ChangeError, sign.ErrNoSigner for a ledger without a key, ledger.ErrAnonymous,
+// *Unavailable.
 func (n *Node) ReplaceKey(ctx context.Context, principal string, r member.KeyReplacement) (out member.ReplacedKey, err error) {
 	if err := n.awaitLevel(ctx, identity.LevelSigned); err != nil {
 		return out, err

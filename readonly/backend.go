@@ -154,6 +154,11 @@ func (a *Archive) AppendBundle(dst []byte, index uint64, width int) ([]byte, err
 // Signing is what was known of the ledger's signatures, with what is published for the newest checkpoint if that is signed.
 func (a *Archive) Signing() *sign.State { return a.current.Load().signing }
 
+// KeyChanges is Ledger.KeyChanges.
+func (a *Archive) KeyChanges() ([]string, error) {
+	return read(a, func(e *edition) ([]string, error) { return e.ledger.KeyChanges() })
+}
+
 // Covering returns the checkpoint that was published, whether it is signed or not.
 func (a *Archive) Covering(_ context.Context, size uint64) (sign.Signed, error) {
 	p := a.current.Load().published()
@@ -263,6 +268,11 @@ func (a *Archive) AwaitLeader(context.Context) {}
 // ChangeKeys is refused.
 func (a *Archive) ChangeKeys(context.Context, string, func(*access.Table) (access.Change, error)) error {
 	return refused(noWrites)
+}
+
+// ReplaceKey is refused.
+func (a *Archive) ReplaceKey(context.Context, string, member.KeyReplacement) (member.ReplacedKey, error) {
+	return member.ReplacedKey{}, refused(noWrites)
 }
 
 // Record is refused.

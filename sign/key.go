@@ -83,3 +83,9 @@ func (k *Key) GoString() string { return k.verifier }
 
 // LogValue is the public key, too.
 func (k *Key) LogValue() slog.Value { return slog.StringValue(k.verifier) }
+
+// IsVerifier says whether a text is a public key, as Key.Verifier returns one.
+func IsVerifier(text string) bool {
+	_, err := note.NewVerifier(text)
+	return err == nil
+}

@@ -12,7 +12,7 @@ import (
 
 // Replace returns the change by which a new key takes the place of the ledger's, signed by the new one and, unless they are lost, by
 // those before: who trusts one of them can follow. The new key is stored by then; key is that of an earlier call, nil for none yet.
-// Errors: sign.ErrNoSigner for a ledger without a key, *member.KeyElsewhereError, *member.ChangeError, and those of Options.Store.
+// Errors: sign.ErrNoSigner for a ledger without a key, *member.KeyElsewhereError, *member.ChangeError, *member.Unavailable.
 func (d *Daemon) Replace(ctx context.Context, r member.KeyReplacement, key *sign.Key) (*sign.Key, *sign.Change, string, error) {
 	state, now := d.host.Ledger().Signing(), d.host.Now()
 	if state == nil || state.Inherited(d.host.ClusterID) {
@@ -91,10 +91,13 @@ func (d *Daemon) newKey(state *sign.State, public string, made *sign.Key, now ti
 		return nil, refuse("this node cannot keep a new key")
 	}
 	key, err := sign.NewKey(state.Origin, d.host.Random)
-	if err == nil {
-		err = d.addKey(key)
+	if err != nil {
+		return nil, err
 	}
-	return key, err
+	if err := d.addKey(key); err != nil {
+		return nil, &member.Unavailable{Reason: member.NotReady, Detail: "the ledger keeps its key, since a new one cannot be stored: " + err.Error()}
+	}
+	return key, nil
 }
 
 func (d *Daemon) addressOf(id uint64) string {

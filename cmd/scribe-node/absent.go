@@ -92,6 +92,12 @@ func (a *absent) ChangeKeys(context.Context, string, func(*access.Table) (access
 	return a.err()
 }
 
+func (a *absent) ReplaceKey(context.Context, string, member.KeyReplacement) (member.ReplacedKey, error) {
+	return member.ReplacedKey{}, a.err()
+}
+
+func (a *absent) KeyChanges() ([]string, error) { return nil, a.err() }
+
 func (a *absent) Record(context.Context, string, string, []byte) error { return a.err() }
 
 func (a *absent) Get([]byte, ledger.Selector) (*ledger.Entry, error) { return nil, a.err() }

@@ -123,7 +123,7 @@ what does not hold.`,
 	root.AddCommand(a.put(), a.get(), a.del(), a.history(), a.scan(), a.entries(), a.verify(), a.checkpoint(),
 		a.status(), a.members(), a.join(), a.leave(), a.promote(), a.transfer(),
 		a.compact(), a.tier(), a.scrub(), a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.certs(),
-		a.key(), a.login(), a.logout())
+		a.key(), a.signing(), a.login(), a.logout())
 	return root
 }
 

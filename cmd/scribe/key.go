@@ -119,18 +119,28 @@ the new one.`,
   scribe key rotate orders --overlap 0s --to orders.key`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVar(&overlap, "overlap", "24h", "how long the key before it goes on: a `TIME` such as 7d or 12h; 0s ends it at once")
+	cmd.Flags().StringVar(&overlap, "overlap", "24h", overlapUsage)
 	to.flag(cmd)
 	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		wait, ok := parseDays(overlap)
-		if !ok || wait < 0 {
-			return &usageError{"--overlap takes a time such as 7d, 12h or 0s, not " + strconv.Quote(overlap)}
+		wait, err := parseOverlap(overlap)
+		if err != nil {
+			return err
 		}
 		return a.handOut(to, func(secret string) (client.AccessKey, string, error) {
 			r, err := c.RotateKey(ctx, args[0], secret, wait)
 			return r.AccessKey, rights(r.AccessKey) + "; the one before ends " + when(r.PreviousExpires, "now"), err
 		})
 	})
+}
+
+const overlapUsage = "how long the key before it goes on: a `TIME` such as 7d or 12h; 0s ends it at once"
+
+func parseOverlap(text string) (time.Duration, error) {
+	overlap, ok := parseDays(text)
+	if !ok || overlap < 0 {
+		return 0, &usageError{"--overlap takes a time such as 7d, 12h or 0s, not " + strconv.Quote(text)}
+	}
+	return overlap, nil
 }
 
 func (a *app) keyRevoke() *cobra.Command {

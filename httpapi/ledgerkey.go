@@ -1,0 +1,100 @@
+package httpapi
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+// keyChanges answers /checkpoint/key/changes: the signed notes by which whoever trusts an old key finds the one of today.
+func (c *call) keyChanges() error {
+	q, err := parseQuery(c.rawQuery())
+	if err != nil {
+		return err
+	}
+	if err := c.barrier(&q); err != nil {
+		return err
+	}
+	changes, err := c.backend.KeyChanges()
+	if err != nil {
+		return err
+	}
+	c.w.Header()["Cache-Control"] = c.api.fixed.noCache
+	return c.sendValueJSON(http.StatusOK, struct {
+		Changes []string `json:"changes"`
+	}{list(changes)})
+}
+
+// rotateSigningKey answers POST /v1/admin/signing/rotate.
+func (c *call) rotateSigningKey() error {
+	body, err := c.readKeyBody()
+	if err != nil {
+		return err
+	}
+	r, err := decodeReplacement(body)
+	if err != nil {
+		return err
+	}
+	wait := c.patience()
+	defer wait.end()
+	done, err := c.backend.ReplaceKey(wait, c.principal(), r)
+	if err != nil {
+		return signingProblem(err)
+	}
+	c.about = done.Key
+	_, _ = c.covering(done.Seq) // the key is the ledger's, whether its first checkpoint comes in time or not
+	return c.sendValueJSON(http.StatusOK, struct {
+		Key             string    `json:"key"`
+		Seq             uint64    `json:"seq"`
+		PreviousExpires time.Time `json:"previous_expires"`
+	}{done.Key, done.Seq, done.PreviousUntil.UTC().Truncate(time.Second)})
+}
+
+// decodeReplacement reads the body of a rotation, which may be empty.
+func decodeReplacement(body []byte) (member.KeyReplacement, error) {
+	r := member.KeyReplacement{KeepOld: defaultOverlap}
+	if len(body) == 0 {
+		return r, nil
+	}
+	err := decodeObject(body, func(s *jsonScanner, name string) (known bool, err error) {
+		switch name {
+		case "overlap":
+			r.KeepOld, err = scanOverlap(s)
+		case "lost":
+			r.Lost, err = s.boolean()
+		case "key":
+			r.Key, err = scanVerifier(s, name)
+		case "replaces":
+			r.Replaces, err = scanVerifier(s, name)
+		default:
+			return false, nil
+		}
+		return true, err
+	})
+	return r, err
+}
+
+// scanVerifier reads a public key. Any other text stays out of the message, since it may be a private key.
+func scanVerifier(s *jsonScanner, name string) (string, error) {
+	text, err := s.text()
+	if text = strings.TrimSpace(text); err == nil && !sign.IsVerifier(text) {
+		err = s.errorf("%s is a public key, origin+hash+base64", name)
+	}
+	return text, err
+}
+
+// signingProblem is the answer to a rotation that was refused.
+func signingProblem(err error) error {
+	var refused *member.ChangeError
+	switch {
+	case errors.As(err, &refused) && refused.Problem == member.Conflict:
+		return &problem{status: http.StatusConflict, code: codeSigningConflict, detail: refused.Reason}
+	case errors.As(err, new(*member.KeyElsewhereError)), errors.Is(err, sign.ErrNoSigner):
+		return &problem{status: http.StatusConflict, code: codeSigningConflict, detail: err.Error()}
+	}
+	return err
+}

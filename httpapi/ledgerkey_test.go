@@ -1,0 +1,41 @@
+package httpapi
+
+import (
+	"context"
+	"crypto/rand"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+func (m *model) KeyChanges() ([]string, error) { return nil, nil }
+
+func (m *model) ReplaceKey(context.Context, string, member.KeyReplacement) (member.ReplacedKey, error) {
+	return member.ReplacedKey{}, &member.KeyElsewhereError{NodeID: 2, HTTPAddr: "10.0.0.2:8001"}
+}
+
+func TestDecodeReplacement(t *testing.T) {
+	key, err := sign.NewKey("example.com/ledger", rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for body, want := range map[string]member.KeyReplacement{
+		``:                             {KeepOld: 24 * time.Hour},
+		`{"overlap":"0s","lost":true}`: {Lost: true},
+		`{"overlap":"1h","key":"` + key.Verifier() + `\n"}`: {KeepOld: time.Hour, Key: key.Verifier()},
+		`{"replaces":"` + key.Verifier() + `"}`:             {KeepOld: 24 * time.Hour, Replaces: key.Verifier()},
+	} {
+		if got, err := decodeReplacement([]byte(body)); err != nil || got != want {
+			t.Errorf("%s is read as %+v: %v", body, got, err)
+		}
+	}
+	for _, body := range []string{`{"overlap":"-1h"}`, `{"Lost":true}`, `{"lost":true,"lost":false}`, `{} {}`, `[]`, `{"key":""}`,
+		`{"key":"` + key.Secret() + `"}`, `{"replaces":"` + key.Secret() + `"}`} {
+		if _, err := decodeReplacement([]byte(body)); err == nil || strings.Contains(err.Error(), "PRIVATE") {
+			t.Errorf("%s: %v", body, err)
+		}
+	}
+}
