@@ -22,9 +22,9 @@ type keyChange struct {
 	note string
 }
 
-// KeyChanges returns how the keys that sign for the ledger have changed since the first one, as signed notes, the oldest first
-// (sign.ParseChange). What clients have written there, while the ledger was open to everyone, is among them if it passes for a change: a
-// reader asks who has signed it.
+// KeyChanges returns how the keys that sign for the ledger have changed since the first one, as signed notes, the oldest entry first
+// (sign.ParseChange), and then that of its last restore. What clients have written there, while the ledger was open to everyone, is among
+// them if it passes for a change: a reader asks who has signed it.
 func (l *Ledger) KeyChanges() ([]string, error) {
 	own, open := command.SignersKey(l.Access().Prefix()), command.SignersKey("")
 	changes, err := l.keyChangesAt(own)
@@ -37,6 +37,9 @@ func (l *Ledger) KeyChanges() ([]string, error) {
 		return nil, err
 	}
 	slices.SortFunc(changes, func(a, b keyChange) int { return cmp.Compare(a.seq, b.seq) })
+	if s := l.Signing(); s != nil && s.Restored != "" {
+		changes = append(changes, keyChange{note: s.Restored})
+	}
 	out := make([]string, 0, len(changes))
 	for _, c := range changes[max(0, len(changes)-maxKeyChanges):] {
 		out = append(out, c.note)

@@ -47,8 +47,8 @@ func (a *applier) compareSigned(c *tlog.Checkpoint) error {
 	return nil
 }
 
-// applySigners applies a change of the keys that sign. The ledger's first keys append nothing, so that the first entry is a client's;
-// every later change is an entry.
+// applySigners applies a change of the keys that sign. A replacement that somebody has asked for is an entry. A cluster's first keys append
+// nothing: a new ledger is empty, and a restored one has just the keys and values that were published.
 func (a *applier) applySigners(s *command.Signers, now int64, res *Result) {
 	was, keys := a.l.signing.Load(), a.l.access.Load()
 	next, err := was.WithChange(s.Note)
@@ -60,12 +60,13 @@ func (a *applier) applySigners(s *command.Signers, now int64, res *Result) {
 		res.Err = fmt.Errorf("ledger: change of its keys: %w", err)
 		return
 	}
-	if was != nil && !was.Inherited(next.Cluster) && keys.Protected() && s.Principal == "" {
+	replaces := was != nil && !was.Inherited(next.Cluster)
+	if replaces && keys.Protected() && s.Principal == "" {
 		res.Err = ErrAnonymous // somebody has asked for it, while the ledger was open
 		return
 	}
 	res.Receipt = Receipt{FirstSeq: a.next, Time: now}
-	if was != nil {
+	if replaces {
 		res.Receipt.Count = 1
 		value := []byte(s.Note)
 		a.append(&Entry{Value: value, Record: tlog.Record{Op: tlog.OpPut, Seq: a.next, Time: now, Key: command.SignersKey(keys.Prefix()),

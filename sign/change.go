@@ -207,7 +207,10 @@ func (s *State) WithChange(text string) (*State, error) {
 	}
 	next := &State{Cluster: c.Cluster, Origin: c.Origin, First: cmp.Or(c.Former.Origin, c.Origin), Keys: c.Keys, Changes: c.After + 1}
 	if s != nil {
-		next.First = s.First
+		next.First, next.Restored = s.First, s.Restored
+	}
+	if c.Reason == Restored {
+		next.Restored = text
 	}
 	switch {
 	case s == nil && c.After != 0, s != nil && c.After != s.Changes:

@@ -16,7 +16,7 @@
 //     lack entries that were signed, so its State is inherited: it signs nothing until a Change of its own says under which
 //     origin it goes on.
 //   - States follow from the log alone, and never change; a command makes a new one. A nil *State is that of a ledger without a key.
-//   - Every later change of the keys is an entry of the ledger, and says in its value what has changed, signed by the keys before
+//   - Every replacement of the keys is an entry of the ledger, and says in its value what has changed, signed by the keys before
 //     unless these are lost. So who has one key of a ledger can find out the next one.
 //
 // The package is pure: no I/O, no clock. Randomness is handed in.

@@ -19,6 +19,8 @@ type State struct {
 	Changes uint64   // how often the keys were changed; the first ones count as 1
 	Newest  Signed   // the newest checkpoint that was signed
 	Shown   Signed   // the newest one that is published as the ledger's; it lags Newest where witnesses sign, too
+	// Restored is the note of the change by which the ledger went on after its last restore or recovery; empty for none.
+	Restored string
 }
 
 // Public is a public key of the ledger.
@@ -79,14 +81,15 @@ func (s *State) WithCheckpoint(text string, shown bool, size uint64, compare fun
 
 // stateText is how a State is stored, as JSON.
 type stateText struct {
-	Version uint8        `json:"version"` // 1
-	Cluster string       `json:"cluster"`
-	Origin  string       `json:"origin"`
-	First   string       `json:"first_origin,omitempty"` // empty for the same
-	Keys    []publicText `json:"keys"`
-	Changes uint64       `json:"changes"`
-	Newest  string       `json:"newest,omitempty"`
-	Shown   string       `json:"shown,omitempty"`
+	Version  uint8        `json:"version"` // 1
+	Cluster  string       `json:"cluster"`
+	Origin   string       `json:"origin"`
+	First    string       `json:"first_origin,omitempty"` // empty for the same
+	Keys     []publicText `json:"keys"`
+	Changes  uint64       `json:"changes"`
+	Newest   string       `json:"newest,omitempty"`
+	Shown    string       `json:"shown,omitempty"`
+	Restored string       `json:"restored,omitempty"`
 }
 
 type publicText struct {
@@ -101,7 +104,8 @@ func (s *State) Encode() string {
 	if s == nil {
 		return ""
 	}
-	t := stateText{Version: stateVersion, Cluster: s.Cluster, Origin: s.Origin, Changes: s.Changes, Newest: s.Newest.Note, Shown: s.Shown.Note}
+	t := stateText{Version: stateVersion, Cluster: s.Cluster, Origin: s.Origin, Changes: s.Changes, Newest: s.Newest.Note, Shown: s.Shown.Note,
+		Restored: s.Restored}
 	if s.First != s.Origin {
 		t.First = s.First
 	}
@@ -126,7 +130,7 @@ func Decode(text string) (*State, error) {
 	if err := d.Decode(&t); err != nil || t.Version != stateVersion {
 		return nil, fmt.Errorf("%w: the state of signatures, version %d", tlog.ErrMalformed, t.Version)
 	}
-	s := &State{Cluster: t.Cluster, Origin: t.Origin, First: cmp.Or(t.First, t.Origin), Changes: t.Changes}
+	s := &State{Cluster: t.Cluster, Origin: t.Origin, First: cmp.Or(t.First, t.Origin), Changes: t.Changes, Restored: t.Restored}
 	for _, k := range t.Keys {
 		s.Keys = append(s.Keys, Public(k))
 	}
@@ -152,5 +156,5 @@ func Decode(text string) (*State, error) {
 // Equal says whether two states are the same.
 func (s *State) Equal(t *State) bool {
 	return s == t || s != nil && t != nil && s.Cluster == t.Cluster && s.Origin == t.Origin && s.First == t.First && s.Changes == t.Changes &&
-		slices.Equal(s.Keys, t.Keys) && s.Newest == t.Newest && s.Shown == t.Shown
+		slices.Equal(s.Keys, t.Keys) && s.Newest == t.Newest && s.Shown == t.Shown && s.Restored == t.Restored
 }
