@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/command"
-	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -19,9 +18,6 @@ func (n *Node) UseKeys(read func(had []*sign.Key) []*sign.Key) { n.signer.Use(re
 // Errors: *member.KeyElsewhereError, *member.ChangeError, sign.ErrNoSigner for a ledger without a key, ledger.ErrAnonymous,
 // *Unavailable.
 func (n *Node) ReplaceKey(ctx context.Context, principal string, r member.KeyReplacement) (out member.ReplacedKey, err error) {
-	if err := n.awaitLevel(ctx, identity.LevelSigned); err != nil {
-		return out, err
-	}
 	var key *sign.Key
 	for {
 		if err := n.Barrier(ctx); err != nil {

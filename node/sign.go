@@ -27,6 +27,7 @@ func (n *Node) openSigner() {
 		Ledger:      func() *ledger.Ledger { return n.ledger },
 		Status:      n.status.Load,
 		AppliedTerm: n.applier.term.Load,
+		Published:   n.published,
 		Propose:     n.proposeSigned,
 		Send:        func(to uint64, payload []byte) bool { return n.net().SendRequest(to, payload) },
 		SendSecret:  n.sendSecret,

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // openTier makes the daemon and the scrubber. The ledger, which reads through the daemon's store, is opened after them.
@@ -61,6 +63,18 @@ func (n *Node) restoredFrom(now *archive.Latest) bool {
 // or its members were of the cluster that owns it.
 func (n *Node) inherits(now *archive.Latest) bool {
 	return n.restoredFrom(now) || slices.Contains(n.identity.Former(), now.Owner.Cluster)
+}
+
+// published reads size and root of what the ledger's archive has; the zero checkpoint for none.
+func (n *Node) published(ctx context.Context) (c tlog.Checkpoint, err error) {
+	if n.opts.Tier == nil {
+		return c, nil
+	}
+	latest, err := archive.ReadLatest(ctx, n.opts.Tier.Store)
+	if errors.Is(err, archive.ErrNothingPublished) || err == nil && latest.LedgerID != n.LedgerID() {
+		return c, nil
+	}
+	return tlog.Checkpoint{Size: latest.TreeSize, Root: latest.Root}, err
 }
 
 // runTier is the tier daemon.

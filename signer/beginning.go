@@ -29,7 +29,7 @@ type beginning struct {
 	since    time.Time // when this node began to lead in that term, and to ask the others
 	asked    time.Time
 	proposed time.Time
-	problem  string // what is wrong with Options.LastCheckpoint, as it was logged
+	verdict  verdict
 }
 
 // begin gets a ledger a key of this cluster's.
@@ -151,11 +151,14 @@ func (d *Daemon) change(state *sign.State) (*sign.Change, *sign.Key, error) {
 		if state != nil {
 			c.Former.Size = state.Newest.Size
 		}
-		switch key, err := d.goesOn(before); {
+		switch key, err := d.goesOn(state, before); {
 		case err != nil:
 			return nil, nil, err
 		case key != nil:
 			c.Origin, c.Former, c.Keys = before, sign.Former{}, []sign.Public{{Verifier: key.Verifier()}}
+			if state != nil {
+				c.Keys = state.Keys // one that was to end still does
+			}
 			return c, key, nil
 		}
 	}

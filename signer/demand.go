@@ -91,7 +91,7 @@ func (p *Pending) Outcome() (signed sign.Signed, err error, done bool) {
 	if size := l.NextSeq(); p.size > size {
 		return signed, fmt.Errorf("%w: %d of %d entries", merkle.ErrRange, p.size, size), true
 	}
-	now, t := p.d.host.Now(), p.d.trouble.Load()
+	now, t := p.d.host.Now(), p.d.troubled()
 	waited := now.Sub(p.began) >= p.d.opts.Patience
 	switch {
 	case t != nil && (waited || now.Sub(t.since) >= p.d.opts.Patience):

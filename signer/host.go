@@ -1,6 +1,7 @@
 package signer
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"time"
@@ -9,9 +10,10 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Host is what a Daemon needs of its node. Any goroutine may call its functions. They do not block.
+// Host is what a Daemon needs of its node. Any goroutine may call its functions. They do not block, except Published.
 type Host struct {
 	NodeID              uint64
 	ClusterID, LedgerID string
@@ -22,14 +24,14 @@ type Host struct {
 	// Manual says that the owner calls the steps, and that its clock stands still during a step.
 	Manual    bool
 	Heartbeat time.Duration
-	// AnswerTimeout is how long another member's answer is awaited.
-	AnswerTimeout time.Duration
-	Random        io.Reader // of private keys
+	Random    io.Reader // of private keys
 
 	Ledger func() *ledger.Ledger // not nil once a step is called
 	Status func() *raft.Status
 	// AppliedTerm is the term of the entry that was applied last.
 	AppliedTerm func() uint64
+	// Published reads size and root of what the ledger's archive has; the zero checkpoint for none.
+	Published func(context.Context) (tlog.Checkpoint, error)
 
 	// Propose has a command put into the log, by whoever leads. It may get lost; what became of it shows in the ledger.
 	Propose func(data []byte) error

@@ -17,6 +17,8 @@ type Options struct {
 	// LastCheckpoint is the newest signed checkpoint that is known outside of a ledger that was restored or recovered. With it, and a
 	// private key that has signed it, the ledger goes on under its origin, if all that it covers is there. Default: it gets a new one.
 	LastCheckpoint string
+	// Objection asks the witnesses whether LastCheckpoint is the newest that they know, and says who objects; empty for nobody.
+	Objection func(context.Context, sign.Signed) string
 
 	// Interval is the time between two signatures while entries come in. Default 800 ms.
 	Interval time.Duration

@@ -20,18 +20,42 @@ const (
 
 var reasons = [...]reason{reasonNoKey, reasonNoSigner, reasonNoQuorum, reasonWitness, reasonLate}
 
-// trouble says why nothing is signed now. It ends when a newer checkpoint is shown.
+// trouble says why nothing is signed now. It ends when a newer checkpoint is shown, and with its epoch.
 type trouble struct {
 	reason reason
 	detail string
 	since  time.Time // of the first trouble, if another one took its place
+	epoch  epoch
+}
+
+// epoch is what signing depends on. With a new leader, level or key a signature is worth waiting for again.
+type epoch struct {
+	term, leader, changes uint64
+	level                 uint16
+}
+
+func (d *Daemon) epoch() epoch {
+	st := d.host.Status()
+	e := epoch{term: st.Term, leader: st.Leader, level: st.Members.Level}
+	if state := d.host.Ledger().Signing(); state != nil {
+		e.changes = state.Changes
+	}
+	return e
+}
+
+// troubled returns why nothing is signed now; nil while all is well.
+func (d *Daemon) troubled() *trouble {
+	if t := d.trouble.Load(); t != nil && t.epoch == d.epoch() {
+		return t
+	}
+	return nil
 }
 
 func (t *trouble) err() error { return fmt.Errorf("%w: %s", sign.ErrNoSigner, t.detail) }
 
 // fail notes why nothing is signed. Callers wait for no longer than Options.Patience after the first trouble, and not at all from then on.
 func (d *Daemon) fail(why reason, detail string, since time.Time) {
-	if was := d.trouble.Load(); was != nil {
+	if was := d.troubled(); was != nil {
 		if was.reason == why && was.detail == detail && !since.Before(was.since) {
 			return
 		}
@@ -39,7 +63,7 @@ func (d *Daemon) fail(why reason, detail string, since time.Time) {
 			since = was.since
 		}
 	}
-	d.trouble.Store(&trouble{why, detail, since})
+	d.trouble.Store(&trouble{why, detail, since, d.epoch()})
 }
 
 // watch is what this node has seen of the signatures.
@@ -49,6 +73,7 @@ type watch struct {
 	changes uint64    // of the keys
 	since   time.Time // since when there are entries that none that is shown covers; zero while there are none
 	looked  time.Time
+	epoch   epoch
 	warned  bool // of the trouble
 	foreign bool // it was said that this node's own keys are none of the ledger's
 }
@@ -61,7 +86,10 @@ func (d *Daemon) look(state *sign.State, size uint64, now time.Time) {
 	w := &d.watch
 	stood := now.Sub(w.looked) > overdue/2 // the process did, or there was nothing to do
 	w.looked = now
-	if t := d.trouble.Load(); t != nil && !w.warned && !stood && now.Sub(t.since) > overdue {
+	if e := d.epoch(); e != w.epoch {
+		w.epoch, w.since = e, time.Time{}
+	}
+	if t := d.troubled(); t != nil && !w.warned && !stood && now.Sub(t.since) > overdue {
 		w.warned = true
 		d.host.Logger.Warn("checkpoints are not signed now; it is tried again, and all else goes on", "reason", t.detail)
 	}

@@ -15,6 +15,7 @@ import (
 // round is a leader's way to one signed checkpoint.
 type round struct {
 	term     uint64
+	changes  uint64 // of the keys that are to sign
 	c        tlog.Checkpoint
 	began    time.Time
 	asked    time.Time // when those who have not answered were asked last
@@ -31,7 +32,7 @@ const demandPause = 10 * time.Millisecond
 // lead has a checkpoint signed, if it is time to.
 func (d *Daemon) lead(state *sign.State, st *raft.Status, now time.Time) (worked bool) {
 	r := d.round
-	if r != nil && (r.term != st.Term || r.c.Origin != state.Origin || covers(state, r.c.Size)) {
+	if r != nil && (r.term != st.Term || r.changes != state.Changes || covers(state, r.c.Size)) {
 		r, d.round = nil, nil
 	}
 	if r != nil && now.Sub(r.began) > d.opts.Patience {
@@ -84,10 +85,14 @@ func (d *Daemon) due(state *sign.State, now time.Time) bool {
 	return true
 }
 
+// newRound begins a round; nil when the keys have changed since state.
 func (d *Daemon) newRound(state *sign.State, st *raft.Status, now time.Time) *round {
 	d.lastRound = now
-	r := &round{term: st.Term, began: now, c: tlog.Checkpoint{Origin: state.Origin}, roots: make(map[uint64]merkle.Hash)}
+	r := &round{term: st.Term, changes: state.Changes, began: now, c: tlog.Checkpoint{Origin: state.Origin}, roots: make(map[uint64]merkle.Hash)}
 	r.c.Size, r.c.Root = d.host.Ledger().Root()
+	if d.host.Ledger().Signing().Changes != r.changes {
+		return nil // the root may cover the change, which the new key has to sign
+	}
 	r.roots[d.host.NodeID] = r.c.Root
 	return r
 }

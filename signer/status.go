@@ -10,7 +10,7 @@ func (d *Daemon) Status() member.SigningStatus {
 	l := d.host.Ledger()
 	state := l.Signing()
 	out := member.SigningStatus{Entries: l.NextSeq()}
-	if t := d.trouble.Load(); t != nil && now.Sub(t.since) >= d.opts.Patience {
+	if t := d.troubled(); t != nil && now.Sub(t.since) >= d.opts.Patience {
 		out.Problem = t.detail
 	}
 	if state == nil {
@@ -18,7 +18,10 @@ func (d *Daemon) Status() member.SigningStatus {
 	}
 	own, _ := d.signers(state, now)
 	out.HasKey = len(own) > 0
-	out.Origin, out.Keys = state.Origin, state.Verifiers(now.UnixMicro())
+	out.Origin = state.Origin
+	if !state.Inherited(d.host.ClusterID) {
+		out.Keys = state.Verifiers(now.UnixMicro())
+	}
 	out.Signed, out.Shown = state.Newest.Size, state.Shown.Size
 	if at := d.signedAt.Load(); at != nil {
 		out.SignedAt = *at

@@ -1,0 +1,175 @@
+package e2e
+
+import (
+	"bytes"
+	"encoding/json"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"golang.org/x/mod/sumdb/note"
+)
+
+// ledgerKeys waits until the ledger has signed a checkpoint of all that this node has, and returns the keys that sign.
+func (s *scribe) ledgerKeys() []string {
+	s.t.Helper()
+	s.signedAll()
+	return strings.Fields(string(s.get("/checkpoint/key").want(200).body))
+}
+
+// signedAll waits for a signed checkpoint of all that this node has.
+func (s *scribe) signedAll() (text string) {
+	s.t.Helper()
+	eventually(s.t, func() string {
+		a := s.get("/checkpoint")
+		if text = string(a.body); a.status != 200 {
+			return text
+		}
+		if size, _ := checkpoint(s.t, text); size != s.status().TreeSize {
+			return "the checkpoint lags: " + text
+		}
+		return ""
+	})
+	return text
+}
+
+// signedBy returns those of the keys that have signed a note.
+func signedBy(text string, keys ...string) []string {
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		v, err := note.NewVerifier(key)
+		if err == nil {
+			_, err = note.Open([]byte(text), note.VerifierList(v))
+		}
+		return err != nil
+	})
+}
+
+// cli runs scribe, against this node unless it is to read a bucket, and returns its output; of a failure the message.
+func (s *scribe) cli(code int, args ...string) string {
+	s.t.Helper()
+	got, out, errs := run(s.t, []string{"SCRIBE_ENDPOINT=" + s.url("")}, "scribe", args...)
+	if got != code {
+		s.t.Fatalf("scribe %q: exit status %d, want %d\n%s%s", args, got, code, out, errs)
+	}
+	if code != 0 {
+		return errs
+	}
+	return strings.TrimSpace(out)
+}
+
+// keygen makes a key file, and returns it with the public key.
+func keygen(t *testing.T, origin string) (file, public string) {
+	t.Helper()
+	file = filepath.Join(t.TempDir(), "signing.key")
+	return file, (&scribe{t: t}).cli(0, "signing", "keygen", origin, file)
+}
+
+func (s *scribe) hasLedgerKey() bool {
+	var h struct {
+		Signing struct {
+			HasKey bool `json:"has_key"`
+		}
+	}
+	if err := json.Unmarshal(s.get("/health").body, &h); err != nil {
+		s.t.Fatal(err)
+	}
+	return h.Signing.HasKey
+}
+
+// TestNewLedgerKey: old and new key sign side by side, clients follow from the first key to the last, an old proof holds under the key
+// of its time, and no private key stands anywhere but in its file.
+func TestNewLedgerKey(t *testing.T) {
+	const origin = "example.com/ledger"
+	file, first := keygen(t, origin)
+	s := start(t, options{args: []string{"--signing-key-file", file, "--log-level", "trace"}})
+	s.awaitLine(first)
+	s.put("a", "one")
+	saved := filepath.Join(t.TempDir(), "a.tlog-proof")
+	s.signedAll()
+	s.cli(0, "verify", "a", "--key", first, "--save", saved)
+
+	second := s.cli(0, "signing", "rotate", "--overlap", "1d")
+	if both := []string{second, first}; !slices.Equal(s.ledgerKeys(), both) || !slices.Equal(signedBy(s.signedAll(), both...), both) {
+		t.Errorf("the keys are %q, and the checkpoint is %s", s.ledgerKeys(), s.signedAll())
+	}
+
+	next, third := keygen(t, origin)
+	if said := s.cli(1, "signing", "rotate", "--to", third); !strings.Contains(said, "signing.key_file") {
+		t.Errorf("a key that the node lacks: %s", said)
+	}
+	secret, err := os.ReadFile(next)
+	if err != nil {
+		t.Fatal(err)
+	}
+	change(t, file, func(b []byte) []byte { return append(b, secret...) })
+	s.signal(syscall.SIGHUP)
+	eventually(t, func() string {
+		if code, _, said := run(t, nil, "scribe", "signing", "rotate", "--to", third, "--overlap", "0s", "--endpoint", s.url("")); code != 0 {
+			return said
+		}
+		return ""
+	})
+	if got := signedBy(s.signedAll(), first, second, third); !slices.Equal(got, []string{third}) || !slices.Equal(s.ledgerKeys(), got) {
+		t.Errorf("%q sign, of the keys %q", got, s.ledgerKeys())
+	}
+	s.do("POST", "/v1/admin/signing/rotate", []byte(`{"replaces":"`+second+`"}`), "Content-Type", "application/json").
+		wantProblem(409, "signing_key_conflict")
+	s.cli(0, "verify", "a", "--key", first)
+	s.cli(0, "verify", "--proof", saved, "--key", first)
+	s.cli(5, "verify", "--proof", saved, "--key", third)
+
+	s.seal()
+	s.publish()
+	s.stop()
+	s.cli(0, "fsck", s.dir)
+	err = filepath.WalkDir(s.dir, func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() || d.Name() == "signing-key" {
+			return err
+		}
+		b, err := os.ReadFile(name)
+		if bytes.Contains(b, []byte("PRIVATE+KEY")) {
+			t.Errorf("%s has a private key", name)
+		}
+		return err
+	})
+	if err != nil || strings.Contains(s.log.String(), "PRIVATE+KEY") {
+		t.Errorf("a private key may be in the log: %v", err)
+	}
+}
+
+// TestLostLedgerKey: without TLS the key stays with one member, which signs for whoever leads. When that one is gone the others serve
+// all the same, until the operator starts a new key, to which no client follows by itself.
+func TestLostLedgerKey(t *testing.T) {
+	file, first := keygen(t, "example.com/ledger")
+	c := newCluster(t, clusterOptions{args: []string{"--signing-origin", "example.com/ledger"}})
+	holder, other := c.nodes[0], c.nodes[1]
+	holder.args = append(holder.args, "--signing-key-file", file)
+	c.startAll()
+	c.awaitReady(c.nodes...)
+	other.cli(0, "transfer", "2")
+	other.cli(0, "put", "a", "one")
+	if keys := other.ledgerKeys(); keys[0] != first || other.hasLedgerKey() || !holder.hasLedgerKey() {
+		t.Fatalf("the keys are %q; node 2 has a private one: %v", keys, other.hasLedgerKey())
+	}
+	eventually(t, func() string {
+		if said := other.cli(1, "signing", "rotate"); !strings.Contains(said, holder.addr) {
+			return said
+		}
+		return ""
+	})
+
+	holder.kill()
+	other.cli(0, "put", "a", "two")
+	other.cli(0, "verify", "a")
+	second := other.cli(0, "signing", "rotate", "--lost")
+	other.signedAll()
+	other.cli(0, "verify", "a", "--key", second)
+	other.cli(5, "verify", "a", "--key", first)
+	if changes := other.get("/checkpoint/key/changes").want(200).body; !bytes.Contains(changes, []byte("reason lost")) {
+		t.Errorf("the ledger does not say that its key was lost: %s", changes)
+	}
+}
