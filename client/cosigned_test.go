@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 )
@@ -32,6 +33,16 @@ func TestWitnessesAreAwaited(t *testing.T) {
 		}
 		if e, err := CheckPortable(r.Proof, k.Verifier()); err != nil || e.CheckPolicy(quorum(22), k.Verifier()) != nil {
 			t.Errorf("the receipt's proof does not meet the policy (%v):\n%s", err, r.Proof)
+		}
+	}
+}
+
+func TestPolicyIsAStep(t *testing.T) {
+	for _, policy := range []Policy{nil, quorum(1)} {
+		_, c, _ := signedFake(t, Options{Policy: policy})
+		e, err := c.Verify(t.Context(), "k1", VerifyOptions{})
+		if err != nil || slices.ContainsFunc(e.Steps, func(s Step) bool { return s.Name == "policy" }) != (policy != nil) {
+			t.Errorf("policy %v: %+v, %v", policy, e, err)
 		}
 	}
 }

@@ -36,11 +36,15 @@ func (c *Client) SetPolicy(p Policy) {
 	c.history.forget()
 }
 
+func (c *Client) currentPolicy() Policy {
+	c.signersMu.Lock()
+	defer c.signersMu.Unlock()
+	return c.policy
+}
+
 // checkPolicy checks a checkpoint that a trusted key has signed.
 func (c *Client) checkPolicy(note string, seen tlog.Checkpoint) error {
-	c.signersMu.Lock()
-	policy := c.policy
-	c.signersMu.Unlock()
+	policy := c.currentPolicy()
 	if policy == nil {
 		return nil
 	}

@@ -41,6 +41,9 @@ func (c *Client) settle(ctx context.Context, e *Evidence) error {
 		e.passed("signature", "by %s", strings.Join(trustedOf(note, c.Verifiers()), ", "))
 	}
 	e.Signed = c.checks()
+	if c.checks() && c.currentPolicy() != nil {
+		e.passed("policy", "the checkpoint meets it")
+	}
 	if e.Pinned = earlier.Origin != ""; e.Pinned {
 		e.passed("history", "of one history with the pinned checkpoint of %d entries, root %s", earlier.Size, earlier.Root)
 	} else {

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrUnsatisfied says that witnesses which a policy asks for have not signed a checkpoint.
-var ErrUnsatisfied = errors.New("witness: the policy's witnesses have not signed the checkpoint")
+var ErrUnsatisfied = errors.New("cosignatures are missing")
 
 // Policy says which logs are known, and whose cosignatures make a checkpoint of theirs count: a C2SP tlog-policy file.
 type Policy struct {
