@@ -63,7 +63,7 @@ var floors = map[string]struct {
 	"certs":              {7, nil},
 	"client":             {7, []string{"access", "merkle", "sign", "tlog"}},
 	"objstore/open":      {7, []string{"config", "objstore", "objstore/s3store", "vfs"}},
-	"audit":              {7, []string{"archive", "identity", "manifest", "merkle", "objstore", "segfile", "sign", "sstable", "tlog", "vfs"}},
+	"audit":              {7, []string{"access", "archive", "command", "identity", "manifest", "merkle", "objstore", "segfile", "sign", "sstable", "tlog", "vfs"}},
 	"fsck":               {7, []string{"access", "command", "founding", "idempotency", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs"}},
 	"readonly":           {7, []string{"access", "ledger", "archive", "objstore", "sign", "tier", "tlog", "merkle", "vfs", "metricset", "member"}},
 	"cmd/scribe-node":    {8, []string{"access", "tier", "archive", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},

@@ -2,8 +2,8 @@ package audit
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
@@ -16,88 +16,82 @@ type Source interface {
 	Name() string
 	// Checkpoint returns the newest signed checkpoint that it shows.
 	Checkpoint(ctx context.Context) (note string, err error)
+	// KeyChanges returns the ledger's statements of how its keys have changed (sign.Change), the oldest first.
+	KeyChanges(ctx context.Context) ([]string, error)
 }
 
-// accept reads a source's checkpoint, and holds it against the log's keys and the checkpoint that was seen before. It returns nil when
-// there is nothing to audit; r says why. A source that may lag may show an older checkpoint than before, and mean no harm.
+// accept reads a source's checkpoint, holds it against the log's keys and the checkpoint that was seen before, and remembers it: the log
+// is bound by what it has signed, whatever the entries turn out to be. It returns nil when there is nothing to audit; r says why. A source
+// that may lag may show an older checkpoint than before, and mean no harm.
 func (a *Auditor) accept(ctx context.Context, s Source, mayLag bool, r *Report) (*prefix, error) {
+	if len(a.state.Keys) == 0 {
+		return nil, ErrNoKey
+	}
 	note, err := s.Checkpoint(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r.Note, r.Before = note, a.state.Audited()
-	c, err := a.open(ctx, s, note)
-	if errors.Is(err, ErrNoKey) {
-		return nil, err
+	r.Note, r.Before, r.NoValues = note, a.state.Audited(), a.opts.NoValues
+	refuse := func(kind Kind, problem string) (*prefix, error) {
+		r.add(Finding{Kind: kind, File: s.Name(), Problem: problem})
+		return nil, nil
 	}
+	c, _, err := tlog.ParseCheckpoint(note)
 	if err != nil {
-		r.add(Finding{Kind: KindCheckpoint, File: s.Name(), Problem: err.Error()})
+		return refuse(KindCheckpoint, err.Error())
+	}
+	was := a.state.Checkpoint
+	if mayLag && c.Origin == was.Origin && c.Size < was.Size { // before the signature, which may be of a key that was retired since
+		r.Checkpoint, r.Behind = c, true
 		return nil, nil
 	}
-	r.Checkpoint = c
-	was := a.state.Checkpoint.Checkpoint
-	p := &prefix{tree: s, to: c, edge: a.state.edge()}
-	if was.Origin == "" {
-		return p, nil
-	}
-	fork := func(format string, args ...any) (*prefix, error) {
-		r.add(Finding{Kind: KindHistory, File: s.Name(), Problem: fmt.Sprintf(format, args...) + "; keep both checkpoints, they are the evidence"})
-		return nil, nil
-	}
-	switch {
-	case c.Origin != was.Origin:
-		return fork("it is the ledger %s, and the one that was audited is %s", c.Origin, was.Origin)
-	case c.Size == was.Size && c.Root != was.Root:
-		return fork("its %d entries have root %s, and had root %s when they were seen before", c.Size, c.Root, was.Root)
-	case c.Size < was.Size && mayLag:
-		r.Behind = true
-		return nil, nil
-	case c.Size < was.Size:
-		return fork("it has %d entries, and had %d when it was seen before: the others were taken back", c.Size, was.Size)
-	}
-	same, err := continues(ctx, p, was)
-	switch {
-	case isUnproven(err):
-		return fork("nothing shows that its %d entries continue the %d that were seen before: %v", c.Size, was.Size, err)
-	case err != nil:
+	keys, problem, err := signersOf(ctx, s, note, a.state.Keys)
+	if err != nil {
 		return nil, err
-	case !same:
-		return fork("the first %d of its %d entries are others than those that were seen before", was.Size, c.Size)
 	}
-	return p, nil
-}
-
-// continues says whether an earlier checkpoint is of a beginning of the entries that p leads to.
-func continues(ctx context.Context, p *prefix, was tlog.Checkpoint) (bool, error) {
-	if was.Size == 0 {
-		return was.Root == merkle.EmptyRoot(), nil
+	if problem != "" {
+		return refuse(KindCheckpoint, problem)
 	}
-	root, _, err := p.prove(ctx, was.Size)
-	return err == nil && root == was.Root, err
-}
-
-// Successor is a Source that knows how the ledger's keys have changed.
-type Successor interface {
-	// Successors returns the keys that the trusted ones have handed over to, on the way to those that have signed a checkpoint. It
-	// answers for that itself: they are trusted from then on.
-	Successors(ctx context.Context, trusted []string, note string) []string
-}
-
-// open checks who has signed a checkpoint.
-func (a *Auditor) open(ctx context.Context, s Source, note string) (tlog.Checkpoint, error) {
-	if len(a.state.Keys) == 0 {
-		return tlog.Checkpoint{}, ErrNoKey
-	}
-	c, err := sign.Open(note, a.state.Keys...)
-	if follow, ok := s.(Successor); ok && errors.Is(err, sign.ErrUnsigned) {
-		if keys := follow.Successors(ctx, a.state.Keys, note); len(keys) > 0 {
-			if c, err = sign.Open(note, keys...); err == nil {
-				a.state.Keys = keys
-			}
+	if a.opts.Policy != nil {
+		if err := a.opts.Policy(note, keys); err != nil {
+			return refuse(KindCheckpoint, err.Error())
 		}
 	}
-	if err == nil && a.opts.Policy != nil {
-		err = a.opts.Policy(note, a.state.Keys)
+	r.Checkpoint = c
+	p := &prefix{tree: s, to: c, edge: a.state.edge()}
+	if problem, err = contradiction(ctx, p, was.Checkpoint); err != nil {
+		return nil, err
 	}
-	return c, err
+	if problem != "" {
+		return refuse(KindHistory, problem+"; keep both checkpoints, they are the evidence")
+	}
+	if !slices.Equal(keys, a.state.Keys) {
+		r.NewKeys = keys
+	}
+	a.state.Keys, a.state.Checkpoint, a.state.Source = keys, sign.Signed{Checkpoint: c, Note: note}, s.Name()
+	return p, a.store()
+}
+
+// contradiction says why the checkpoint that p leads to does not continue an earlier one; it is empty when it does. The origin may be
+// another, as after a restore: only the caller can have given a key for it.
+func contradiction(ctx context.Context, p *prefix, was tlog.Checkpoint) (string, error) {
+	c := p.to
+	switch {
+	case c.Size == 0 && c.Root != merkle.EmptyRoot():
+		return fmt.Sprintf("it has no entries, and root %s", c.Root), nil
+	case was.Size == 0:
+		return "", nil
+	case c.Size == was.Size && c.Root != was.Root:
+		return fmt.Sprintf("its %d entries have root %s, and had root %s when they were seen before", c.Size, c.Root, was.Root), nil
+	case c.Size < was.Size:
+		return fmt.Sprintf("it has %d entries, and %d were seen before", c.Size, was.Size), nil
+	}
+	root, _, err := p.prove(ctx, was.Size)
+	switch {
+	case isUnproven(err):
+		return fmt.Sprintf("nothing shows that its %d entries continue the %d that were seen before: %v", c.Size, was.Size, err), nil
+	case err == nil && root != was.Root:
+		return fmt.Sprintf("the first %d of its %d entries are others than those that were seen before", was.Size, c.Size), nil
+	}
+	return "", err
 }

@@ -2,7 +2,9 @@ package audit
 
 import (
 	"context"
+	"errors"
 	"io"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/archive"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -42,6 +44,37 @@ func OpenBucket(ctx context.Context, store objstore.Store) (*Bucket, error) {
 	return b, nil
 }
 
+// maxPublications bounds how often one step begins anew with a newer publication.
+const maxPublications = 3
+
+// Archive is Copy of what is published in a store. A ledger deletes merged segments and partial tiles some time after it has published
+// others in their place, so a long audit may miss them: then it goes on with the newer publication.
+func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (*Report, error) {
+	b, err := OpenBucket(ctx, store)
+	if err != nil {
+		return nil, err
+	}
+	for n := 1; ; n++ {
+		r, err := a.Copy(ctx, b)
+		if err = errors.Join(err, b.Close()); err != nil || r.Clean() || n == maxPublications {
+			return r, err
+		}
+		was := b.published.Version
+		if b, err = OpenBucket(ctx, store); err != nil {
+			return r, nil // nothing excuses the findings
+		}
+		if b.published.Version == was || slices.ContainsFunc(r.Findings, b.stands) {
+			return r, b.Close()
+		}
+	}
+}
+
+// stands says that a finding in an older publication cannot come from what this one has replaced.
+func (b *Bucket) stands(f Finding) bool {
+	_, listed := b.objects[f.File]
+	return f.Kind != KindTree && (f.Kind != KindFile || listed)
+}
+
 // Close ends its reads.
 func (b *Bucket) Close() error { return b.ranges.Close() }
 
@@ -60,6 +93,11 @@ func (b *Bucket) Keys() []string {
 // Checkpoint implements Source.
 func (b *Bucket) Checkpoint(context.Context) (string, error) { return string(b.published.Note), nil }
 
+// KeyChanges implements Source.
+func (b *Bucket) KeyChanges(ctx context.Context) ([]string, error) {
+	return keyChangesIn(ctx, b, b.published.State)
+}
+
 // Segments implements Copy.
 func (b *Bucket) Segments() []Segment { return b.segments }
 
@@ -74,6 +112,9 @@ func (b *Bucket) readTile(ctx context.Context, t merkle.Tile) ([]merkle.Hash, er
 	err := objstore.Retry{}.Do(ctx, func(ctx context.Context) error {
 		return objstore.ReadAt(ctx, b.store, objstore.TileName(t), data, 0)
 	})
+	if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrRange) {
+		return nil, damagef(objstore.TileName(t), "the tile is missing, or too short")
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func TestManyFaults(t *testing.T) {
 		}
 		delete(changed, *f.Seq)
 	}
-	if len(changed) > 0 || saved != nil || r.More {
+	if len(changed) > 0 || saved.Audited() > 0 || r.More {
 		t.Errorf("not found: %v", changed)
 	}
 }
@@ -73,6 +73,9 @@ func TestArchiveFaults(t *testing.T) {
 		{"an edited tile of leaves", func(l *testLedger, _ vfs.FS) { l.edit(objstore.TileName(merkle.Tile{Index: 2, Width: 256}), 99) }, KindTree, "tile/0/002"},
 		{"the last tile of leaves", func(l *testLedger, _ vfs.FS) { l.edit(objstore.TileName(merkle.Tile{Index: 4, Width: 76}), 99) }, KindTree, "tile/0/004"},
 		{"an edited tile above", func(l *testLedger, _ vfs.FS) { l.edit(objstore.TileName(merkle.Tile{Level: 1, Width: 4}), 40) }, KindTree, "root"},
+		{"a missing tile", func(l *testLedger, _ vfs.FS) {
+			must(l.t, l.Store.Delete(l.t.Context(), objstore.TileName(merkle.Tile{Index: 2, Width: 256})))
+		}, KindTree, "tile/0/002"},
 		{"a checkpoint that nobody signed", func(l *testLedger, _ vfs.FS) {
 			name := objstore.CheckpointNameAt(1100)
 			text, _, _ := bytes.Cut(get(l.t, l.Store, name), []byte("\n\n"))
@@ -109,7 +112,7 @@ func TestArchiveFaults(t *testing.T) {
 				text += fmt.Sprintf("\n  %s: %v", r.Findings[i].Kind, &r.Findings[i])
 			}
 			t.Log(text)
-			if len(r.Findings) != 1 || r.Findings[0].Kind != c.kind || !strings.Contains(text, c.says) || saved != nil {
+			if len(r.Findings) != 1 || r.Findings[0].Kind != c.kind || !strings.Contains(text, c.says) || saved != nil && saved.Audited() > 0 {
 				t.Errorf("want %s with %q", c.kind, c.says)
 			}
 		})
@@ -138,6 +141,11 @@ func TestHistory(t *testing.T) {
 	r, _ := l.audit(second, Options{})
 	if len(r.Findings) != 1 || r.Findings[0].Kind != KindHistory {
 		t.Errorf("an older archive is put back: %+v", r.Findings)
+	}
+
+	second.Source = "a server"
+	if r, _ = l.audit(second, Options{}); !r.Clean() || !r.Behind {
+		t.Errorf("an archive lags the server: %+v", r)
 	}
 
 	// Another ledger that goes by the same name, with the same key.

@@ -2,14 +2,13 @@ package audit
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // Copy is a ledger in segment files: an archive, or the directory of a node. Nothing that it says is taken for granted.
@@ -29,6 +28,19 @@ type Segment struct {
 }
 
 func (s Segment) span() span { return span{s.First, s.Last} }
+
+// openTable opens a segment for reads that are made once.
+func openTable(ctx context.Context, c Copy, g Segment) (*sstable.Table, io.Closer, error) {
+	src, file, err := c.Open(ctx, g)
+	if err != nil {
+		return nil, nil, err
+	}
+	t, err := sstable.Open(src, sstable.Options{ResidentBytes: -1})
+	if err != nil {
+		return nil, nil, errors.Join(err, file.Close())
+	}
+	return t, file, nil
+}
 
 // copyAudit is one step through a Copy.
 type copyAudit struct {
@@ -52,9 +64,9 @@ type copyAudit struct {
 // that the audit could not be done.
 func (a *Auditor) Copy(ctx context.Context, c Copy) (*Report, error) {
 	r := &Report{}
-	p, err := a.accept(ctx, c, false, r)
+	p, err := a.accept(ctx, c, c.Name() != a.state.Source, r) // a copy lags the server, and never itself
 	if p == nil || err != nil {
-		return r, err
+		return r.ended(err)
 	}
 	s := &copyAudit{a: a, copy: c, p: p, r: r, sorted: make(map[span]merkle.Hash), settled: make(map[span]bool),
 		leaves: seqOrder{make: a.opts.Scratch}}
@@ -66,7 +78,7 @@ func (a *Auditor) Copy(ctx context.Context, c Copy) (*Report, error) {
 	if cerr := s.leaves.close(); err == nil {
 		err = cerr
 	}
-	return r, err
+	return r.ended(err)
 }
 
 func (s *copyAudit) run(ctx context.Context) error {
@@ -91,7 +103,10 @@ func (s *copyAudit) run(ctx context.Context) error {
 		if len(reads[i]) == 0 {
 			continue
 		}
-		if err := s.segment(ctx, g, reads[i]); err != nil {
+		if err := s.segment(ctx, g, reads[i]); isDamage(err) {
+			s.r.add(fileDamage(g, err, nil))
+			s.broken = append(s.broken, g.span())
+		} else if err != nil {
 			return err
 		}
 		if err := s.remember(); err != nil {
@@ -99,13 +114,15 @@ func (s *copyAudit) run(ctx context.Context) error {
 		}
 	}
 	if s.p.blind && s.r.Clean() {
-		s.r.add(Finding{Kind: KindTree, File: s.copy.Name(), Problem: "its entries are the ones that the log has signed, and its hashes of the " +
-			"ledger tree are not: proofs from there fail"})
+		s.r.add(unproven(s.copy))
 	}
 	if err := s.settleWide(ctx, segments); err != nil {
 		return err
 	}
-	return s.remember()
+	if err := s.remember(); err != nil {
+		return err
+	}
+	return s.a.finished(s.r)
 }
 
 // look reads the segment entries that are new. They say which roots are to be computed, so that all segments need be read once; what
@@ -115,14 +132,14 @@ func (s *copyAudit) look(ctx context.Context, segments []Segment) error {
 		if g.Last < s.r.Before || g.First >= s.p.to.Size {
 			continue
 		}
-		src, file, err := s.copy.Open(ctx, g)
+		t, file, err := openTable(ctx, s.copy, g)
 		if isDamage(err) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		err = s.lookInto(src)
+		err = s.lookInto(t)
 		if cerr := file.Close(); err == nil {
 			err = cerr
 		}
@@ -133,11 +150,7 @@ func (s *copyAudit) look(ctx context.Context, segments []Segment) error {
 	return nil
 }
 
-func (s *copyAudit) lookInto(src segfile.Source) error {
-	t, err := sstable.Open(src, sstable.Options{ResidentBytes: -1})
-	if err != nil {
-		return err
-	}
+func (s *copyAudit) lookInto(t *sstable.Table) error {
 	it := t.ByOrdinal(sstable.ScanOptions{NoFill: true, Reuse: true})
 	for range t.SegmentEntries() {
 		if !it.Next() {
@@ -165,145 +178,10 @@ func (s *copyAudit) toRead(g Segment) (spans []span) {
 	return spans
 }
 
-// segment reads one segment, follows the ledger tree through it, and computes roots.
-func (s *copyAudit) segment(ctx context.Context, g Segment, spans []span) error {
-	src, file, err := s.copy.Open(ctx, g)
-	var t *sstable.Table
-	if err == nil {
-		defer file.Close()
-		t, err = sstable.Open(src, sstable.Options{ResidentBytes: -1, Cache: sstable.NewBlockCache(cacheBytes)})
-	}
-	if err == nil {
-		err = isSegment(t, g)
-	}
-	if isDamage(err) {
-		s.r.add(fileDamage(g, err, nil))
-		s.broken = append(s.broken, g.span())
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	f, err := newForest(spans)
-	if err != nil {
-		return err
-	}
-	if err := s.leaves.begin(g.First, g.Last-g.First+1); err != nil {
-		return err
-	}
-	found, err := walk(ctx, t, f, &s.leaves, func(entries int) {
-		s.done += uint64(entries)
-		s.a.progress(s.done, s.total)
-	})
-	if err != nil {
-		return err
-	}
-	x := &examination{s: s, g: g, t: t, src: src}
-	if len(found.damage) > 0 {
-		damage := found.damage
-		if f, err = newForest(spans); err != nil {
-			return err
-		}
-		if found, err = x.read(ctx, f); err != nil {
-			return err
-		}
-		found.damage = damage
-	}
-	s.r.Entries += found.entries
-	s.r.ValueBytes += found.valueBytes
-	return s.judge(ctx, x, f, found)
-}
-
-const cacheBytes = 16 << 20
-
-// judge holds what was read of a segment against the signed ledger.
-func (s *copyAudit) judge(ctx context.Context, x *examination, f *forest, found walked) error {
-	if ok, err := s.reach(ctx, x.g.First); !ok {
-		s.broken = append(s.broken, x.g.span())
-		return err
-	}
-	u, err := s.p.extend(ctx, x.g.First, &s.leaves)
-	if err != nil {
-		return err
-	}
-	roots := f.roots()
-	if u.none() && len(found.damage) == 0 {
-		if found.damage, err = x.compareTail(s.p.tiles, roots[x.g.span()]); err != nil {
-			return err
-		}
-	}
-	if err := x.report(ctx, &u, found.damage); err != nil {
-		return err
-	}
-	if err := s.compareTiles(ctx, x.g, &u); err != nil {
-		return err
-	}
-	s.broken = append(s.broken, u.changed...)
-	if u.missing || u.more {
-		s.broken = append(s.broken, x.g.span())
-	}
-	for at, root := range roots {
-		if at.last < s.p.to.Size {
-			s.sorted[at] = root
-		}
-	}
-	for _, r := range found.records {
-		if r.seq >= s.r.Before && r.seq < s.p.to.Size && !(span{r.seq, r.seq}).meets(s.broken) {
-			s.records = append(s.records, r)
-		}
-	}
-	s.settle(x.g.File)
-	return nil
-}
-
-// compareTiles compares what an archive has published of the ledger tree.
-func (s *copyAudit) compareTiles(ctx context.Context, g Segment, u *unlike) error {
-	if s.tiles.bucket == nil || !u.none() || g.Last < s.r.Before {
-		return nil
-	}
-	err := s.tiles.follow(ctx, g.First, s.p.to.Size, &s.leaves)
-	if err == nil && g.Last+1 >= s.p.to.Size {
-		err = s.tiles.finish(ctx, s.r.Before, s.p.to.Size, s.p.to.Root)
-	}
-	if isDamage(err) {
-		s.r.add(published(s.tiles.bucket, err))
-		return nil
-	}
-	return err
-}
-
-// meets says that it has a seq of one of the others.
-func (s span) meets(others []span) bool {
-	return slices.ContainsFunc(others, func(o span) bool { return s.first <= o.last && o.first <= s.last })
-}
-
-// reach has the ledger tree followed from an entry on, or from the next one that there is a proof for. False when there is none: then
-// no entry can be judged any more.
-func (s *copyAudit) reach(ctx context.Context, first uint64) (bool, error) {
-	if first == s.p.edge.Size() {
-		return true, nil
-	}
-	err := s.p.jump(ctx, first)
-	if isUnproven(err) {
-		s.p.edge = tlog.Frontier{}
-		err = s.p.pass(ctx, first)
-	}
-	s.r.More = s.r.More || s.p.ended
-	return err == nil && !s.p.ended, err
-}
-
 // remember saves how far all is well.
 func (s *copyAudit) remember() error {
-	if !s.r.Clean() || len(s.records) > 0 || s.p.edge.Size() <= s.r.Before || s.p.good != s.p.edge.Size() {
+	if !s.r.Clean() || s.p.blind || len(s.broken) > 0 || len(s.records) > 0 || s.p.edge.Size() <= s.r.Before || s.p.good != s.p.edge.Size() {
 		return nil
 	}
-	return s.a.save(s.p, s.r, s.ahead())
-}
-
-// isSegment says whether a file is that of the segment which it is to be.
-func isSegment(t *sstable.Table, g Segment) error {
-	if i := t.Info(); i.FirstSeq != g.First || i.LastSeq != g.Last {
-		return damagef(g.File, "this is segment %s, not %s", i.ID, tlog.SegmentID(g.First, g.Last))
-	}
-	return nil
+	return s.a.save(s.p, s.ahead())
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/manifest"
@@ -20,6 +21,9 @@ import (
 
 // Directory is a Copy: the segments of a node's data directory, as its manifest lists them. What is in its log alone is not looked at.
 type Directory struct {
+	// Witnessed has Checkpoint prefer the one that was published, with its cosignatures, to a newer one that only the ledger has signed.
+	Witnessed bool
+
 	tileTree
 	fs       vfs.FS
 	dir      string
@@ -38,7 +42,7 @@ const (
 )
 
 // ErrNoSigned says that a copy has no signed checkpoint of entries that are in its segments.
-var ErrNoSigned = errors.New("audit: nothing here is covered by a signed checkpoint")
+var ErrNoSigned = errors.New("audit: the manifest has no signed checkpoint of entries that are in segments; audit the running node")
 
 // OpenDirectory reads the manifest of a data directory, which nobody may write to meanwhile.
 func OpenDirectory(fsys vfs.FS, dir string) (*Directory, error) {
@@ -65,13 +69,9 @@ func OpenDirectory(fsys vfs.FS, dir string) (*Directory, error) {
 // Keys are the public keys that the directory says sign for the ledger. They are worth as much as the directory.
 func (d *Directory) Keys() []string { return keysOf(d.signing) }
 
-func keysOf(s *sign.State) (out []string) {
-	if s != nil {
-		for _, k := range s.Keys {
-			out = append(out, k.Verifier)
-		}
-	}
-	return out
+// KeyChanges implements Source.
+func (d *Directory) KeyChanges(ctx context.Context) ([]string, error) {
+	return keyChangesIn(ctx, d, d.state)
 }
 
 // Close closes what proofs have opened.
@@ -88,7 +88,11 @@ func (d *Directory) Name() string { return d.dir }
 // Checkpoint implements Source. It is the newest one of entries that are in segments.
 func (d *Directory) Checkpoint(context.Context) (string, error) {
 	if d.signing != nil {
-		for _, c := range []sign.Signed{d.signing.Newest, d.signing.Shown} {
+		notes := []sign.Signed{d.signing.Newest, d.signing.Shown}
+		if d.Witnessed {
+			slices.Reverse(notes)
+		}
+		for _, c := range notes {
 			if c.Note != "" && c.Size > 0 && c.Size <= d.state.TreeSize {
 				return c.Note, nil
 			}

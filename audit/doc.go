@@ -1,7 +1,8 @@
 // Package audit follows a ledger from outside, and trusts nothing but the log's public keys and what it has seen before.
 //
 //	a := audit.New(state, audit.Options{Keys: keys, Save: save, Scratch: scratch})
-//	report, err := a.Copy(ctx, copy)     // an archive (OpenBucket), or a node's files (OpenDirectory)
+//	report, err := a.Copy(ctx, copy)     // a node's files (OpenDirectory)
+//	report, err := a.Archive(ctx, store) // an archive
 //	report, err := a.Feed(ctx, feed)     // a server
 //
 // Each call is one step: from the checkpoint that was audited last to the newest one. What a step shows, when its report has no finding:
@@ -24,8 +25,8 @@
 // # Bounds
 //
 // Memory does not grow with the ledger: some 100 MiB. Temporary files take 34 bytes for each entry of a segment file that is being read,
-// or about 60 for each entry of a server, 4 GiB at most. The state has a few kilobytes; it is saved when a segment, or a million
-// entries, are audited, and an audit that was cut short goes on from there.
+// or about 60 for each entry of a server: 4 GiB at most, beside those of a merge that is being checked. The state has a few kilobytes; it is
+// saved when a segment, or 65,536 entries, are audited, and an audit that was cut short goes on from there.
 //
 // An Auditor is for one goroutine. It starts some to read and hash, and joins them before a call returns. Sources, and temporary files,
 // are handed in; the caller closes the source.

@@ -55,8 +55,7 @@ func (x *examination) read(ctx context.Context, f *forest) (found walked, err er
 			x.odd = append(x.odd, oddLeaf{ordinal, e.Seq, bytes.Clone(e.Key), stored})
 		}
 		if err := leaves.put(e.Seq, &leaf); err != nil {
-			x.tell(Finding{Kind: KindFile, Seq: &own.Seq, Key: bytes.Clone(e.Key), Problem: err.Error()}, ordinal)
-			return nil
+			return err
 		}
 		if r, err := recordOf(&e.Record, e.Value); err == nil && e.Op == tlog.OpSegment {
 			found.records = append(found.records, r)
@@ -89,7 +88,7 @@ func (x *examination) tell(f Finding, ordinal uint64) {
 
 // report tells what is wrong: entries that are not the signed ones first, then what cannot be read, then damage that is in neither.
 func (x *examination) report(ctx context.Context, u *unlike, damage []pieceDamage) error {
-	x.s.r.More = x.s.r.More || u.more
+	x.s.r.More = x.s.r.More || u.more || u.missing && x.s.p.blind // a tile with a gap and without proofs cannot be judged
 	var told []uint64 // ordinals
 	changed, err := x.find(u.changed)
 	if err != nil {
@@ -120,8 +119,8 @@ func (x *examination) report(ctx context.Context, u *unlike, damage []pieceDamag
 	}
 	for _, o := range x.odd {
 		if !(span{o.seq, o.seq}).meets(u.changed) {
-			x.tell(Finding{Kind: KindFile, Seq: &o.seq, Key: o.key, Problem: "the entry is the one that the log has signed, and the file has " +
-				"another leaf hash for it: proofs from this file fail"}, o.ordinal)
+			x.tell(Finding{Kind: KindFile, Seq: &o.seq, Key: o.key,
+				Problem: "the file has another leaf hash for the entry than its record and value give: proofs from this file fail"}, o.ordinal)
 			told = append(told, o.ordinal)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -36,7 +37,10 @@ func Export(ctx context.Context, from Feed, keys []string, fsys vfs.FS, dir stri
 	if err != nil {
 		return err
 	}
-	if c.Size == 0 || c.Size > maxExported {
+	if c.Size == 0 {
+		return ErrNothingToForge
+	}
+	if c.Size > maxExported {
 		return ErrTooLarge
 	}
 	var (
@@ -94,7 +98,7 @@ func Export(ctx context.Context, from Feed, keys []string, fsys vfs.FS, dir stri
 
 func segmentOf(sorted []sstable.Entry, nodes []merkle.Hash) (info sstable.Info, file []byte, err error) {
 	var out bytes.Buffer
-	w, err := sstable.NewWriter(&out, 0, uint64(len(sorted))-1, sstable.WriterOptions{})
+	w, err := sstable.NewWriter(&out, 0, uint64(len(sorted))-1, sstable.WriterOptions{Compression: segfile.NoCompression}) // so Forge can change any value
 	if err != nil {
 		return info, nil, err
 	}

@@ -229,7 +229,7 @@ func TestFaults(t *testing.T) {
 			if f.Segment != whole.ID || f.File == "" || f.Kind == KindEntry && f.Last == nil && (f.Seq == nil || f.Offset == nil || f.Key == nil) {
 				t.Errorf("it does not say where: %+v", f)
 			}
-			if saved != nil {
+			if saved.Audited() > 0 {
 				t.Errorf("%d entries are taken for audited", saved.Audited())
 			}
 		})

@@ -25,6 +25,9 @@ type memoryFeed struct {
 	gives  func(e sstable.Entry) sstable.Entry // nil: what there is
 	breaks uint64                              // the entry that cannot be had; 0: none
 	read   int
+
+	unproven uint64 // the size whose proof is wrong; 0: none
+	changes  []string
 }
 
 // feed takes the entries of the ledger. change may make other ones of them before they are signed.
@@ -51,6 +54,16 @@ func (l *testLedger) feed(change func(*sstable.Entry)) *memoryFeed {
 }
 
 func (f *memoryFeed) Name() string { return "feed" }
+
+func (f *memoryFeed) KeyChanges(context.Context) ([]string, error) { return f.changes, nil }
+
+func (f *memoryFeed) Consistency(ctx context.Context, from, to uint64) (merkle.Hash, []merkle.Hash, error) {
+	root, proof, err := f.leafTree.Consistency(ctx, from, to)
+	if from == f.unproven {
+		root[0] ^= 1
+	}
+	return root, proof, err
+}
 
 func (f *memoryFeed) Checkpoint(context.Context) (string, error) {
 	size := f.size
@@ -197,6 +210,10 @@ func TestWrongRecord(t *testing.T) {
 		r := f.follow(f.auditor(nil, Options{}))
 		if len(r.Findings) != 1 || r.Findings[0].Kind != KindSegment || *r.Findings[0].Seq != seq || r.Records != 5 {
 			t.Errorf("record %d: %+v", wrong, r.Findings)
+		}
+		f.gives = withoutValue
+		if r = f.follow(f.auditor(nil, Options{NoValues: true})); len(r.Findings) != 1 || *r.Findings[0].Seq != seq {
+			t.Errorf("record %d, by its hash: %+v", wrong, r.Findings)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"strings"
@@ -63,7 +64,9 @@ type Report struct {
 	Checkpoint tlog.Checkpoint // that was audited
 	Note       string          // with its signatures
 	Before     uint64          // entries that were audited before
-	Behind     bool            // it is older than one that was seen before, and of the same history; nothing was audited
+	Behind     bool            // it is older than one that was seen before: nothing was checked, not even its signature
+	NewKeys    []string        // that are trusted from now on, since those before have handed over to them
+	NoValues   bool            // the hashes of values were taken in their place
 
 	Entries    uint64 // read and hashed
 	ValueBytes uint64 // of their values
@@ -71,7 +74,8 @@ type Report struct {
 	Uncovered  uint64 // entries that are there and that no signed checkpoint covers yet
 
 	Findings []Finding
-	More     bool // there may be more findings: not all was looked at
+	More     bool  // there may be more findings: not all was looked at
+	Stopped  error // why the step ended early, after it had findings
 }
 
 // Clean says that everything holds.
@@ -87,12 +91,38 @@ func Damaged(err error) *Report {
 	return &Report{Findings: []Finding{{Kind: KindFile, File: damage.File, Offset: &at, Problem: damage.Reason}}, More: true}
 }
 
+// ended returns the outcome of a step that has ended with err. Damage is a finding, and no error hides the findings before it.
+func (r *Report) ended(err error) (*Report, error) {
+	switch {
+	case isDamage(err):
+		r.Findings, r.More = append(r.Findings, Damaged(err).Findings...), true
+	case err != nil && !r.Clean():
+		r.Stopped, r.More = err, true
+	default:
+		return r, err
+	}
+	return r, nil
+}
+
+// unproven is the finding of a source that has given a proof which does not lead to the signed root.
+func unproven(s Source) Finding {
+	return Finding{Kind: KindTree, File: s.Name(), Problem: "its hashes of the ledger tree do not lead to the signed root: proofs from there fail"}
+}
+
 func (r *Report) add(f Finding) { r.Findings = append(r.Findings, f) }
 
 // record is a segment entry: what the ledger says of one of its segments.
 type record struct {
-	seq uint64
-	tlog.Descriptor
+	seq             uint64
+	tlog.Descriptor             // without its Root where the value was not given
+	sum             merkle.Hash // of the value
+}
+
+// has says whether it records this root.
+func (r *record) has(root merkle.Hash) bool {
+	d := r.Descriptor
+	d.Root = root
+	return sha256.Sum256(d.Append(nil)) == r.sum
 }
 
 func (r *record) span() span { return span{r.FirstSeq, r.LastSeq} }
@@ -108,13 +138,25 @@ func recordOf(r *tlog.Record, value []byte) (record, error) {
 	case d.LastSeq >= r.Seq:
 		return record{}, fmt.Errorf("it describes a segment that goes beyond it")
 	}
-	return record{r.Seq, d}, nil
+	return record{r.Seq, d, sha256.Sum256(value)}, nil
+}
+
+// recordByKey reads a segment entry without its value. The key says all that the value does but the root, and the value's hash binds that.
+func recordByKey(r *tlog.Record) (record, error) {
+	first, last, err := tlog.ParseSegmentID(string(r.Key))
+	if err != nil {
+		return record{}, err
+	}
+	d := tlog.Descriptor{FirstSeq: first, LastSeq: last, Entries: last - first + 1}
+	out, err := recordOf(r, d.Append(nil))
+	out.sum = r.ValueHash
+	return out, err
 }
 
 // wrongRoot says that the sorted form of a segment's entries is not what the ledger records.
 func wrongRoot(r *record, got merkle.Hash, file string) Finding {
 	seq := r.seq
 	return Finding{Kind: KindSegment, Segment: r.ID(), File: file, Seq: &seq, Problem: fmt.Sprintf(
-		"the ledger records root %s, and its entries, sorted, have root %s: what is proven to be absent or the newest by this segment may not be",
-		r.Root, got)}
+		"its entries, sorted, have root %s, and the ledger records another: what is proven to be absent or the newest by this segment may not be",
+		got)}
 }

@@ -167,6 +167,7 @@ func (p *prefix) pass(ctx context.Context, n uint64) error {
 		if err := p.jump(ctx, next); !isUnproven(err) {
 			return err
 		}
+		p.blind = true
 	}
 	p.ended = true
 	return nil

@@ -78,6 +78,7 @@ func TestRuns(t *testing.T) {
 	for seq := range uint64(500) {
 		must(t, r.add(2, seq, []byte(keys[seq%5]), merkle.LeafHash([]byte{byte(seq), byte(seq >> 8)})))
 	}
+	must(t, r.forget())
 	_, missing := r.streams(span{0, 499})
 	if missing == nil || missing.first != 0 || missing.last < 50 || missing.last > 450 {
 		t.Fatalf("%v is missing", missing)

@@ -2,7 +2,6 @@ package audit
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"slices"
 
@@ -36,6 +35,7 @@ type seqOrder struct {
 	first, count uint64
 	next         uint64        // bucket
 	leaves       []merkle.Hash // of the last one
+	read         []byte        // memory for a bucket of the file
 	waiting      [][]byte      // entries of each bucket that are in memory
 	room         [][]byte      // memory for waiting
 	file         Scratch       // nil: all are in memory
@@ -79,11 +79,11 @@ func (o *seqOrder) close() error {
 	return err
 }
 
-// put takes the leaf of an entry. Each may come once.
+// put takes the leaf of an entry. Each may come once: else the error is damage. Any other error is the scratch file's.
 func (o *seqOrder) put(seq uint64, leaf *merkle.Hash) error {
 	at := seq - o.first
 	if at >= o.count {
-		return fmt.Errorf("entry %d is not one of the %d from %d on", seq, o.count, o.first)
+		return damagef("", "entry %d is not one of the %d from %d on", seq, o.count, o.first)
 	}
 	b := at / bucketEntries
 	if o.waiting[b] == nil {
@@ -101,7 +101,7 @@ func (o *seqOrder) put(seq uint64, leaf *merkle.Hash) error {
 }
 
 func (o *seqOrder) twice(bucket uint64) error {
-	return fmt.Errorf("an entry from %d on is there twice", o.first+bucket*bucketEntries)
+	return damagef("", "an entry from %d on is there twice", o.first+bucket*bucketEntries)
 }
 
 func (o *seqOrder) write(b uint64) error {
@@ -127,7 +127,8 @@ func (o *seqOrder) bucket() ([]merkle.Hash, error) {
 	o.next++
 	gathered := o.waiting[b]
 	if o.file != nil {
-		gathered = make([]byte, uint64(o.filled[b])*spillBytes, uint64(o.filled[b])*spillBytes+uint64(len(o.waiting[b])))
+		o.read = slices.Grow(o.read[:0], bucketEntries*spillBytes)
+		gathered = o.read[:o.filled[b]*spillBytes]
 		if _, err := o.file.ReadAt(gathered, int64(at)*spillBytes); err != nil && (err != io.EOF || len(gathered) > 0) {
 			return nil, err
 		}
@@ -139,7 +140,7 @@ func (o *seqOrder) bucket() ([]merkle.Hash, error) {
 	for ; len(gathered) > 0; gathered = gathered[spillBytes:] {
 		place := uint64(gathered[0])<<8 | uint64(gathered[1])
 		if o.leaves[place] != (merkle.Hash{}) {
-			return nil, fmt.Errorf("entry %d is there twice", o.first+at+place)
+			return nil, damagef("", "entry %d is there twice", o.first+at+place)
 		}
 		o.leaves[place] = merkle.Hash(gathered[2:spillBytes])
 	}

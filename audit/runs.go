@@ -76,12 +76,13 @@ func (r *runs) flush() error {
 	}
 	r.files = append(r.files, f)
 	r.batch, r.keys = r.batch[:0], 0
-	return r.forget()
+	return nil
 }
 
 func (r *runs) inMemory() span { return span{r.batch[0].seq, r.batch[len(r.batch)-1].seq} }
 
-// forget closes the files of the oldest entries when there are too many.
+// forget closes the files of the oldest entries when there are too many. It is not called while the entries of a segment are gathered,
+// which may be more.
 func (r *runs) forget() error {
 	slices.SortFunc(r.files, func(a, b runFile) int { return cmp.Compare(a.first, b.first) })
 	total := int64(0)
@@ -111,7 +112,7 @@ func (r *runs) close() (err error) {
 // streams gives the entries of a span, each once, as far as there are any: of the others it returns the first run that is missing.
 func (r *runs) streams(want span) (out []stream, missing *span) {
 	for at := want.first; at <= want.last; {
-		s, end := r.from(at)
+		s, end := r.from(at, want.last)
 		if s == nil {
 			next := want.last
 			for _, f := range r.files {
@@ -130,11 +131,11 @@ func (r *runs) streams(want span) (out []stream, missing *span) {
 	return out, nil
 }
 
-// from finds a run that has an entry, and says which one is its last.
-func (r *runs) from(seq uint64) (stream, uint64) {
+// from finds a run that has an entry, and says which one is its last. Entries behind last are not needed.
+func (r *runs) from(seq, last uint64) (stream, uint64) {
 	if len(r.batch) > 0 {
 		if at := r.inMemory(); at.first <= seq && seq <= at.last {
-			return &memoryStream{items: sorted(r.batch)}, at.last
+			return &memoryStream{items: sorted(r.batch[seq-at.first : min(last, at.last)-at.first+1])}, at.last
 		}
 	}
 	for _, f := range r.files {

@@ -21,7 +21,7 @@ func (s *copyAudit) settle(file string) {
 		}
 		s.settled[r.span()] = true
 		s.r.Records++
-		if root != r.Root {
+		if !r.has(root) {
 			s.r.add(wrongRoot(&r, root, file))
 		}
 		return true
@@ -72,13 +72,8 @@ func (s *copyAudit) merge(ctx context.Context, at span, segments []Segment) (err
 		if g.Last < at.first || g.First > at.last {
 			continue
 		}
-		src, file, err := s.copy.Open(ctx, g)
+		t, file, err := openTable(ctx, s.copy, g)
 		if err != nil {
-			return err
-		}
-		t, err := sstable.Open(src, sstable.Options{ResidentBytes: -1})
-		if err != nil {
-			file.Close()
 			return err
 		}
 		from = append(from, &tableStream{it: t.ByOrdinal(sstable.ScanOptions{NoFill: true}), file: file})
@@ -91,14 +86,23 @@ func (s *copyAudit) merge(ctx context.Context, at span, segments []Segment) (err
 	}
 	// The files are read anew, so what was read is held against the ledger anew.
 	p := prefix{tree: s.copy, to: s.p.to}
-	if err := p.jump(ctx, at.first); err != nil {
+	var u unlike
+	if err = p.jump(ctx, at.first); err == nil {
+		u, err = p.extend(ctx, at.first, &s.leaves)
+	}
+	root, whole := f.roots()[at]
+	switch {
+	case err != nil && !isUnproven(err):
 		return err
-	}
-	u, err := p.extend(ctx, at.first, &s.leaves)
-	if root, whole := f.roots()[at]; err == nil && u.none() && whole {
+	case !u.none() || !whole:
+		s.r.add(Finding{Kind: KindEntry, Segment: at.String(), File: s.copy.Name(), Seq: &at.first, Last: &at.last,
+			Problem: "they were read again for a merge, and at least one is not what the log has signed; an audit of all entries tells which"})
+	case err != nil || p.blind:
+		s.r.add(unproven(s.copy))
+	default:
 		s.sorted[at] = root
-	} else if err == nil {
-		s.broken = append(s.broken, at)
+		return nil
 	}
-	return err
+	s.broken = append(s.broken, at)
+	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -17,7 +18,10 @@ import (
 // never seen.
 type State struct {
 	Keys       []string       // the log's public keys that it trusts, as sign.Key.Verifier returns them
+	Given      []string       // the keys that it was given, which have led to these
 	Checkpoint sign.Signed    // the newest one that it has accepted
+	Source     string         // that has shown the checkpoint
+	NoValues   bool           // some entries were audited without their values
 	Edge       *tlog.Frontier // of the entries that were audited: a beginning of the checkpoint's
 	// Sorted has the roots of segments whose entries were audited, and which the ledger has yet to record.
 	Sorted []tlog.Descriptor
@@ -38,6 +42,9 @@ type stateText struct {
 	Format     int          `json:"format"`
 	Keys       []string     `json:"keys"`
 	Checkpoint string       `json:"checkpoint"`
+	Given      []string     `json:"given_keys"`
+	Source     string       `json:"source"`
+	NoValues   bool         `json:"no_values,omitempty"`
 	Edge       string       `json:"frontier"`
 	Sorted     []sortedText `json:"sorted,omitempty"`
 }
@@ -65,7 +72,8 @@ func (s *State) edge() tlog.Frontier {
 // Encode returns the state as text.
 func (s *State) Encode() []byte {
 	edge := s.edge()
-	t := stateText{Format: stateFormat, Keys: s.Keys, Checkpoint: s.Checkpoint.Note, Edge: base64.StdEncoding.EncodeToString(edge.Marshal())}
+	t := stateText{Format: stateFormat, Keys: s.Keys, Given: s.Given, Checkpoint: s.Checkpoint.Note, Source: s.Source, NoValues: s.NoValues,
+		Edge: base64.StdEncoding.EncodeToString(edge.Marshal())}
 	for i := range s.Sorted {
 		t.Sorted = append(t.Sorted, sortedText{s.Sorted[i].ID(), s.Sorted[i].Root.String()})
 	}
@@ -93,11 +101,14 @@ func DecodeState(b []byte) (*State, error) {
 	if err := d.Decode(&t); err != nil {
 		return wrong("JSON", err)
 	}
+	if _, err := d.Token(); err != io.EOF {
+		return wrong("JSON", errors.New("there is more behind its end"))
+	}
 	if t.Format != stateFormat {
 		return wrong("format", fmt.Errorf("%d, this program knows %d", t.Format, stateFormat))
 	}
-	s := &State{Keys: t.Keys}
-	c, _, err := tlog.ParseCheckpoint(t.Checkpoint)
+	s := &State{Keys: t.Keys, Given: t.Given, Source: t.Source, NoValues: t.NoValues}
+	c, err := sign.Open(t.Checkpoint, t.Keys...)
 	if err != nil {
 		return wrong("checkpoint", err)
 	}

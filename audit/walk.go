@@ -155,15 +155,13 @@ func (w *pieceWalk) read(ctx context.Context, v *sstable.Verification, n int) er
 
 // place is done for one piece after the other.
 func (w *pieceWalk) place(leaves *seqOrder, last *orderCheck, segment string) error {
-	wrong := last.join(&w.order)
-	for i, seq := range w.seqs {
-		if wrong != nil {
-			break
-		}
-		wrong = leaves.put(seq, &w.leaves[i])
+	if err := last.join(&w.order); err != nil {
+		return damagef(segment, "%v", err)
 	}
-	if wrong != nil {
-		return &vfs.CorruptError{File: segment, Reason: wrong.Error()}
+	for i, seq := range w.seqs {
+		if err := leaves.put(seq, &w.leaves[i]); err != nil {
+			return err
+		}
 	}
 	w.take()
 	return nil

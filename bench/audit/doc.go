@@ -10,4 +10,7 @@
 // Both sides use all processors and take turns. Each turn is a process of its own. What counts is the ratio, by the clock and by
 // processor time: the latter changes less when the machine has other work. The messages of the bare side are of the lengths and numbers
 // that this ledger needs; its files are read in pieces of 1 MiB.
+//
+// -faults then plants 20 faults in a copy of the directory, all over the ledger, and fails unless one audit names the place of each, and
+// no other. Memory is the most that the process had at a time, beside the files that it has mapped.
 package main

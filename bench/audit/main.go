@@ -2,15 +2,12 @@ package main
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 	"runtime/pprof"
 	"slices"
 	"strings"
@@ -18,7 +15,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/audit"
-	"github.com/scribe-ledger/scribe/bench/dataset"
 	"github.com/scribe-ledger/scribe/bench/phase"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -35,7 +31,7 @@ type plan struct {
 // figures are what one turn has taken.
 type figures struct {
 	Wall, CPU time.Duration
-	HeapMiB   float64 // memory at the end, beside mapped files
+	HeapMiB   float64 // most memory at a time, beside mapped files
 }
 
 func main() {
@@ -43,13 +39,14 @@ func main() {
 	rounds := flag.Int("rounds", 3, "turns of each side")
 	dir := flag.String("dir", "", "`directory` of the ledger, which is kept; made unless it is there (default a temporary one)")
 	profile := flag.String("profile", "", "write a processor profile of the last audit to `FILE`")
+	faults := flag.Bool("faults", false, "then plant 20 faults in a copy, and have an audit find each")
 	child := flag.String("child", "", "for the program itself")
 	flag.Parse()
 	var err error
 	if *child != "" {
 		err = phase.Answer(*child, os.Stdout, turn)
 	} else {
-		err = run(*dir, *entries, *rounds, *profile)
+		err = run(*dir, *entries, *rounds, *profile, *faults)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "audit:", err)
@@ -57,7 +54,7 @@ func main() {
 	}
 }
 
-func run(dir string, entries uint64, rounds int, profile string) error {
+func run(dir string, entries uint64, rounds int, profile string, faults bool) error {
 	if dir == "" {
 		var err error
 		if dir, err = os.MkdirTemp("", "scribe-bench-audit-"); err != nil {
@@ -80,6 +77,18 @@ func run(dir string, entries uint64, rounds int, profile string) error {
 			return err
 		}
 		fmt.Printf("made %d entries in %s\n", p.Entries, time.Since(began).Round(time.Second))
+	}
+	p.Dir = dir
+	if err := compare(p, rounds, profile); err != nil || !faults {
+		return err
+	}
+	return findFaults(p, os.Stdout)
+}
+
+// compare has both sides take their turns.
+func compare(p plan, rounds int, profile string) error {
+	if rounds <= 0 {
+		return nil
 	}
 	sides := map[bool][]figures{}
 	for i := range rounds {
@@ -111,7 +120,7 @@ func median(all []figures, of func(figures) time.Duration) float64 {
 
 // turn is one side's work, in a process of its own.
 func turn(p plan) (f figures, err error) {
-	began := time.Now()
+	began, peak := time.Now(), watchMemory()
 	if p.Bare {
 		err = bare(p)
 	} else {
@@ -119,7 +128,23 @@ func turn(p plan) (f figures, err error) {
 	}
 	var used syscall.Rusage
 	err = errors.Join(err, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
-	return figures{time.Since(began), time.Duration(used.Utime.Nano() + used.Stime.Nano()), anonymous()}, err
+	return figures{time.Since(began), time.Duration(used.Utime.Nano() + used.Stime.Nano()), peak()}, err
+}
+
+// watchMemory samples the process's memory until peak is called.
+func watchMemory() (peak func() float64) {
+	result := make(chan float64)
+	go func() {
+		for most := 0.0; ; {
+			select {
+			case <-time.After(50 * time.Millisecond):
+				most = max(most, anonymous())
+			case result <- most:
+				return
+			}
+		}
+	}()
+	return func() float64 { return max(<-result, anonymous()) }
 }
 
 // anonymous is the memory that the process has now, beside mapped files, in MiB.
@@ -146,72 +171,24 @@ func audited(p plan) error {
 		}
 		defer pprof.StopCPUProfile()
 	}
-	d, err := audit.OpenDirectory(vfs.NewOS(), p.Dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	r, err := audit.New(nil, audit.Options{Keys: d.Keys(), Scratch: func() (audit.Scratch, error) {
-		f, err := os.CreateTemp("", "scribe-bench-*")
-		if err == nil {
-			err = os.Remove(f.Name())
-		}
-		return f, err
-	}}).Copy(context.Background(), d)
+	r, err := auditOf(p.Dir)
 	if err == nil && (!r.Clean() || r.Entries != p.Entries) {
 		err = fmt.Errorf("%d entries of %d, %v", r.Entries, p.Entries, r.Findings)
 	}
 	return err
 }
 
-// recordBytes is what is hashed for the leaf of a put.
-const recordBytes = 1 + 62 + dataset.KeyBytes
-
-// bare reads the files, and hashes as many messages as an audit has to.
-func bare(p plan) error {
-	names, err := filepath.Glob(filepath.Join(p.Dir, segmentsName, "*.seg"))
+func auditOf(dir string) (*audit.Report, error) {
+	d, err := audit.OpenDirectory(vfs.NewOS(), dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	const piece = 1 << 20
-	type part struct {
-		file string
-		at   int64
-	}
-	var parts []part
-	for _, name := range names {
-		info, err := os.Stat(name)
-		if err != nil {
-			return err
+	defer d.Close()
+	return audit.New(nil, audit.Options{Keys: d.Keys(), Scratch: func() (audit.Scratch, error) {
+		f, err := os.CreateTemp("", "scribe-bench-*")
+		if err == nil {
+			err = os.Remove(f.Name())
 		}
-		for at := int64(0); at < info.Size(); at += piece {
-			parts = append(parts, part{name, at})
-		}
-	}
-	each := func(n uint64, i int) int {
-		return int(n*uint64(i+1)/uint64(len(parts)) - n*uint64(i)/uint64(len(parts)))
-	}
-	return phase.Together(runtime.GOMAXPROCS(0), len(parts), func(i int) error {
-		f, err := os.Open(parts[i].file)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		b := make([]byte, piece+dataset.ValueBytes)
-		n, err := f.ReadAt(b[:piece], parts[i].at)
-		if err != nil && err != io.EOF {
-			return err
-		}
-		for _, m := range []struct {
-			count uint64
-			size  int
-		}{{p.Entries, dataset.ValueBytes}, {p.Entries, recordBytes}, {p.Nodes, 65}} {
-			for k := range each(m.count, i) {
-				at := k * m.size % n
-				sum := sha256.Sum256(b[at:][:m.size])
-				b[at] = sum[0]
-			}
-		}
-		return nil
-	})
+		return f, err
+	}}).Copy(context.Background(), d)
 }

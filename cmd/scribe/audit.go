@@ -1,13 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -15,9 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/audit"
-	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/objstore/open"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/witness"
 )
@@ -27,6 +21,7 @@ type auditing struct {
 	bucket, dir, state, policy, metrics string
 	keys                                []string
 	follow                              time.Duration
+	all, noValues                       bool
 
 	shown string // the keys that are trusted because the source shows them
 }
@@ -42,16 +37,18 @@ is the one that was signed, by all hashes computed again; and that each segment 
 which proofs of the newest version and of absence stand. What does not hold is told with its place: segment, file, block, entry and key.
 
 --key is the log's public key, or a file with it, as the ledger's operator has published it. Without one, the key that the source shows is
-taken the first time.
+taken the first time. A new key is trusted when the one before has handed over to it; after a lost key or a restore, give the new one.
 
 --state FILE remembers the key, the checkpoint and how far the audit has come, in a few kilobytes. The next audit reads what is new, and one
-that was cut short goes on. Keep the file where the ledger's operator cannot change it.
+that was cut short goes on. Keep the file where the ledger's operator cannot change it. --all reads the older entries again, too.
+
+--no-values is for an access key of the role auditor, which gets no values: all else is checked, with the hashes of values in their place.
 
 --follow INTERVAL audits again and again until it is stopped. With --metrics ADDRESS it serves Prometheus metrics on this machine:
 scribe_audit_findings is not 0 when something does not hold.
 
 The ledger is read from --endpoint; from its archive with --bucket URL; or from the data directory of a node that is stopped, or a copy of
-one, with --data-dir DIR. Temporary files in $TMPDIR take some 60 bytes for each new entry, 4 GiB at most.
+one, with --data-dir DIR. Temporary files in $TMPDIR take some 60 bytes for each new entry.
 
 Exit status: 0 when all holds, 5 when something does not, 1 when it could not be audited, 2 for a mistake on the command line.`,
 		Example: `  scribe checkpoint --key > ledger.key
@@ -67,9 +64,11 @@ Exit status: 0 when all holds, 5 when something does not, 1 when it could not be
 	f.StringArrayVar(&o.keys, "key", nil, "the ledger's `VERIFIER_OR_FILE`: a verifier key, or a file with some; can be repeated")
 	f.StringVar(&o.state, "state", "", "go on from what `FILE` says, and keep it there")
 	f.StringVar(&o.policy, "policy", "", "C2SP tlog-policy `FILE`: enough of its witnesses must have signed the checkpoint, too")
+	f.BoolVar(&o.all, "all", false, "with --state: read the entries again that were audited before")
+	f.BoolVar(&o.noValues, "no-values", false, "ask the server for no values, and check all else")
 	f.DurationVar(&o.follow, "follow", 0, "audit again after this `INTERVAL`, until it is stopped")
 	f.StringVar(&o.metrics, "metrics", "", "with --follow: serve Prometheus metrics at this loopback `ADDRESS`, like 127.0.0.1:9101")
-	cmd.MarkFlagsMutuallyExclusive("bucket", "data-dir")
+	cmd.MarkFlagsMutuallyExclusive("bucket", "data-dir", "no-values")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if (o.bucket != "" || o.dir != "") && cmd.Flags().Changed("endpoint") {
 			return &usageError{"--bucket and --data-dir read without a server, and --endpoint names one: give one of them"}
@@ -98,7 +97,7 @@ func (a *app) runAudit(ctx context.Context, o *auditing) error {
 	if err != nil {
 		return err
 	}
-	opts := audit.Options{Scratch: auditScratch}
+	opts := audit.Options{Scratch: auditScratch, All: o.all, NoValues: o.noValues}
 	var policy *witness.Policy
 	if opts.Keys, policy, err = a.trust(o.keys, o.policy); err != nil {
 		return err
@@ -113,7 +112,9 @@ func (a *app) runAudit(ctx context.Context, o *auditing) error {
 		opts.Save = func(s *audit.State) error { return writeFile(a.fs, o.state, s.Encode()) }
 	}
 	if len(opts.Keys) == 0 && (state == nil || len(state.Keys) == 0) {
-		if opts.Keys, err = from.keys(ctx); err != nil {
+		if opts.Keys, err = from.keys(ctx); audit.Damaged(err) != nil {
+			return a.endAudit(from.name(), "", "", audit.Damaged(err))
+		} else if err != nil {
 			return err
 		}
 		o.shown = strings.Join(opts.Keys, " ")
@@ -135,17 +136,27 @@ func (a *app) runAudit(ctx context.Context, o *auditing) error {
 	if err = errors.Join(err, auditor.Close()); err != nil {
 		return err
 	}
-	if err := a.reportAudit(from.name(), known, o.shown, r); err != nil {
+	return a.endAudit(from.name(), known, o.shown, r)
+}
+
+// endAudit prints a report, and returns what decides the exit status.
+func (a *app) endAudit(source, known, shown string, r *audit.Report) error {
+	if err := a.reportAudit(source, known, shown, r); err != nil {
 		return err
 	}
-	switch {
-	case !r.Clean():
-		return &statusError{exitDamage, fmt.Sprintf("%s in %s", count(len(r.Findings), "thing does not hold", "things do not hold"), from.name())}
-	case r.Behind:
-		return fmt.Errorf("%s shows %d entries, and more were seen before: it lags, or was put back; ask another node, or again later", from.name(),
-			r.Checkpoint.Size)
+	if !r.Clean() {
+		return &statusError{exitDamage, fmt.Sprintf("%s in %s", count(len(r.Findings), "thing does not hold", "things do not hold"), source)}
 	}
-	return nil
+	return lagOf(source, r)
+}
+
+// lagOf is the error of a source that shows less than was seen before; nil for others.
+func lagOf(source string, r *audit.Report) error {
+	if !r.Behind {
+		return nil
+	}
+	return fmt.Errorf("%s shows %d entries, and more were seen before: it lags, or was put back; ask another node, or again later", source,
+		r.Checkpoint.Size)
 }
 
 func auditScratch() (audit.Scratch, error) {
@@ -182,96 +193,4 @@ func (a *app) readAudit(name string) (*audit.State, error) {
 		return nil, fmt.Errorf("state file %s: %w; restore it, or remove it to begin anew", name, err)
 	}
 	return s, nil
-}
-
-// auditSource is what is audited.
-type auditSource interface {
-	name() string
-	// keys are the public keys that it shows.
-	keys(ctx context.Context) ([]string, error)
-	step(ctx context.Context, a *audit.Auditor) (*audit.Report, error)
-	close()
-}
-
-// openAudited opens what is to be audited.
-func (a *app) openAudited(o *auditing) (auditSource, error) {
-	switch {
-	case o.dir != "":
-		dir := filepath.ToSlash(filepath.Clean(o.dir))
-		if err := notArchive(a.fs, "audit", dir); err != nil {
-			a.began = true
-			return nil, err
-		}
-		return &auditedDirectory{a: a, dir: dir}, nil
-	case o.bucket != "":
-		a.offline = true
-		store, err := a.openBucket(o.bucket)
-		return &auditedBucket{store: store}, err
-	}
-	c, err := a.client(client.Options{})
-	if err != nil {
-		return nil, err
-	}
-	r, err := a.reach()
-	return &auditedServer{c: c, at: cmp.Or(strings.Join(r.endpoints, ","), client.DefaultEndpoint)}, err
-}
-
-// auditedDirectory is the data directory of a node that is stopped.
-type auditedDirectory struct {
-	a   *app
-	dir string
-}
-
-func (d *auditedDirectory) name() string { return display(d.dir) }
-func (d *auditedDirectory) close()       {}
-
-// open reads the manifest, and keeps nodes away meanwhile.
-func (d *auditedDirectory) open(do func(*audit.Directory) error) error {
-	held, err := d.a.lock(path.Join(d.dir, lockName))
-	switch {
-	case errors.Is(err, vfs.ErrLocked):
-		return fmt.Errorf("%w: a node uses this directory; stop it, audit a copy or a snapshot of the directory, or ask the node", err)
-	case err == nil:
-		defer held.Close()
-	case !errors.Is(err, fs.ErrNotExist):
-		return err
-	}
-	opened, err := audit.OpenDirectory(d.a.fs, d.dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(do(opened), opened.Close())
-}
-
-func (d *auditedDirectory) keys(context.Context) (keys []string, err error) {
-	err = d.open(func(o *audit.Directory) error { keys = o.Keys(); return nil })
-	return keys, err
-}
-
-func (d *auditedDirectory) step(ctx context.Context, a *audit.Auditor) (r *audit.Report, err error) {
-	err = d.open(func(o *audit.Directory) (err error) { r, err = a.Copy(ctx, o); return err })
-	return r, err
-}
-
-// auditedBucket is an archive. Each step sees what is published then.
-type auditedBucket struct{ store objstore.Store }
-
-func (b *auditedBucket) name() string { return b.store.Name() }
-func (b *auditedBucket) close()       { open.Close(b.store) }
-
-func (b *auditedBucket) keys(ctx context.Context) ([]string, error) {
-	opened, err := audit.OpenBucket(ctx, b.store)
-	if err != nil {
-		return nil, err
-	}
-	return opened.Keys(), opened.Close()
-}
-
-func (b *auditedBucket) step(ctx context.Context, a *audit.Auditor) (*audit.Report, error) {
-	opened, err := audit.OpenBucket(ctx, b.store)
-	if err != nil {
-		return nil, err
-	}
-	r, err := a.Copy(ctx, opened)
-	return r, errors.Join(err, opened.Close())
 }

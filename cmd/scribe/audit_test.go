@@ -43,6 +43,8 @@ func newAudited(t *testing.T) (*ledgerServer, *command) {
 					"value": l.value(from), "size": len(l.value(from)), "leaf_hash": merkle.Hash{}.String()})
 			}
 			json.NewEncoder(w).Encode(map[string]any{"entries": entries})
+		case "/checkpoint/key/changes":
+			io.WriteString(w, `{"changes":[]}`)
 		default:
 			l.ServeHTTP(w, r)
 		}

@@ -17,7 +17,8 @@ import (
 // rest is how much longer an audit that found something waits than it took: it reads the same again.
 const rest = 10
 
-// followLedger audits again and again until the context ends. What does not hold is told each time, and decides the exit status.
+// followLedger audits again and again until the context ends. What does not hold is told each time, and decides the exit status;
+// else the last audit does.
 func (a *app) followLedger(ctx context.Context, o *auditing, from auditSource, auditor *audit.Auditor) error {
 	m := newAuditMetrics()
 	if o.metrics != "" {
@@ -30,15 +31,20 @@ func (a *app) followLedger(ctx context.Context, o *auditing, from auditSource, a
 			fmt.Fprintf(a.stdout, "metrics     http://%s/metrics\n", at)
 		}
 	}
-	found := 0
+	found, shown := 0, o.shown
+	last := errors.New("it was stopped before the first audit had ended")
 	for {
 		began := time.Now()
 		known := auditor.State().Checkpoint.Note
 		r, err := auditOnce(ctx, from, auditor)
-		if ctx.Err() != nil {
+		if err != nil && ctx.Err() != nil {
 			break
 		}
 		m.seen(r, err, auditor.State().Audited())
+		if err == nil {
+			err = lagOf(from.name(), r)
+		}
+		last = err
 		pause := o.follow
 		switch {
 		case err != nil:
@@ -47,10 +53,11 @@ func (a *app) followLedger(ctx context.Context, o *auditing, from auditSource, a
 			found += len(r.Findings)
 			pause = max(pause, rest*time.Since(began))
 			fallthrough
-		case r.Entries > 0 || a.json:
-			if err := a.reportAudit(from.name(), known, "", r); err != nil {
+		case r.Entries > 0 || shown != "" || r.NewKeys != nil || a.json:
+			if err := a.reportAudit(from.name(), known, shown, r); err != nil {
 				return err
 			}
+			shown = ""
 		}
 		select {
 		case <-ctx.Done():
@@ -62,7 +69,7 @@ func (a *app) followLedger(ctx context.Context, o *auditing, from auditSource, a
 	if found > 0 {
 		return &statusError{exitDamage, fmt.Sprintf("%s in %s", count(found, "thing did not hold", "things did not hold"), from.name())}
 	}
-	return nil
+	return last
 }
 
 // auditMetrics are what an audit that goes on tells Prometheus.
@@ -99,9 +106,11 @@ func (m *auditMetrics) seen(r *audit.Report, err error, audited uint64) {
 		m.steps.WithLabelValues("failed").Inc()
 		return
 	}
-	m.findings.Set(float64(len(r.Findings)))
+	if !r.Behind {
+		m.findings.Set(float64(len(r.Findings)))
+	}
 	m.behind.Set(0)
-	if r.Checkpoint.Origin != "" {
+	if r.Checkpoint.Origin != "" && !r.Behind {
 		m.checkpoint.Set(float64(r.Checkpoint.Size))
 	}
 	switch {
@@ -109,7 +118,7 @@ func (m *auditMetrics) seen(r *audit.Report, err error, audited uint64) {
 		m.steps.WithLabelValues("findings").Inc()
 	case r.Behind:
 		m.behind.Set(1)
-		m.steps.WithLabelValues("ok").Inc()
+		m.steps.WithLabelValues("failed").Inc()
 	default:
 		m.steps.WithLabelValues("ok").Inc()
 		m.last.SetToCurrentTime()

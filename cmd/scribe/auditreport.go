@@ -21,6 +21,10 @@ type auditJSON struct {
 	Uncovered  uint64        `json:"uncovered,omitempty"`
 	Behind     bool          `json:"behind,omitempty"`
 	More       bool          `json:"more,omitempty"`
+	Stopped    string        `json:"stopped,omitempty"`
+	NoValues   bool          `json:"no_values,omitempty"`
+	ShownKeys  []string      `json:"shown_keys,omitempty"`
+	NewKeys    []string      `json:"new_keys,omitempty"`
 	Findings   []findingJSON `json:"findings"`
 	Checkpoint string        `json:"checkpoint,omitempty"`
 	Known      string        `json:"known_checkpoint,omitempty"` // where the two contradict each other
@@ -37,30 +41,37 @@ type findingJSON struct {
 	Problem string `json:"problem"`
 }
 
+func (a *app) reportAuditJSON(source, known, shown string, r *audit.Report) error {
+	out := auditJSON{Source: source, Clean: r.Clean() && !r.Behind, Origin: r.Checkpoint.Origin, TreeSize: r.Checkpoint.Size,
+		Before: r.Before, Entries: r.Entries, ValueBytes: r.ValueBytes, Segments: r.Records, Uncovered: r.Uncovered, Behind: r.Behind,
+		More: r.More, Findings: []findingJSON{}, Checkpoint: r.Note, NoValues: r.NoValues, ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys}
+	if r.Stopped != nil {
+		out.Stopped = r.Stopped.Error()
+	}
+	if r.Checkpoint.Origin != "" {
+		out.Root = r.Checkpoint.Root.String()
+	}
+	for i := range r.Findings {
+		f := &r.Findings[i]
+		j := findingJSON{Kind: f.Kind, Segment: f.Segment, File: f.File, Offset: f.Offset, Seq: f.Seq, Last: f.Last, Problem: f.Problem}
+		if f.Key != nil {
+			key := keyJSON(string(f.Key))
+			j.jsonKey = &key
+		}
+		if f.Kind == audit.KindHistory {
+			out.Known = known
+		}
+		out.Findings = append(out.Findings, j)
+	}
+	encode := json.NewEncoder(a.stdout)
+	encode.SetEscapeHTML(false)
+	return encode.Encode(out)
+}
+
 // reportAudit prints what a step came to. known is the checkpoint that was seen before it, shown the keys that nobody has given.
 func (a *app) reportAudit(source, known, shown string, r *audit.Report) error {
 	if a.json {
-		out := auditJSON{Source: source, Clean: r.Clean(), Origin: r.Checkpoint.Origin, TreeSize: r.Checkpoint.Size, Before: r.Before, Entries: r.Entries,
-			ValueBytes: r.ValueBytes, Segments: r.Records, Uncovered: r.Uncovered, Behind: r.Behind, More: r.More, Findings: []findingJSON{},
-			Checkpoint: r.Note}
-		if r.Checkpoint.Origin != "" {
-			out.Root = r.Checkpoint.Root.String()
-		}
-		for i := range r.Findings {
-			f := &r.Findings[i]
-			j := findingJSON{Kind: f.Kind, Segment: f.Segment, File: f.File, Offset: f.Offset, Seq: f.Seq, Last: f.Last, Problem: f.Problem}
-			if f.Key != nil {
-				key := keyJSON(string(f.Key))
-				j.jsonKey = &key
-			}
-			if f.Kind == audit.KindHistory {
-				out.Known = known
-			}
-			out.Findings = append(out.Findings, j)
-		}
-		encode := json.NewEncoder(a.stdout)
-		encode.SetEscapeHTML(false)
-		return encode.Encode(out)
+		return a.reportAuditJSON(source, known, shown, r)
 	}
 	out := &printer{w: a.stdout}
 	if r.Checkpoint.Origin != "" {
@@ -70,15 +81,18 @@ func (a *app) reportAudit(source, known, shown string, r *audit.Report) error {
 	if shown != "" {
 		out.printf("key         %s, as it is shown there; compare it with what the ledger's operator says\n", printable(shown))
 	}
-	if r.Before > 0 {
-		out.printf("before      %d entries were audited\n", r.Before)
+	if r.NewKeys != nil {
+		out.printf("new key     %s, to which a trusted one has handed over\n", printable(strings.Join(r.NewKeys, " ")))
 	}
-	if !r.Behind {
+	if r.Before > 0 {
+		out.printf("before      %d entries were audited; --all reads them again\n", r.Before)
+	}
+	if r.Entries > 0 {
 		out.printf("read        %d entries, %s of values\n", r.Entries, sizeText(r.ValueBytes))
 		out.printf("segments    %d records of segments compared with their sorted entries\n", r.Records)
 	}
 	if r.Uncovered > 0 {
-		out.printf("not signed  %d newer entries\n", r.Uncovered)
+		out.printf("not signed  %d newer entries are in the segments; no checkpoint there covers them\n", r.Uncovered)
 	}
 	for i := range r.Findings {
 		f := &r.Findings[i]
@@ -90,7 +104,15 @@ func (a *app) reportAudit(source, known, shown string, r *audit.Report) error {
 	if r.More {
 		out.printf("There may be more: not all could be looked at.\n")
 	}
-	if r.Clean() && !r.Behind {
+	switch {
+	case r.Stopped != nil:
+		out.printf("stopped     %s\n", printable(oneLine(r.Stopped.Error())))
+	case !r.Clean() || r.Behind:
+	case r.NoValues:
+		out.printf("result      the records hold; values were not checked\n")
+	case r.Uncovered > 0:
+		out.printf("result      the first %d entries hold; the others were not audited\n", r.Checkpoint.Size)
+	default:
 		out.printf("result      all holds\n")
 	}
 	return out.err

@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"iter"
 
 	"github.com/scribe-ledger/scribe/audit"
@@ -13,14 +15,13 @@ import (
 
 // auditedServer is a running ledger. It is an audit.Feed: the client brings the answers, and package audit judges them.
 type auditedServer struct {
-	c  *client.Client
-	at string // its endpoints
+	c        *client.Client
+	at       string // its endpoints
+	noValues bool   // records are read from entry bundles
 }
 
-var (
-	_ audit.Feed      = (*auditedServer)(nil)
-	_ audit.Successor = (*auditedServer)(nil)
-)
+// errNoValues ends an audit. It does not go on without values by itself: a server could then hide an edited one by giving none.
+var errNoValues = errors.New("the server gives no values, as is right for the role auditor")
 
 func (s *auditedServer) name() string { return s.at }
 func (s *auditedServer) close()       { s.c.CloseIdleConnections() }
@@ -28,7 +29,20 @@ func (s *auditedServer) close()       { s.c.CloseIdleConnections() }
 func (s *auditedServer) keys(ctx context.Context) ([]string, error) { return s.c.FetchVerifiers(ctx) }
 
 func (s *auditedServer) step(ctx context.Context, a *audit.Auditor) (*audit.Report, error) {
-	return a.Feed(ctx, s)
+	r, err := a.Feed(ctx, s)
+	switch {
+	case errors.Is(err, errNoValues):
+		err = fmt.Errorf("%w: use the access key of a reader, or audit all but the values with --no-values", err)
+	case err != nil && r.Checkpoint.Size > 0 && !s.noValues && s.seesPart(ctx):
+		err = fmt.Errorf("the access key is not for the whole ledger, as an audit needs it: %w", err)
+	}
+	return r, err
+}
+
+// seesPart says that the access key has prefixes. Lists then leave entries out in silence, and bundles are refused.
+func (s *auditedServer) seesPart(ctx context.Context) bool {
+	_, err := s.c.FetchBundle(ctx, 0, 1)
+	return client.IsCode(err, client.CodeForbidden)
 }
 
 // Name implements audit.Source.
@@ -36,23 +50,13 @@ func (s *auditedServer) Name() string { return s.name() }
 
 // Checkpoint implements audit.Source. The client checks nothing here.
 func (s *auditedServer) Checkpoint(ctx context.Context) (string, error) {
-	if err := s.c.SetVerifiers(); err != nil {
-		return "", err
-	}
 	c, err := s.c.Checkpoint(ctx)
 	return c.Note, err
 }
 
-// Successors implements audit.Successor: the client follows the ledger's own statements of how its keys have changed.
-func (s *auditedServer) Successors(ctx context.Context, trusted []string, note string) []string {
-	if s.c.SetVerifiers(trusted...) != nil {
-		return nil
-	}
-	s.c.SetPin(tlog.Checkpoint{})
-	if _, err := s.c.Accept(ctx, note); err != nil {
-		return nil // the checkpoint is not signed by a key that is trusted, and that is what is told
-	}
-	return s.c.Verifiers()
+// KeyChanges implements audit.Source.
+func (s *auditedServer) KeyChanges(ctx context.Context) ([]string, error) {
+	return s.c.FetchKeyChanges(ctx)
 }
 
 // Consistency implements audit.Tree.
@@ -62,11 +66,17 @@ func (s *auditedServer) Consistency(ctx context.Context, from, to uint64) (merkl
 
 // Entries implements audit.Feed.
 func (s *auditedServer) Entries(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
+	if s.noValues {
+		return s.records(ctx, from, to)
+	}
 	return func(yield func(*sstable.Entry, error) bool) {
 		if from >= to {
 			return
 		}
 		for e, err := range s.c.Entries(ctx, client.EntriesOptions{From: from, Limit: to - from}) {
+			if err == nil && !e.HasValue && e.Size > 0 {
+				err = errNoValues
+			}
 			if err != nil {
 				yield(nil, err)
 				return
@@ -83,6 +93,25 @@ func (s *auditedServer) Entries(ctx context.Context, from, to uint64) iter.Seq2[
 			}
 			if !yield(&out, nil) {
 				return
+			}
+		}
+	}
+}
+
+// records gives entries with the hashes of their values.
+func (s *auditedServer) records(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
+	return func(yield func(*sstable.Entry, error) bool) {
+		for next := from; next < to; {
+			index := next / merkle.TileWidth
+			records, err := s.c.FetchBundle(ctx, index, merkle.TileWidthAt(0, index, to))
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, r := range records[next%merkle.TileWidth:] {
+				if next++; !yield(&sstable.Entry{Record: r}, nil) {
+					return
+				}
 			}
 		}
 	}

@@ -91,7 +91,8 @@ func (d *tampering) run(ctx context.Context, bucket string) error {
 		return err
 	}
 	d.say("changed", "one byte of %s, at offset %d, from %c to %c; then made all checksums right", file, f.Offset, f.From, f.To)
-	d.out.printf("               %s was   %s\n               %s is    %s\n", display(string(f.Key)), f.Was, display(string(f.Key)), f.Now)
+	d.say("", "%s was   %s", display(string(f.Key)), f.Was)
+	d.say("", "%s is    %s", display(string(f.Key)), f.Now)
 	value, err := readCopied(file, f.Seq)
 	if err != nil {
 		return err
@@ -100,8 +101,7 @@ func (d *tampering) run(ctx context.Context, bucket string) error {
 	if r, err = d.audit(ctx); err != nil {
 		return err
 	}
-	d.say("audited", "the copy again")
-	d.out.printf("\n")
+	d.say("audited", "the copy again\n")
 	if d.out.err != nil {
 		return d.out.err
 	}
@@ -135,6 +135,8 @@ func (d *tampering) copyLedger(ctx context.Context) error {
 	}
 	if err := audit.Export(ctx, from.(*auditedServer), d.keys, d.a.fs, d.dir); errors.Is(err, audit.ErrTooLarge) {
 		return fmt.Errorf("%w; use its archive: --bucket URL", err)
+	} else if errors.Is(err, audit.ErrNothingToForge) {
+		return errNoText
 	} else if err != nil {
 		return err
 	}
@@ -199,10 +201,12 @@ func (d *tampering) forge() (*audit.Forgery, string, error) {
 		return f, name, err
 	}
 	if d.key != nil {
-		return nil, "", fmt.Errorf("%s has no short text for a value; name another key", display(string(d.key)))
+		return nil, "", fmt.Errorf("%s has no short text for a value that one byte of the copy changes; name another key", display(string(d.key)))
 	}
-	return nil, "", errors.New("there is no short text among the values; put one first: scribe put account/42 'balance 100 EUR'")
+	return nil, "", errNoText
 }
+
+var errNoText = errors.New("there is no short text among the values; put one first: scribe put account/42 'balance 100 EUR'")
 
 // segmentLength is that of the segment that a file begins with.
 func segmentLength(b []byte) int {

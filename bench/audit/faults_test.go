@@ -1,0 +1,18 @@
+package main
+
+import (
+	"errors"
+	"testing"
+)
+
+// TestFaults is -faults with a small ledger. At this size no tile has both an unreadable entry and a forged leaf hash, of which the first
+// would hide the second.
+func TestFaults(t *testing.T) {
+	p, err := makeLedger(t.TempDir(), 60_000)
+	if err == nil {
+		err = errors.Join(audited(p), bare(p), findFaults(p, t.Output()))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}

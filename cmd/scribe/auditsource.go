@@ -1,0 +1,107 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/audit"
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/objstore/open"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// auditSource is what is audited.
+type auditSource interface {
+	name() string
+	// keys are the public keys that it shows.
+	keys(ctx context.Context) ([]string, error)
+	step(ctx context.Context, a *audit.Auditor) (*audit.Report, error)
+	close()
+}
+
+// openAudited opens what is to be audited.
+func (a *app) openAudited(o *auditing) (auditSource, error) {
+	switch {
+	case o.dir != "":
+		dir := filepath.ToSlash(filepath.Clean(o.dir))
+		if err := notArchive(a.fs, "audit", dir); err != nil {
+			a.began = true
+			return nil, err
+		}
+		return &auditedDirectory{a: a, dir: dir, witnessed: o.policy != ""}, nil
+	case o.bucket != "":
+		a.offline = true
+		store, err := a.openBucket(o.bucket)
+		return &auditedBucket{store: store}, err
+	}
+	c, err := a.client(client.Options{})
+	if err != nil {
+		return nil, err
+	}
+	r, err := a.reach()
+	return &auditedServer{c: c, noValues: o.noValues, at: cmp.Or(strings.Join(r.endpoints, ","), client.DefaultEndpoint)}, err
+}
+
+// auditedDirectory is the data directory of a node that is stopped.
+type auditedDirectory struct {
+	a         *app
+	dir       string
+	witnessed bool // cosignatures are asked for
+}
+
+func (d *auditedDirectory) name() string { return display(d.dir) }
+func (d *auditedDirectory) close()       {}
+
+// open reads the manifest, and keeps nodes away meanwhile.
+func (d *auditedDirectory) open(do func(*audit.Directory) error) error {
+	held, err := d.a.lock(path.Join(d.dir, lockName))
+	switch {
+	case errors.Is(err, vfs.ErrLocked):
+		return fmt.Errorf("%w: a node uses this directory; stop it, audit a copy or a snapshot of the directory, or ask the node", err)
+	case err == nil:
+		defer held.Close()
+	case !errors.Is(err, fs.ErrNotExist):
+		return err
+	}
+	opened, err := audit.OpenDirectory(d.a.fs, d.dir)
+	if err != nil {
+		return err
+	}
+	opened.Witnessed = d.witnessed
+	return errors.Join(do(opened), opened.Close())
+}
+
+func (d *auditedDirectory) keys(context.Context) (keys []string, err error) {
+	err = d.open(func(o *audit.Directory) error { keys = o.Keys(); return nil })
+	return keys, err
+}
+
+func (d *auditedDirectory) step(ctx context.Context, a *audit.Auditor) (r *audit.Report, err error) {
+	err = d.open(func(o *audit.Directory) (err error) { r, err = a.Copy(ctx, o); return err })
+	return r, err
+}
+
+// auditedBucket is an archive. Each step sees what is published then.
+type auditedBucket struct{ store objstore.Store }
+
+func (b *auditedBucket) name() string { return b.store.Name() }
+func (b *auditedBucket) close()       { open.Close(b.store) }
+
+func (b *auditedBucket) keys(ctx context.Context) ([]string, error) {
+	opened, err := audit.OpenBucket(ctx, b.store)
+	if err != nil {
+		return nil, err
+	}
+	return opened.Keys(), opened.Close()
+}
+
+func (b *auditedBucket) step(ctx context.Context, a *audit.Auditor) (*audit.Report, error) {
+	return a.Archive(ctx, b.store)
+}
