@@ -44,11 +44,12 @@ func (x *examination) read(ctx context.Context, f *forest) (found walked, err er
 		return found, err
 	}
 	var s sheaf
+	var h leafHasher
 	err = x.t.Survey(sstable.ScanOptions{}, func(ordinal uint64, e *sstable.Entry) error {
 		own := *e
 		own.ValueHash = merkle.Hash{}
 		own.Sum()
-		leaf := leafOf(&own.Record)
+		leaf := h.of(&own.Record)
 		found.entries++
 		found.valueBytes += e.ValueSize
 		if stored, err := x.t.Leaf(ordinal); err == nil && stored != leaf && len(x.odd) < maxTold {
@@ -89,7 +90,7 @@ func (x *examination) tell(f Finding, ordinal uint64) {
 // report tells what is wrong: entries that are not the signed ones first, then what cannot be read, then damage that is in neither.
 func (x *examination) report(ctx context.Context, u *unlike, damage []pieceDamage) error {
 	x.s.r.More = x.s.r.More || u.more || u.missing && x.s.p.blind // a tile with a gap and without proofs cannot be judged
-	var told []uint64 // ordinals
+	var told []uint64                                             // ordinals
 	changed, err := x.find(u.changed)
 	if err != nil {
 		return err

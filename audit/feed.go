@@ -30,6 +30,7 @@ type feedAudit struct {
 	r       *Report
 	records []record
 	leaves  []merkle.Hash
+	leaf    leafHasher
 	total   uint64
 }
 
@@ -98,7 +99,7 @@ func (s *feedAudit) read(ctx context.Context, p *prefix, to uint64, fresh bool) 
 		if !s.a.opts.NoValues {
 			e.ValueSize, e.ValueHash = uint64(len(e.Value)), sha256.Sum256(e.Value)
 		}
-		leaf := leafOf(&e.Record)
+		leaf := s.leaf.of(&e.Record)
 		if err := s.a.runs.add(e.Op, e.Seq, e.Key, leaf); err != nil {
 			return err
 		}

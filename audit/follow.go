@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -13,7 +14,7 @@ import (
 // leafRun has the leaves of consecutive entries, in order of their seqs.
 type leafRun interface {
 	// bucket returns some of them, the next ones each time; none behind the last. A zero hash is an entry that was not there to be
-	// hashed. They are valid until the next call. rewind begins anew.
+	// hashed. They are valid until the call after the next. rewind begins anew.
 	bucket() ([]merkle.Hash, error)
 	rewind()
 }
@@ -34,16 +35,10 @@ const maxChanged = 100
 // Where no proof can be had, entries are believed until the next place that has one: at the checkpoint itself the signed root decides.
 func (p *prefix) extend(ctx context.Context, first uint64, run leafRun) (u unlike, err error) {
 	begin, good, whole := p.edge, p.good, p.edge.Size() == first
-	for p.tiles = p.tiles[:0]; whole; {
-		leaves, err := run.bucket()
-		if err != nil {
+	if p.tiles = p.tiles[:0]; whole {
+		if whole, err = p.appendRun(run); err != nil {
 			return u, err
 		}
-		if leaves = p.within(leaves); len(leaves) == 0 {
-			break
-		}
-		whole = !slices.Contains(leaves, merkle.Hash{})
-		p.tiles = append(p.tiles, appendLeaves(&p.edge, leaves)...)
 	}
 	if whole {
 		if ok, err := p.holds(ctx, &p.edge); ok || err != nil {
@@ -67,6 +62,23 @@ func (p *prefix) extend(ctx context.Context, first uint64, run leafRun) (u unlik
 		}
 	}
 	return u, nil
+}
+
+// appendRun moves the edge over a run, and says whether all its entries were there. One bucket is hashed while the next is read.
+func (p *prefix) appendRun(run leafRun) (whole bool, err error) {
+	var hashing sync.WaitGroup
+	for {
+		leaves, err := run.bucket()
+		gap := slices.Index(leaves, merkle.Hash{})
+		hashing.Wait()
+		if leaves = p.within(leaves); err != nil || len(leaves) == 0 {
+			return err == nil, err
+		}
+		if gap >= 0 && gap < len(leaves) {
+			return false, nil
+		}
+		hashing.Go(func() { p.tiles = append(p.tiles, appendLeaves(&p.edge, leaves)...) })
+	}
 }
 
 // believe notes what is known of the edge: that it holds, or that nothing proves whether it does.
@@ -181,10 +193,12 @@ func appendLeaves(f *tlog.Frontier, leaves []merkle.Hash) []merkle.Hash {
 	tiles := make([]merkle.Hash, len(leaves)/merkle.TileWidth)
 	workers := min(runtime.GOMAXPROCS(0), len(tiles))
 	var wg sync.WaitGroup
-	for w := range workers {
+	var taken atomic.Int64
+	for range workers {
 		wg.Go(func() {
-			for i := w; i < len(tiles); i += workers {
-				tiles[i] = merkle.RootOf(leaves[i*merkle.TileWidth:][:merkle.TileWidth])
+			var h merkle.Hasher
+			for i := taken.Add(1) - 1; i < int64(len(tiles)); i = taken.Add(1) - 1 {
+				tiles[i] = h.Root(leaves[i*merkle.TileWidth:][:merkle.TileWidth])
 			}
 		})
 	}

@@ -116,6 +116,7 @@ type sheaf struct {
 	sorted [][]merkle.Hash // by level
 	trees  []int32
 	counts []int
+	hasher merkle.Hasher
 }
 
 // group is the entries of a sheaf that belong to one tree.
@@ -151,6 +152,10 @@ func (s *sheaf) sort(f *forest) {
 
 // sortLevel is a stable sort by tree, by counting.
 func (s *sheaf) sortLevel(l *level, room []merkle.Hash) []merkle.Hash {
+	if t := &l.trees[0]; len(s.seqs) > 0 && len(l.trees) == 1 && t.holds(span{slices.Min(s.seqs), slices.Max(s.seqs)}) {
+		s.groups = append(s.groups, group{tree: t, leaves: s.leaves}) // the tree of the file itself takes all
+		return room
+	}
 	s.trees = s.trees[:0]
 	s.counts = append(s.counts[:0], make([]int, len(l.trees)+1)...)
 	for _, seq := range s.seqs {
@@ -190,7 +195,7 @@ func (s *sheaf) hash() {
 		g := &s.groups[i]
 		for at, rest := g.at, g.leaves; len(rest) > 0; {
 			level := min(bits.TrailingZeros64(at|1<<62), bits.Len(uint(len(rest)))-1)
-			g.nodes = append(g.nodes, node{uint(level), merkle.RootOf(rest[:1<<level])})
+			g.nodes = append(g.nodes, node{uint(level), s.hasher.Root(rest[:1<<level])})
 			at, rest = at+1<<level, rest[1<<level:]
 		}
 	}

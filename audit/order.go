@@ -35,6 +35,7 @@ type seqOrder struct {
 	first, count uint64
 	next         uint64        // bucket
 	leaves       []merkle.Hash // of the last one
+	former       []merkle.Hash // of the one before
 	read         []byte        // memory for a bucket of the file
 	waiting      [][]byte      // entries of each bucket that are in memory
 	room         [][]byte      // memory for waiting
@@ -135,7 +136,7 @@ func (o *seqOrder) bucket() ([]merkle.Hash, error) {
 		gathered = append(gathered, o.waiting[b]...)
 	}
 	n := min(bucketEntries, o.count-at)
-	o.leaves = slices.Grow(o.leaves[:0], bucketEntries)[:n]
+	o.leaves, o.former = slices.Grow(o.former[:0], bucketEntries)[:n], o.leaves
 	clear(o.leaves)
 	for ; len(gathered) > 0; gathered = gathered[spillBytes:] {
 		place := uint64(gathered[0])<<8 | uint64(gathered[1])

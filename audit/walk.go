@@ -30,6 +30,7 @@ type pieceDamage struct {
 // pieceWalk is the walk through one piece. Those of all pieces go on at the same time, and take turns where order counts.
 type pieceWalk struct {
 	sheaf
+	leaf  leafHasher
 	found walked
 	order orderCheck
 }
@@ -103,13 +104,19 @@ func walk(ctx context.Context, t *sstable.Table, f *forest, leaves *seqOrder, pr
 	return found, nil
 }
 
-// leafOf is the leaf of a record. One that cannot be has one that no tree has: the zero hash stands for an entry that is not there.
-func leafOf(r *tlog.Record) merkle.Hash {
-	leaf := r.LeafHash()
-	if leaf == (merkle.Hash{}) {
+// leafHasher computes the leaves of records, one after the other.
+type leafHasher struct {
+	hasher merkle.Hasher
+	record []byte
+}
+
+// of is the leaf of a record. An impossible record gets a leaf that no tree has: the zero hash stands for an entry that is not there.
+func (h *leafHasher) of(r *tlog.Record) merkle.Hash {
+	var err error
+	if h.record, err = tlog.AppendRecord(h.record[:0], r); err != nil {
 		return merkle.EmptyRoot()
 	}
-	return leaf
+	return h.hasher.Leaf(h.record)
 }
 
 func closed() chan struct{} {
@@ -131,7 +138,7 @@ func (w *pieceWalk) read(ctx context.Context, v *sstable.Verification, n int) er
 	w.found, w.order = walked{}, orderCheck{}
 	var wrong error
 	err := v.Piece(ctx, n, func(e *sstable.Entry) merkle.Hash {
-		leaf := leafOf(&e.Record)
+		leaf := w.leaf.of(&e.Record)
 		w.add(e.Seq, leaf)
 		w.found.entries++
 		w.found.valueBytes += e.ValueSize

@@ -28,6 +28,7 @@ type verifier struct {
 	keyArena keyArena
 	tile     []byte // that was read last
 	hashes   []merkle.Hash
+	hasher   merkle.Hasher
 }
 
 func (w *verifier) begin(v *Verification, p *partition, leaf func(*Entry) merkle.Hash) {
@@ -53,7 +54,6 @@ func (w *verifier) block(at blockAt) error {
 			w.offset += large.Length
 		}
 		e := &w.e
-		*e = Entry{}
 		if err := t.entry(e, b, i, true, &w.keyArena); err != nil {
 			return err
 		}
@@ -128,7 +128,7 @@ func (w *verifier) leafTile() error {
 		return nil
 	}
 	w.hashes = appendCut(w.hashes[:0], b)
-	if got, want := merkle.RootOf(w.hashes), t.upper.Level8()[i]; got != want {
+	if got, want := w.hasher.Root(w.hashes), t.upper.Level8()[i]; got != want {
 		at, _ := t.file.SectionAt(sectionUpper)
 		return t.corrupt(at.Offset+i*merkle.HashSize, fmt.Errorf("node %d of level 8 is %s, computed %s", i, want, got))
 	}
@@ -138,7 +138,7 @@ func (w *verifier) leafTile() error {
 // value reads a value, a large one by pieces, and returns its hash.
 func (w *verifier) value(b *dataBlock, i int) (sum merkle.Hash, err error) {
 	if !b.isLarge(i) {
-		return sha256.Sum256(b.stored(i)), nil
+		return w.hasher.Sum(b.stored(i)), nil
 	}
 	large := b.large(i)
 	run, err := w.t.file.OpenRun(large.at, large.size)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/bench/dataset"
 	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/merkle"
 )
 
 // recordBytes is what is hashed for the leaf of a put.
@@ -51,12 +52,17 @@ func bare(p plan) error {
 		if _, err := f.ReadAt(b[:], parts[i].at); err != nil && err != io.EOF {
 			return err
 		}
+		var h merkle.Hasher
 		for _, m := range []struct {
 			count uint64
 			size  int
 		}{{p.Entries, dataset.ValueBytes}, {p.Entries, recordBytes}, {p.Nodes, 65}} {
 			for k := range each(m.count, i) {
-				sha256.Sum256(b[k*m.size%(piece/2):][:m.size])
+				if message := b[k*m.size%(piece/2):][:m.size]; p.Hasher {
+					h.Sum(message)
+				} else {
+					sha256.Sum256(message)
+				}
 			}
 		}
 		return nil

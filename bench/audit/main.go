@@ -25,6 +25,7 @@ type plan struct {
 	Entries uint64
 	Nodes   uint64 // of the ledger tree, and of the tree of each segment that it records
 	Bare    bool   // the turn is that of the bare side
+	Hasher  bool   // the bare side hashes with merkle.Hasher
 	Profile string
 }
 
@@ -40,13 +41,14 @@ func main() {
 	dir := flag.String("dir", "", "`directory` of the ledger, which is kept; made unless it is there (default a temporary one)")
 	profile := flag.String("profile", "", "write a processor profile of the last audit to `FILE`")
 	faults := flag.Bool("faults", false, "then plant 20 faults in a copy, and have an audit find each")
+	hasher := flag.Bool("hasher", false, "have the bare side hash with merkle.Hasher, as the audit does, and not with sha256.Sum256")
 	child := flag.String("child", "", "for the program itself")
 	flag.Parse()
 	var err error
 	if *child != "" {
 		err = phase.Answer(*child, os.Stdout, turn)
 	} else {
-		err = run(*dir, *entries, *rounds, *profile, *faults)
+		err = run(*dir, *entries, *rounds, *profile, *faults, *hasher)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "audit:", err)
@@ -54,7 +56,7 @@ func main() {
 	}
 }
 
-func run(dir string, entries uint64, rounds int, profile string, faults bool) error {
+func run(dir string, entries uint64, rounds int, profile string, faults, hasher bool) error {
 	if dir == "" {
 		var err error
 		if dir, err = os.MkdirTemp("", "scribe-bench-audit-"); err != nil {
@@ -78,7 +80,7 @@ func run(dir string, entries uint64, rounds int, profile string, faults bool) er
 		}
 		fmt.Printf("made %d entries in %s\n", p.Entries, time.Since(began).Round(time.Second))
 	}
-	p.Dir = dir
+	p.Dir, p.Hasher = dir, hasher
 	if err := compare(p, rounds, profile); err != nil || !faults {
 		return err
 	}
