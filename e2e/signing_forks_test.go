@@ -159,7 +159,7 @@ func TestWaysBackSignNoFork(t *testing.T) {
 			o := on(store, "", "--restore-from", store)
 			if c.survivor != "" {
 				o = on(store, copyDir(t, c.survivor))
-				(&scribe{t: t}).cli(0, "recover", o.dir, "--yes")
+				(&scribe{t: t}).cli(0, "recover", o.dir, "--from-copy", "--yes")
 			}
 			if c.known != "" {
 				known := filepath.Join(t.TempDir(), "last.checkpoint")

@@ -51,6 +51,9 @@ func makePlan(s *Survivor, members []founding.Founder, fresh raft.ClusterID) (*P
 	return planAlone(s, addr, len(members) == 1, fresh)
 }
 
+const originNote = "checkpoints get a new origin and key, unless a node that has the ledger's key is first started with --last-checkpoint: " +
+	"the newest one that anybody was shown"
+
 func refused(format string, args ...any) error {
 	return &identity.RefusedError{Reason: "it cannot be recovered: " + fmt.Sprintf(format, args...)}
 }
@@ -61,7 +64,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 	id := s.Identity.NodeID
 	p := &Plan{ClusterID: fresh.String(), Alone: true, Members: []founding.Founder{{NodeID: id, RaftAddr: addr}}}
 	self, known := s.Members.Get(id)
-	if s.Identity.Unfinished() || (len(s.Members.Members) == 1 && s.Members.SoleVoter(id) && (!listed || addr == self.RaftAddr)) {
+	if s.Identity.Unfinished() || (!s.fromCopy && len(s.Members.Members) == 1 && s.Members.SoleVoter(id) && (!listed || addr == self.RaftAddr)) {
 		p.Nothing, p.ClusterID = true, s.Identity.ClusterID
 		return p, nil
 	}
@@ -95,6 +98,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 		p.Notes = append(p.Notes, fmt.Sprintf("the others may have had more than entry %d of term %d, and that is lost; where another "+
 			"member's directory is left, recover the one whose log ends in the higher term, or in the same one with the higher entry", s.Last, s.LastTerm))
 	}
+	p.Notes = append(p.Notes, originNote)
 	return p, nil
 }
 
@@ -134,7 +138,7 @@ func planMove(s *Survivor, members []founding.Founder) (*Plan, error) {
 		p.Notes = append(p.Notes, fmt.Sprintf("the list is without %s, a member still: remove it when the others have a leader", idList(p.Lost)))
 	}
 	p.Notes = append(p.Notes, "run this with the same list on the directory of each member: the id of the cluster follows from the list, and must be "+
-		"the same everywhere")
+		"the same everywhere", originNote)
 	return p, nil
 }
 

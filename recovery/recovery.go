@@ -20,6 +20,9 @@ type Options struct {
 	Dir string
 	// Members are those that stay, at the addresses that they have now. Empty: only the node of this directory is left.
 	Members []founding.Founder
+	// FromCopy says that the directory was put back from a copy. Then the only member of a cluster is recovered, too: it may have signed
+	// entries that the copy lacks.
+	FromCopy bool
 }
 
 // Recovery is a directory that is locked, was read and can be recovered.
@@ -56,6 +59,7 @@ func Prepare(opts Options) (_ *Recovery, err error) {
 	}
 	id := r.Survivor.Identity
 	r.id = &id
+	r.Survivor.fromCopy = opts.FromCopy
 	r.Plan, err = makePlan(r.Survivor, founding.NewPlan(opts.Members, merkle.Hash{}).Founders, identity.DrawCluster(identity.SystemRand()))
 	return r, err
 }

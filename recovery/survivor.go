@@ -33,6 +33,7 @@ type Survivor struct {
 
 	dialled   []raft.Member // the members, at the addresses at which the node dials them
 	fileBytes int64         // of the log's last file
+	fromCopy  bool          // see Options.FromCopy
 }
 
 // look reads what a survivor's directory holds, and changes nothing in it. The error says why it cannot be recovered:

@@ -30,6 +30,9 @@ last entry. The others join the new cluster with empty directories.
 With --members, for addresses that have all changed at once: the members stay, each at the address in the list, and elect a
 leader as ever. Do it on the directory of each of them, with the same list.
 
+With --from-copy, for a ledger of one node whose directory was put back from a copy: the node cannot tell by itself, and would
+sign checkpoints that contradict those which it signed after the copy was made.
+
 The ledger goes on, with its entries, its root and its archive. The cluster gets another id, so members that are left behind are
 refused, and publish nothing any more. Recover shows what it will do and what may be missing, and asks before it does it. When
 it is cut short, run it again, or start the node. Run it as the user that the node runs as.`,
@@ -42,9 +45,10 @@ it is cut short, run it again, or start the node. Run it as the user that the no
 		},
 	}
 	list := cmd.Flags().String("members", "", "the members stay, at these raft addresses: `ID=HOST:PORT,...`")
+	fromCopy := cmd.Flags().Bool("from-copy", false, "the directory of the only member was put back from a copy")
 	yes := cmd.Flags().Bool("yes", false, "do not ask")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		opts := recovery.Options{FS: a.fs, Dir: filepath.ToSlash(filepath.Clean(args[0]))}
+		opts := recovery.Options{FS: a.fs, Dir: filepath.ToSlash(filepath.Clean(args[0])), FromCopy: *fromCopy}
 		if cmd.Flags().Changed("members") {
 			peers, err := config.ParsePeers(*list)
 			if err != nil {
@@ -191,6 +195,8 @@ func (o *recoveryOutput) done(p *recovery.Plan) error {
 	switch {
 	case o.json:
 		return o.encode()
+	case p.Alone && len(p.Lost) == 0 && !p.Nothing:
+		o.printf("\nrecovered: start node %d\n", o.doc.NodeID)
 	case p.Alone:
 		o.printf("\nrecovered: start node %d, then have the others join it with empty directories\n", o.doc.NodeID)
 	default:
