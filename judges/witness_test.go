@@ -158,3 +158,28 @@ func TestWitnessPolicyThatCannotBeMet(t *testing.T) {
 		}
 	}
 }
+
+// TestWitnessAndANewKey: the old key satisfies a witness during the overlap. Afterwards the witness needs the new one.
+func TestWitnessAndANewKey(t *testing.T) {
+	t.Parallel()
+	key := newKey(t)
+	w := startWitness(t, "north", key.public)
+	c := startCluster(t, 1, key, policySetting+writeFile(t, policyText("", w)), failClosed)
+	n := c.node(0)
+	n.putProven(t, "greeting", "hello")
+	rotate := func(overlap string) (public string, seq int64) {
+		run(t, 0, "scribe", "signing", "rotate", "--overlap", overlap, "--endpoint", n.url)
+		return strings.Fields(string(n.get(t, nil, "/checkpoint/key")))[0], n.put(t, "greeting", overlap).Seq
+	}
+
+	second, seq := rotate("1h")
+	for _, public := range []string{key.public, second} {
+		c.awaitCheckpoint(t, seq, parsePolicy(t, policyText(public, w)))
+	}
+
+	third, seq := rotate("0s")
+	c.awaitTrouble(t, w, "refuses").awaitHealth(t, degraded, "knows no key that has signed")
+	run(t, 0, "judges/witnessctl", "add-key", "-db", w.database, "-origin", origin, "-key", third)
+	c.awaitCheckpoint(t, seq, parsePolicy(t, policyText(third, w)))
+	n.awaitHealth(t, healthy)
+}
