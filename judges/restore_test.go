@@ -35,11 +35,21 @@ func TestWitnessAheadOfRestoredLedger(t *testing.T) {
 			"SCRIBE_SIGNING_LAST_CHECKPOINT="+writeFile(t, string(checkpoint)))
 	}
 
-	t.Run("an outdated checkpoint keeps the origin", func(t *testing.T) {
+	t.Run("the witness objects to an outdated checkpoint", func(t *testing.T) {
+		n := restore(t, outdated).node(0)
+		n.putProven(t, "greeting", "restored")
+		if public := string(n.get(t, nil, "/checkpoint/key")); !strings.HasPrefix(public, origin+"/") {
+			t.Fatalf("the restored ledger's key is %s", public)
+		}
+	})
+
+	t.Run("an outdated checkpoint keeps the origin while the witness is away", func(t *testing.T) {
 		began := time.Now()
+		w.kill()
 		c := restore(t, outdated)
 		n := c.node(0)
-		n.put(t, "greeting", "restored")
+		n.putProven(t, "greeting", "restored")
+		w.start(t)
 		c.awaitTrouble(t, w, "ahead").awaitHealth(t, degraded, fmt.Sprintf("has cosigned %d entries", last+1))
 		for n.putProven(t, "greeting", "other").Seq <= last {
 		}

@@ -30,7 +30,7 @@ func (p *process) openCosigning(opts *node.Options) error {
 	c := &cosigning{required: p.config.Witness.Required}
 	c.Cosigner = witness.New(witness.Options{Policy: p.policy, Timeout: p.config.Witness.Timeout, Required: c.required,
 		Proof: c.prove, Published: c.published, Logger: p.logs.Logger, Registerer: p.registry})
-	opts.Signing.Cosign, opts.Signing.CosignRequired = c.Cosign, c.required
+	opts.Signing.Cosign, opts.Signing.CosignRequired, opts.Signing.Objection = c.Cosign, c.required, c.Objection
 	p.witnesses = c
 	return nil
 }

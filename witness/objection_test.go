@@ -1,0 +1,29 @@
+package witness
+
+import (
+	"testing"
+	"time"
+)
+
+// TestObjection: a witness objects when it knows more or other entries, and not when it lags or is away.
+func TestObjection(t *testing.T) {
+	l := newLog(t, 0)
+	w := newWatcher(l, "w/1")
+	server := serve(t, w)
+	b := newBench(t, l, Options{Policy: policyOf(t, 1, func(int) string { return server.URL }, w), Timeout: time.Minute})
+	if signed, _ := b.cosign(t, 7); signed != 1 {
+		t.Fatal(b.out.String())
+	}
+	for size, objects := range map[uint64]bool{6: true, 7: false, 8: false} {
+		if said := b.Objection(t.Context(), l.signed(t, size)); (said != "") != objects {
+			t.Errorf("a witness of 7 entries is asked about %d: %q", size, said)
+		}
+	}
+	if b.Objection(t.Context(), newLog(t, 3).signed(t, 7)) == "" {
+		t.Error("no objection to another history")
+	}
+	server.Close()
+	if said := b.Objection(t.Context(), l.signed(t, 6)); said != "" {
+		t.Errorf("a witness that is away: %s", said)
+	}
+}
