@@ -119,10 +119,12 @@ func TestRefusedTargets(t *testing.T) {
 			s.line(method, "/v1/kv/"+raw, "").want(400) // the HTTP parser's own answer, without a problem body
 		}
 		for _, target := range []string{"/a/", "/a/b", "//", "//a", "/v1", "/v1/", "/tile", "/debug", "/ui", "/debug/pprof/",
-			"/v1/nothing", "/tile/0/0", "/v1/kv"} {
+			"/v1/nothing", "/v1/kv"} {
 			s.line(method, target, "").wantProblem(404, "no_route")
 		}
 	}
+	s.get("/tile/0/0").wantProblem(404, "no_route")
+	s.line("PUT", "/tile/0/0", "").wantProblem(405, "method_not_allowed")
 	s.get("/v1/history/").wantProblem(400, "key_empty")
 	s.get("/verify/").wantProblem(400, "key_empty")
 	s.get("/v1/kv/absent").wantProblem(404, "key_not_found")
