@@ -47,17 +47,17 @@ func (v *verdict) String() string {
 // errHangs says that something did not end in time.
 var errHangs = errors.New("it hangs")
 
-// judge plants a mutation and runs the simulator and the tests on it.
+// judge plants a mutation and runs the tests and the simulator on it.
 func (r *runner) judge(m *mutations.Mutation) verdict {
 	v := verdict{mutation: m}
 	overlay, err := r.plant(m)
-	if err == nil && m.Unseen == "" && r.seeds > 0 {
-		err = r.simulate(&v, overlay)
-	}
 	for _, pkg := range m.Tests {
 		if err == nil && r.tests && !(r.first && len(v.tests) > 0) {
 			err = r.test(&v, pkg, overlay)
 		}
+	}
+	if err == nil && m.Unseen == "" && r.seeds > 0 && !(r.first && len(v.tests) > 0) {
+		err = r.simulate(&v, overlay)
 	}
 	v.err = err
 	return v

@@ -52,7 +52,7 @@ func parse(args []string, errs io.Writer) (options, error) {
 	only := f.String("only", "", "names of the mutations to run, with commas between them; all when empty")
 	bugs := f.String("bugs", "", "numbers of the bugs whose mutations to run, as 29-53; all when empty")
 	f.BoolVar(&o.list, "list", false, "print the mutations and who is to notice each, and run nothing")
-	f.BoolVar(&o.first, "first", false, "leave a mutant once the tests of one package have killed it")
+	f.BoolVar(&o.first, "first", false, "leave a mutant once a test has killed it; the simulator gets those that are left")
 	f.IntVar(&o.seeds, "seeds", 150, "how many seeds of the simulator each mutant is given")
 	f.DurationVar(&o.seedFor, "seed-timeout", time.Minute, "a seed that takes longer hangs")
 	f.DurationVar(&o.testFor, "test-timeout", 3*time.Minute, "tests of a package that take longer hang")
