@@ -224,3 +224,20 @@ func TestRecoveredLedgerHasAnotherOrigin(t *testing.T) {
 		})
 	}
 }
+
+// TestNewLeaderIsWaitedFor: callers who gave up while nobody could sign do not keep the next ones from waiting under a new leader.
+func TestNewLeaderIsWaitedFor(t *testing.T) {
+	c := newSigningCluster(t, 3, nil)
+	c.signs()
+	holder := c.leader().opts.NodeID
+	other := c.lead(c.follower().opts.NodeID)
+	c.kill(holder)
+	size := c.mustWrite(other, "key", "v").FirstSeq + 1
+	if _, err := c.covering(other, size); !errors.Is(err, sign.ErrNoSigner) {
+		t.Fatalf("without the key: %v", err)
+	}
+	c.lead(1 + 2 + 3 - holder - other.opts.NodeID)
+	if _, err, done := other.BeginCovering(size, time.Time{}).Outcome(); done {
+		t.Errorf("nobody waits for the new leader: %v", err)
+	}
+}
