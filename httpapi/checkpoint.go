@@ -18,7 +18,7 @@ func (c *call) checkpoint() error {
 	if err := c.barrier(&q); err != nil {
 		return err
 	}
-	state := c.backend.Signing()
+	state := c.signing()
 	if state == nil || state.Shown.Note == "" {
 		if err := c.undecided(nil, nil); err != nil {
 			return err
@@ -39,7 +39,7 @@ func (c *call) checkpointKey() error {
 		if err := c.backend.Barrier(wait); err != nil {
 			return err
 		}
-		if keys = c.backend.Signing().Verifiers(time.Now().UnixMicro()); keys == nil {
+		if keys = c.signing().Verifiers(time.Now().UnixMicro()); keys == nil {
 			return unsigned("the ledger has no key to sign with yet")
 		}
 	}
@@ -50,6 +50,17 @@ func (c *call) checkpointKey() error {
 	c.w.Header()["Cache-Control"] = c.api.fixed.noCache
 	c.sendText(string(c.out))
 	return nil
+}
+
+// signing returns what is known of the ledger's signatures. A new ledger is ready a moment before it has any, and is given that moment.
+func (c *call) signing() *sign.State {
+	if state := c.backend.Signing(); c.alone || state != nil && state.Shown.Note != "" {
+		return state
+	}
+	wait := c.patience()
+	defer wait.end()
+	_, _ = c.backend.Covering(wait, 0) // the state tells what came of it
+	return c.backend.Signing()
 }
 
 func unsigned(detail string) *problem {
