@@ -66,6 +66,7 @@ e2e: ## the end-to-end tests in full: 30 leaders killed, 100,000 operations unde
 .PHONY: judges
 judges: build ## Tessera, torchwood, litewitness and sumdb check real clusters; JUDGES takes flags of go test
 	$(JUDGES_GO) build -C judges -o ../$(BIN)/judges/ tool
+	$(JUDGES_GO) vet -C judges ./...
 	$(JUDGES_GO) test -C judges -count 1 -parallel 8 -timeout 20m $(JUDGES)
 
 .PHONY: sim
@@ -95,7 +96,6 @@ format:
 vet:
 	$(GO) vet ./...
 	$(GO) vet -C bench/cold ./...
-	$(JUDGES_GO) vet -C judges ./...
 
 .PHONY: portable
 portable: ## build the command-line client for Windows and macOS
