@@ -116,7 +116,7 @@ func (l *Ledger) gather(tables []*table, opts RangeProofOptions, p *RangeProof) 
 		// The key has too many versions for what was left. It begins the next proof; and the proof that it begins is of this key
 		// alone, and has the newest version of each segment: those behind it do not matter.
 		if p.End, p.More = key, true; bytes.Equal(key, opts.Start) {
-			p.End = append(key, 0)
+			p.End = append(slices.Clip(key), 0)
 			p.More = opts.End == nil || bytes.Compare(p.End, opts.End) < 0
 		}
 		for _, r := range runs {

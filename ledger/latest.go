@@ -162,6 +162,9 @@ func (v *view) provable() ([]*segmentRecord, error) {
 
 // include proves the records in the ledger tree, from the newest segment's down, under a checkpoint that covers all of them.
 func (l *Ledger) include(records []*segmentRecord, cover Cover) ([]SegmentInclusion, sign.Signed, error) {
+	if s := l.Signing(); len(records) == 0 && s != nil && s.Shown.Note != "" {
+		return nil, s.Shown, nil
+	}
 	if l.NextSeq() == 0 {
 		cover = nil // there is nothing to be covered
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -233,5 +234,21 @@ func TestColdProofs(t *testing.T) {
 		if err != nil || p.Newest != nil || len(p.Segments) != 3 {
 			t.Fatalf("%+v, %v", p, err)
 		}
+	}
+}
+
+// TestCheckpointOfProofs: an empty ledger proves an absence under the checkpoint that it has signed. A checkpoint that nobody signs has the
+// ledger's origin, also on a member that was started without it.
+func TestCheckpointOfProofs(t *testing.T) {
+	l, k := newReplica(t, nil).l, signingKey(t, 1)
+	mustApply(t, l, 1, signersCommand(t, nil, sign.Founded, k))
+	size, root := l.Root()
+	mustApply(t, l, 2, signedCommand(t, k, size, root))
+	if p, err := l.ProveLatest([]byte("a"), nil); err != nil || p.Checkpoint.Note != l.Signing().Shown.Note {
+		t.Errorf("%+v, %v", p, err)
+	}
+	mustApply(t, l, 3, putCommand(t, "a", nil))
+	if p, err := l.Prove([]byte("a"), Selector{}, nil); err != nil || !strings.HasPrefix(p.Checkpoint, k.Origin()+"\n") {
+		t.Errorf("%+v, %v", p, err)
 	}
 }

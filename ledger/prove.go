@@ -101,21 +101,9 @@ func (l *Ledger) proveSegment(p *Proof) error {
 }
 
 func (l *Ledger) proveLedger(p *Proof, cover Cover) error {
-	var c sign.Signed
-	var err error
-	if cover != nil {
-		if c, err = cover(p.Entry.Seq); err != nil {
-			return err
-		}
-	}
-	if c.Note == "" {
-		c.Checkpoint = tlog.Checkpoint{Origin: l.opts.Origin, Size: l.NextSeq()}
-		if c.Root, err = l.tree.Load().RootAt(c.Size, l); err != nil {
-			return err
-		}
-		if c.Note, err = c.Text(); err != nil {
-			return err
-		}
+	c, err := l.checkpointOver(p.Entry.Seq, cover)
+	if err != nil {
+		return err
 	}
 	p.TreeSize, p.Root, p.Checkpoint = c.Size, c.Root, c.Note
 	p.Inclusion, err = l.Inclusion(p.Entry.Seq, c.Size)

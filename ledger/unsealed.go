@@ -5,9 +5,8 @@ import "github.com/scribe-ledger/scribe/memtable"
 // maxUnsealedLooks bounds the keys that Unsealed looks at in each memtable.
 const maxUnsealedLooks = 1_000
 
-// Unsealed returns how many entries have to be in segments before these have the newest versions of all keys in [start, end), and of how
-// many entries there are segments at all. A nil end is no bound. It is 0 when nothing is missing. Proofs of absence need it: they know of
-// segments only.
+// Unsealed returns how many entries have to be in segments before these have the newest versions of all keys in [start, end): 0 when
+// nothing is missing, and all while there is no segment. A nil end is no bound. Proofs of absence need it: they know of segments only.
 func (l *Ledger) Unsealed(start, end []byte) (size uint64) {
 	next := l.published.Load()
 	if next == 0 || l.absent.Load() {
