@@ -69,7 +69,7 @@ func (c *Client) fresh(ctx context.Context, seen tlog.Checkpoint) error {
 		return nil
 	}
 	stale := &StaleError{Checkpoint: seen, MaxAge: c.opts.MaxAge}
-	if newest.time == 0 || newest.seq+1 < seen.Size {
+	if seen.Size > 0 && (newest.time == 0 || newest.seq+1 < seen.Size) {
 		err := c.shared.do(ctx, fmt.Sprintf("last of %d", seen.Size), func() error { return c.dateLast(ctx, seen.Size) })
 		if err != nil && !IsCode(err, CodeForbidden) {
 			return fmt.Errorf("finding out how old the answer is: %w", err)

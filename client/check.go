@@ -3,6 +3,7 @@ package client
 import (
 	"crypto/sha256"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -37,6 +38,16 @@ type Step struct{ Name, Detail string }
 
 func (e *Evidence) passed(name, format string, args ...any) {
 	e.Steps = append(e.Steps, Step{name, fmt.Sprintf(format, args...)})
+}
+
+const uncheckedSignatures = "signatures not checked"
+
+// markSigned notes that a trusted key has signed, which Check could not know.
+func (e *Evidence) markSigned() {
+	e.Signed = true
+	for i := range e.Steps {
+		e.Steps[i].Detail = strings.TrimSuffix(e.Steps[i].Detail, "; "+uncheckedSignatures)
+	}
 }
 
 // Check checks all that a proof shows by itself: everything but that its root is the ledger's, for which it must be
@@ -140,7 +151,7 @@ func checkCheckpoint(p *Proof, e *Evidence, _ Claim) error {
 	e.Checkpoint = c
 	note := "not signed"
 	if signatures != "" {
-		note = "signatures not checked"
+		note = uncheckedSignatures
 	}
 	e.passed("checkpoint", "of %s, the same size and root; %s", c.Origin, note)
 	return nil

@@ -76,6 +76,9 @@ func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	if s.next < p.AsOf {
 		return nil, refuse("document", "it is as of %d entries, want %d", s.next, p.AsOf)
 	}
+	if p.AsOf == 0 && p.Next != "" { // the next part could not be held to the same entries
+		return nil, refuse("document", "it is as of no entries, and says that there is more")
+	}
 	p.Checkpoint, p.note = s.checkpoint, s.note
 	for i := range w.Segments {
 		d, err := s.take(&w.Segments[i].wireRecorded)
@@ -151,7 +154,7 @@ func (p *Complete) add(w *wireRun, d *tlog.Descriptor) error {
 		return refuse("leaf", "more of the range may stand behind leaf %d of segment %s", end-1, d.ID())
 	}
 	for _, r := range records {
-		if r.Op != tlog.OpSegment && r.Seq < p.AsOf && string(r.Key) >= p.Start && (p.End == "" || string(r.Key) < p.End) {
+		if r.Seq < p.AsOf && isVersionIn(&r, p.Start, p.End) {
 			p.Newest = append(p.Newest, r)
 		}
 	}

@@ -54,7 +54,7 @@ type Options struct {
 	MaxResponseBytes int64
 	// Pin is a checkpoint accepted earlier (see Client.Pin). Default: none, the first one is trusted.
 	Pin tlog.Checkpoint
-	// Verifiers are the ledger's public keys, as its operator gives them: C2SP verifier keys, origin+hash+base64. With them each Get comes
+	// Verifiers are the ledger's public keys, as its operator gives them: C2SP verifier keys, origin+hash+base64. With them each read comes
 	// with a proof and fails unless that holds, and one of them must have signed the checkpoint. Default: none, reads are not checked.
 	Verifiers []string
 	// Policy is what signed checkpoints have to meet, too: a *witness.Policy wants witnesses to have cosigned them. It needs Verifiers.

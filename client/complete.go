@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"net/http"
 
@@ -14,11 +13,13 @@ type CompleteOptions struct {
 	Prefix, Start, End string // all that are given must hold; End is exclusive
 	PageSize           uint64 // keys a request; 0 is 1,000
 	AsOf               uint64 // how many entries the proofs must be as of at least
+	SealedOnly         bool   // as in LatestOptions
 	Consistency
 }
 
 // VerifyRange walks a range of keys part by part, each with a proof that it is complete. All parts show the newest versions among the same
-// entries, the ledger's first AsOf, however long the walk takes. The first error ends it.
+// entries, the ledger's first AsOf, however long the walk takes; these reach as far as with VerifyLatest. The first error ends the walk. A
+// range in which no key can lie has no parts.
 func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*Complete, error] {
 	claim := CompleteClaim{Start: max(o.Prefix, o.Start), End: string(access.After(o.Prefix))}
 	if claim.End == "" || o.End != "" && o.End < claim.End {
@@ -28,26 +29,33 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 		o.PageSize = defaultPageSize
 	}
 	return func(yield func(*Complete, error) bool) {
-		claim, cursor, asOf := claim, "", o.AsOf
-		for {
-			p, err := c.completePart(ctx, &o, &claim, cursor, asOf)
-			if cursor == "" && p != nil && errors.As(err, new(*StaleError)) && p.AsOf < p.Checkpoint.Size {
-				asOf = p.Checkpoint.Size // what is newer is not sealed yet
-				p, err = c.completePart(ctx, &o, &claim, cursor, asOf)
-			}
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			if !yield(p, nil) || p.Next == "" {
-				return
-			}
-			claim.Start, claim.AsOf, cursor = p.End, p.AsOf, p.Next
+		if claim.End != "" && claim.Start >= claim.End {
+			return
 		}
+		var p *Complete
+		x, err := c.extend(ctx, func(atLeast uint64) (_ string, _ uint64, err error) {
+			if p, err = c.completePart(ctx, &o, &claim, "", atLeast); err != nil {
+				return "", 0, err
+			}
+			return p.note, p.AsOf, nil
+		}, o.AsOf, o.SealedOnly)
+		for err == nil {
+			rest, cursor := CompleteClaim{Start: p.End, End: claim.End, AsOf: p.AsOf}, p.Next
+			p.AsOf, p.Checkpoint = x.asOf, x.checkpoint
+			p.Newest = append(p.Newest, x.versions(p.Start, p.End)...)
+			p.keepNewest()
+			if !yield(p, nil) || cursor == "" {
+				return
+			}
+			if p, err = c.completePart(ctx, &o, &rest, cursor, 0); err == nil {
+				_, err = c.Accept(ctx, p.note)
+			}
+		}
+		yield(nil, err)
 	}
 }
 
-// completePart fetches and checks one part. asOf bounds the first one, and with it all. The proof stands beside a *StaleError.
+// completePart fetches and checks one part, which must be as of asOf entries or more. Its checkpoint is yet to be accepted.
 func (c *Client) completePart(ctx context.Context, o *CompleteOptions, claim *CompleteClaim, cursor string, asOf uint64) (*Complete, error) {
 	var q query
 	for _, p := range [][2]string{{"prefix", o.Prefix}, {"start", o.Start}, {"end", o.End}, {"cursor", cursor}} {
@@ -68,9 +76,6 @@ func (c *Client) completePart(ctx context.Context, o *CompleteOptions, claim *Co
 		return nil, err
 	case p.AsOf < asOf:
 		return nil, refuse("document", "it is as of %d entries, want %d or more", p.AsOf, asOf)
-	case cursor != "": // it is as of the same entries as the first part, and these grow older
-		_, err = c.Accept(ctx, p.note)
-		return p, err
 	}
-	return p, c.acceptAsOf(ctx, p.note, p.AsOf)
+	return p, nil
 }

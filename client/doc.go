@@ -34,17 +34,18 @@
 //
 // Proven: the ledger's key has signed a list that has this entry, and no entry before the pin was changed, dropped, added or moved since.
 //
-// VerifyLatest proves that a version is the key's newest one among so many entries, or that the key has none. VerifyRange proves the same of
-// all keys in a range. Both say of how many entries: what came later is not looked at. docs/proofs.md has every byte of these proofs.
+// VerifyLatest proves that a version is the key's newest one, or that the key has none. VerifyRange proves the same of all keys in a range.
+// Both reach at least as far as the pin, and say how far. They rely on the segment roots that the ledger has signed, which an auditor checks.
+// Range and the "not found" of Get and History are proven by these two; Entries and the versions of History, by their place in the ledger.
+// A read that has no proof fails with [ErrUnprovable]. docs/proofs.md has every byte of the proofs.
 //
-// Not proven by Get or Verify:
+// Not proven:
 //
-//   - that a version is the key's newest, unless a seq was asked for, and that a key has none. A server can hold back what is new;
+//   - that the version which Get or Verify returns is the key's newest, and that History leaves none out. A server can hold back what is new;
 //   - that other clients are shown the same history: whoever has the key could sign two. Options.Policy wants witnesses to have
 //     cosigned what is shown, who do that for one history only. Without them, [Client.Accept] compares with a checkpoint that somebody
 //     else was shown, and the signed notes in a ForkError are evidence;
-//   - that the time and the principal in a record are true: they are what the ledger has recorded, and cannot change it later;
-//   - anything of History, Range and Entries, which come without proofs.
+//   - that the time and the principal in a record are true: they are what the ledger has recorded, and cannot change it later.
 //
 // While nobody can sign for the ledger, its proofs have unsigned checkpoints. What the newest signed one has is proven by that one; what
 // came later is an UnsignedError until there is a signature.

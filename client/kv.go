@@ -151,8 +151,8 @@ type Value struct {
 }
 
 // Get reads a version of a key. A key that has none is an *Error with CodeKeyNotFound or CodeVersionNotFound. A value
-// that does not hash to the digest sent with it is a *ProtocolError. With Options.Verifiers a value comes with a proof that was checked;
-// Refused tells the errors of those that do not hold.
+// that does not hash to the digest sent with it is a *ProtocolError. With Options.Verifiers a value comes with a proof that was checked,
+// and so does "not found". Refused tells the errors of proofs that do not hold; ErrUnprovable says that there is none.
 func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Value, error) {
 	if c.checks() {
 		return c.getProven(ctx, key, o)

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
@@ -153,54 +152,36 @@ func isBefore(r *tlog.Record, key string) bool { return r.Op == tlog.OpSegment |
 // LatestOptions say what VerifyLatest is to show.
 type LatestOptions struct {
 	AsOf uint64 // as in LatestClaim
+	// SealedOnly takes the proof as of the segments that the server chooses, which may be none: the caller must judge the result's AsOf.
+	// It is for an archive, which cannot seal.
+	SealedOnly bool
 	Consistency
 }
 
 // VerifyLatest fetches the proof of a key's newest version, or that it has none, checks it, and accepts its checkpoint as Verify does.
-// Options.MaxAge is held against the entries that the proof is as of.
+// The result is as of all entries of the pin, and of the checkpoint that the server first answers with; for that the server may have to
+// seal. Options.MaxAge is held against the entries that the result is as of.
 func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
-	l, err := c.latest(ctx, key, &o)
-	if l != nil && errors.As(err, new(*StaleError)) && l.AsOf < l.Checkpoint.Size {
-		o.AsOf = l.Checkpoint.Size // what is newer is not sealed yet
-		l, err = c.latest(ctx, key, &o)
-	}
+	var l *Latest
+	x, err := c.extend(ctx, func(atLeast uint64) (string, uint64, error) {
+		var q query
+		o.addTo(&q)
+		q.addAsOf(atLeast)
+		a, err := c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxAnswerBytes})
+		if err != nil {
+			return "", 0, err
+		}
+		if l, err = CheckLatest(a.body, LatestClaim{Key: key, AsOf: atLeast}); err != nil {
+			return "", 0, err
+		}
+		return l.note, l.AsOf, nil
+	}, o.AsOf, o.SealedOnly)
 	if err != nil {
 		return nil, err
+	}
+	l.AsOf, l.Checkpoint = x.asOf, x.checkpoint
+	if newer := x.versions(key, key+"\x00"); len(newer) > 0 {
+		l.Newest = &newer[len(newer)-1]
 	}
 	return l, nil
-}
-
-// latest is VerifyLatest with the proof beside a *StaleError.
-func (c *Client) latest(ctx context.Context, key string, o *LatestOptions) (*Latest, error) {
-	var q query
-	o.addTo(&q)
-	q.addAsOf(o.AsOf)
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxAnswerBytes})
-	if err != nil {
-		return nil, err
-	}
-	l, err := CheckLatest(a.body, LatestClaim{Key: key, AsOf: o.AsOf})
-	if err != nil {
-		return nil, err
-	}
-	return l, c.acceptAsOf(ctx, l.note, l.AsOf)
-}
-
-// addAsOf asks for a proof that is as of so many entries at least.
-func (q *query) addAsOf(size uint64) {
-	if size > 0 {
-		q.addUint("as_of", size)
-	}
-}
-
-// acceptAsOf accepts the checkpoint of a proof that shows how the ledger was when it had so many entries.
-func (c *Client) acceptAsOf(ctx context.Context, note string, asOf uint64) error {
-	seen, err := c.Accept(ctx, note)
-	if err != nil {
-		return err
-	}
-	if seen.Size = asOf; asOf == 0 && c.opts.MaxAge > 0 {
-		return &StaleError{Checkpoint: seen, MaxAge: c.opts.MaxAge}
-	}
-	return c.fresh(ctx, seen)
 }

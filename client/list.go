@@ -45,18 +45,46 @@ const defaultPageSize = 1000
 // have no gap, as a merge at the server might lose or repeat one.
 
 // Range walks the live keys of a range in order. Errors: *Error, *ProtocolError.
+//
+// With Options.Verifiers each entry is proven, and so is that no key is left out; Reverse and AsOfSeq are ErrUnprovable then.
 func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
+	if c.checks() {
+		return listOf(func(yield func(*Entry) bool) error { return c.provenRange(ctx, o, yield) })
+	}
+	return c.listRange(ctx, o)
+}
+
+func (c *Client) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
 	return c.walk(ctx, o.Limit, o.PageSize, func() walker { return &rangeWalk{o: o} })
 }
 
 // History walks the versions of a key, newest first, tombstones included. A key never written is an *Error with
 // CodeKeyNotFound.
+//
+// With Options.Verifiers each version is proven by a request of its own, and so is that a key has none. That no version is
+// left out is not proven.
 func (c *Client) History(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
+	if c.checks() {
+		return listOf(func(yield func(*Entry) bool) error { return c.provenHistory(ctx, key, o, yield) })
+	}
+	return c.listHistory(ctx, key, o)
+}
+
+func (c *Client) listHistory(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
 	return c.walk(ctx, o.Limit, o.PageSize, func() walker { return &historyWalk{o: o, key: key} })
 }
 
 // Entries walks the ledger in seq order.
+//
+// With Options.Verifiers each entry is proven, and the walk waits for a checkpoint that covers the newest ones.
 func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
+	if c.checks() {
+		return listOf(func(yield func(*Entry) bool) error { return c.provenEntries(ctx, o, yield) })
+	}
+	return c.listEntries(ctx, o)
+}
+
+func (c *Client) listEntries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
 	return c.walk(ctx, o.Limit, o.PageSize, func() walker { return &entriesWalk{o: o} })
 }
 

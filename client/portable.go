@@ -40,7 +40,9 @@ func CheckPortable(text string, verifiers ...string) (*Evidence, error) {
 	e, err := p.Check(Claim{Key: p.Key})
 	signature := Step{"signature", fmt.Sprintf("of %s, %d entries, by %s", c.Origin, c.Size, strings.Join(trustedOf(p.Ledger.Checkpoint, verifiers), ", "))}
 	e.Steps = append([]Step{signature}, e.Steps...)
-	e.Signed = err == nil
+	if err == nil {
+		e.markSigned()
+	}
 	return e, err
 }
 

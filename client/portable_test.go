@@ -99,6 +99,18 @@ func TestReceiptWithProof(t *testing.T) {
 		unknown.IdempotencyKey != "again" {
 		t.Errorf("the proof of another entry: %v", err)
 	}
+	put := f.all[20]
+	f.tamper = func(_ string, doc map[string]any) {
+		doc["seq"], doc["time"], doc["leaf_hash"], doc["size"] = put.Seq, put.Time.Format(timeLayout), put.LeafHash.String(), put.Size
+		f.addProof(doc, &put)
+	}
+	if _, err := c.Delete(ctx, "new", DeleteOptions{Prove: true}); !Refused(err) {
+		t.Errorf("the proof of a put for a delete: %v", err)
+	}
+	f.tamper = func(_ string, doc map[string]any) { doc["principal"] = "mallory" }
+	if _, err := c.Put(ctx, "new", nil, PutOptions{Prove: true}); !Refused(err) {
+		t.Errorf("a receipt that is not the record's: %v", err)
+	}
 	f.tamper = nil
 	f.signer.keys = nil
 	if r, err := c.Put(ctx, "new", nil, PutOptions{Prove: true}); err != nil || r.Proof != "" || r.Unproven == "" {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // prove fetches the proof of a claim and checks all of it but its age. What it shows is of the pinned history then, and signed where keys
@@ -40,7 +42,9 @@ func (c *Client) settle(ctx context.Context, e *Evidence) error {
 	case c.checks():
 		e.passed("signature", "by %s", strings.Join(trustedOf(note, c.Verifiers()), ", "))
 	}
-	e.Signed = c.checks()
+	if c.checks() {
+		e.markSigned()
+	}
 	if c.checks() && c.currentPolicy() != nil {
 		e.passed("policy", "the checkpoint meets it")
 	}
@@ -68,6 +72,7 @@ func (c *Client) coverUnsigned(ctx context.Context, e *Evidence, unsigned *Unsig
 	if signed.Size <= e.Record.Seq {
 		return unsigned
 	}
+	e.Checkpoint.Origin = signed.Origin // a ledger that was restored has its first origin in what it does not sign
 	if err := c.consistent(ctx, signed, e.Checkpoint); err != nil {
 		return err
 	}
@@ -81,29 +86,47 @@ const anyBytes = "application/octet-stream"
 // getProven is Get where reads are checked.
 func (c *Client) getProven(ctx context.Context, key string, o GetOptions) (*Value, error) {
 	v, err := c.get(ctx, key, o)
+	if isNotFound(err) {
+		var seq uint64
+		if seq, err = c.checkNotFound(ctx, key, o, err); err != nil {
+			return nil, err
+		}
+		o = GetOptions{Version: AtSeq(seq)}
+		if v, err = c.get(ctx, key, o); isNotFound(err) {
+			return nil, refuse("value", "entry %d is proven to be a put of the key: %v", seq, err)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
+	if err := c.checkVersion(ctx, key, o, v); err != nil {
+		return nil, unproven("the proof of the version that was read", err)
+	}
+	return v, nil
+}
+
+// checkVersion has a version proven that was read, and fills in its principal.
+func (c *Client) checkVersion(ctx context.Context, key string, o GetOptions, v *Value) error {
 	e, err := c.prove(ctx, Claim{Key: key, Seq: &v.Seq, Value: v.Data, HasValue: true}, o.Consistency)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	r := &e.Record
 	switch {
 	case r.Time != v.Time.UnixMicro():
-		return nil, refuse("record", "its time is %d µs, the answer says %d", r.Time, v.Time.UnixMicro())
+		return refuse("record", "its time is %d µs, the answer says %d", r.Time, v.Time.UnixMicro())
 	case r.ContentType != v.ContentType && (r.ContentType != "" || v.ContentType != anyBytes):
-		return nil, refuse("record", "its content type is %q, the answer says %q", r.ContentType, v.ContentType)
+		return refuse("record", "its content type is %q, the answer says %q", r.ContentType, v.ContentType)
 	case !o.Version.allows(r):
-		return nil, refuse("record", "entry %d of %s is not the version that was asked for", r.Seq, v.Time.Format(timeLayout))
+		return refuse("record", "entry %d of %s is not the version that was asked for", r.Seq, v.Time.Format(timeLayout))
 	}
 	if !o.Version.exact() {
 		if err := c.fresh(ctx, e.Checkpoint); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	v.Principal = r.Principal
-	return v, nil
+	return nil
 }
 
 // writeProven is write for one whose receipt is to have a proof. Where keys are trusted, one that does not hold leaves open what the write
@@ -119,6 +142,9 @@ func (c *Client) writeProven(ctx context.Context, r *call, claim Claim) (Receipt
 	if err == nil {
 		var e *Evidence
 		if e, err = p.Check(claim); err == nil {
+			err = checkReceipt(&out, e, claim)
+		}
+		if err == nil {
 			err = c.settle(ctx, e)
 		}
 		if err == nil && e.proof != p { // a cosigned proof has replaced the receipt's
@@ -129,4 +155,16 @@ func (c *Client) writeProven(ctx context.Context, r *call, claim Claim) (Receipt
 		return Receipt{}, &OutcomeUnknownError{IdempotencyKey: r.key, Err: err}
 	}
 	return out, nil
+}
+
+// checkReceipt compares a receipt with the record of its proof. The claim of a delete is the one without a value.
+func checkReceipt(out *Receipt, e *Evidence, claim Claim) error {
+	r := &e.Record
+	if !claim.HasValue && r.Op != tlog.OpDelete {
+		return refuse("record", "entry %d is no delete", r.Seq)
+	}
+	if out.LeafHash != e.Leaf || out.Time.UnixMicro() != r.Time || out.Size != r.ValueSize || out.Principal != r.Principal {
+		return refuse("record", "the receipt is not what the record of entry %d says", r.Seq)
+	}
+	return nil
 }

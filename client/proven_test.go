@@ -30,8 +30,8 @@ func TestGetIsProven(t *testing.T) {
 	if v, err := c.Get(ctx, "k1", GetOptions{Version: AtSeq(1)}); err != nil || v.Seq != 1 {
 		t.Errorf("%+v, %v", v, err)
 	}
-	if _, err := c.Get(ctx, "none", GetOptions{}); !IsCode(err, CodeKeyNotFound) || Refused(err) {
-		t.Error(err)
+	if _, err := c.Get(ctx, "none", GetOptions{}); err == nil || IsCode(err, CodeKeyNotFound) {
+		t.Errorf("the fake has no proofs of absence: %v", err)
 	}
 	e, err := c.Verify(ctx, "k2", VerifyOptions{})
 	if err != nil || !e.Signed {
@@ -206,6 +206,16 @@ func TestNobodyCanSign(t *testing.T) {
 		t.Error(err)
 	}
 	f.signer.shown = shown
+	// The origin of an unsigned checkpoint says nothing: a restored ledger signs under another one.
+	f.tamper = func(path string, doc map[string]any) {
+		if strings.HasPrefix(path, "/verify/") {
+			ledgerOf(doc)["checkpoint"] = "former." + f.checkpoint(21)
+		}
+	}
+	if _, err := c.Get(ctx, "k1", GetOptions{}); err != nil {
+		t.Error(err)
+	}
+	f.tamper = nil
 	// An unsigned tree that is not the signed one proves nothing.
 	f.all[3].Value = []byte("forged")
 	f.all[3].LeafHash = merkle.LeafHash(f.record(&f.all[3]))

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"encoding/json"
 	"maps"
+	"math/rand/v2"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -47,7 +49,9 @@ func TestAlteredAnswers(t *testing.T) {
 		"the oldest segment is left out": {absent + " " + complete, func(d document) { d["segments"] = d.segments()[:len(d.segments())-1] }},
 		"all segments are left out":      {absent + " " + present + " " + complete, func(d document) { d["segments"] = []any{} }},
 		"it is as of nothing": {absent + " " + present + " " + complete, func(d document) {
-			d["segments"], d["as_of"], d["found"] = []any{}, 0, false
+			if d["segments"], d["as_of"] = []any{}, 0; d["found"] != nil {
+				d["found"] = false
+			}
 			delete(d, "seq")
 		}},
 		"segments are swapped":   {absent + " " + complete, func(d document) { slices.Reverse(d.segments()) }},
@@ -95,10 +99,7 @@ func TestAlteredAnswers(t *testing.T) {
 				t.Fatal(err)
 			}
 			err = checks[target](b)
-			if name == "it is as of nothing" && err == nil { // that is true, and it says so
-				if target == complete {
-					continue
-				}
+			if name == "it is as of nothing" && err == nil && target != complete { // that is true, and it says so
 				_, err = client.CheckLatest(b, client.LatestClaim{Key: map[string]string{absent: "none", present: "a"}[target], AsOf: sealed})
 			}
 			if (err == nil) != (name == "nothing") || err != nil && !client.Refused(err) {
@@ -128,7 +129,8 @@ func TestClientProves(t *testing.T) {
 	defer c.CloseIdleConnections()
 	ctx, sealed := t.Context(), x.l.Manifest().TreeSize
 	for key, live := range map[string]bool{"a": true, "\xff": true, "a/../b": false} {
-		if l, err := c.VerifyLatest(ctx, key, client.LatestOptions{AsOf: sealed}); err != nil || l.Live() != live || l.AsOf != sealed || l.Recorded.IsZero() {
+		if l, err := c.VerifyLatest(ctx, key, client.LatestOptions{AsOf: sealed}); err != nil || l.Live() != live || l.AsOf != x.l.NextSeq() ||
+			l.Recorded.IsZero() {
 			t.Errorf("%q: %+v, %v", key, l, err)
 		}
 	}
@@ -155,7 +157,7 @@ func TestClientProves(t *testing.T) {
 			t.Errorf("%+v: %v, want %v", o, got, want)
 		}
 	}
-	// The age of an answer is that of what it is as of, so what was written since is sealed for it.
+	// The age of an answer is that of what it is as of, with what is not sealed yet.
 	x.write("later", tlog.OpPut, "")
 	now := time.UnixMicro(x.all[len(x.all)-1].Time)
 	aging, err := client.New([]string{server.URL}, client.Options{Verifiers: []string{x.key.Verifier()}, Rounds: 1, MaxAge: 1500 * time.Microsecond,
@@ -168,11 +170,14 @@ func TestClientProves(t *testing.T) {
 	if l, err := aging.VerifyLatest(ctx, "none", client.LatestOptions{}); err != nil || l.AsOf < size || l.Newest != nil {
 		t.Errorf("with an age: %+v, %v", l, err)
 	}
-	other, err := client.New([]string{server.URL}, client.Options{Verifiers: []string{"example.com/life+" + x.key.Verifier()[17:25] +
-		"+ATkUVmRbWg/6TfiyTvmFoPIwhMG4FOZkT4nCCK7n2XJT"}, Rounds: 1})
-	if err == nil {
-		if _, err = other.VerifyLatest(ctx, "a", client.LatestOptions{}); !client.Refused(err) {
-			t.Errorf("with another key: %v", err)
-		}
+	other, err := sign.NewKey(x.key.Origin(), rand.NewChaCha8([32]byte{2}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.SetVerifiers(other.Verifier()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err = c.VerifyLatest(ctx, "a", client.LatestOptions{}); !client.Refused(err) {
+		t.Errorf("with another key: %v", err)
 	}
 }

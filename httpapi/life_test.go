@@ -39,7 +39,7 @@ func newLife(t rapid.TB) *life {
 		t.Fatal(err)
 	}
 	x.open()
-	x.write("first", tlog.OpPut, "") // nobody signs an empty ledger
+	x.write("first", tlog.OpPut, "")
 	x.api = New(Options{Backend: func() Backend { return x }, MaxPageBytes: 8 << 10})
 	return x
 }
@@ -182,6 +182,15 @@ func (x *life) Covering(_ context.Context, size uint64) (sign.Signed, error) {
 	}
 	note, err := sign.Checkpoint(&c, x.key)
 	return sign.Signed{Checkpoint: c, Note: note}, err
+}
+
+// Signing shows a checkpoint of all there is.
+func (x *life) Signing() *sign.State {
+	signed, err := x.Covering(context.Background(), 0)
+	if err != nil {
+		x.t.Errorf("signing: %v", err)
+	}
+	return &sign.State{Origin: signed.Origin, Newest: signed, Shown: signed}
 }
 
 // get asks, and returns the body of a 200.

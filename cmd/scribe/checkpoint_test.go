@@ -54,7 +54,8 @@ func TestPortableProofOffline(t *testing.T) {
 		t.Fatal(err)
 	}
 	out := c.ok("verify", "a", "--key", file("key"), "--save", file("a.tlog-proof"), "--save-value", file("value"))
-	if !strings.Contains(out, "ok    signature   by ledger.test+") || !strings.Contains(out, "\nverified: entry 4 of a") {
+	if strings.Contains(out, "not checked") || !strings.Contains(out, "ok    signature   by ledger.test+") ||
+		!strings.Contains(out, "\nverified: entry 4 of a") {
 		t.Errorf("%q", out)
 	}
 

@@ -1,0 +1,215 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"net/http/httptest"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/tlog"
+	"pgregory.net/rapid"
+)
+
+// middleman stands between a client and the API, and may change requests and answers.
+type middleman struct {
+	x      *life
+	target func(string) string
+	answer func(target string, w *httptest.ResponseRecorder)
+}
+
+func (m *middleman) RoundTrip(r *http.Request) (*http.Response, error) {
+	target, w := r.URL.RequestURI(), httptest.NewRecorder()
+	if m.target != nil {
+		target = m.target(target)
+	}
+	m.x.api.ServeHTTP(w, httptest.NewRequest(r.Method, target, nil))
+	if m.answer != nil {
+		m.answer(target, w)
+	}
+	resp := w.Result()
+	resp.ContentLength, resp.Request = int64(w.Body.Len()), r
+	return resp, nil
+}
+
+func (m *middleman) client(o client.Options) *client.Client {
+	o.HTTPClient, o.Rounds = &http.Client{Transport: m}, 1
+	c, err := client.New(nil, o)
+	if err != nil {
+		m.x.t.Fatal(err)
+	}
+	return c
+}
+
+func (m *middleman) checking() *client.Client {
+	return m.client(client.Options{Verifiers: []string{m.x.key.Verifier()}})
+}
+
+func gathered(list iter.Seq2[*client.Entry, error]) (out []client.Entry, _ error) {
+	for e, err := range list {
+		if err != nil {
+			return out, err
+		}
+		out = append(out, *e)
+	}
+	return out, nil
+}
+
+// unsealing has proofs be as of what is sealed already, under the newest checkpoint.
+func unsealing(target string) string {
+	switch {
+	case !strings.HasPrefix(target, "/v1/proof/"):
+		return target
+	case strings.Contains(target, "?"):
+		return target + "&consistency=stale"
+	}
+	return target + "?consistency=stale"
+}
+
+// TestCheckedReadsAreTheSame: a client that checks reads what one reads that does not, also from a server whose proofs end early.
+func TestCheckedReadsAreTheSame(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		x, ctx := newLife(t), t.Context()
+		m := &middleman{x: x}
+		if rapid.Bool().Draw(t, "proofs end early") {
+			m.target = unsealing
+		}
+		checking, plain := m.checking(), m.client(client.Options{})
+		for range 2 {
+			x.live(t)
+			key := rapid.SampledFrom(lifeKeys()).Draw(t, "key")
+			seq, limit := rapid.Uint64Range(0, uint64(len(x.all))).Draw(t, "seq"), rapid.Uint64Range(0, 3).Draw(t, "limit")
+			span := client.RangeOptions{Prefix: rapid.SampledFrom([]string{"", "a", "\xff"}).Draw(t, "prefix"), Limit: limit, PageSize: 2,
+				KeysOnly: rapid.Bool().Draw(t, "keys only")}
+			for i, read := range []func(*client.Client) (any, error){
+				func(c *client.Client) (any, error) { return c.Get(ctx, key, client.GetOptions{}) },
+				func(c *client.Client) (any, error) {
+					return c.Get(ctx, key, client.GetOptions{Version: client.AtSeq(seq)})
+				},
+				func(c *client.Client) (any, error) { return gathered(c.Range(ctx, span)) },
+				func(c *client.Client) (any, error) {
+					return gathered(c.History(ctx, key, client.HistoryOptions{Values: true}))
+				},
+				func(c *client.Client) (any, error) {
+					return gathered(c.Entries(ctx, client.EntriesOptions{From: seq, Limit: limit}))
+				},
+			} {
+				got, err := read(checking)
+				want, wantErr := read(plain)
+				if !reflect.DeepEqual(got, want) || (err == nil) != (wantErr == nil) ||
+					err != nil && !client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound) {
+					t.Fatalf("read %d: %+v, %v; want %+v, %v", i, got, err, want, wantErr)
+				}
+			}
+		}
+	})
+}
+
+// TestNothingHidesBehindTheSegments: a true proof as of old segments, under a new checkpoint, does not pass for the present.
+func TestNothingHidesBehindTheSegments(t *testing.T) {
+	for _, unsealed := range []int{0, 600, 2100} { // in one tile, in some, and more than the client reads
+		x, _ := answers(t)
+		x.write("hidden", tlog.OpPut, "")
+		for range unsealed {
+			x.write("hot", tlog.OpPut, "")
+		}
+		size := x.l.NextSeq()
+		m := &middleman{x: x, target: func(s string) string { return unsealing(strings.Replace(s, "as_of=", "ignored=", 1)) },
+			answer: func(_ string, w *httptest.ResponseRecorder) {
+				w.Body = bytes.NewBuffer(bytes.Replace(w.Body.Bytes(), []byte("\x06hidden"), []byte("\x06hiddeN"), 1))
+			}}
+		if l, err := m.checking().VerifyLatest(t.Context(), "hidden", client.LatestOptions{}); !client.Refused(err) {
+			t.Errorf("%d unsealed, and one hidden: %+v, %v", unsealed, l, err)
+		}
+		if got, err := gathered(m.checking().Range(t.Context(), client.RangeOptions{Prefix: "hidden"})); !client.Refused(err) {
+			t.Errorf("%d unsealed, and one hidden from a range: %+v, %v", unsealed, got, err)
+		}
+		m = &middleman{x: x, target: unsealing}
+		if l, err := m.checking().VerifyLatest(t.Context(), "hidden", client.LatestOptions{}); err != nil || !l.Live() || l.AsOf < size {
+			t.Errorf("%d unsealed: %+v, %v", unsealed, l, err)
+		}
+		if sealed := x.l.NextSeq() > size; sealed != (unsealed > 2048) {
+			t.Errorf("%d unsealed: sealed is %v", unsealed, sealed)
+		}
+	}
+}
+
+// checkedLists reads the three lists, and returns how each has ended.
+func checkedLists(t *testing.T, c *client.Client) (errs [3]error) {
+	_, errs[0] = gathered(c.Range(t.Context(), client.RangeOptions{Prefix: "a"}))
+	_, errs[1] = gathered(c.Entries(t.Context(), client.EntriesOptions{From: 1}))
+	_, errs[2] = gathered(c.History(t.Context(), "a", client.HistoryOptions{Values: true}))
+	return errs
+}
+
+func TestAlteredLists(t *testing.T) {
+	x, _ := answers(t)
+	for member, lie := range map[string]any{"value": "X", "time": "2020-01-01T00:00:00.000000Z", "op": "delete", "principal": "mallory",
+		"content_type": "text/html", "leaf_hash": strings.Repeat("0", 64), "entries": []any{}} {
+		m := &middleman{x: x, answer: func(_ string, w *httptest.ResponseRecorder) {
+			if !strings.HasPrefix(w.Body.String(), `{"entries"`) {
+				return
+			}
+			d := readDocument(t, w.Body.Bytes())
+			if d.list("entries")[0].(map[string]any)[member] = lie; member == "entries" {
+				d = document{member: lie}
+			}
+			w.Body.Reset()
+			json.NewEncoder(w.Body).Encode(d)
+		}}
+		for i, err := range checkedLists(t, m.checking()) {
+			if !client.Refused(err) {
+				t.Errorf("list %d with other %s: %v", i, member, err)
+			}
+		}
+	}
+	old := (&middleman{x: x}).client(client.Options{Verifiers: []string{x.key.Verifier()}, MaxAge: time.Hour}) // its entries are of 1970
+	for i, err := range checkedLists(t, old) {
+		if !errors.As(err, new(*client.StaleError)) {
+			t.Errorf("list %d of an old ledger: %v", i, err)
+		}
+	}
+}
+
+// TestNotFoundIsProven: whichever route denies a key that is there, the caller is not told that it is missing.
+func TestNotFoundIsProven(t *testing.T) {
+	x, _ := answers(t)
+	denying := func(status int, code client.Code, routes ...string) *client.Client {
+		return (&middleman{x: x, answer: func(target string, w *httptest.ResponseRecorder) {
+			for _, route := range routes {
+				if strings.HasPrefix(target, route) {
+					*w = *httptest.NewRecorder()
+					w.Header().Set("Content-Type", "application/problem+json")
+					w.WriteHeader(status)
+					fmt.Fprintf(w, `{"code":%q}`, code)
+				}
+			}
+		}}).checking()
+	}
+	for _, routes := range [][]string{{"/v1/kv/", "/v1/history/"}, {"/verify/"}, {"/"}} {
+		c := denying(404, client.CodeKeyNotFound, routes...)
+		_, newest := c.Get(t.Context(), "a", client.GetOptions{})
+		_, bySeq := c.Get(t.Context(), "a", client.GetOptions{Version: client.AtSeq(1)})
+		for i, err := range []error{newest, bySeq, checkedLists(t, c)[2]} {
+			if !client.Refused(err) || client.IsCode(err, client.CodeKeyNotFound) {
+				t.Errorf("read %d, denied by %s: %v", i, routes, err)
+			}
+		}
+	}
+	c := (&middleman{x: x}).checking()
+	_, reverse := gathered(c.Range(t.Context(), client.RangeOptions{Reverse: true}))
+	_, earlier := c.Get(t.Context(), "a", client.GetOptions{Version: client.AsOfSeq(0)})
+	_, forbidden := denying(403, client.CodeForbidden, "/v1/proof/latest/").Get(t.Context(), "none", client.GetOptions{})
+	for i, err := range []error{reverse, earlier, forbidden} {
+		if !errors.Is(err, client.ErrUnprovable) || client.Refused(err) || client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound) {
+			t.Errorf("read %d without a proof: %v", i, err)
+		}
+	}
+}
