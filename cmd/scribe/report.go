@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // report prints what was checked. Of a proof that failed it prints the steps before; the error is the caller's to
@@ -25,15 +26,15 @@ func (a *app) report(key string, e *client.Evidence, ok bool) error {
 		return err
 	}
 	_, err := fmt.Fprintf(a.stdout, "%s: entry %d of %s is in the ledger of %d entries, root %s\n",
-		a.verdict(e), e.Record.Seq, display(key), e.Checkpoint.Size, e.Checkpoint.Root)
+		a.verdict(e.Pinned || e.Signed), e.Record.Seq, display(key), e.Checkpoint.Size, e.Checkpoint.Root)
 	return err
 }
 
 // verdict tells a root that was checked against a signature or an earlier one from a root that only the server, or the archive, vouches
 // for.
-func (a *app) verdict(e *client.Evidence) string {
+func (a *app) verdict(bound bool) string {
 	switch {
-	case e.Pinned || e.Signed:
+	case bound:
 		return "verified"
 	case a.offline:
 		return "verified against the archive's own checkpoint"
@@ -56,15 +57,19 @@ type jsonWritten struct {
 	ValueHash   string `json:"value_sha256"`
 }
 
+// writtenJSON is nil for the zero Record.
+func writtenJSON(r *tlog.Record) *jsonWritten {
+	if r.Op == 0 {
+		return nil
+	}
+	return &jsonWritten{r.Op.String(), time.UnixMicro(r.Time).UTC().Format(timeLayout), r.Principal, r.ContentType, r.ValueSize,
+		r.ValueHash.String()}
+}
+
 func (a *app) reportJSON(key string, e *client.Evidence, ok bool) error {
 	steps := make([]jsonStep, len(e.Steps))
 	for i, s := range e.Steps {
 		steps[i] = jsonStep(s)
-	}
-	var written *jsonWritten
-	if r := &e.Record; r.Op != 0 {
-		written = &jsonWritten{r.Op.String(), time.UnixMicro(r.Time).UTC().Format(timeLayout), r.Principal, r.ContentType, r.ValueSize,
-			r.ValueHash.String()}
 	}
 	return json.NewEncoder(a.stdout).Encode(struct {
 		jsonKey
@@ -79,5 +84,5 @@ func (a *app) reportJSON(key string, e *client.Evidence, ok bool) error {
 		Written      *jsonWritten `json:"written,omitempty"`
 		Steps        []jsonStep   `json:"steps"`
 	}{keyJSON(key), ok, e.Record.Seq, e.Checkpoint.Size, e.Checkpoint.Root.String(), e.ValueChecked, e.Pinned, e.Signed,
-		e.Segment != nil, written, steps})
+		e.Segment != nil, writtenJSON(&e.Record), steps})
 }

@@ -16,13 +16,15 @@ type verifying struct {
 	keys                  []string
 	save, saveValue, file string
 	policy                string
+	latest                bool
+	span                  client.CompleteOptions
 	o                     client.VerifyOptions
 }
 
 func (a *app) verify() *cobra.Command {
 	var v verifying
 	cmd := &cobra.Command{
-		Use:   "verify KEY | --proof FILE",
+		Use:   "verify KEY | --prefix PREFIX | --proof FILE",
 		Short: "Check that a version is in the ledger, with the client's own code",
 		Long: `Verify fetches the proof of the newest version of KEY, or of the one with --seq, and checks it step by step
 without trusting what the server says of it: the record, the value's hash, the leaf, its place in the ledger tree and,
@@ -40,6 +42,10 @@ file, in which the ledger's key may stand, too.
 it can have been changed or dropped unnoticed. The first checkpoint is trusted, so keep the file. Several commands may
 use it at a time; beside it stands a lock, FILE.lock.
 
+--latest proves which version of KEY is the newest, or that it has none. --prefix, --start and --end prove the same of all
+keys in a range, and list the live ones; --prefix '' is the whole ledger. The last line says among how many entries that holds.
+Both rely on the segment roots that the ledger has signed, which scribe audit checks. An absence that is proven is exit status 0.
+
 --save FILE writes a portable proof (C2SP tlog-proof), with who wrote what and when. It needs no server: anybody checks it with
 --proof FILE and --key, in ten years, too. An old proof takes the key of its time. The value is not in it: --save-value FILE
 writes that, and --value @FILE checks it.
@@ -50,9 +56,14 @@ Exit status with --key, --policy or --proof: 5 when something does not hold, 1 w
   scribe verify greeting --key ledger.key --state ledger.checkpoint
   scribe verify greeting --key ledger.key --save greeting.tlog-proof --save-value greeting.txt
   scribe verify --proof greeting.tlog-proof --key ledger.key --value @greeting.txt
+  scribe verify greeting --key ledger.key --latest
+  scribe verify --prefix orders/ --key ledger.key
   scribe verify greeting --seq 0 --no-value --json
   scribe verify greeting --bucket s3://archive/ledger --state ledger.checkpoint`,
 		Args: func(cmd *cobra.Command, args []string) error {
+			if ofRange(cmd) {
+				return cobra.ExactArgs(0)(cmd, args)
+			}
 			if v.file != "" {
 				return cobra.MaximumNArgs(1)(cmd, args)
 			}
@@ -73,8 +84,12 @@ Exit status with --key, --policy or --proof: 5 when something does not hold, 1 w
 	cmd.MarkFlagsMutuallyExclusive("save-value", "no-value")
 	a.reading(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		v.o.HasValue = cmd.Flags().Changed("value")
+		if ofRange(cmd) {
+			return a.verifyRange(ctx, c, &v)
+		}
 		return a.verifyKey(ctx, c, args[0], &v)
 	})
+	v.newestFlags(cmd)
 	for _, flag := range []string{"seq", "state", "no-value", "save", "save-value", "bucket"} {
 		cmd.MarkFlagsMutuallyExclusive("proof", flag)
 	}
@@ -99,22 +114,12 @@ func (a *app) verifyKey(ctx context.Context, c *client.Client, key string, v *ve
 			return err
 		}
 	}
-	keys, policy, err := a.trust(v.keys, v.policy)
+	known, err := a.bind(c, v)
 	if err != nil {
 		return err
 	}
-	if err := c.SetVerifiers(keys...); err != nil {
-		return err
-	}
-	if policy != nil {
-		c.SetPolicy(policy)
-	}
-	var known tlog.Checkpoint
-	if v.state != "" {
-		if known, err = readState(a.fs, v.state); err != nil {
-			return err
-		}
-		c.SetPin(known)
+	if v.latest {
+		return a.verifyLatest(ctx, c, key, v, known)
 	}
 	e, err := c.Verify(ctx, key, v.o)
 	if err == nil && v.state != "" {
@@ -128,6 +133,25 @@ func (a *app) verifyKey(ctx context.Context, c *client.Client, key string, v *ve
 		return fmt.Errorf("%s: %w", display(key), err)
 	}
 	return printed
+}
+
+// bind gives the client what it is to check against: keys, policy, and the checkpoint of the state file, which it returns.
+func (a *app) bind(c *client.Client, v *verifying) (known tlog.Checkpoint, err error) {
+	keys, policy, err := a.trust(v.keys, v.policy)
+	if err != nil {
+		return known, err
+	}
+	if err := c.SetVerifiers(keys...); err != nil {
+		return known, err
+	}
+	if policy != nil {
+		c.SetPolicy(policy)
+	}
+	if v.state != "" {
+		known, err = readState(a.fs, v.state)
+		c.SetPin(known)
+	}
+	return known, err
 }
 
 // keep writes what was proven to the files that it was to be saved in.
