@@ -1,4 +1,4 @@
--- The load: 16-byte keys, 256-byte values. The arguments are the method, PUT or GET, the number of keys, and a key of the ledger, or none.
+-- The load: 16-byte keys, 256-byte values. The arguments are the method, PUT, GET or VERIFY, the number of keys, and a key of the ledger, or none.
 local method, keys, prefix = "GET", 1000000, "/v1/kv/"
 local headers = {["Content-Type"] = "application/octet-stream"}
 local body = string.rep("v", 256)
@@ -11,6 +11,9 @@ end
 
 function init(args)
   method = args[1] or method
+  if method == "VERIFY" then
+    prefix = "/verify/"
+  end
   keys = tonumber(args[2]) or keys
   if args[3] then
     headers["Authorization"] = "Bearer " .. args[3]

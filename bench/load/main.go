@@ -24,6 +24,7 @@ type result struct {
 	requests      int
 	errors        int
 	p50, p99, max time.Duration
+	cpu           float64 // µs that the server has taken for a request
 }
 
 var (
@@ -37,6 +38,9 @@ var (
 	dataRoot = flag.String("data", "", "`directory` for the node's data (default a temporary one)")
 	secure   = flag.Bool("secure", false, "compare a node with TLS and keys with an open one, in place of a node with the bare program")
 	cli      = flag.String("cli", ".bin/scribe", "the scribe `program`, which makes certificate and key for -secure")
+	verify   = flag.Bool("verify", false, "measure GET /verify, from the memtable and from segments")
+	against  = flag.String("against", "", "compare PUTs, or -verify, with those of another scribe-node `program`")
+	follow   = flag.Bool("follow", true, "with -against: a reader follows the checkpoints, tiles and entry bundles of -node during PUTs")
 )
 
 func main() {
@@ -60,6 +64,15 @@ func run() error {
 	if err := os.WriteFile(lua, []byte(script), 0o600); err != nil {
 		return err
 	}
+	fmt.Printf("%d connections, %d wrk thread(s), %d s a run, %d rounds, 16-byte keys of %d, 256-byte values\n",
+		*conns, *threads, *seconds, *rounds, *keys)
+	m := measurement{lua: lua, results: make(map[string][]result)}
+	if *verify || *against != "" {
+		if *secure {
+			return fmt.Errorf("-secure goes with neither -verify nor -against")
+		}
+		return m.runAlone(dir)
+	}
 	pair := barePair
 	if *secure {
 		pair = securePair
@@ -69,8 +82,6 @@ func run() error {
 		return err
 	}
 	defer stop()
-	fmt.Printf("%d connections, %d wrk thread(s), %d s a run, %d rounds, 16-byte keys of %d, 256-byte values\n",
-		*conns, *threads, *seconds, *rounds, *keys)
 	// Every key exists before it is read.
 	for _, s := range []*server{reference, node} {
 		if s.ledger {
@@ -79,7 +90,7 @@ func run() error {
 			}
 		}
 	}
-	m := measurement{lua: lua, reference: reference, node: node, results: make(map[string][]result)}
+	m.reference, m.node = reference, node
 	// First what was written once, then writes at random and reads among all that they leave behind.
 	if err := m.run(phase{"GET", "GET", false}); err != nil {
 		return err
@@ -108,29 +119,44 @@ func (m *measurement) run(phases ...phase) error {
 	for range *rounds {
 		for _, p := range phases {
 			for _, at := range []*server{m.reference, m.node} {
-				if p.sealed && at.ledger {
-					if err := at.post("/v1/admin/seal", "", nil, http.StatusOK); err != nil {
-						return err
-					}
-				}
-				r, err := wrk(m.lua, at, p.method)
-				if err != nil {
+				if err := m.once(p, at); err != nil {
 					return err
 				}
-				fmt.Printf("%-20s %-7s %8.0f/s  p50 %8v  p99 %8v  max %8v  errors %d\n", p.name, at.name, r.rate, r.p50, r.p99,
-					r.max, r.errors)
-				m.results[p.name+at.name] = append(m.results[p.name+at.name], r)
 			}
 		}
 	}
 	return nil
 }
 
+// once does one phase on one server.
+func (m *measurement) once(p phase, at *server) error {
+	if p.sealed && at.ledger {
+		if err := at.post("/v1/admin/seal", "", nil, http.StatusOK); err != nil {
+			return err
+		}
+	}
+	before := at.cpuTime()
+	r, err := wrk(m.lua, at, p.method)
+	if err != nil {
+		return err
+	}
+	r.cpu = float64((at.cpuTime() - before).Microseconds()) / float64(r.requests)
+	fmt.Printf("%-20s %-7s %8.0f/s  p50 %8v  p99 %8v  max %8v  errors %d  CPU %.1f µs\n", p.name, at.name, r.rate, r.p50, r.p99,
+		r.max, r.errors, r.cpu)
+	m.results[p.name+at.name] = append(m.results[p.name+at.name], r)
+	return nil
+}
+
 func (m *measurement) print() {
 	for _, name := range m.names {
-		reference, node := median(m.results[name+m.reference.name]), median(m.results[name+m.node.name])
-		fmt.Printf("%s: %s %.0f/s, %s %.0f/s, ratio %.2f (medians)\n", name, m.node.name, node, m.reference.name, reference,
-			node/reference)
+		rate, cpu := medians(m.results[name+m.node.name])
+		if m.reference == nil {
+			fmt.Printf("%s: %.0f/s, server CPU %.1f µs a request (medians)\n", name, rate, cpu)
+			continue
+		}
+		otherRate, otherCPU := medians(m.results[name+m.reference.name])
+		fmt.Printf("%s: %s %.0f/s, %s %.0f/s, ratio %.2f (medians); server CPU %.1f and %.1f µs a request\n", name, m.node.name, rate,
+			m.reference.name, otherRate, rate/otherRate, cpu, otherCPU)
 	}
 }
 
@@ -162,11 +188,12 @@ func wrk(lua string, at *server, method string) (result, error) {
 
 func micros(v float64) time.Duration { return time.Duration(v) * time.Microsecond }
 
-func median(rs []result) float64 {
-	var rates []float64
+func medians(rs []result) (rate, cpu float64) {
+	var rates, cpus []float64
 	for _, r := range rs {
-		rates = append(rates, r.rate)
+		rates, cpus = append(rates, r.rate), append(cpus, r.cpu)
 	}
 	slices.Sort(rates)
-	return rates[len(rates)/2]
+	slices.Sort(cpus)
+	return rates[len(rs)/2], cpus[len(rs)/2]
 }

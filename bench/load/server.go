@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -21,6 +22,9 @@ type server struct {
 	ledger    bool   // it holds what it is sent
 	key       string // to show with each request; empty for none
 	client    *http.Client
+	program   string // of a node; empty for that of -node
+	followed  bool   // a follower reads beside the load
+	pid       int
 }
 
 // barePair is the bare program and a node.
@@ -84,7 +88,7 @@ func startBoth(first, second func() (func(), error)) (stop func(), err error) {
 
 func (s *server) startNode(data string, args ...string) (stop func(), err error) {
 	_, addr, _ := strings.Cut(s.url, "://")
-	return s.start("/readyz", *nodeBin, append([]string{"--listen", addr, "--data-dir", data, "--log-level", "warn"}, args...)...)
+	return s.start("/readyz", cmp.Or(s.program, *nodeBin), append([]string{"--listen", addr, "--data-dir", data, "--log-level", "warn"}, args...)...)
 }
 
 // start runs a server until it answers at a path.
@@ -94,6 +98,7 @@ func (s *server) start(path, program string, args ...string) (stop func(), err e
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
+	s.pid = cmd.Process.Pid
 	stop = func() {
 		cmd.Process.Signal(os.Interrupt)
 		cmd.Wait()

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// runAlone measures -verify and -against. Each round has a new node with the machine to itself, so that the flushes and merges of one
+// never slow another. The two programs take turns at going first.
+func (m *measurement) runAlone(dir string) error {
+	phases := []phase{{"PUT", "PUT", false}}
+	if *verify {
+		phases = []phase{{"verify", "VERIFY", false}, {"verify, in segments", "VERIFY", true}}
+	}
+	for _, p := range phases {
+		m.names = append(m.names, p.name)
+	}
+	m.node = &server{name: "scribe", url: "http://127.0.0.1:18001", client: http.DefaultClient, ledger: true, followed: *follow && !*verify}
+	servers := []*server{m.node}
+	if *against != "" {
+		m.reference = &server{name: "other", url: m.node.url, client: http.DefaultClient, ledger: true, program: *against}
+		servers = append(servers, m.reference)
+	}
+	for range *rounds {
+		for _, s := range servers {
+			if err := m.onNewNode(s, filepath.Join(dir, "data"), phases); err != nil {
+				return err
+			}
+		}
+		slices.Reverse(servers)
+	}
+	m.print()
+	return nil
+}
+
+func (m *measurement) onNewNode(s *server, data string, phases []phase) error {
+	defer os.RemoveAll(data)
+	stop, err := s.startNode(data, "--raft-listen", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	defer stop()
+	if err := s.fill(); err != nil {
+		return err
+	}
+	time.Sleep(time.Second) // a checkpoint covers the keys then, and a follower does not read them during the run
+	for _, p := range phases {
+		unfollow := func() error { return nil }
+		if s.followed {
+			unfollow = s.follow()
+		}
+		if err := errors.Join(m.once(p, s), unfollow()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cpuTime is the user and system time that the server has taken so far; 0 on a system without Linux's /proc.
+func (s *server) cpuTime() time.Duration {
+	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.pid))
+	_, rest, _ := strings.Cut(string(b), ") ")
+	var user, system time.Duration // fields 14 and 15, in hundredths of a second
+	if fields := strings.Fields(rest); len(fields) > 12 {
+		fmt.Sscan(fields[11]+" "+fields[12], &user, &system)
+	}
+	return (user + system) * 10 * time.Millisecond
+}

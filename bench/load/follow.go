@@ -1,0 +1,90 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// follower reads what a mirror of the ledger would: the checkpoint once a second, and every tile and entry bundle that is new in it.
+type follower struct {
+	at                 *server
+	size               uint64 // of the last checkpoint that was read
+	checkpoints, tiles int    // new ones so far
+}
+
+// follow has a follower read from the present checkpoint on. stop ends it, and prints what it has read.
+func (s *server) follow() (stop func() error) {
+	f := &follower{at: s}
+	quit, done := make(chan struct{}), make(chan error, 1)
+	go func() { done <- f.run(quit) }()
+	return func() error {
+		close(quit)
+		err := <-done
+		fmt.Printf("  a reader followed %d checkpoints with %d tiles and bundles\n", f.checkpoints, f.tiles)
+		return err
+	}
+}
+
+func (f *follower) run(quit <-chan struct{}) (err error) {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for f.size, err = f.signedSize(); err == nil; {
+		select {
+		case <-quit:
+			return nil
+		case <-tick.C:
+			err = f.step()
+		}
+	}
+	return err
+}
+
+func (f *follower) signedSize() (uint64, error) {
+	note, err := f.get("/checkpoint")
+	if err != nil {
+		return 0, err
+	}
+	c, _, err := tlog.ParseCheckpoint(string(note))
+	return c.Size, err
+}
+
+func (f *follower) step() error {
+	size, err := f.signedSize()
+	if err != nil || size == f.size {
+		return err
+	}
+	for level := merkle.EntryBundle; ; level++ {
+		shift := max(level, 0) * merkle.TileHeight
+		had, has := f.size>>shift, size>>shift
+		if had == has {
+			break
+		}
+		for index := had / merkle.TileWidth; index*merkle.TileWidth < has; index++ {
+			t := merkle.Tile{Level: level, Index: index, Width: merkle.TileWidthAt(level, index, size)}
+			if _, err := f.get("/" + t.Path()); err != nil {
+				return err
+			}
+			f.tiles++
+		}
+	}
+	f.size = size
+	f.checkpoints++
+	return nil
+}
+
+func (f *follower) get(path string) ([]byte, error) {
+	resp, err := f.at.client.Get(f.at.url + path)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s%s: %s", f.at.url, path, resp.Status)
+	}
+	return io.ReadAll(resp.Body)
+}
