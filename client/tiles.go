@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/binary"
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -19,23 +18,20 @@ func (c *Client) provenRecords(ctx context.Context, under tlog.Checkpoint, from,
 		return nil, nil
 	}
 	records, leaves := make([]tlog.Record, 0, to-from), make([]merkle.Hash, 0, to-from)
-	var bundle [][]byte
+	var bundle []tlog.Record
 	for seq := from; seq < to; seq++ {
 		if seq == from || seq%merkle.TileWidth == 0 {
 			var err error
-			if bundle, err = c.fetchBundle(ctx, tileAt(merkle.EntryBundle, seq/merkle.TileWidth, under.Size)); err != nil {
+			t := tileAt(merkle.EntryBundle, seq/merkle.TileWidth, under.Size)
+			if bundle, err = c.FetchBundle(ctx, t.Index, t.Width); err != nil {
 				return nil, err
 			}
 		}
-		encoded := bundle[seq%merkle.TileWidth]
-		r, err := tlog.ParseRecord(encoded)
-		if err != nil {
-			return nil, refuse("record", "entry %d: %w", seq, err)
-		}
+		r := bundle[seq%merkle.TileWidth]
 		if r.Seq != seq {
 			return nil, refuse("record", "entry %d stands where %d should", r.Seq, seq)
 		}
-		records, leaves = append(records, r), append(leaves, merkle.LeafHash(encoded))
+		records, leaves = append(records, r), append(leaves, r.LeafHash())
 	}
 	nodes := c.tileNodes(ctx, under.Size)
 	first, err := merkle.InclusionProof(from, under.Size, nodes)
@@ -59,33 +55,6 @@ func tileAt(level int, index, size uint64) merkle.Tile {
 	return merkle.Tile{Level: level, Index: index, Width: merkle.TileWidthAt(level, index, size)}
 }
 
-func (c *Client) fetchTile(ctx context.Context, t merkle.Tile) ([]byte, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/" + t.Path(), limit: merkle.TileWidth * (2 + tlog.MaxRecordBytes)})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
-}
-
-// fetchBundle returns the t.Width records of an entry bundle, in which each stands behind its length.
-func (c *Client) fetchBundle(ctx context.Context, t merkle.Tile) (records [][]byte, err error) {
-	b, err := c.fetchTile(ctx, t)
-	if err != nil {
-		return nil, err
-	}
-	for len(records) < t.Width && len(b) >= 2 {
-		end := 2 + int(binary.BigEndian.Uint16(b))
-		if end > len(b) {
-			break
-		}
-		records, b = append(records, b[2:end]), b[end:]
-	}
-	if len(records) != t.Width || len(b) > 0 {
-		return nil, refuse("document", "%s is no bundle of %d records", t.Path(), t.Width)
-	}
-	return records, nil
-}
-
 // tileNodes gives the nodes of the tree of size leaves as the server's tiles have them, unchecked. Each tile is fetched once.
 func (c *Client) tileNodes(ctx context.Context, size uint64) merkle.NodeFunc {
 	tiles := make(map[merkle.Tile][]merkle.Hash)
@@ -93,10 +62,11 @@ func (c *Client) tileNodes(ctx context.Context, size uint64) merkle.NodeFunc {
 		width := uint64(1) << (level % merkle.TileHeight)
 		t := tileAt(int(level/merkle.TileHeight), index*width/merkle.TileWidth, size)
 		if tiles[t] == nil {
-			b, err := c.fetchTile(ctx, t)
+			a, err := c.do(ctx, &call{method: http.MethodGet, target: "/" + t.Path(), limit: maxProofBytes})
 			if err != nil {
 				return merkle.Hash{}, err
 			}
+			b := a.body
 			if len(b) != t.Width*merkle.HashSize {
 				return merkle.Hash{}, refuse("document", "%s has %d bytes, want %d hashes", t.Path(), len(b), t.Width)
 			}
