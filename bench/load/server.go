@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
@@ -120,6 +121,11 @@ func (s *server) start(path, program string, args ...string) (stop func(), err e
 // fill puts every key once, in batches.
 func (s *server) fill() error {
 	value := strings.Repeat("v", 256)
+	number := func(i int) int { return i }
+	if *verify { // a proof reads the leaves of neighbouring seqs, which keys in order would keep in one place
+		order := rand.New(rand.NewPCG(1, 1)).Perm(*keys)
+		number = func(i int) int { return order[i] }
+	}
 	for from := 0; from < *keys; from += 1000 {
 		var b bytes.Buffer
 		b.WriteString(`{"ops":[`)
@@ -127,7 +133,7 @@ func (s *server) fill() error {
 			if i > from {
 				b.WriteByte(',')
 			}
-			fmt.Fprintf(&b, `{"op":"put","key":"key-%012d","value":%q}`, i, value)
+			fmt.Fprintf(&b, `{"op":"put","key":"key-%012d","value":%q}`, number(i), value)
 		}
 		b.WriteString(`]}`)
 		if err := s.post("/v1/batch", "application/json", &b, http.StatusCreated); err != nil {
