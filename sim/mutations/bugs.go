@@ -98,5 +98,8 @@ func Bugs() []Bug {
 		{Number: 82, What: "a member that lacks the keys, or has old ones, and serves by that"},
 		{Number: 83, What: "a retry that is taken for another write"},
 		{Number: 84, What: "a witness that counts though it has not cosigned, or that holds up the others"},
+		{Number: 85, What: "an absence shown by leaves that are no neighbours, or by segments that leave entries out"},
+		{Number: 86, What: "what was true of fewer entries, shown as true now"},
+		{Number: 87, What: "a checker that accepts what it does not understand, or has not checked"},
 	}
 }

@@ -2,7 +2,7 @@ package mutations
 
 import "strings"
 
-// proofs are those of hash trees, and of what a proof is held against: 45 to 47.
+// proofs are those of hash trees, and of what a proof is held against: 45 to 47, and 85 to 87.
 func proofs() []Mutation {
 	out := []Mutation{
 		{Bug: 45, Name: "no-separation", What: "leaves and nodes are hashed alike",
@@ -47,6 +47,7 @@ func proofs() []Mutation {
 			Tests: []string{"./client"}},
 	}
 	out = append(out, trust()...)
+	out = append(out, hiding()...)
 	for i := range out {
 		out[i].Unseen = besideClusters
 	}
@@ -94,5 +95,32 @@ func trust() []Mutation {
 			"if err := openSigned(p.Ledger.Checkpoint, c, verifiers); err != nil {", "if err := openSigned(p.Ledger.Checkpoint, c, verifiers); err != nil && len(verifiers) == 0 {"),
 		one("older-state", "a command writes its checkpoint over the newer one of another command", "cmd/scribe/state.go",
 			"func replaceState(", "err != nil || found != known", "err != nil"),
+	}
+}
+
+// hiding are those by which a server could hide a version, a key or a part of a range. The tests of httpapi have such a server.
+func hiding() []Mutation {
+	one := func(bug int, name, what, file, in, old, new string) Mutation {
+		return Mutation{Bug: bug, Name: name, What: what, Edits: []Edit{{File: file, In: in, Old: old, New: new}}, Tests: []string{"./httpapi"}}
+	}
+	return []Mutation{
+		one(85, "no-neighbours", "any two leaves around a key show that it is absent", "client/latest.go", "func placeOf(",
+			"last-first != 1", "last <= first"),
+		one(85, "any-first-leaf", "one leaf behind a key shows that it is absent, wherever it stands", "client/latest.go", "func placeOf(",
+			"len(leaves) == 1 && first != 0", "len(leaves) == 1 && first != last"),
+		one(85, "gap-between-segments", "the segments of a proof need only descend", "client/recorded.go", "func (s *segments) take(",
+			"d.LastSeq != s.next-1", "d.LastSeq >= s.next"),
+		one(85, "range-ends-early", "a run of leaves may end inside the range", "client/checkcomplete.go", "func (p *Complete) endsBefore(",
+			"return string(r.Key) >= p.End ||", "return string(r.Key) >= p.Start ||"),
+		one(86, "sealed-is-now", "a proof as of old segments passes for one as of its checkpoint", "client/unsealed.go", "func (c *Client) extend(",
+			"x.unsealed, err = c.provenRecords(", "_, err = c.provenRecords("),
+		one(86, "any-as-of", "a proof is as of fewer entries than were asked for", "client/latest.go", "func CheckLatest(",
+			"s.next < claim.AsOf", "s.checkpoint.Size < claim.AsOf"),
+		one(87, "unknown-member", "a member of a proof that is not known is passed over", "client/strict.go", "func (s shape) check(",
+			"!known || seen[name]", "known && seen[name]"),
+		one(87, "bundles-believed", "the records of a bundle are not held against the checkpoint", "client/tiles.go", "func (c *Client) provenRecords(",
+			"under.Root); err != nil", "under.Root); err != nil && from == 0"),
+		one(87, "not-found-believed", "a client that checks takes the server's word that a key is missing", "client/absent.go",
+			"func (c *Client) checkNotFound(", "return r.Seq, nil", "return 0, notFound"),
 	}
 }
