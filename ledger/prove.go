@@ -79,7 +79,11 @@ func (l *Ledger) proveSegment(p *Proof) error {
 	if t == nil {
 		return nil
 	}
-	if err := t.loadLeaf(p.Entry); err != nil {
+	ordinal, err := t.Ordinal(seq)
+	if err != nil {
+		return err
+	}
+	if p.Entry.Leaf, err = t.Leaf(ordinal); err != nil {
 		return err
 	}
 	if p.Entry.Leaf != p.Leaf {
@@ -88,10 +92,6 @@ func (l *Ledger) proveSegment(p *Proof) error {
 			seq, p.Leaf, p.Entry.Leaf)}
 	}
 	info := t.Info()
-	ordinal, err := t.Ordinal(seq)
-	if err != nil {
-		return err
-	}
 	path, err := t.Inclusion(ordinal)
 	if err != nil {
 		return err

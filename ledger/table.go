@@ -49,16 +49,6 @@ func (t *table) newest(key []byte, hash, from, maxSeq uint64) (Finding, error) {
 	return Finding{Exists: true, Live: found.Op == tlog.OpPut, Seq: found.Seq}, nil
 }
 
-// loadLeaf fills in the leaf hash of one of the segment's entries.
-func (t *table) loadLeaf(e *Entry) error {
-	var leaf [1]merkle.Hash
-	if err := t.Leaves(e.Seq, leaf[:]); err != nil {
-		return err
-	}
-	e.Leaf = leaf[0]
-	return nil
-}
-
 // overlaps says whether the segment may hold keys in [start, end).
 func (t *table) overlaps(start, end []byte) bool {
 	info := t.Info()

@@ -31,7 +31,7 @@ func (k *keeper) Leaves(first uint64, n int) ([]merkle.Hash, error) {
 	return k.leaves[first : first+uint64(n)], nil
 }
 
-// Proofs by an edge and inner nodes that are kept are those of the plain functions, and read 16 leaves.
+// Proofs by an edge and inner nodes that are kept are those of the plain functions, and read 8 leaves.
 func TestEdgeProves(t *testing.T) {
 	leaves := testLeaves(9000)
 	m := newMemTree(leaves)
@@ -56,7 +56,7 @@ func TestEdgeProves(t *testing.T) {
 					t.Fatalf("%d of %d: %s, %v, want %s", index, size, got, err, want)
 				}
 			}
-			if k.read > 16 {
+			if k.read > 8 {
 				t.Fatalf("%d of %d: the second proof took %d leaves", index, size, k.read)
 			}
 		}

@@ -4,13 +4,14 @@ import "fmt"
 
 const (
 	// groupLevel is the lowest level of Inner: below it a proof hashes leaves, 2^groupLevel of them at most.
-	groupLevel = 4
+	groupLevel = 3
 	groupWidth = 1 << groupLevel
+	tileGroups = TileWidth / groupWidth
 )
 
-// Inner is the complete nodes inside a tile at its levels 4 to 7, about 1 KiB. Where they are kept, a proof reads 16 of the tile's
-// leaves and hashes 11 times; without them it reads all, and hashes 247 times.
-type Inner [2*groupWidth - 2]Hash // level by level, from the lowest on
+// Inner is the complete nodes inside a tile at its levels 3 to 7, about 2 KiB. Where they are kept, a proof reads 8 of the tile's
+// leaves and hashes 4 times; without them it reads all, and hashes 247 times.
+type Inner [2*tileGroups - 2]Hash // level by level, from the lowest on
 
 // InnerOf computes the nodes from the leaves of a tile, which may be fewer than 256. What is not complete then is zero.
 func InnerOf(leaves []Hash) *Inner {
@@ -30,7 +31,7 @@ func InnerOf(leaves []Hash) *Inner {
 func (in *Inner) Root() Hash { return NodeHash(in[len(in)-2], in[len(in)-1]) }
 
 // innerAt is where the nodes of a level begin.
-func innerAt(level uint) int { return 2*groupWidth - 2*groupWidth>>(level-groupLevel) }
+func innerAt(level uint) int { return 2*tileGroups - 2*tileGroups>>(level-groupLevel) }
 
 // TileReader gives proofs the tiles of leaves of one tree.
 type TileReader interface {

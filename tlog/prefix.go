@@ -95,7 +95,7 @@ func (r *tileReader) Leaves(first uint64, n int) ([]merkle.Hash, error) {
 	return dst, nil
 }
 
-// innerSlots is how many tiles a Tree remembers the inner nodes of: 2 million entries, 8 MiB.
+// innerSlots is how many tiles a Tree remembers the inner nodes of: 2 million entries, 16 MiB.
 const innerSlots = 8192
 
 // innerCache remembers the inner nodes of complete tiles, each in the slot that its number falls on. So neighbours never push each

@@ -25,8 +25,8 @@ type LeafReader interface {
 // Tree is the ledger tree. It keeps the complete nodes of levels >= 8, 0.17 bytes an entry, and the leaves of the last
 // incomplete tile; a LeafReader gives it the others. Readers work on a snapshot and do not hold up the writer.
 //
-// What was computed for a proof is remembered for the next ones, at most 8 MiB. So a proof for the size of the one before, in a tile
-// that was read lately, takes 16 leaves and some 20 hashings.
+// What was computed for a proof is remembered for the next ones, at most 16 MiB. So a proof for the size of the one before, in a tile
+// that was read lately, takes 8 leaves and some 10 hashings.
 type Tree struct {
 	next treeState // owned by the writer
 
