@@ -30,7 +30,7 @@ type Options struct {
 }
 
 // ErrNoKey says that there is no public key to check a checkpoint with.
-var ErrNoKey = errors.New("audit: the log's public key is not known")
+var ErrNoKey = errors.New("the log's public key is not known")
 
 // Auditor audits one ledger, one step at a time.
 type Auditor struct {
@@ -87,7 +87,7 @@ func (a *Auditor) progress(done, total uint64) {
 // finished is the last check of a step: without a finding, every entry of the checkpoint has to be audited.
 func (a *Auditor) finished(r *Report) error {
 	if done := a.state.Audited(); r.Clean() && done != r.Checkpoint.Size {
-		return fmt.Errorf("audit: only %d of %d entries could be shown to hold", done, r.Checkpoint.Size)
+		return fmt.Errorf("only %d of %d entries could be shown to hold", done, r.Checkpoint.Size)
 	}
 	return nil
 }

@@ -84,7 +84,7 @@ func (a *Auditor) Copy(ctx context.Context, c Copy) (*Report, error) {
 func (s *copyAudit) run(ctx context.Context) error {
 	segments := s.copy.Segments()
 	if n := len(segments); n == 0 || segments[n-1].Last+1 < s.p.to.Size {
-		return fmt.Errorf("audit: %s has a checkpoint of %d entries, and fewer in its segments", s.copy.Name(), s.p.to.Size)
+		return fmt.Errorf("%s has a checkpoint of %d entries, and fewer in its segments", s.copy.Name(), s.p.to.Size)
 	}
 	s.r.Uncovered = segments[len(segments)-1].Last + 1 - s.p.to.Size
 	if s.r.Before == s.p.to.Size {

@@ -42,7 +42,7 @@ const (
 )
 
 // ErrNoSigned says that a copy has no signed checkpoint of entries that are in its segments.
-var ErrNoSigned = errors.New("audit: the manifest has no signed checkpoint of entries that are in segments; audit the running node")
+var ErrNoSigned = errors.New("the manifest has no signed checkpoint of entries that are in segments; audit the running node")
 
 // OpenDirectory reads the manifest of a data directory, which nobody may write to meanwhile.
 func OpenDirectory(fsys vfs.FS, dir string) (*Directory, error) {
@@ -110,7 +110,7 @@ func (d *Directory) Open(_ context.Context, s Segment) (segfile.Source, io.Close
 	if errors.Is(err, fs.ErrNotExist) {
 		for _, g := range d.state.Segments {
 			if g.FirstSeq == s.First && g.Object.Exists() {
-				return nil, nil, fmt.Errorf("audit: %s is in the object store alone, as %s: audit the archive there", s.File, g.Object.Name)
+				return nil, nil, fmt.Errorf("%s is in the object store alone, as %s: audit the archive there", s.File, g.Object.Name)
 			}
 		}
 		return nil, nil, damagef(s.File, "the file is missing")

@@ -18,7 +18,7 @@ import (
 )
 
 // ErrTooLarge says that a ledger is more than Export takes.
-var ErrTooLarge = fmt.Errorf("audit: the ledger is too large to be copied entry by entry: more than %d entries, or %d MiB", maxExported,
+var ErrTooLarge = fmt.Errorf("the ledger is too large to be copied entry by entry: more than %d entries, or %d MiB", maxExported,
 	maxExportedBytes>>20)
 
 const (
@@ -62,7 +62,7 @@ func Export(ctx context.Context, from Feed, keys []string, fsys vfs.FS, dir stri
 		}
 	}
 	if uint64(len(entries)) != c.Size {
-		return fmt.Errorf("audit: %s has a checkpoint of %d entries, and gives %d", from.Name(), c.Size, len(entries))
+		return fmt.Errorf("%s has a checkpoint of %d entries, and gives %d", from.Name(), c.Size, len(entries))
 	}
 	var frontier tlog.Frontier
 	nodes := frontier.AppendLeaves(leaves)

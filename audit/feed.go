@@ -94,7 +94,7 @@ func (s *feedAudit) read(ctx context.Context, p *prefix, to uint64, fresh bool) 
 			return err
 		}
 		if want := first + uint64(len(s.leaves)); e.Seq != want {
-			return fmt.Errorf("audit: %s gives entry %d where %d should be", s.feed.Name(), e.Seq, want)
+			return fmt.Errorf("%s gives entry %d where %d should be", s.feed.Name(), e.Seq, want)
 		}
 		if !s.a.opts.NoValues {
 			e.ValueSize, e.ValueHash = uint64(len(e.Value)), sha256.Sum256(e.Value)
@@ -115,7 +115,7 @@ func (s *feedAudit) read(ctx context.Context, p *prefix, to uint64, fresh bool) 
 		}
 	}
 	if first != to {
-		return fmt.Errorf("audit: %s has a checkpoint of %d entries, and gives %d", s.feed.Name(), s.p.to.Size, first+uint64(len(s.leaves)))
+		return fmt.Errorf("%s has a checkpoint of %d entries, and gives %d", s.feed.Name(), s.p.to.Size, first+uint64(len(s.leaves)))
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ type Forgery struct {
 }
 
 // ErrNothingToForge says that a file has no value that can be changed by one byte.
-var ErrNothingToForge = errors.New("audit: no value here can be changed by one byte")
+var ErrNothingToForge = errors.New("no value here can be changed by one byte")
 
 // maxForged bounds the values that are considered: a short one shows what has changed.
 const maxForged = 256
@@ -43,8 +43,10 @@ func Forge(file, key []byte) (*Forgery, error) {
 		if err != nil {
 			return nil, err
 		}
-		if f := forgeIn(t, file, block, ordinal, e); f != nil {
-			return f, nil
+		for _, highest := range []byte{'9', 'z'} { // another amount shows more than a typo
+			if f := forgeIn(t, file, block, ordinal, e, highest); f != nil {
+				return f, nil
+			}
 		}
 	}
 	return nil, errors.Join(it.Err(), ErrNothingToForge)
@@ -54,14 +56,14 @@ func isText(b []byte) bool {
 	return !bytes.ContainsFunc(b, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
-// forgeIn tries the bytes of a block. What is compressed may repeat a byte in several places: one is sought that it does not.
-func forgeIn(t *sstable.Table, file []byte, block *sstable.BlockInfo, ordinal uint64, e *sstable.Entry) *Forgery {
+// forgeIn tries the bytes of a block, up to a highest one. Compression may repeat a byte in several places: such a byte will not do.
+func forgeIn(t *sstable.Table, file []byte, block *sstable.BlockInfo, ordinal uint64, e *sstable.Entry, highest byte) *Forgery {
 	was, _ := entriesOf(t, block)
 	at := ordinal - block.FirstOrdinal
 	for i := block.Offset + segfile.BlockOverhead; i < block.Offset+block.StoredBytes; i++ {
 		from := file[i]
 		to := neighbour(from)
-		if to == from || !bytes.Contains(e.Value, []byte{from}) {
+		if to == from || from > highest || !bytes.Contains(e.Value, []byte{from}) {
 			continue
 		}
 		file[i] = to

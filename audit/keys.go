@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/access"
 	"github.com/scribe-ledger/scribe/command"
@@ -35,7 +36,7 @@ func signersOf(ctx context.Context, s Source, note string, trusted []string) (ke
 	case signed:
 		return trusted, "", nil
 	case err != nil:
-		return nil, "", fmt.Errorf("audit: no trusted key has signed the checkpoint, and it is not known whether the keys have changed: %w", err)
+		return nil, "", fmt.Errorf("no trusted key has signed the checkpoint, and it is not known whether the keys have changed: %w", err)
 	}
 	return nil, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s: ask the ledger's operator for its key", c.Origin, claim), nil
 }
@@ -48,6 +49,10 @@ func successors(changes []string, note string, trusted []string) (keys []string,
 		signers = append(signers, sign.Public{Verifier: k})
 	}
 	claim = "nothing there leads from a trusted key to its signer"
+	origin, _, _ := strings.Cut(note, "\n")
+	if known, _, _ := strings.Cut(trusted[0], "+"); origin != known {
+		claim = "the trusted origin is " + known + ", and a restore or recovery gives a ledger a new one"
+	}
 	for _, text := range changes {
 		change, signed, err := sign.ParseChange(text, sign.VerifiersOf(signers)...)
 		if err != nil {
@@ -62,7 +67,7 @@ func successors(changes []string, note string, trusted []string) (keys []string,
 			if _, err := sign.Open(note, keys...); err == nil {
 				return keys, ""
 			}
-		case change.Former.Origin != "":
+		case change.Former.Origin != "" && !slices.ContainsFunc(trusted, func(k string) bool { return strings.HasPrefix(k, change.Origin+"+") }):
 			claim = fmt.Sprintf("it says that it was restored from the first %d entries of %s", change.Former.Size, change.Former.Origin)
 		case change.Reason == sign.Lost:
 			claim = "it says that a key was lost"

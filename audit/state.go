@@ -36,7 +36,7 @@ const (
 )
 
 // ErrState says that a text is no state.
-var ErrState = errors.New("audit: it is no state of an audit")
+var ErrState = errors.New("it is no state of an audit")
 
 type stateText struct {
 	Format     int          `json:"format"`

@@ -140,6 +140,9 @@ func TestTamperDemo(t *testing.T) {
 			t.Errorf("%s lacks %q", out, want)
 		}
 	}
+	if out := c.ok("tamper-demo", "--json"); !json.Valid([]byte(out)) {
+t.Errorf("no JSON: %s", out)
+}
 	if code, _, stderr := c.run("tamper-demo", "b"); code != exitFailure || !strings.Contains(stderr, "name another key") {
 		t.Errorf("exit %d, %q", code, stderr)
 	}

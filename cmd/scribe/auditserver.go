@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"time"
 
 	"github.com/scribe-ledger/scribe/audit"
 	"github.com/scribe-ledger/scribe/client"
@@ -114,5 +115,21 @@ func (s *auditedServer) records(ctx context.Context, from, to uint64) iter.Seq2[
 				}
 			}
 		}
+	}
+}
+
+// awaitSigned gives the checkpoint, which lags by about a second, some time to cover what was just written. A ledger that is written to
+// all the time is never covered. Errors are left to the requests that follow.
+func (s *auditedServer) awaitSigned(ctx context.Context) {
+	for range 30 {
+		c, _ := s.c.Checkpoint(ctx) // of no entries while there is none
+		lags := false
+		for _, err := range s.c.Entries(ctx, client.EntriesOptions{From: c.Size, Limit: 1, KeysOnly: true}) {
+			lags = err == nil
+		}
+		if !lags {
+			return
+		}
+		time.Sleep(100 * time.Millisecond)
 	}
 }

@@ -133,7 +133,9 @@ func (d *tampering) copyLedger(ctx context.Context) error {
 	if d.keys, err = from.keys(ctx); err != nil {
 		return err
 	}
-	if err := audit.Export(ctx, from.(*auditedServer), d.keys, d.a.fs, d.dir); errors.Is(err, audit.ErrTooLarge) {
+	server := from.(*auditedServer)
+	server.awaitSigned(ctx)
+	if err := audit.Export(ctx, server, d.keys, d.a.fs, d.dir); errors.Is(err, audit.ErrTooLarge) {
 		return fmt.Errorf("%w; use its archive: --bucket URL", err)
 	} else if errors.Is(err, audit.ErrNothingToForge) {
 		return errNoText
