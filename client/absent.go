@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -78,25 +77,13 @@ func (c *Client) versionAt(ctx context.Context, key string, seq uint64) (*tlog.R
 	return &records[0], nil
 }
 
-// A ledger signs an entry within a second, and witnesses may take some more.
-const (
-	checkpointPolls = 25
-	checkpointPause = 200 * time.Millisecond
-)
-
-// awaitCheckpoint accepts the ledger's newest checkpoint until the pin has size entries or more, and returns the pin.
+// awaitCheckpoint accepts the ledger's published checkpoint once that has size entries or more, and returns the pin.
 func (c *Client) awaitCheckpoint(ctx context.Context, size uint64) (tlog.Checkpoint, error) {
-	for range checkpointPolls {
-		_, err := c.Checkpoint(ctx)
-		if pin := c.Pin(); err == nil && pin.Size >= size {
-			return pin, nil
-		}
-		if err == nil || IsCode(err, CodeNoRoute) && !Refused(err) {
-			err = c.opts.Sleep(ctx, checkpointPause)
-		}
-		if err != nil {
-			return tlog.Checkpoint{}, err
-		}
+	uncovered := fmt.Errorf("%w: the ledger shows no signed checkpoint that covers it", ErrUnprovable)
+	err := c.awaitPublished(ctx, size, uncovered)
+	pin := c.Pin()
+	if err == nil && pin.Size < size { // the caller has replaced it meanwhile
+		err = uncovered
 	}
-	return tlog.Checkpoint{}, fmt.Errorf("%w: the ledger shows no signed checkpoint that covers it", ErrUnprovable)
+	return pin, err
 }

@@ -48,7 +48,7 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 				return
 			}
 			if p, err = c.completePart(ctx, &o, &rest, cursor, 0); err == nil {
-				_, err = c.Accept(ctx, p.note)
+				_, err = c.acceptCosigned(ctx, p.note)
 			}
 		}
 		yield(nil, err)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 const (
@@ -16,7 +18,7 @@ const (
 // new entry before its witnesses have answered, and that is no fault. unmet is the policy's error, which stands if nothing is published.
 func (c *Client) proveCosigned(ctx context.Context, e *Evidence, unmet error) error {
 	seq := e.Record.Seq
-	if err := c.awaitPublished(ctx, seq, unmet); err != nil {
+	if err := c.awaitPublished(ctx, seq+1, unmet); err != nil {
 		return err
 	}
 	p, err := c.FetchProof(ctx, e.proof.Key, &seq)
@@ -35,11 +37,28 @@ func (c *Client) proveCosigned(ctx context.Context, e *Evidence, unmet error) er
 	return err
 }
 
-// awaitPublished waits until the published checkpoint covers an entry, and returns what is wrong with that checkpoint.
-func (c *Client) awaitPublished(ctx context.Context, seq uint64, unmet error) error {
+// acceptCosigned is Accept for the checkpoint of a proof for which the ledger may just have sealed. If that does not meet the policy, it
+// must be a prefix of a published one that does, which is returned in its place.
+func (c *Client) acceptCosigned(ctx context.Context, note string) (tlog.Checkpoint, error) {
+	seen, err := c.Accept(ctx, note)
+	if !errors.As(err, new(*UnwitnessedError)) {
+		return seen, err
+	}
+	if err := c.awaitPublished(ctx, seen.Size, err); err != nil {
+		return seen, err
+	}
+	cosigned := c.history.newestSigned()
+	if cosigned.Size < seen.Size { // the caller has replaced the pin meanwhile
+		return seen, err
+	}
+	return cosigned, c.withNotes(c.consistent(ctx, cosigned, seen), note)
+}
+
+// awaitPublished waits until the published checkpoint has size entries, and returns what is wrong with that checkpoint.
+func (c *Client) awaitPublished(ctx context.Context, size uint64, unmet error) error {
 	for range cosignWait / cosignPoll {
 		s, err := c.Checkpoint(ctx)
-		if s.Size > seq || err != nil && !IsCode(err, CodeNoRoute) && !errors.As(err, new(*UnwitnessedError)) {
+		if s.Note != "" && s.Size >= size || err != nil && !IsCode(err, CodeNoRoute) && !errors.As(err, new(*UnwitnessedError)) {
 			return err
 		}
 		if err := c.opts.Sleep(ctx, cosignPoll); err != nil {

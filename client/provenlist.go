@@ -156,7 +156,10 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 	var records []tlog.Record // proven, of the entries that come next
 	for e, err := range c.listEntries(ctx, o) {
 		if err == nil && e.Seq >= under.Size {
-			under, err = c.awaitCheckpoint(ctx, max(e.Seq, e.Seq+1)) // the sum may overflow
+			under, err = c.awaitCheckpoint(ctx, e.Seq+1)
+		}
+		if err == nil && e.Seq >= under.Size { // the sum has overflowed
+			err = refuse("ledger", "no ledger has an entry %d", e.Seq)
 		}
 		if err == nil && len(records) == 0 {
 			n := min(under.Size-e.Seq, maxRun)

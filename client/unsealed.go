@@ -27,7 +27,7 @@ func (c *Client) extend(ctx context.Context, fetch sealedProof, atLeast uint64, 
 	if note, x.asOf, err = fetch(atLeast); err != nil {
 		return x, err
 	}
-	if x.checkpoint, err = c.Accept(ctx, note); err != nil {
+	if x.checkpoint, err = c.acceptCosigned(ctx, note); err != nil {
 		return x, err
 	}
 	if pin := c.Pin(); !sealedOnly && x.asOf < pin.Size {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 	"pgregory.net/rapid"
 )
@@ -210,6 +211,34 @@ func TestNotFoundIsProven(t *testing.T) {
 	for i, err := range []error{reverse, earlier, forbidden} {
 		if !errors.Is(err, client.ErrUnprovable) || client.Refused(err) || client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound) {
 			t.Errorf("read %d without a proof: %v", i, err)
+		}
+	}
+}
+
+// cosignedFrom is a policy that checkpoints meet from a size on.
+type cosignedFrom uint64
+
+func (n cosignedFrom) Open(note string, verifiers ...string) (sign.Signed, error) {
+	c, err := sign.Open(note, verifiers...)
+	if err == nil && c.Size < uint64(n) {
+		err = errors.New("no witness has cosigned it")
+	}
+	return sign.Signed{Checkpoint: c, Note: note}, err
+}
+
+// TestProofBeforeItsWitnesses: a proof that comes before the cosignatures holds if the cosigned checkpoint continues its own.
+func TestProofBeforeItsWitnesses(t *testing.T) {
+	for _, forked := range []bool{false, true} {
+		x, _ := answers(t)
+		published, _ := answers(t)
+		x.write("one", tlog.OpPut, "false")
+		published.write("one", tlog.OpPut, fmt.Sprint(forked))
+		published.write("two", tlog.OpPut, "")
+		m := &middleman{x: x}
+		m.answer = func(string, *httptest.ResponseRecorder) { m.x = published }
+		c := m.client(client.Options{Verifiers: []string{x.key.Verifier()}, Policy: cosignedFrom(published.l.NextSeq())})
+		if _, err := c.VerifyLatest(t.Context(), "a", client.LatestOptions{}); forked != (err != nil) || forked && !errors.As(err, new(*client.ForkError)) {
+			t.Errorf("forked %v: %v", forked, err)
 		}
 	}
 }
