@@ -141,8 +141,8 @@ func TestTamperDemo(t *testing.T) {
 		}
 	}
 	if out := c.ok("tamper-demo", "--json"); !json.Valid([]byte(out)) {
-t.Errorf("no JSON: %s", out)
-}
+		t.Errorf("no JSON: %s", out)
+	}
 	if code, _, stderr := c.run("tamper-demo", "b"); code != exitFailure || !strings.Contains(stderr, "name another key") {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
