@@ -51,7 +51,7 @@ func TestHealthAndCluster(t *testing.T) {
 	if leader.Leader != 7 || leader.Term != st.Term || leader.HTTPAddr != s.addr {
 		t.Errorf("leader %+v", leader)
 	}
-	s.get("/checkpoint").want(404) // no signed checkpoint yet
+	s.signedAll()
 	var index map[string]any
 	s.get("/").want(200).wantHeader("Content-Type", "application/json").decode(&index)
 	if a := s.get("/", "Accept", "text/html,application/xhtml+xml"); a.status != 200 || !strings.Contains(string(a.body), "<html") {
