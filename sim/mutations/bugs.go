@@ -101,5 +101,6 @@ func Bugs() []Bug {
 		{Number: 85, What: "an absence shown by leaves that are no neighbours, or by segments that leave entries out"},
 		{Number: 86, What: "what was true of fewer entries, shown as true now"},
 		{Number: 87, What: "a checker that accepts what it does not understand, or has not checked"},
+		{Number: 88, What: "a checkpoint that contradicts one which was signed before, or a signature that is given up too soon"},
 	}
 }
