@@ -53,7 +53,7 @@ func TestVerifyNewest(t *testing.T) {
 		n.do("POST", "/v1/batch", []byte(`{"ops":[`+strings.Join(ops, ",")+`]}`), "Content-Type", "application/json").want(201)
 		n.do("POST", "/v1/admin/seal", nil).want(200)
 	}
-	n.do("POST", "/v1/admin/compact", nil).want(200)
+	n.do("POST", "/v1/admin/compact?full=1", nil).want(200)
 	n.do("POST", "/v1/admin/seal", nil).want(200)
 	n.do("POST", "/v1/admin/tier?evict=1", nil).want(200)
 	all()
