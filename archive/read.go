@@ -23,6 +23,8 @@ type Published struct {
 	SHA256     merkle.Hash     // of the manifest
 	Version    uint64          // counts what was published
 	Owner      Owner           // which cluster publishes; readers need not care
+
+	keyChanges []string
 }
 
 // Read returns the newest published state. Errors: ErrNothingPublished; *vfs.CorruptError, which names the object that is
@@ -56,7 +58,7 @@ func ReadVersion(ctx context.Context, s objstore.Store, latest Latest) (*Publish
 	if err := p.readCheckpoint(ctx, s, &latest); err != nil {
 		return nil, err
 	}
-	return p, nil
+	return p, p.cutKeyChanges()
 }
 
 // restoreObject is what to do about an object that was made once: there is no other copy of it in the store.

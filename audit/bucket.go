@@ -95,7 +95,8 @@ func (b *Bucket) Checkpoint(context.Context) (string, error) { return string(b.p
 
 // KeyChanges implements Source.
 func (b *Bucket) KeyChanges(ctx context.Context) ([]string, error) {
-	return keyChangesIn(ctx, b, b.published.State)
+	notes, err := keyChangesIn(ctx, b, b.published.State)
+	return b.published.KeyChanges(notes), err
 }
 
 // Segments implements Copy.

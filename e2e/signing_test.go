@@ -85,9 +85,10 @@ func (s *scribe) hasLedgerKey() bool {
 func TestNewLedgerKey(t *testing.T) {
 	const origin = "example.com/ledger"
 	file, first := keygen(t, origin)
-	s := start(t, options{args: []string{"--signing-key-file", file, "--log-level", "trace"}})
+	s := start(t, options{args: []string{"--signing-key-file", file, "--log-level", "trace"}, env: []string{"SCRIBE_TIER_POLICY_MIN_AGE=1h"}})
 	s.awaitLine(first)
 	s.put("a", "one")
+	s.seal()
 	saved := filepath.Join(t.TempDir(), "a.tlog-proof")
 	s.signedAll()
 	s.cli(0, "verify", "a", "--key", first, "--save", saved)
@@ -122,8 +123,14 @@ func TestNewLedgerKey(t *testing.T) {
 	s.cli(0, "verify", "--proof", saved, "--key", first)
 	s.cli(5, "verify", "--proof", saved, "--key", third)
 
-	s.seal()
-	s.publish()
+	s.publish() // of entries from before the new keys
+	archive := filepath.Join(s.dir, "cold")
+	s.cli(0, "verify", "a", "--bucket", archive, "--key", first)
+	s.cli(0, "audit", "--bucket", archive, "--key", first)
+	s.cli(0, "fsck", "--bucket", archive)
+	if shown := s.cli(0, "checkpoint", "--key", "--bucket", archive); shown != third {
+		t.Errorf("the archive shows the key %s", shown)
+	}
 	s.stop()
 	s.cli(0, "fsck", s.dir)
 	err = filepath.WalkDir(s.dir, func(name string, d fs.DirEntry, err error) error {

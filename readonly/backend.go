@@ -154,9 +154,12 @@ func (a *Archive) AppendBundle(dst []byte, index uint64, width int) ([]byte, err
 // Signing is what was known of the ledger's signatures, with what is published for the newest checkpoint if that is signed.
 func (a *Archive) Signing() *sign.State { return a.current.Load().signing }
 
-// KeyChanges is Ledger.KeyChanges.
+// KeyChanges is Ledger.KeyChanges, with those that came between the last entry and the publication.
 func (a *Archive) KeyChanges() ([]string, error) {
-	return read(a, func(e *edition) ([]string, error) { return e.ledger.KeyChanges() })
+	return read(a, func(e *edition) ([]string, error) {
+		notes, err := e.ledger.KeyChanges()
+		return e.KeyChanges(notes), err
+	})
 }
 
 // Covering returns the checkpoint that was published, whether it is signed or not.

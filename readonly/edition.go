@@ -37,6 +37,13 @@ func (e *edition) signatures() *sign.State {
 	if state != nil {
 		next = *state
 	}
+	for _, note := range e.KeyChanges(nil) {
+		if c, _, err := sign.ParseChange(note); err == nil && c.After >= next.Changes {
+			if _, err := sign.Open(string(e.Note), c.Keys[0].Verifier); err == nil {
+				next.Keys, next.Changes = c.Keys, c.After+1
+			}
+		}
+	}
 	next.Origin, next.Newest, next.Shown = e.Checkpoint.Origin, e.published(), e.published()
 	return &next
 }

@@ -106,6 +106,9 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 		return was, candidate, err
 	}
 	note, err := t.host.Checkpoint(ctx, state.TreeSize)
+	if err == nil {
+		state, err = t.withKeyChanges(state)
+	}
 	if err != nil {
 		return was, candidate, err
 	}
@@ -129,6 +132,19 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 	}
 	sum := sha256.Sum256(state.Encode())
 	return newPublished(state, objstore.ManifestName(state.TreeSize, sum)), candidate, nil
+}
+
+// withKeyChanges adds how the ledger's keys have changed. The segments that say so may be damaged, which holds up no publication.
+func (t *Daemon) withKeyChanges(state *manifest.State) (*manifest.State, error) {
+	l := t.host.Ledger()
+	if s := l.Signing(); s == nil || s.Changes == 1 && s.Restored == "" {
+		return state, nil
+	}
+	notes, err := l.KeyChanges()
+	if err != nil {
+		t.host.Logger.Warn("the archive is published without the changes of the ledger's keys, which cannot be read", "error", err)
+	}
+	return archive.WithKeyChanges(state, notes)
 }
 
 // readPublished reads the state that `latest` names. A damaged one counts as nothing published: the next publication replaces
