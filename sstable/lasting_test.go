@@ -60,8 +60,10 @@ func TestReusedWalk(t *testing.T) {
 	for _, size := range []int64{40 << 10, 4 << 20} {
 		c := NewBlockCache(size)
 		table := open(t, file, Options{Cache: c})
+		opened := c.Stats().Bytes // the right edge of the tree
 		walk(table)
 		first := c.Stats()
+		first.Bytes -= opened
 		walk(table)
 		again := c.Stats().Misses - first.Misses
 		if small := size == 4<<20; small != (again == 0) || !small && (first.Bytes < uint64(size)/8 || first.Bytes > uint64(size)/3) {
