@@ -229,7 +229,7 @@ func TestForgedRange(t *testing.T) {
 				asOf = f.anySize()
 			}
 			answer := f.rangeOf(start, end, asOf)
-			of, _, newest, _, err := strangerRange(answer, start, asOf, x.key.Verifier())
+			of, _, newest, _, err := strangerRange(answer, start, end, asOf, x.key.Verifier())
 			c, err2 := client.CheckComplete(answer, client.CompleteClaim{Start: start, End: end, Verifiers: []string{x.key.Verifier()}, AsOf: asOf})
 			if (err == nil) != (err2 == nil) {
 				t.Fatalf("a stranger says %v, the client %v, to\n%s", err, err2, answer)

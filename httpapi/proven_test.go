@@ -12,15 +12,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestStrangerIsOne: the verifier in stranger_test.go uses nothing of this module.
+// TestStrangerIsOne: the verifier in stranger*_test.go uses nothing of this module.
 func TestStrangerIsOne(t *testing.T) {
-	f, err := parser.ParseFile(token.NewFileSet(), "stranger_test.go", nil, parser.ImportsOnly)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, i := range f.Imports {
-		if path, _ := strconv.Unquote(i.Path.Value); strings.Contains(path, ".") {
-			t.Errorf("it imports %s", path)
+	for _, name := range []string{"stranger_test.go", "stranger_json_test.go", "stranger_tree_test.go"} {
+		f, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, i := range f.Imports {
+			if path, _ := strconv.Unquote(i.Path.Value); strings.Contains(path, ".") {
+				t.Errorf("%s imports %s", name, path)
+			}
 		}
 	}
 }
@@ -91,7 +93,7 @@ func (x *life) checkRange(t *rapid.T) {
 	asOf, next := uint64(0), ""
 	for page := 0; page == 0 || next != ""; page++ {
 		answer := x.get(query + "&cursor=" + next)
-		of, to, newest, cursor, err := strangerRange(answer, claim.Start, asOf, x.key.Verifier())
+		of, to, newest, cursor, err := strangerRange(answer, claim.Start, end, asOf, x.key.Verifier())
 		if err != nil {
 			t.Fatalf("a stranger refuses the range from %q to %q: %v\n%s", claim.Start, end, err, answer)
 		}
