@@ -85,7 +85,7 @@ After a leak, use --overlap 0s and give clients the new key yourself: whoever ha
 			return err
 		}
 		if to != "" {
-			keys, _, err := a.trust([]string{to}, "")
+			keys, err := verifiersIn("--to", to)
 			if err != nil {
 				return err
 			}

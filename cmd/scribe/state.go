@@ -36,7 +36,7 @@ func readState(files vfs.FS, name string) (tlog.Checkpoint, error) {
 	if _, err := f.ReadAt(note, 0); err != nil && len(note) > 0 {
 		return tlog.Checkpoint{}, err
 	}
-	c, _, err := tlog.ParseCheckpoint(string(note))
+	c, _, err := tlog.ParseCheckpoint(plainText(note, tlog.MaxCheckpointBytes))
 	if err != nil {
 		return tlog.Checkpoint{}, fmt.Errorf("state file %s: %w; restore it, or remove it to trust the ledger anew",
 			name, err)

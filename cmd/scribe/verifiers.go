@@ -3,8 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -18,10 +18,7 @@ const maxKeyFileBytes = 64 << 10
 // what does not hold has an exit status of its own.
 func (a *app) trust(given []string, policyFile string) (keys []string, policy *witness.Policy, err error) {
 	for _, text := range given {
-		some, err := client.ParseVerifiers(text)
-		if err != nil {
-			some, err = verifiersIn(text)
-		}
+		some, err := verifiersIn("--key", text)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -42,17 +39,23 @@ func (a *app) trust(given []string, policyFile string) (keys []string, policy *w
 			return nil, nil, &usageError{"--policy needs --key when the file has no log line: witnesses cosign for many ledgers"}
 		}
 	}
+	slices.Sort(keys)
+	keys = slices.Compact(keys) // --key and the policy may name the same one
 	a.trusts = len(keys) > 0
 	return keys, policy, nil
 }
 
-func verifiersIn(name string) ([]string, error) {
-	if strings.HasPrefix(name, "PRIVATE+KEY+") { // and is shown to nobody
-		return nil, &usageError{"--key takes the ledger's public key, and this is a private one"}
+// verifiersIn returns the keys that a flag's value holds, or those in the file that it names.
+func verifiersIn(flag, name string) ([]string, error) {
+	if keys, err := client.ParseVerifiers(name); err == nil {
+		return keys, nil
+	}
+	if strings.Contains(name, privateKeyMark) { // and is shown to nobody
+		return nil, &usageError{flag + " takes the ledger's public key, and this is a private one"}
 	}
 	text, err := readText(name, maxKeyFileBytes)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, &usageError{fmt.Sprintf("--key takes a verifier key, as scribe checkpoint --key prints it, or a file with it: %v", err)}
+		return nil, &usageError{fmt.Sprintf("%s takes a verifier key, as scribe checkpoint --key prints it, or a file with it: %v", flag, err)}
 	}
 	if err != nil {
 		return nil, err
@@ -62,18 +65,4 @@ func verifiersIn(name string) ([]string, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return keys, nil
-}
-
-// readText reads a file of at most limit bytes. A longer one is cut off behind that, which no reader of such a text takes for a whole.
-func readText(name string, limit int64) (string, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, limit+1))
-	if err != nil {
-		return "", fmt.Errorf("reading %s: %w", name, err)
-	}
-	return string(b), nil
 }
