@@ -32,6 +32,9 @@ func (e *Error) Error() string { return e.File + " " + e.Problem }
 // error is an *Error.
 func Read(fsys vfs.FS, name string) ([]*sign.Key, error) {
 	wrong := func(format string, args ...any) error { return &Error{name, fmt.Sprintf(format, args...)} }
+	if strings.Contains(name, "PRIVATE+KEY+") {
+		return nil, &Error{"the name of the file", "is a private key itself: put the key into a file of mode 0600, and name that"}
+	}
 	info, err := fsys.Stat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -50,6 +53,9 @@ func Read(fsys vfs.FS, name string) ([]*sign.Key, error) {
 		return nil, wrong("is too large to hold a key")
 	case err != nil:
 		return nil, wrong("cannot be read: %v", reason(err))
+	}
+	if text := string(b); strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") {
+		return nil, wrong("begins like a text in UTF-16: save it as UTF-8")
 	}
 	var keys []*sign.Key
 	for line := range strings.Lines(strings.TrimPrefix(string(b), "\ufeff")) {

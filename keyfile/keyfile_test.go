@@ -65,6 +65,7 @@ func TestRead(t *testing.T) {
 		"others can read or change (mode 0644)": {a.Secret(), 0o644},
 		"others can read or change (mode 0620)": {a.Secret(), 0o620},
 		"holds a public key":                    {a.Verifier(), 0o600},
+		"UTF-16":                                {"\xff\xfeP\x00", 0o600},
 		"is empty":                              {" \n", 0o600},
 		"is too large":                          {strings.Repeat(a.Secret()+"\n", 1000), 0o600},
 		"holds more than 64 keys":               {strings.Repeat(a.Secret()+"\n", 65), 0o600},
@@ -77,6 +78,9 @@ func TestRead(t *testing.T) {
 			strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), secret[:8]) {
 			t.Errorf("%v, which does not say %q", err, says)
 		}
+	}
+	if _, err := keyfile.Read(vfs.NewOS(), a.Secret()); err == nil || strings.Contains(err.Error(), secret[:8]) {
+		t.Errorf("a key in place of a file's name: %v", err)
 	}
 	for says, file := range map[string]string{"is a directory": dir, "is not there": filepath.Join(dir, "none"),
 		"cannot be read": filepath.Join(write("", 0o600), "below")} {
