@@ -266,6 +266,8 @@ func (n *Node) retry(p *proposal) {
 	case p.want != nil: // the ledger wants it again if it still does
 	case p.remote != nil:
 		p.resolve(outcome{err: errElsewhere})
+	case p.chained:
+		p.resolve(brokenChain())
 	case p.expired(n.opts.Now().UnixNano()): // and was told so
 	default:
 		p.data = raft.AppendData(make([]byte, 0, len(p.data)), p.data) // the log owns what was proposed
@@ -274,7 +276,7 @@ func (n *Node) retry(p *proposal) {
 			return
 		}
 		p.state.Store(queued)
-		n.inbox.addProposal(p)
+		n.inbox.addProposals(p)
 	}
 }
 

@@ -116,6 +116,9 @@ func (n *Node) takeAnswers(from uint64, payload []byte) error {
 		p, to := n.forwards.take(from, a.id, a.ordinal)
 		switch {
 		case p == nil: // given up, or answered before
+		case a.outcome.err == errElsewhere && p.chained:
+			n.confirm(p, brokenChain())
+			n.forwards.deposed = to
 		case a.outcome.err == errElsewhere:
 			back = append(back, p)
 			n.forwards.deposed = to
@@ -200,6 +203,7 @@ func (n *Node) takeForward(from uint64, payload []byte) error {
 	}
 	now := n.opts.Now().UnixNano()
 	proposals, remotes := make([]proposal, len(f.commands)), make([]remote, len(f.commands))
+	var refusal *member.Unavailable // holds for the rest of the batch, which may be a chain
 	for i, c := range f.commands {
 		p := &proposals[i]
 		remotes[i] = remote{answers: &n.answers, to: from, life: f.life, id: f.id, ordinal: uint32(i)}
@@ -211,7 +215,10 @@ func (n *Node) takeForward(from uint64, payload []byte) error {
 			p.resolve(outcome{err: &member.Unavailable{Reason: member.NotReady, Detail: "the leader does not know the command: " + err.Error()}})
 			continue
 		}
-		if refusal := n.count(p); refusal != nil {
+		if refusal == nil {
+			refusal = n.count(p)
+		}
+		if refusal != nil {
 			p.resolve(outcome{err: refusal})
 			continue
 		}

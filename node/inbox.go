@@ -58,9 +58,9 @@ func (b *inbox) swap(m *mail) {
 	b.mu.Unlock()
 }
 
-func (b *inbox) addProposal(p *proposal) {
+func (b *inbox) addProposals(more ...*proposal) {
 	b.mu.Lock()
-	b.mail.proposals = append(b.mail.proposals, p)
+	b.mail.proposals = append(b.mail.proposals, more...)
 	b.mu.Unlock()
 }
 

@@ -77,12 +77,12 @@ func (n *Node) proposeAsLeader() error {
 
 // nextBatch says how many of the parked proposals go next, and their bytes.
 func (n *Node) nextBatch() (count, size int) {
-	for _, p := range n.parked[:min(len(n.parked), maxBatchProposals)] {
-		if count > 0 && size+len(p.data) > maxBatchBytes {
+	for count < len(n.parked) {
+		more, bytes := chainAt(n.parked[count:])
+		if count > 0 && (count+more > maxBatchProposals || size+bytes > maxBatchBytes) {
 			break
 		}
-		size += len(p.data)
-		count++
+		count, size = count+more, size+bytes
 	}
 	return count, size
 }

@@ -25,6 +25,8 @@ type proposal struct {
 	// remote is set when another node waits for the outcome, and then done is nil.
 	remote *remote
 	since  uint64 // the tick in which the raft loop took it
+	// chained says that it is one of a chain (chain.go), and follows that it is not the first.
+	chained, follows bool
 	// deadline is when the raft loop gives up for the caller, in Unix nanoseconds; 0 never.
 	deadline int64
 	resolved atomic.Bool  // whoever sets it may send to done, once
@@ -103,16 +105,30 @@ func (n *Node) heard(p *proposal, o outcome) (ledger.Result, error) {
 
 // submit queues a proposal and waits for its outcome.
 func (n *Node) submit(ctx context.Context, p *proposal) (ledger.Result, error) {
-	if n.Err() == nil {
-		n.awaitReady(ctx)
-	}
-	if at, ok := ctx.Deadline(); ok {
-		p.deadline = at.UnixNano()
-	}
-	n.slowDown(ctx, len(p.data))
+	n.pace(ctx, p)
 	if err := n.begin(p); err != nil {
 		return ledger.Result{}, err
 	}
+	return n.await(ctx, p)
+}
+
+// pace gives proposals their deadline, and waits until the node is ready for them.
+func (n *Node) pace(ctx context.Context, proposals ...*proposal) {
+	if n.Err() == nil {
+		n.awaitReady(ctx)
+	}
+	at, limited := ctx.Deadline()
+	size := 0
+	for _, p := range proposals {
+		if size += len(p.data); limited {
+			p.deadline = at.UnixNano()
+		}
+	}
+	n.slowDown(ctx, size)
+}
+
+// await waits for the outcome of a proposal that was begun.
+func (n *Node) await(ctx context.Context, p *proposal) (ledger.Result, error) {
 	select {
 	case o := <-p.done:
 		return n.heard(p, o)
@@ -139,15 +155,20 @@ func (n *Node) slowDown(ctx context.Context, bytes int) {
 	}
 }
 
-// begin hands a proposal to the raft loop, unless as much waits already as may. Errors: *Unavailable.
-func (n *Node) begin(p *proposal) error {
+// begin hands proposals to the raft loop, or none of them when as much waits already as may. Errors: *Unavailable.
+func (n *Node) begin(proposals ...*proposal) error {
 	if fault := n.fault(); fault != "" {
 		return &member.Unavailable{Reason: member.NotReady, Detail: "this node takes no writes: " + fault}
 	}
-	if refusal := n.count(p); refusal != nil {
-		return refusal
+	for i, p := range proposals {
+		if refusal := n.count(p); refusal != nil {
+			for _, counted := range proposals[:i] {
+				n.dequeue(counted)
+			}
+			return refusal
+		}
 	}
-	n.inbox.addProposal(p)
+	n.inbox.addProposals(proposals...)
 	wake(n.wake)
 	return nil
 }
