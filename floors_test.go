@@ -38,6 +38,7 @@ var floors = map[string]struct {
 	"sign":      {2, []string{"tlog"}},
 	"identity":  {2, []string{"founding", "merkle", "raft", "vfs", "wal"}},
 	"partition": {2, []string{"manifest", "merkle"}},
+	"filter":    {2, []string{"tlog"}},
 	"memtable":  {2, []string{"tlog", "merkle"}},
 	"sstable":   {2, []string{"segfile", "tlog", "merkle", "vfs", "wire"}},
 	"objstore":  {2, []string{"segfile", "tlog", "merkle", "vfs", "metricset", "wire"}},
@@ -55,11 +56,12 @@ var floors = map[string]struct {
 	"transport": {4, []string{"raft"}},
 	"catchup":   {5, []string{"member", "raft", "ledger", "manifest", "merkle", "metricset", "ratelimit", "vfs", "wire"}},
 	"tier":      {5, []string{"archive", "ledger", "manifest", "member", "merkle", "metricset", "objstore", "raft", "ratelimit", "segfile", "sstable", "tlog", "vfs", "wire"}},
+	"watch":     {5, []string{"ledger"}},
 	"signer":    {5, []string{"command", "ledger", "member", "merkle", "metricset", "raft", "sign", "tlog", "wire"}},
 	"recovery":  {6, []string{"command", "founding", "identity", "ledger", "manifest", "merkle", "raft", "segfile", "vfs", "wal"}},
 	"node":      {6, []string{"access", "sign", "signer", "identity", "tier", "command", "catchup", "raft", "wal", "founding", "ledger", "archive", "tlog", "merkle", "vfs", "metricset", "wire", "member"}},
 
-	"httpapi":            {7, []string{"quota", "access", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs"}},
+	"httpapi":            {7, []string{"quota", "access", "filter", "watch", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs"}},
 	"certs":              {7, nil},
 	"client":             {7, []string{"access", "merkle", "sign", "tlog"}},
 	"objstore/open":      {7, []string{"config", "objstore", "objstore/s3store", "vfs"}},
@@ -156,7 +158,7 @@ func TestPureCores(t *testing.T) {
 	for _, name := range goFiles(t) {
 		pkg := filepath.ToSlash(filepath.Dir(name))
 		switch pkg {
-		case "raft", "merkle", "tlog", "manifest", "founding", "command", "wire", "idempotency":
+		case "raft", "merkle", "tlog", "manifest", "founding", "command", "wire", "idempotency", "filter":
 		default:
 			continue
 		}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/watch"
 )
 
 // API is the HTTP handler. It is safe for concurrent use and holds nothing that needs closing.
@@ -30,6 +32,11 @@ type API struct {
 	callers   callers
 	origins   *origins
 	preflight *route // of what a browser asks before the request of a page
+
+	hub              *watch.Hub
+	watches, streams *seats
+	closing          context.Context // done once the server shuts down
+	close            context.CancelFunc
 
 	calls    sync.Pool // of *call
 	pieces   sync.Pool // of *[readPiece]byte
@@ -75,6 +82,9 @@ func newAPI(opt Options, needs map[string][]access.Need) *API {
 	a.pieces.New = func() any { return new([readPiece]byte) }
 	a.metrics = newMetrics(a)
 	a.callers = newCallers(opt, a.metrics)
+	a.hub = watch.NewHub(func() watch.Ledger { return opt.Backend() })
+	a.watches, a.streams = newSeats("watches", opt.MaxWatches, opt.Registerer), newSeats("streams", opt.MaxStreams, opt.Registerer)
+	a.closing, a.close = context.WithCancel(context.Background())
 	a.origins = newOrigins(opt.Origins)
 	a.preflight = &route{class: classOther, method: http.MethodOptions, handler: (*call).preflight}
 	a.prepare(a.preflight, []access.Need{access.Nothing})
@@ -107,6 +117,8 @@ func (a *API) routes() {
 	get("/v1/entries", classEntries, (*call).entries)
 	a.add("/v1/batch", &route{class: classBatch, method: http.MethodPost, handler: (*call).batch,
 		writes: true, batch: true})
+	get("/v1/watch", classWatch, (*call).watch)
+	a.add("/v1/stream", &route{class: classStream, method: http.MethodPost, handler: (*call).writeStream, writes: true})
 	get("/verify/*key", classVerify, (*call).verify)
 	get("/v1/proof/consistency", classConsistency, (*call).consistencyProof)
 	get("/v1/proof/latest/*key", classLatestProof, (*call).latestProof)

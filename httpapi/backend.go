@@ -17,6 +17,8 @@ type Backend interface {
 	// *ledger.PreconditionError, ledger.ErrIdempotencyMismatch, *vfs.CorruptError, *ledger.ColdError (nothing appended for
 	// any of these), and *member.Unavailable. The context may have a deadline and never be done.
 	Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error)
+	// WriteAll is Write of several commands at a time. Each stands for itself, and those that take effect do so in their order.
+	WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result
 	// Barrier returns once a read of the local state is linearizable: it reflects every write acknowledged before the
 	// call. Errors: *member.Unavailable.
 	Barrier(ctx context.Context) error

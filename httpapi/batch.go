@@ -40,8 +40,7 @@ func (c *call) batch() error {
 		return &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
 			detail: "a batch is " + mediaJSON + " or " + mediaBinaryBatch}
 	}
-	limits := batchLimits{key: c.api.opt.MaxKeyBytes, value: c.api.opt.MaxValueBytes, ops: c.api.opt.MaxBatchOps,
-		bytes: c.api.opt.MaxBatchBytes}
+	limits := c.api.opt.batchLimits()
 	body, err := c.readBody(limits.bytes, limits.tooLarge)
 	if err != nil {
 		return err
@@ -82,6 +81,10 @@ type batchLimits struct {
 	ops, bytes int
 }
 
+func (o *Options) batchLimits() batchLimits {
+	return batchLimits{key: o.MaxKeyBytes, value: o.MaxValueBytes, ops: o.MaxBatchOps, bytes: o.MaxBatchBytes}
+}
+
 func (l batchLimits) tooLarge() *problem {
 	return &problem{status: http.StatusRequestEntityTooLarge, code: codeBatchTooLarge,
 		detail: "a batch has at most " + strconv.Itoa(l.ops) + " operations and " + strconv.Itoa(l.bytes) +
@@ -93,16 +96,23 @@ func (l batchLimits) check(op *ledger.WriteOp, i int) error {
 	if i >= l.ops {
 		return l.tooLarge().atOp(i)
 	}
+	if err := l.checkSizes(op); err != nil {
+		return opProblem(err, i)
+	}
+	return nil
+}
+
+func (l batchLimits) checkSizes(op *ledger.WriteOp) error {
 	most := ledger.MaxKeyBytes
 	if op.Op == tlog.OpPut {
 		most = l.key
 	}
 	if err := checkKey(op.Key, most); err != nil {
-		return opProblem(err, i)
+		return err
 	}
 	if len(op.Value) > l.value {
-		return opProblem(&problem{status: http.StatusRequestEntityTooLarge, code: codeValueTooLarge,
-			detail: "a value has at most " + strconv.Itoa(l.value) + " bytes"}, i)
+		return &problem{status: http.StatusRequestEntityTooLarge, code: codeValueTooLarge,
+			detail: "a value has at most " + strconv.Itoa(l.value) + " bytes"}
 	}
 	return nil
 }

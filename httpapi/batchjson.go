@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"encoding/base64"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -28,7 +29,7 @@ func decodeBatchJSON(body []byte, limits batchLimits) ([]ledger.WriteOp, error) 
 		}
 		seen = true
 		return s.array(func(i int) error {
-			op, err := decodeOp(s)
+			op, err := decodeOp(s, nil)
 			if err == nil {
 				err = limits.check(&op, i)
 			}
@@ -60,6 +61,7 @@ const (
 	fieldContentType
 	fieldIfMatch
 	fieldIfNoneMatch
+	fieldIdempotency
 )
 
 func opField(name []byte) int {
@@ -80,18 +82,21 @@ func opField(name []byte) int {
 		return fieldIfMatch
 	case "if_none_match":
 		return fieldIfNoneMatch
+	case "idempotency_key":
+		return fieldIdempotency
 	}
 	return 0
 }
 
-// decodeOp reads one operation. A field that is null is as if it were left out.
-func decodeOp(s *jsonScanner) (ledger.WriteOp, error) {
+// decodeOp reads one operation. A field that is null is as if it were left out. Its idempotency key goes to idem; where that is nil it may
+// have none.
+func decodeOp(s *jsonScanner, idem *string) (ledger.WriteOp, error) {
 	var op ledger.WriteOp
 	var ifMatch uint64
 	seen, set := 0, 0
 	err := s.object(func(name []byte) error {
 		field := opField(name)
-		if field == 0 {
+		if field == 0 || field == fieldIdempotency && idem == nil {
 			return s.unknown(name)
 		}
 		if seen&field != 0 {
@@ -102,12 +107,18 @@ func decodeOp(s *jsonScanner) (ledger.WriteOp, error) {
 			return nil
 		}
 		set |= field
-		if field == fieldIfMatch {
-			var err error
+		var err error
+		switch field {
+		case fieldIfMatch:
 			ifMatch, err = s.number("a seq")
-			return err
+		case fieldIdempotency:
+			if *idem, err = s.text(); err == nil && (*idem == "" || len(*idem) > ledger.MaxIdempotencyBytes || strings.ContainsRune(*idem, 0)) {
+				err = s.errorf("an idempotency key has 1 to %d bytes, and no zero byte", ledger.MaxIdempotencyBytes)
+			}
+		default:
+			err = decodeText(s, &op, field)
 		}
-		return decodeText(s, &op, field)
+		return err
 	})
 	if err != nil {
 		return op, err

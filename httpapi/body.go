@@ -19,10 +19,8 @@ const (
 // readBody reads the whole body into memory of its own, which the caller may keep. The budget is charged before the
 // space is made. A body of more than most bytes gives tooLarge, without being read when it says its length.
 func (c *call) readBody(most int, tooLarge func() *problem) ([]byte, error) {
-	if coding := c.r.Header.Get("Content-Encoding"); coding != "" && !strings.EqualFold(coding, "identity") {
-		c.unread = true
-		return nil, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
-			detail: "a body is stored as it comes, so a Content-Encoding would be lost; send it without one"}
+	if err := c.checkCoding(); err != nil {
+		return nil, err
 	}
 	var buf []byte
 	var err error
@@ -42,6 +40,15 @@ func (c *call) readBody(most int, tooLarge func() *problem) ([]byte, error) {
 	// The rest of the body may still be on its way, and must not be taken for the next request.
 	c.unread = true
 	return nil, err
+}
+
+func (c *call) checkCoding() error {
+	if coding := c.r.Header.Get("Content-Encoding"); coding != "" && !strings.EqualFold(coding, "identity") {
+		c.unread = true
+		return &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
+			detail: "a body is stored as it comes, so a Content-Encoding would be lost; send it without one"}
+	}
+	return nil
 }
 
 // readSized reads a body of n bytes.

@@ -34,7 +34,7 @@ func (b *budget) acquire(ctx context.Context, had, n int64) (int64, error) {
 		err := b.sem.Acquire(ctx, n)
 		cancel()
 		if err != nil {
-			return 0, &problem{status: 503, code: codeOverloaded, detail: "too many bytes in flight; nothing was applied"}
+			return 0, overloaded("too many bytes in flight; nothing was applied")
 		}
 	}
 	b.held.Add(n)

@@ -54,6 +54,7 @@ type call struct {
 	// Browsers save such a value and never guess at it, so it goes out without nosniff: see contentLength for what a
 	// ninth header costs.
 	untyped bool
+	lasting bool // a watch or a stream, whose write deadline is lifted between its pieces
 
 	// Scratch space, kept between calls.
 	key []byte
@@ -153,16 +154,21 @@ func (c *call) logger() *slog.Logger {
 // fail answers an error, or cuts the connection when an answer is already under way.
 func (c *call) fail(err error) {
 	p := problemOf(err, c.route.writes, c.route.batch)
+	c.logFailure(p, err)
+	if c.status != 0 {
+		panic(http.ErrAbortHandler)
+	}
+	c.answer(p)
+}
+
+// logFailure logs a problem that is not the client's.
+func (c *call) logFailure(p *problem, err error) {
 	switch {
 	case p.status == http.StatusInternalServerError:
 		c.logger().Error("request failed", "code", p.code, "err", err)
 	case p.status > http.StatusInternalServerError && c.route.class != classHealth: // that a probe asks is no failure
 		c.logger().Warn("request failed", "code", p.code, "err", err)
 	}
-	if c.status != 0 {
-		panic(http.ErrAbortHandler)
-	}
-	c.answer(p)
 }
 
 // answer sends a problem. Headers that the handler had prepared for its success are dropped.

@@ -11,6 +11,8 @@ const (
 	classRange
 	classEntries
 	classBatch
+	classWatch
+	classStream
 	classVerify
 	classConsistency
 	classLatestProof
@@ -43,6 +45,10 @@ func (c class) String() string {
 		return "entries"
 	case classBatch:
 		return "batch"
+	case classWatch:
+		return "watch"
+	case classStream:
+		return "stream"
 	case classVerify:
 		return "verify"
 	case classConsistency:

@@ -27,7 +27,7 @@ func (c *call) extendWrite() {
 	c.last = time.Now()
 	until := c.last.Add(c.api.opt.WriteTimeout)
 	conn, _ := c.r.Context().Value(connectionKey{}).(*connection)
-	if conn != nil && c.r.ProtoMajor < 2 { // in HTTP/2 a deadline is that of one request, and the connection has many
+	if conn != nil && c.r.ProtoMajor < 2 && !c.lasting { // in HTTP/2 a deadline is that of one request, and the connection has many
 		if left := conn.writeUntil.Load() - c.last.UnixNano(); left > int64(c.api.opt.WriteTimeout/2) {
 			return
 		}

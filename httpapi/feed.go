@@ -72,6 +72,10 @@ func (c *call) entries() error {
 	if err != nil {
 		return err
 	}
+	f, err := c.feedFilterOf(&q)
+	if err != nil {
+		return err
+	}
 	from, _, err := q.number("from")
 	if err != nil {
 		return err
@@ -89,16 +93,19 @@ func (c *call) entries() error {
 	if err := c.barrier(&q); err != nil {
 		return err
 	}
+	if from, err = c.skipEarly(&f, from); err != nil {
+		return err
+	}
 	if from >= c.backend.NextSeq() {
 		if err := c.undecided(nil, nil); err != nil {
 			return err
 		}
 		return c.list(none{}, p)
 	}
-	it, err := c.entriesOwn(from, &p)
+	it, err := c.feed(from, &f, p.values)
 	if err != nil {
 		return err
 	}
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }
-	return c.list(it, p)
+	return it.list(p)
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
 )
 
 // idempotencyKey returns the request's Idempotency-Key; "" when it has none.
@@ -42,6 +43,23 @@ func (c *call) identify(cmd *ledger.Command, key, body []byte) {
 		}
 	}
 	h.Sum(cmd.RequestHash[:0])
+}
+
+// hashOp is the hash of the request that an operation of a stream is: of what it says, however that is written.
+func hashOp(op *ledger.WriteOp) (sum merkle.Hash) {
+	h := sha256.New()
+	for _, part := range [][]byte{{byte(op.Op)}, op.Key, op.Value, []byte(op.ContentType)} {
+		hashPart(h, part)
+	}
+	for _, c := range op.Conditions {
+		part := []byte{byte(c.Kind)}
+		for _, seq := range c.Seqs {
+			part = binary.BigEndian.AppendUint64(part, seq)
+		}
+		hashPart(h, part)
+	}
+	h.Sum(sum[:0])
+	return sum
 }
 
 func hashPart(h hash.Hash, b []byte) {

@@ -43,6 +43,8 @@ func (c *call) index() error {
 		"range":       "/v1/range",
 		"batch":       "/v1/batch",
 		"entries":     "/v1/entries",
+		"watch":       "/v1/watch",
+		"stream":      "/v1/stream",
 		"verify":      "/verify/{key}",
 		"consistency": "/v1/proof/consistency",
 		"latest":      "/v1/proof/latest/{key}",

@@ -242,13 +242,18 @@ func (c *call) write(cmd *ledger.Command) (ledger.Receipt, error) {
 			return ledger.Receipt{}, err
 		}
 	}
+	c.attribute(cmd)
+	return c.backend.Write(c.unhurried(), cmd)
+}
+
+// attribute says who stands behind a command.
+func (c *call) attribute(cmd *ledger.Command) {
 	if c.who != nil {
 		cmd.Principal = c.who.Name
 		if cmd.IdempotencyKey != "" {
 			cmd.IdempotencyKey = ledger.OwnedKey(c.who.Name, cmd.IdempotencyKey)
 		}
 	}
-	return c.backend.Write(c.unhurried(), cmd)
 }
 
 func (c *call) receiptHeaders(rc *ledger.Receipt) {

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"encoding/base64"
 	"net/http"
-	"strconv"
 	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/ledger"
@@ -28,14 +27,14 @@ type page struct {
 	ndjson bool
 	// next makes the cursor of the page that begins behind the entry with this key and seq.
 	next func(lastKey []byte, lastSeq uint64) string
-	// rest says where a walk goes on that ended before its page was full; nil for those that never do.
-	rest func() (from uint64, ok bool)
+	// filtered is the walk, if it may reach its bound before the page is full.
+	filtered *filtered
 }
 
 // pageOf reads what all lists have in common. keysParam is the flag that leaves values out, or "" where the flag
 // "values" asks for them instead.
 func (c *call) pageOf(q *query, keysParam string) (page, error) {
-	p := page{ndjson: prefers(c.r.Header, "application/x-ndjson")}
+	p := page{ndjson: prefers(c.r.Header, mediaNDJSON)}
 	var err error
 	if p.limit, err = q.limit(); err != nil {
 		return p, err
@@ -96,10 +95,8 @@ func (c *call) list(it ledger.Iterator, p page) error {
 	next := ""
 	if more {
 		next = p.next(c.key, lastSeq)
-	} else if p.rest != nil {
-		if from, ok := p.rest(); ok {
-			next = strconv.FormatUint(from, 10)
-		}
+	} else if f := p.filtered; f != nil && f.cut {
+		next = p.next(f.lastKey, f.lastSeq)
 	}
 	return w.close(next)
 }
@@ -224,7 +221,7 @@ func (w *listWriter) close(next string) error {
 
 func (w *listWriter) contentType() string {
 	if w.ndjson {
-		return "application/x-ndjson"
+		return mediaNDJSON
 	}
 	return "application/json"
 }

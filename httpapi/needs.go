@@ -19,10 +19,12 @@ func routeNeeds() map[string][]access.Need {
 		"PUT /v1/kv/*key":    {access.Write},
 		"DELETE /v1/kv/*key": {access.Write},
 		"POST /v1/batch":     {access.Write},
+		"POST /v1/stream":    {access.Write},
 
-		"GET /v1/history/*key":      {access.Inspect}, // these three without values, unless the role reads them
+		"GET /v1/history/*key":      {access.Inspect}, // these four without values, unless the role reads them
 		"GET /v1/range":             {access.Inspect},
 		"GET /v1/entries":           {access.Inspect},
+		"GET /v1/watch":             {access.Inspect},
 		"GET /verify/*key":          {access.Inspect},
 		"GET /v1/proof/consistency": {access.Inspect},
 		"GET /v1/proof/latest/*key": {access.InspectAll}, // these two show the neighbours of what they are of

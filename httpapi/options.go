@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"log/slog"
+	"math"
 	"net/http"
 	"net/netip"
 	"time"
@@ -44,6 +45,8 @@ type Options struct {
 	// MaxHeaderBytes bounds the request line and headers, default 64 KiB: room for the longest key with every byte
 	// percent-encoded, twice.
 	MaxHeaderBytes int
+	// MaxWatches and MaxStreams bound how many of each are open, default 10,000 and 1,000.
+	MaxWatches, MaxStreams int
 
 	// CallerRates bound each key, and each address that sends requests without one. AddressRates bound each address, whatever keys
 	// it uses. Default none.
@@ -60,7 +63,8 @@ type Options struct {
 	WriteTimeout   time.Duration // for each 256 KiB of a response, default 30 s
 	RequestTimeout time.Duration // for the commit of a write and for a read barrier, default 30 s
 	HeaderTimeout  time.Duration // for the request's headers and the first 64 KiB of its body, default 10 s
-	IdleTimeout    time.Duration // of a connection between requests, default 2 min
+	IdleTimeout    time.Duration // of a connection between requests, and of a stream between operations, default 2 min
+	Heartbeat      time.Duration // between two signs of life of a watch, default and most 10 s
 }
 
 // Access says how the ports of the node are protected.
@@ -105,6 +109,9 @@ func (o Options) withDefaults() Options {
 	o.RequestTimeout = limit(o.RequestTimeout, 30*time.Second, time.Hour)
 	o.HeaderTimeout = limit(o.HeaderTimeout, 10*time.Second, time.Hour)
 	o.IdleTimeout = limit(o.IdleTimeout, 2*time.Minute, time.Hour)
+	o.Heartbeat = limit(o.Heartbeat, 10*time.Second, 10*time.Second)
+	o.MaxWatches = limit(o.MaxWatches, 10_000, math.MaxInt32)
+	o.MaxStreams = limit(o.MaxStreams, 1_000, math.MaxInt32)
 	return o
 }
 
@@ -122,7 +129,7 @@ func limit[T int | int64 | time.Duration](v, def, most T) T {
 // from the request's first byte to the last, and would end a long upload or stream that makes good progress. The API sets
 // a deadline for each further piece instead.
 func (a *API) Server() *http.Server {
-	return &http.Server{
+	s := &http.Server{
 		Handler:        a,
 		ReadTimeout:    a.opt.HeaderTimeout,
 		ConnContext:    newConnection,
@@ -130,4 +137,6 @@ func (a *API) Server() *http.Server {
 		MaxHeaderBytes: a.opt.MaxHeaderBytes,
 		ErrorLog:       slog.NewLogLogger(a.opt.Logger.Handler(), slog.LevelDebug),
 	}
+	s.RegisterOnShutdown(a.close)
+	return s
 }

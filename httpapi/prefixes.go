@@ -1,17 +1,11 @@
 package httpapi
 
 import (
-	"context"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/access"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/tlog"
 )
-
-// maxSeen bounds the entries that are looked at for one page of those below a principal's prefixes. A page that ends there may be
-// empty, and has a cursor.
-const maxSeen = 1 << 16
 
 // bounded says whether who asks sees a part of the ledger only.
 func (c *call) bounded() bool { return c.who != nil && c.who.Prefixes != nil }
@@ -65,81 +59,3 @@ func (s *spans) Err() error {
 	}
 	return s.Iterator.Err()
 }
-
-// entriesOwn is Backend.Entries of what lies below the prefixes of who asks. The ledger's own records of segments lie nowhere.
-func (c *call) entriesOwn(from uint64, p *page) (ledger.Iterator, error) {
-	if !c.bounded() {
-		return c.backend.Entries(from, !p.values)
-	}
-	all, err := c.backend.Entries(from, true) // the values of others are not read
-	if err != nil {
-		return nil, err
-	}
-	own := &ownEntries{Iterator: all, ctx: c.r.Context(), backend: c.backend, who: c.who, values: p.values, next: from}
-	if !p.ndjson {
-		own.most = maxSeen
-		p.rest = own.rest
-	}
-	return own, nil
-}
-
-// ownEntries leaves out of a walk what a principal may not see.
-type ownEntries struct {
-	ledger.Iterator
-	ctx     context.Context // of the request: a client that leaves ends the walk
-	backend Backend
-	who     *access.Principal
-	values  bool
-	most    int // entries to look at; 0 for no bound
-
-	seen  int
-	next  uint64 // seq behind the last one that was looked at
-	cut   bool   // there is more, and it was not looked at
-	entry ledger.Entry
-	err   error
-}
-
-// Next implements ledger.Iterator.
-func (o *ownEntries) Next() bool {
-	for o.err == nil {
-		if o.most > 0 && o.seen == o.most {
-			o.cut = o.next < o.backend.NextSeq()
-			return false
-		}
-		if o.seen++; o.seen%1024 == 0 {
-			o.err = o.ctx.Err()
-		}
-		if o.err != nil || !o.Iterator.Next() {
-			return false
-		}
-		e := o.Iterator.Entry()
-		o.next = e.Seq + 1
-		if e.Op == tlog.OpSegment || !o.who.Covers(e.Key) {
-			continue
-		}
-		o.entry = *e
-		if o.values && e.Op == tlog.OpPut {
-			var whole *ledger.Entry
-			if whole, o.err = o.backend.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); o.err != nil {
-				return false
-			}
-			o.entry.Value = whole.Value
-		}
-		return true
-	}
-	return false
-}
-
-// Entry implements ledger.Iterator.
-func (o *ownEntries) Entry() *ledger.Entry { return &o.entry }
-
-// Err implements ledger.Iterator.
-func (o *ownEntries) Err() error {
-	if o.err != nil {
-		return o.err
-	}
-	return o.Iterator.Err()
-}
-
-// rest says where the walk goes on that has reached its bound.
-func (o *ownEntries) rest() (from uint64, ok bool) { return o.next, o.cut }

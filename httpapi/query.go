@@ -60,6 +60,16 @@ func (q *query) get(name string) (value string, ok bool, err error) {
 	return value, ok, nil
 }
 
+// all returns the values of a parameter that may be repeated.
+func (q *query) all(name string) (values []string) {
+	for _, p := range q.params {
+		if p.name == name {
+			values = append(values, p.value)
+		}
+	}
+	return values
+}
+
 // number returns a seq or a tree size.
 func (q *query) number(name string) (n uint64, ok bool, err error) {
 	s, ok, err := q.get(name)
@@ -145,59 +155,6 @@ func (q *query) selector() (ledger.Selector, error) {
 		return sel, badRequest("only one of seq, as_of_seq and as_of_time can pick the version")
 	}
 	return sel, nil
-}
-
-// time returns a moment in microseconds since the epoch, rounded down: entry times are whole microseconds, so an entry
-// is at or before the moment exactly when it is at or before the rounded one.
-func (q *query) time(name string) (micros int64, ok bool, err error) {
-	s, ok, err := q.get(name)
-	if !ok || err != nil {
-		return 0, false, err
-	}
-	t, valid := parseTime(strings.ToUpper(s))
-	if !valid {
-		return 0, false, badRequest(name + " is an RFC 3339 time such as 2026-11-22T10:00:00.000001Z")
-	}
-	return t.UnixMicro(), true, nil
-}
-
-// parseTime reads an RFC 3339 time in upper case. Package time judges the numbers; but it also takes hours of one
-// digit, a comma for the point, any number of decimals and offsets of a hundred hours (https://go.dev/issue/54580), so
-// the shape is checked here.
-func parseTime(s string) (t time.Time, valid bool) {
-	const shape = "0000-00-00T00:00:00"
-	if len(s) < len(shape) || !shaped(s[:len(shape)], shape) {
-		return t, false
-	}
-	zone := s[len(shape):]
-	if strings.HasPrefix(zone, ".") {
-		digits := 1
-		for digits < len(zone) && '0' <= zone[digits] && zone[digits] <= '9' {
-			digits++
-		}
-		if digits < 2 || digits > 10 {
-			return t, false
-		}
-		zone = zone[digits:]
-	}
-	if zone != "Z" && (!shaped(zone, "+00:00") && !shaped(zone, "-00:00") || zone[1:3] > "23" || zone[4:] > "59") {
-		return t, false
-	}
-	t, err := time.Parse(time.RFC3339, s)
-	return t, err == nil
-}
-
-// shaped says that s is the shape with any digits in place of its zeros.
-func shaped(s, shape string) bool {
-	if len(s) != len(shape) {
-		return false
-	}
-	for i := range len(s) {
-		if shape[i] == '0' && (s[i] < '0' || s[i] > '9') || shape[i] != '0' && s[i] != shape[i] {
-			return false
-		}
-	}
-	return true
 }
 
 // consistency is how fresh a read must be.

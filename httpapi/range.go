@@ -18,7 +18,11 @@ func (c *call) scan() error {
 	if err != nil {
 		return err
 	}
-	opts := ledger.ScanOptions{KeysOnly: !p.values, Leaves: true}
+	f, err := c.filterOf(&q)
+	if err != nil {
+		return err
+	}
+	opts := ledger.ScanOptions{KeysOnly: !p.values && len(f.Fields) == 0, Leaves: true}
 	if opts.Start, opts.End, err = q.bounds(); err != nil {
 		return err
 	}
@@ -85,7 +89,7 @@ func (c *call) scan() error {
 	if err != nil {
 		return err
 	}
-	return c.list(it, p)
+	return (&filtered{Iterator: it, c: c, filter: &f}).list(p)
 }
 
 // bounds returns the key range of a query: the keys in [start, end) that begin with prefix. A nil end is no bound.

@@ -1,74 +1,193 @@
 package httpapi
 
 import (
-	"io"
+	"cmp"
+	"context"
+	"mime"
 	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/member"
 )
+
+// A stream has three goroutines, so that reading, committing and answering overlap, and a client may send all before it reads:
+//
+//	reader (streamread.go) → pieces → committer (streamcommit.go) → results (streamresults.go) → the handler, which answers
+//
+// One group of operations is on its way through the log at a time, so they take effect in their order. An operation that is refused
+// stands for itself. One that the node cannot confirm ends the stream: later ones would overtake its retry.
 
 const (
-	// readPiece is what is read of a large value, and sent, at a time.
-	readPiece = 64 << 10
-	// readBytes is what a streamed value holds of the budget: the piece, and the block of the segment that it is from.
-	readBytes = readPiece + 256<<10
+	// maxStreamAhead bounds the memory of a stream's operations that are read and not committed, unless one is larger.
+	maxStreamAhead = 4 << 20
+	// maxStreamPieces bounds the same in reads of the body.
+	maxStreamPieces = 1024
 )
 
-// stream sends a part of a large value piece by piece, each verified before it goes. Damage in the first piece is answered
-// like any error. Later the status is out, and the length with it: then the connection is cut, so that nobody takes what
-// came for the whole.
-func (c *call) stream(e *ledger.Entry, part byteRange) error {
-	if err := c.hold(readBytes); err != nil {
-		return err
-	}
-	value, err := c.backend.OpenValue(e.Seq)
+// streaming is a stream under way. Reader and committer only read the fields of the call.
+type streaming struct {
+	c           *call
+	conn        *http.ResponseController
+	cut         opCutter
+	stopOnError bool
+
+	intake  context.Context // done once no further operation is taken
+	pieces  chan *piece     // closed behind the last one
+	ahead   *semaphore.Weighted
+	results results
+	// answered is when the last line was sent; nil before.
+	answered atomic.Pointer[time.Time]
+}
+
+// writeStream answers POST /v1/stream.
+func (c *call) writeStream() error {
+	c.unread = true
+	s, err := c.prepareStream()
 	if err != nil {
 		return err
 	}
-	defer value.Close()
-	buf, _ := c.api.pieces.Get().(*[readPiece]byte) // the pool's New makes nothing else
-	defer c.api.pieces.Put(buf)
-	at, end := int64(part.from), int64(part.from+part.length)
-	for first := true; at < end; first = false {
-		piece := buf[:min(int64(readPiece), end-at)]
-		if n, err := value.ReadAt(piece, at); n < len(piece) {
-			if err == nil || err == io.EOF { // the entry says that there is more
-				err = io.ErrUnexpectedEOF
-			}
-			return err
-		}
-		if first {
-			c.begin(c.valueHead(e, part))
-		}
-		if _, err := c.Write(piece); err != nil {
-			return nil // there is nobody left to tell
-		}
-		at += int64(len(piece))
+	if err := c.api.streams.take(); err != nil {
+		return err
+	}
+	defer c.api.streams.leave()
+	if c.r.ProtoMajor < 2 {
+		_ = s.conn.EnableFullDuplex()
+		c.head.add("Connection", "close") // the body may not be read to its end
+	}
+	if c.r.Header["Expect"] != nil {
+		c.w.WriteHeader(http.StatusContinue)
+	}
+	if c.beginLasting(mediaNDJSON) == nil {
+		s.run()
 	}
 	return nil
 }
 
-// valueHead prepares the headers of a value, or of a part of it, and returns the status.
-func (c *call) valueHead(e *ledger.Entry, part byteRange) (status int) {
-	c.versionHeaders(e)
-	contentType := e.ContentType
-	if contentType == "" {
-		contentType = defaultContentType
+func (c *call) prepareStream() (*streaming, error) {
+	q, err := parseQuery(c.rawQuery())
+	if err != nil {
+		return nil, err
 	}
-	c.untyped = contentType == defaultContentType
-	c.head.add("Content-Type", contentType)
-	c.head.addDigest(valueSum(e))
-	c.contentLength(part.length)
-	status = http.StatusOK
-	if part.partial {
-		status = http.StatusPartialContent
-		c.head.addContentRange(part, e.ValueSize)
+	s := &streaming{c: c, conn: http.NewResponseController(c.w), pieces: make(chan *piece, maxStreamPieces),
+		ahead: semaphore.NewWeighted(maxStreamAhead), results: results{budget: c.api.budget, ready: make(chan struct{}, 1)}}
+	if s.stopOnError, err = q.flag("stop_on_error"); err != nil {
+		return nil, err
 	}
-	if e.ValueSize > netBuffer {
-		c.w.Header()["Accept-Ranges"] = c.api.fixed.ranges // who would read a short value in parts?
+	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "Idempotency-Key"} {
+		if c.r.Header[name] != nil {
+			return nil, badRequest("the preconditions and idempotency keys of a stream stand in its operations, not in " + name)
+		}
 	}
-	if active(contentType) {
-		c.w.Header()["Content-Security-Policy"] = c.api.fixed.sandbox
+	switch media, _, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type")); media {
+	case mediaNDJSON:
+		s.cut = &lineCutter{}
+	case mediaBinaryBatch:
+		s.cut = binaryCutter{}
+	default:
+		return nil, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
+			detail: "a stream is " + mediaNDJSON + " or " + mediaBinaryBatch}
 	}
-	return status
+	return s, c.checkCoding()
+}
+
+// run serves the stream to its end, and gives back all that it has held.
+func (s *streaming) run() {
+	var stop context.CancelFunc
+	s.intake, stop = context.WithCancel(s.c.api.closing)
+	var workers sync.WaitGroup
+	workers.Go(s.read)
+	workers.Go(func() {
+		end := s.commitAll()
+		stop()
+		s.extendWrite()
+		s.results.finish(end)
+		for p := range s.pieces {
+			s.release(p)
+		}
+	})
+	defer func() {
+		stop()
+		s.answered.Store(new(time.Now()))
+		_ = s.conn.SetReadDeadline(time.Now().Add(lingerPause))
+		workers.Wait()
+		s.results.drop()
+	}()
+	s.answer()
+}
+
+// extendWrite gives the client time to take what is sent. While it sends operations it need not read: their results are bounded.
+func (s *streaming) extendWrite() {
+	if s.intake.Err() != nil {
+		_ = s.conn.SetWriteDeadline(time.Now().Add(s.c.api.opt.WriteTimeout))
+	}
+}
+
+// answer sends a line for each result, and one more if the stream ends before its body does.
+func (s *streaming) answer() {
+	c, lines := s.c, uint64(0)
+	c.out = c.out[:0]
+	for {
+		r, last, end := s.results.next()
+		switch {
+		case r.failure != nil:
+			c.out = append(c.out, r.failure...)
+			lines++
+		case r.count > 0:
+			n, err := s.appendReceipts(r)
+			if lines += n; err != nil {
+				c.logger().Warn("receipts cannot be read", "err", err)
+				last, end = true, &member.Unavailable{Reason: member.OutcomeUnknown,
+					Detail: "this node cannot read the next receipt; operations without an answer may have been applied"}
+			}
+		}
+		if end != nil {
+			c.out = c.appendEnd(c.out, end, lines)
+		}
+		idle := r.count == 0 && r.failure == nil
+		if (idle || last || len(c.out) >= streamPiece) && s.send() != nil || last {
+			return
+		}
+		if idle {
+			<-s.results.ready
+		}
+	}
+}
+
+func (s *streaming) send() error {
+	c := s.c
+	s.extendWrite()
+	n, err := c.w.Write(c.out)
+	c.took(n)
+	c.out, c.last = c.out[:0], time.Now()
+	return cmp.Or(err, s.conn.Flush())
+}
+
+// appendReceipts makes receipts of the ledger's entries, and says how many.
+func (s *streaming) appendReceipts(r result) (n uint64, err error) {
+	c := s.c
+	if c.backend.NextSeq() < r.first+r.count { // a follower that lags far acknowledges what it has yet to apply
+		ctx, cancel := context.WithTimeout(context.Background(), c.api.opt.RequestTimeout)
+		defer cancel()
+		if err := c.backend.Barrier(ctx); err != nil {
+			return 0, err
+		}
+	}
+	it, err := c.backend.Entries(r.first, true)
+	if err != nil {
+		return 0, err
+	}
+	defer it.Close()
+	for ; n < r.count; n++ {
+		if !it.Next() {
+			return n, cmp.Or(it.Err(), ledger.ErrVersionNotFound)
+		}
+		e := it.Entry()
+		c.out = appendReceipt(c.out, &ledger.Receipt{FirstSeq: e.Seq, Time: e.Time, LeafHash: e.Leaf}, e.Principal, e.Key, int(e.ValueSize))
+	}
+	return n, nil
 }

@@ -2,121 +2,140 @@ package httpapi
 
 import (
 	"bytes"
+	"context"
 	"fmt"
-	"math/rand/v2"
-	"net/http"
-	"sync"
+	"io"
+	"reflect"
+	"strings"
 	"testing"
+	"time"
 
-	"github.com/scribe-ledger/scribe/vfs"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/member"
 )
 
-func largeValue(n int) string {
-	b := make([]byte, n)
-	_, _ = rand.NewChaCha8([32]byte{9}).Read(b)
-	return string(b)
+func (m *model) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
+	out := make([]ledger.Result, len(cmds))
+	for i, cmd := range cmds {
+		out[i].Receipt, out[i].Err = m.Write(ctx, cmd)
+	}
+	return out
 }
 
-// TestRangesOfLargeValues: parts of a value that is streamed are the same as of one that is not, wherever the pieces that
-// it is read in begin and end.
-func TestRangesOfLargeValues(t *testing.T) {
-	r := newRig(t, nil)
-	const size = 3*readPiece + 777
-	value := largeValue(size)
-	if a := r.do("PUT", "/v1/kv/k", value); a.status != 201 {
-		t.Fatalf("%+v", a)
-	}
-	for _, c := range []struct {
-		field    string
-		from, to int
-	}{
-		{"0-0", 0, 1}, {"0-65535", 0, readPiece}, {"0-65536", 0, readPiece + 1}, {"65535-65536", readPiece - 1, readPiece + 1},
-		{"65536-", readPiece, size}, {"-1", size - 1, size}, {"-999999999", 0, size}, {"1-196608", 1, 3*readPiece + 1},
-		{fmt.Sprintf("%d-%d", size-1, size+5), size - 1, size},
-	} {
-		a := r.do("GET", "/v1/kv/k", "", "Range: bytes="+c.field)
-		want := fmt.Sprintf("bytes %d-%d/%d", c.from, c.to-1, size)
-		if a.status != 206 || a.body != value[c.from:c.to] || a.header.Get("Content-Range") != want || a.broken != nil {
-			t.Errorf("%s: status %d, %d bytes, %q, %v; want %q", c.field, a.status, len(a.body), a.header.Get("Content-Range"),
-				a.broken, want)
+func (r *rig) stream(query, media string, headers ...string) *live {
+	r.t.Helper()
+	return r.open("POST /v1/stream"+query, append(headers, "Content-Type: "+media, "Transfer-Encoding: chunked")...)
+}
+
+// sends sends a chunk for each text; the empty one ends the body.
+func (l *live) sends(texts ...string) *live {
+	l.t.Helper()
+	for _, text := range texts {
+		if _, err := fmt.Fprintf(l.conn, "%x\r\n%s\r\n", len(text), text); err != nil {
+			l.t.Fatal(err)
 		}
 	}
-	if a := r.do("GET", "/v1/kv/k", ""); a.status != 200 || a.body != value || a.header.Get("Content-Length") != fmt.Sprint(size) {
-		t.Errorf("whole: status %d, %d bytes", a.status, len(a.body))
-	}
-	if a := r.do("GET", "/v1/kv/k", "", fmt.Sprintf("Range: bytes=%d-", size)); a.status != http.StatusRequestedRangeNotSatisfiable {
-		t.Errorf("behind the end: status %d", a.status)
-	}
-	r.model.readErr = &vfs.CorruptError{File: "f", Reason: "checksum"} // no read at all
-	r.model.corruptAt = 1 << 40
-	if a := r.do("HEAD", "/v1/kv/k", ""); a.status != 200 || a.header.Get("Content-Length") != fmt.Sprint(size) {
-		t.Errorf("HEAD: %+v", a)
+	return l
+}
+
+func putLine(key, more string) string {
+	return `{"op":"put","key":"` + key + `","value":"v"` + more + "}\n"
+}
+
+// TestStream: each operation is answered while the request goes on, and stands for itself.
+func TestStream(t *testing.T) {
+	r := newRig(t, func(o *Options) { o.MaxValueBytes = 1 << 20 })
+	s := r.stream("", mediaNDJSON)
+	s.sends("\ufeff"+`{"op":"put","key":"a",`, `"value":"one"}`+"\r\n\r\n").shows(`^{"seq":0,.*"key":"a","size":3}$`)
+	s.sends(putLine("b", "") + putLine("c", "") + putLine("b", `,"if_none_match":"*"`) + putLine("b", `,"if_match":1`) + "rubbish\n" +
+		putLine("", "") + `{"op":"delete","key":"x"}` + "\n" + putLine("d", ""))
+	s.shows(`^{"seq":1,`, `^{"seq":2,`, `^{"status":412,"code":"precondition_failed","detail":"[^"]*"}$`, `^{"seq":3,`, `"bad_request"`,
+		`"key_empty"`, `"key_not_found"`, `^{"seq":4,`)
+	const once = `,"idempotency_key":"once"`
+	s.sends(putLine("e", once)+putLine("e", " "+once)+putLine("f", once)).shows(`^{"seq":5,`, `^{"seq":5,`, `^{"status":422`)
+	large := func(n int) string { return `{"op":"put","key":"g","value":"` + strings.Repeat("x", n) + `"}` }
+	s.sends(large(1<<20+1)+"\n"+large(1<<20), "").shows(`"value_too_large"`, `^{"seq":6,.*"size":1048576}`).ends()
+	r.idle()
+	r.stream("", mediaBinaryBatch).sends("\x01\x01", "h\x02v", "v\x02\x01h\x00\x02\x01a\x01v\x09").
+		shows(`^{"seq":7,.*"size":2}`, `^{"seq":8,`, `a delete has no value"}`, `^{"status":400,.*"resume":3}`).ends()
+	r.idle()
+}
+
+func TestStreamEnds(t *testing.T) {
+	r := newRig(t, func(o *Options) { o.MaxBatchBytes = 1 << 20 })
+	r.stream("?stop_on_error=1", mediaNDJSON).sends(putLine("a", "")+putLine("a", `,"if_match":9`)+putLine("b", "")).
+		shows(`^{"seq":0,`, `^{"status":412`).ends()
+	r.stream("", mediaNDJSON).sends(strings.Repeat("x", 2<<20), "\n"+putLine("b", "")).shows(`^{"status":413,.*"resume":0}`).ends()
+	r.stream("", mediaBinaryBatch).sends("\x01\x01b\x05v", "").shows(`cut short.*"resume":0}`).ends()
+	r.stream("", mediaNDJSON).sends(strings.TrimSpace(putLine("b", ""))).conn.Close()
+	r.idle()
+	r.get("/v1/kv/b").wants(t, 404)
+
+	r.model.fail = &member.Unavailable{Reason: member.OutcomeUnknown}
+	r.stream("", mediaNDJSON).sends(putLine("a", "")).shows(`^{"status":504`, `^{"status":503,.*"resume":1}`).ends()
+	idle := r.stream("", mediaNDJSON)
+	r.api.close()
+	idle.shows(`shutting down","resume":0}`).ends()
+	r.idle()
+}
+
+func TestStreamRefused(t *testing.T) {
+	r := newRig(t, func(o *Options) { o.MaxStreams, o.BodyTimeout = 1, 10*time.Millisecond })
+	const lines = "Content-Type: " + mediaNDJSON
+	r.do("POST", "/v1/stream", "", "Content-Type: text/csv").problem(t, 415, codeMediaType)
+	r.do("POST", "/v1/stream", "", lines, "Content-Encoding: gzip").problem(t, 415, codeMediaType)
+	r.do("POST", "/v1/stream", "", lines, "Idempotency-Key: k").problem(t, 400, codeBadRequest)
+	s := r.stream("", mediaNDJSON)
+	r.do("POST", "/v1/stream", "", lines).problem(t, 503, codeOverloaded)
+	s.sends(`{"op":`).shows(`^{"status":408,.*"resume":0}`).ends()
+}
+
+func TestStreamFollowsTheKeys(t *testing.T) {
+	r := newRig(t, nil)
+	ring := protect(t, r.model)
+	s := r.stream("", mediaNDJSON, bearer(ring["writer-own"]))
+	s.sends(putLine("foreign/1", "")+putLine("own/1", "")).shows(`^{"status":403`, `"principal":"writer-own"}`)
+	ring.revoke(t, r.model, "writer-own")
+	s.sends(putLine("own/2", "")).shows(`^{"status":401,.*"resume":2}`).ends()
+}
+
+// TestStreamOfClientThatReadsLast: results are bounded, and the client gets to read those that there are.
+func TestStreamOfClientThatReadsLast(t *testing.T) {
+	r := newRig(t, nil)
+	const ops = 1 << 20
+	s := r.stream("", mediaNDJSON).sends(strings.Repeat(strings.Repeat("x", 49)+"\n", ops), "")
+	all, err := io.ReadAll(s.body)
+	lines := bytes.Count(all, []byte("\n")) - 1
+	if err != nil || len(all) < maxWaitingResults || lines >= ops || !bytes.HasSuffix(all, fmt.Appendf(nil, `while you send","resume":%d}`+"\n", lines)) {
+		t.Errorf("%d lines, and then %s: %v", lines, all[max(0, len(all)-200):], err)
 	}
 	r.idle()
-	if r.model.opened != 0 || r.model.readMost > readPiece {
-		t.Errorf("%d values are open, %d bytes were read at once", r.model.opened, r.model.readMost)
-	}
 }
 
-// TestDamageInMidStream: what is found before the first byte is an answer; what is found later cuts the connection, and is
-// never a body that ends as it should.
-func TestDamageInMidStream(t *testing.T) {
-	r := newRig(t, nil)
-	const size = 4*readPiece + 5
-	r.do("PUT", "/v1/kv/k", largeValue(size))
-	r.model.readErr = &vfs.CorruptError{File: "/data/segments/00.seg", Offset: 7, Reason: "checksum"}
-	r.model.corruptAt = 1 << 40
-	for _, c := range []struct {
-		badFrom int
-		field   string
-		whole   bool
-	}{
-		{0, "", false}, {readPiece, "", false}, {size - 1, "", false}, {readPiece, "bytes=0-9", true},
-		{size, "", true}, {readPiece + 1, "bytes=10-70000", false},
-	} {
-		r.idle() // the handlers of the requests before have ended
-		r.model.badFrom = c.badFrom
-		var headers []string
-		if c.field != "" {
-			headers = append(headers, "Range: "+c.field)
-		}
-		a := r.do("GET", "/v1/kv/k", "", headers...)
-		switch {
-		case c.whole:
-			if a.status/100 != 2 || a.broken != nil {
-				t.Errorf("damage from %d, %q: status %d, %v", c.badFrom, c.field, a.status, a.broken)
+// FuzzCutters: where a body is cut into reads changes nothing.
+func FuzzCutters(f *testing.F) {
+	f.Add([]byte(putLine("a\\n", `,"if_match":1`)+"\n{\n"+strings.TrimSpace(putLine("b", ""))), uint8(2))
+	f.Add([]byte("\x01\x01a\x80\x01"+strings.Repeat("v", 128)+"\x02\x01a\x00\x01\x81\x00"), uint8(0))
+	f.Fuzz(func(t *testing.T, body []byte, step uint8) {
+		read := func(c opCutter, step int) (ops []streamOp, malformed bool) {
+			var buf []byte
+			for rest := body; len(rest) > 0 && !malformed; {
+				more := min(step, len(rest))
+				buf, rest = append(buf, rest[:more]...), rest[more:]
+				n, most, err := c.whole(buf, len(rest) == 0)
+				found := c.decode(nil, bytes.Clone(buf[:n]))
+				if len(found) > most {
+					t.Fatalf("%d operations, of at most %d", len(found), most)
+				}
+				ops, buf, malformed = append(ops, found...), buf[n:], err != nil
 			}
-		case c.badFrom == 0 || c.field != "" && c.badFrom < readPiece+10:
-			if a.status != 500 || !bytes.Contains([]byte(a.body), []byte(`"corrupt"`)) {
-				t.Errorf("damage from %d, %q: %+v", c.badFrom, c.field, a.status)
-			}
-		case a.status != 200 || a.broken == nil:
-			t.Errorf("damage from %d, %q: status %d, %d bytes, and no error", c.badFrom, c.field, a.status, len(a.body))
+			return ops, malformed
 		}
-	}
-	r.idle()
-	if r.model.opened != 0 {
-		t.Errorf("%d values are open", r.model.opened)
-	}
-}
-
-// TestStreamsShareTheBudget: large values that would not fit into the budget together are sent side by side.
-func TestStreamsShareTheBudget(t *testing.T) {
-	r := newRig(t, func(o *Options) {
-		o.MaxValueBytes, o.MaxBatchBytes, o.MaxInflightBytes = 4<<20, 4<<20, 4<<20
+		for _, c := range []opCutter{&lineCutter{}, binaryCutter{}} {
+			want, bad := read(c, len(body))
+			if got, malformed := read(c, int(step)+1); malformed != bad || !reflect.DeepEqual(got, want) {
+				t.Fatalf("%T: %+v in pieces, and %+v at once", c, got, want)
+			}
+		}
 	})
-	value := largeValue(4 << 20)
-	if a := r.do("PUT", "/v1/kv/k", value); a.status != 201 {
-		t.Fatalf("%+v", a)
-	}
-	var wait sync.WaitGroup
-	for range 8 {
-		wait.Go(func() {
-			if a := r.do("GET", "/v1/kv/k", ""); a.status != 200 || a.body != value {
-				t.Errorf("status %d, %d bytes", a.status, len(a.body))
-			}
-		})
-	}
-	wait.Wait()
-	r.idle()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/access"
@@ -267,6 +268,11 @@ func (a *Archive) Access() (*access.Table, error) {
 
 // AwaitLeader has nobody to wait for.
 func (a *Archive) AwaitLeader(context.Context) {}
+
+// WriteAll is refused.
+func (a *Archive) WriteAll(_ context.Context, cmds []*ledger.Command) []ledger.Result {
+	return slices.Repeat([]ledger.Result{{Err: refused(noWrites)}}, len(cmds))
+}
 
 // ChangeKeys is refused.
 func (a *Archive) ChangeKeys(context.Context, string, func(*access.Table) (access.Change, error)) error {

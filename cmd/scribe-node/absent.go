@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/access"
 	"github.com/scribe-ledger/scribe/httpapi"
@@ -87,6 +88,10 @@ func (a *absent) AwaitLeader(context.Context) {}
 
 // Access tells the keys of the node before.
 func (a *absent) Access() (*access.Table, error) { return a.keys, a.keysErr }
+
+func (a *absent) WriteAll(_ context.Context, cmds []*ledger.Command) []ledger.Result {
+	return slices.Repeat([]ledger.Result{{Err: a.err()}}, len(cmds))
+}
 
 func (a *absent) ChangeKeys(context.Context, string, func(*access.Table) (access.Change, error)) error {
 	return a.err()

@@ -1,0 +1,73 @@
+package httpapi
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestFilters(t *testing.T) {
+	r := newRig(t, nil)
+	r.model.put("a/1", `{"user":{"id":42},"did":"login"}`)
+	r.model.put("a/2", `{"user":{"id":7},"did":"login"}`)
+	r.model.put("b/1", `{"user":{"id":42},"did":"pay"}`)
+	r.model.put("a/1", `no JSON`)
+	r.do("DELETE", "/v1/kv/a/2", "").wants(t, 200)
+	at := func(seq int, later time.Duration) string {
+		return time.UnixMicro(r.model.log[seq].Time).Add(later).UTC().Format(time.RFC3339Nano)
+	}
+	for target, want := range map[string]string{
+		"entries?prefix=a/":                                      "[0 1 3 4]",
+		"entries?op=DELETE":                                      "[4]",
+		"entries?where=user.id:42":                               "[0 2]",
+		"entries?where=user.id:42&where=did:pay&keys_only=1":     "[2]",
+		"entries?where=did:login&prefix=a&from=1&keys_only=1":    "[1]",
+		"entries?from_time=" + at(1, 0) + "&to_time=" + at(3, 0): "[1 2]",
+		"entries?from_time=" + at(1, 1) + "&to_time=" + at(3, 1): "[2 3]",
+		"range?where=user.id:42&keys_only=1":                     "[2]",
+		"range?where=user.id:42&as_of_seq=2&reverse=1":           "[2 0]",
+		"range?to_time=" + at(3, 0):                              "[2]",
+		"range?op=delete":                                        "[]",
+	} {
+		var seqs []uint64
+		for cursor := ""; ; {
+			reply := r.get("/v1/"+target+"&limit=1"+cursor).wants(t, 200)
+			if strings.Contains(target, "keys_only") && strings.Contains(reply.body, `"value"`) {
+				t.Errorf("%s has values: %s", target, reply.body)
+			}
+			page := reply.list(t)
+			for _, e := range page.Entries {
+				seqs = append(seqs, e.Seq)
+			}
+			if page.Next == nil {
+				break
+			}
+			cursor = "&cursor=" + *page.Next
+		}
+		if got := fmt.Sprint(seqs); got != want {
+			t.Errorf("%s gives %s, want %s", target, got, want)
+		}
+	}
+	for _, query := range []string{"op=get", "where=id", "from_time=yesterday", "op=put&op=delete"} {
+		r.get("/v1/entries?"+query).problem(t, 400, codeBadRequest)
+	}
+}
+
+// TestFilterWorkIsBounded: a page ends when it has read enough, and its cursor leads on to what lies behind.
+func TestFilterWorkIsBounded(t *testing.T) {
+	r := newRig(t, nil)
+	for _, key := range []string{"a", "b", "c"} {
+		r.model.put(key, strings.Repeat(" ", maxSeenBytes/3+1))
+	}
+	r.model.put("d", `{"id":1}`)
+	for _, target := range []string{"/v1/entries?where=id:1", "/v1/range?where=id:1"} {
+		first := r.get(target).list(t)
+		if len(first.Entries) > 0 || first.Next == nil {
+			t.Fatalf("%s: %+v", target, first)
+		}
+		if rest := r.get(target + "&cursor=" + *first.Next).list(t); keysOf(rest.Entries) != "d" || rest.Next != nil {
+			t.Errorf("%s: %+v", target, rest)
+		}
+	}
+}

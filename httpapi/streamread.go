@@ -1,0 +1,178 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+const (
+	// streamOpBytes is the memory of an operation beside its bytes, as it is read and in its command.
+	streamOpBytes = 256
+	// lingerPause is how long a client that has its last answer may be silent before the connection is closed.
+	lingerPause = 250 * time.Millisecond
+)
+
+// piece is the operations that one read of the body has completed.
+type piece struct {
+	ops    []streamOp
+	memory int64
+	held   int64 // of the budget
+	end    error // why the body cannot be read further; such a piece is the last one, and empty
+}
+
+// read is the reader of a stream.
+func (s *streaming) read() {
+	body := bodyBuffer{s: s}
+	err := body.readAll()
+	s.c.api.budget.release(body.held)
+	if err != nil {
+		s.pieces <- &piece{end: err}
+	}
+	close(s.pieces)
+	if err != nil {
+		s.linger()
+	}
+}
+
+// linger throws away what the client still sends. One that sends all before it reads would else never get to its answers.
+func (s *streaming) linger() {
+	buf := make([]byte, bodyPiece)
+	for {
+		at := s.answered.Load()
+		if at != nil && time.Since(*at) > s.c.api.opt.BodyTimeout {
+			return
+		}
+		s.extendRead(s.c.api.opt.BodyTimeout)
+		if _, err := s.c.r.Body.Read(buf); err != nil {
+			return
+		}
+	}
+}
+
+// extendRead gives the client time to send more, but little once it has its last answer.
+func (s *streaming) extendRead(d time.Duration) {
+	_ = s.conn.SetReadDeadline(time.Now().Add(d))
+	if s.answered.Load() != nil {
+		_ = s.conn.SetReadDeadline(time.Now().Add(lingerPause))
+	}
+}
+
+// release gives back the memory of a piece.
+func (s *streaming) release(p *piece) {
+	s.c.api.budget.release(p.held)
+	s.ahead.Release(min(p.memory, maxStreamAhead))
+}
+
+// bodyBuffer has the beginning of the operation that is on its way.
+type bodyBuffer struct {
+	s    *streaming
+	buf  []byte
+	held int64 // of the budget, while buf is larger than bodyPiece
+	due  int   // length of buf at which the client gets more time
+}
+
+// readAll passes on all operations of the body. nil says that it has ended well.
+func (b *bodyBuffer) readAll() error {
+	s := b.s
+	b.buf = make([]byte, 0, bodyPiece)
+	for s.intake.Err() == nil {
+		if err := b.makeRoom(); err != nil {
+			return err
+		}
+		readErr := b.fill()
+		n, ops, malformed := s.cut.whole(b.buf, readErr == io.EOF)
+		if err := cmp.Or(b.pass(n, ops), malformed); err != nil {
+			return err
+		}
+		switch {
+		case readErr == io.EOF:
+			return nil
+		case readErr != nil:
+			p := bodyError(readErr)
+			p.detail = "the body stopped coming, or is malformed"
+			return p
+		}
+	}
+	return ledger.ErrClosed
+}
+
+// fill reads once. A client may pause between operations; within one it has to get on as with any body.
+func (b *bodyBuffer) fill() error {
+	s, have := b.s, len(b.buf)
+	if have == 0 {
+		s.extendRead(s.c.api.opt.IdleTimeout)
+	} else if have >= b.due {
+		s.extendRead(s.c.api.opt.BodyTimeout)
+		b.due = have + bodyPiece
+	}
+	n, err := s.c.r.Body.Read(b.buf[have:min(cap(b.buf), have+bodyPiece)])
+	b.buf = b.buf[:have+n]
+	if s.c.throttle(s.intake, n) {
+		b.due = 0 // that time was not the client's
+	}
+	return err
+}
+
+// makeRoom doubles a buffer that one operation fills.
+func (b *bodyBuffer) makeRoom() error {
+	if len(b.buf) < cap(b.buf) {
+		return nil
+	}
+	api := b.s.c.api
+	if len(b.buf) >= api.opt.MaxBatchBytes {
+		return &problem{status: http.StatusRequestEntityTooLarge, code: codeValueTooLarge,
+			detail: fmt.Sprintf("an operation of a stream takes at most %d bytes", api.opt.MaxBatchBytes)}
+	}
+	size := min(2*cap(b.buf), api.opt.MaxBatchBytes)
+	got, err := b.hold(int64(size) - b.held)
+	if err == nil {
+		b.buf, b.held, b.due = append(make([]byte, 0, size), b.buf...), b.held+got, 0
+	}
+	return err
+}
+
+func (b *bodyBuffer) hold(n int64) (int64, error) {
+	got, err := b.s.c.api.budget.acquire(b.s.intake, b.held, n)
+	if err != nil {
+		return 0, overloaded("too many bytes in flight")
+	}
+	return got, nil
+}
+
+// pass gives the committer the first n bytes, which have at most so many operations. It waits while the committer is behind.
+func (b *bodyBuffer) pass(n, ops int) (err error) {
+	if n == 0 {
+		return nil
+	}
+	s := b.s
+	p := &piece{memory: int64(n + ops*streamOpBytes)}
+	if s.ahead.Acquire(s.intake, min(p.memory, maxStreamAhead)) != nil {
+		return ledger.ErrClosed
+	}
+	if p.held, err = b.hold(p.memory - b.held); err != nil {
+		s.release(p)
+		return err
+	}
+	whole, rest := b.buf[:n], b.buf[n:]
+	if cap(b.buf) > bodyPiece { // a large buffer goes with its operation
+		b.buf, p.held, b.held = make([]byte, 0, bodyPiece), p.held+b.held, 0
+	} else {
+		whole = bytes.Clone(whole)
+	}
+	b.buf, b.due = append(b.buf[:0], rest...), 0
+	p.ops = s.cut.decode(make([]streamOp, 0, ops), whole)
+	limits := s.c.api.opt.batchLimits()
+	for i := range p.ops {
+		if op := &p.ops[i]; op.refused == nil {
+			op.refused = cmp.Or(limits.checkSizes(&op.WriteOp), s.c.writable(op.Key))
+		}
+	}
+	s.pieces <- p
+	return nil
+}

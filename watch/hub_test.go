@@ -1,0 +1,119 @@
+package watch
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// keys is a ledger of keys alone.
+type keys struct {
+	mu     sync.Mutex
+	all    []string
+	broken bool // nothing can be read
+}
+
+func (k *keys) NextSeq() uint64 {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return uint64(len(k.all))
+}
+
+func (k *keys) Entries(from uint64, _ bool) (ledger.Iterator, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.broken {
+		return nil, ledger.ErrClosed
+	}
+	return &walk{all: k.all, next: from}, nil
+}
+
+// add appends keys, and lets the hub look.
+func (k *keys) add(broken bool, more ...string) {
+	k.mu.Lock()
+	k.all, k.broken = append(k.all, more...), broken
+	k.mu.Unlock()
+	<-time.After(interval)
+	synctest.Wait()
+}
+
+type walk struct {
+	ledger.Iterator
+	all  []string
+	next uint64
+}
+
+func (w *walk) Next() bool   { w.next++; return w.next <= uint64(len(w.all)) }
+func (w *walk) Close() error { return nil }
+
+func (w *walk) Entry() *ledger.Entry {
+	var e ledger.Entry
+	e.Seq, e.Key = w.next-1, []byte(w.all[w.next-1])
+	return &e
+}
+
+func TestOnlyThoseConcernedAreWoken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &keys{}
+		h := NewHub(func() Ledger { return l })
+		a, b := h.Watch("a/", 0), h.Watch("b/", 0)
+		defer a.Close()
+		defer b.Close()
+		l.add(false, "a/1", "a/2", "b", "a/")
+		if len(a.Woken()) != 1 || len(b.Woken()) != 0 {
+			t.Errorf("woken: %d and %d", len(a.Woken()), len(b.Woken()))
+		}
+		if spans, through := a.Take(); !slices.Equal(spans, []Span{{0, 2}, {3, 4}}) || through != 4 {
+			t.Errorf("%v, through %d", spans, through)
+		}
+	})
+}
+
+// TestNoGapNoRepeat: watchers come at any time, begin in the past or the future and lag as they like, and the ledger fails at times.
+func TestNoGapNoRepeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		random := rand.New(rand.NewPCG(1, 2))
+		word := func() string { return []string{"", "a", "ab", "abc", "b", "ba"}[random.IntN(6)] }
+		l := &keys{}
+		h := NewHub(func() Ledger { return l })
+		var watchers []*Watcher
+		next := make(map[*Watcher]uint64)
+		take := func(w *Watcher) {
+			spans, through := w.Take()
+			for _, s := range append(slices.Clone(spans), Span{through, through}) {
+				if s.First < next[w] || len(spans) > maxSpans || through < l.NextSeq() {
+					t.Fatalf("%v through %d, behind %d", spans, through, next[w])
+				}
+				for seq := next[w]; seq < s.First; seq++ {
+					if strings.HasPrefix(l.all[seq], w.prefix) {
+						t.Fatalf("the watcher of %q misses entry %d", w.prefix, seq)
+					}
+				}
+				next[w] = s.End
+			}
+		}
+		for range 20 {
+			for range 300 {
+				if random.IntN(10) == 0 {
+					w := h.Watch(word(), random.Uint64N(l.NextSeq()+50))
+					watchers, next[w] = append(watchers, w), w.from
+				}
+				l.add(random.IntN(20) == 0, word(), word(), word())
+				if i := random.IntN(100); i < len(watchers) {
+					take(watchers[i])
+				}
+			}
+			for _, w := range watchers {
+				take(w)
+				w.Close()
+			}
+			watchers = nil
+		}
+	})
+}
