@@ -96,11 +96,8 @@ func (c *Client) inTime(d dated) bool {
 // dateLast has the last entry below a size proven, for its time: the last one that a client has written and this one may see.
 func (c *Client) dateLast(ctx context.Context, size uint64) error {
 	n := min(size, maxTail)
-	var q query
-	q.addUint("from", size-n)
-	q.addUint("limit", n)
-	q.addFlag("keys_only", true)
-	entries, _, err := c.page(ctx, "/v1/entries"+q.String(), n)
+	w := &entriesWalk{o: EntriesOptions{From: size - n, KeysOnly: true}}
+	entries, _, err := c.page(ctx, w, w.target(n, ""), "", n)
 	if err != nil {
 		return err
 	}

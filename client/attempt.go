@@ -23,6 +23,8 @@ type call struct {
 	change bool   // it changes something without an idempotency key, and can be repeated
 	limit  int64  // of the answer's body; 0 is MaxResponseBytes
 	status int    // that is an answer beside 2xx; 0 for none
+	// check looks into an answer of 2xx. Its error is that of the attempt. nil takes every such answer.
+	check func(*answer) error
 }
 
 // answer is a response whose body was read to its end.
@@ -149,6 +151,20 @@ func (c *Client) backoff(n int, err error) time.Duration {
 func (c *Client) attempt(ctx context.Context, endpoint string, r *call) (*answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.AttemptTimeout)
 	defer cancel()
+	resp, err := c.send(ctx, endpoint, r)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	a, err := c.receive(endpoint, r, resp)
+	if err == nil && r.check != nil {
+		err = r.check(a)
+	}
+	return a, err
+}
+
+// send sends a request, and returns once the headers of its answer are there.
+func (c *Client) send(ctx context.Context, endpoint string, r *call) (*http.Response, error) {
 	var body io.Reader
 	if r.body != nil {
 		body = bytes.NewReader(r.body)
@@ -181,7 +197,11 @@ func (c *Client) attempt(ctx context.Context, endpoint string, r *call) (*answer
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
-	defer resp.Body.Close()
+	return resp, nil
+}
+
+// receive reads an answer to its end.
+func (c *Client) receive(endpoint string, r *call, resp *http.Response) (_ *answer, err error) {
 	limit := r.limit
 	if limit == 0 || limit > c.opts.MaxResponseBytes {
 		limit = c.opts.MaxResponseBytes

@@ -32,6 +32,22 @@ type wireOp struct {
 	ContentType string  `json:"content_type,omitempty"`
 	IfMatch     *uint64 `json:"if_match,omitempty"`
 	IfNoneMatch string  `json:"if_none_match,omitempty"`
+	Idempotency string  `json:"idempotency_key,omitempty"` // in a stream
+}
+
+func (o *BatchOp) wire() (w wireOp) {
+	w.Op, w.ContentType = o.Op, o.ContentType
+	w.Key, w.KeyB64 = splitBytes(o.Key)
+	if o.Op == OpPut {
+		w.Value, w.ValueB64 = splitBytes(string(o.Value))
+	}
+	switch o.If.kind {
+	case ifSeq:
+		w.IfMatch = &o.If.seq
+	case ifAbsent:
+		w.IfNoneMatch = "*"
+	}
+	return w
 }
 
 // Batch appends all ops or none. An empty idempotencyKey makes a random one. Errors as for Put; the op at fault is in
@@ -39,18 +55,7 @@ type wireOp struct {
 func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
 	wire := make([]wireOp, len(ops))
 	for i := range ops {
-		o, w := &ops[i], &wire[i]
-		w.Op, w.ContentType = o.Op, o.ContentType
-		w.Key, w.KeyB64 = splitBytes(o.Key)
-		if o.Op == OpPut {
-			w.Value, w.ValueB64 = splitBytes(string(o.Value))
-		}
-		switch o.If.kind {
-		case ifSeq:
-			w.IfMatch = &o.If.seq
-		case ifAbsent:
-			w.IfNoneMatch = "*"
-		}
+		wire[i] = ops[i].wire()
 	}
 	body, err := json.Marshal(map[string]any{"ops": wire})
 	if err != nil {

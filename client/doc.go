@@ -9,6 +9,8 @@
 // again with; every other error of a write says that nothing was appended. Errors of the server are *Error with the
 // code of the contract.
 //
+// A [Writer] does the same for many writes with few requests, and [Client.Watch] follows the ledger across nodes that go away.
+//
 // # Keys
 //
 // A protected ledger takes a key with every request: Options.Key. It goes to the endpoints alone, not over plain HTTP to another

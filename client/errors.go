@@ -99,7 +99,7 @@ func IsCode(err error, codes ...Code) bool {
 // OutcomeUnknownError says that a write may or may not have been applied. Repeating it with the same IdempotencyKey is
 // safe: it will be applied once at most.
 type OutcomeUnknownError struct {
-	IdempotencyKey string // empty for a change of the ledger's keys, which is repeated as it is
+	IdempotencyKey string // empty for a change of the ledger's keys and for a Writer, which are repeated as they are
 	Err            error  // what the last attempt met
 }
 
@@ -170,4 +170,17 @@ func printable(s string) string {
 		}
 		return '\uFFFD'
 	}, s[:min(len(s), maxProblemText)])
+}
+
+// wireFailure is a line of a watch or a stream that tells of a failure.
+type wireFailure struct {
+	Status int     `json:"status"`
+	Code   string  `json:"code"`
+	Detail string  `json:"detail"`
+	Resume *uint64 `json:"resume"` // in the last line
+}
+
+func (w *wireFailure) failure(endpoint string, h http.Header) *Error {
+	return &Error{Endpoint: endpoint, Status: w.Status, Code: Code(printable(w.Code)), Detail: printable(w.Detail),
+		RequestID: printable(h.Get("X-Request-ID"))}
 }

@@ -113,24 +113,33 @@ func (c *Client) write(ctx context.Context, r *call) (Receipt, error) {
 	if err != nil {
 		return Receipt{}, err
 	}
-	var w struct {
-		Seq      *uint64 `json:"seq"`
-		Time     string  `json:"time"`
-		LeafHash string  `json:"leaf_hash"`
-		Size     uint64  `json:"size"`
-		By       string  `json:"principal"`
-		Proof    string  `json:"proof"`
-		Unproven string  `json:"proof_missing"`
+	var w wireReceipt
+	if err := json.Unmarshal(a.body, &w); err != nil {
+		w.Seq = nil
 	}
-	if err := json.Unmarshal(a.body, &w); err != nil || w.Seq == nil {
-		return Receipt{}, &ProtocolError{Path: r.target, Problem: "the receipt cannot be read"}
+	return w.receipt(r.target)
+}
+
+type wireReceipt struct {
+	Seq      *uint64 `json:"seq"`
+	Time     string  `json:"time"`
+	LeafHash string  `json:"leaf_hash"`
+	Size     uint64  `json:"size"`
+	By       string  `json:"principal"`
+	Proof    string  `json:"proof"`
+	Unproven string  `json:"proof_missing"`
+}
+
+func (w *wireReceipt) receipt(path string) (_ Receipt, err error) {
+	if w.Seq == nil {
+		return Receipt{}, &ProtocolError{Path: path, Problem: "the receipt cannot be read"}
 	}
 	out := Receipt{Seq: *w.Seq, Size: w.Size, Principal: w.By, Proof: w.Proof, Unproven: w.Unproven}
 	if out.Time, err = parseTime(w.Time); err != nil {
-		return Receipt{}, &ProtocolError{Path: r.target, Problem: "the receipt has no time"}
+		return Receipt{}, &ProtocolError{Path: path, Problem: "the receipt has no time"}
 	}
 	if out.LeafHash, err = merkle.ParseHash(w.LeafHash); err != nil {
-		return Receipt{}, &ProtocolError{Path: r.target, Problem: "the receipt has no leaf hash"}
+		return Receipt{}, &ProtocolError{Path: path, Problem: "the receipt has no leaf hash"}
 	}
 	return out, nil
 }

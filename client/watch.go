@@ -1,0 +1,161 @@
+package client
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"math"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+const (
+	watchPath   = "/v1/watch"
+	mediaNDJSON = "application/x-ndjson"
+	// watchSilence is how long a node may send nothing before it is left: three of its signs of life.
+	watchSilence = 30 * time.Second
+)
+
+// WatchOptions say what is watched.
+type WatchOptions struct {
+	From     *uint64 // first seq; nil is the next one to come, or the first one at Filter.From
+	Prefix   string  // only entries whose keys begin with this
+	KeysOnly bool    // leave values out
+	Filter   *Filter // without a To; nil for none
+	// Interrupted is told why a node was left, before the next one is tried. nil for nobody.
+	Interrupted func(error)
+}
+
+// Watch yields entries in seq order, each once: those that there are, then new ones as they commit. Once it has begun it outlasts
+// nodes and leaders: it goes on at the next endpoint until the context ends, or an error that no retry mends.
+//
+// Entries come without proofs, so with Options.Verifiers it is ErrUnprovable. Entries proves what it reads.
+func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, error] {
+	if c.checks() {
+		return failedList(fmt.Errorf("%w: a watch has no proofs", ErrUnprovable))
+	}
+	return listOf(func(yield func(*Entry) bool) error {
+		w := watch{c: c, o: o, yield: yield}
+		return w.run(ctx)
+	})
+}
+
+// watch is one walk over Client.Watch. Its o.From moves on with the entries.
+type watch struct {
+	c        *Client
+	o        WatchOptions
+	yield    func(*Entry) bool
+	begun    bool // a node has taken it
+	failures int  // attempts since the last entry or sign of life
+}
+
+func (w *watch) run(ctx context.Context) error {
+	c, n := w.c, len(w.c.endpoints)
+	for at := int(c.preferred.Load()); ; at++ {
+		err := w.follow(ctx, c.endpoints[at%n])
+		if err == nil {
+			return nil
+		}
+		w.failures++
+		again, _ := c.judge(ctx, err)
+		if ctx.Err() != nil || !again || errors.As(err, new(*ProtocolError)) || !w.begun && w.failures >= c.opts.Rounds*n {
+			return cmp.Or(ctx.Err(), err)
+		}
+		if w.begun && w.o.Interrupted != nil {
+			w.o.Interrupted(err)
+		}
+		if w.failures%n == 0 {
+			if err := c.opts.Sleep(ctx, c.backoff(w.failures/n, err)); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (w *watch) request() *call {
+	var q query
+	if w.o.From != nil {
+		q.addUint("from", *w.o.From)
+	}
+	if w.o.Prefix != "" {
+		q.add("prefix", w.o.Prefix)
+	}
+	q.addFlag("keys_only", w.o.KeysOnly)
+	w.o.Filter.addTo(&q)
+	return &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}
+}
+
+// follow watches one node. nil says that the caller wants no more.
+func (w *watch) follow(ctx context.Context, endpoint string) error {
+	name := cmp.Or(w.c.opts.Name, endpoint)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silent := time.AfterFunc(watchSilence, func() { cancel(fmt.Errorf("%s has sent nothing for %v", name, watchSilence)) })
+	defer silent.Stop()
+	r := w.request()
+	resp, err := w.c.send(ctx, endpoint, r)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	from, err := strconv.ParseUint(resp.Header.Get("X-Scribe-From"), 10, 64)
+	if resp.StatusCode != http.StatusOK || err != nil {
+		if _, err = w.c.receive(endpoint, r, resp); err == nil {
+			err = &ProtocolError{Path: watchPath, Problem: "it does not say where it begins"}
+		}
+		return err
+	}
+	w.begun, w.o.From = true, cmp.Or(w.o.From, &from)
+	lines := bufio.NewScanner(impatient{resp.Body, silent})
+	lines.Buffer(nil, int(min(w.c.opts.MaxResponseBytes, math.MaxInt)))
+	lines.Split(func(b []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(b, false) }) // a line that is cut off is none
+	for lines.Scan() {
+		if more, err := w.take(lines.Bytes(), name, resp.Header); !more {
+			return err
+		}
+		w.failures = 0
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return errTooLarge
+	}
+	return fmt.Errorf("client: watching %s: %w", name, cmp.Or(lines.Err(), io.ErrUnexpectedEOF))
+}
+
+// take takes a line: a sign of life, an entry, or the last one.
+func (w *watch) take(line []byte, endpoint string, h http.Header) (more bool, err error) {
+	if len(line) == 0 {
+		return true, nil
+	}
+	e := new(Entry)
+	if err := e.UnmarshalJSON(line); err != nil {
+		var end wireFailure
+		if json.Unmarshal(line, &end) != nil || end.Resume == nil {
+			return false, &ProtocolError{Path: watchPath, Problem: err.Error()}
+		}
+		w.o.From = new(max(*w.o.From, *end.Resume))
+		return false, end.failure(endpoint, h)
+	}
+	if e.Seq < *w.o.From {
+		return false, &ProtocolError{Path: watchPath, Problem: fmt.Sprintf("entry %d comes where one from %d on should", e.Seq, *w.o.From)}
+	}
+	w.o.From = new(e.Seq + 1)
+	return w.yield(e), nil
+}
+
+// impatient lets a timer run while it waits for bytes, and not while the caller works on them.
+type impatient struct {
+	io.Reader
+	timer *time.Timer
+}
+
+func (r impatient) Read(p []byte) (int, error) {
+	r.timer.Reset(watchSilence)
+	defer r.timer.Stop()
+	return r.Reader.Read(p)
+}
