@@ -120,9 +120,9 @@ what does not hold.`,
 		"`FILE` that holds a key of the ledger, - for standard input (default $"+keyFromEnv+", or the key itself in $"+keyEnv+")")
 	flags.BoolVar(&a.keyInClear, "key-in-clear", false, "send the key over plain HTTP to other machines, where all on the way can read it")
 	flags.BoolVar(&a.json, "json", false, "print JSON, one object a line")
-	root.AddCommand(a.put(), a.get(), a.del(), a.history(), a.scan(), a.entries(), a.verify(), a.checkpoint(),
+	root.AddCommand(a.put(), a.get(), a.del(), a.history(), a.scan(), a.entries(), a.watch(), a.verify(), a.checkpoint(),
 		a.status(), a.members(), a.join(), a.leave(), a.promote(), a.transfer(),
-		a.compact(), a.tier(), a.scrub(), a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.certs(),
+		a.seal(), a.compact(), a.tier(), a.scrub(), a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.certs(),
 		a.key(), a.signing(), a.login(), a.logout())
 	return root
 }

@@ -10,6 +10,23 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
+func (a *app) seal() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "seal",
+		Short:   "Put all that is committed into segments",
+		Long:    `Seal waits until everything that was committed before is in durable, recorded segments. The cluster also seals by itself.`,
+		Example: `  scribe seal && scribe tier`,
+		Args:    cobra.NoArgs,
+	}
+	return a.command(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
+		r, err := c.Seal(ctx)
+		if err != nil {
+			return err
+		}
+		return a.told(r, "all is sealed; %s", count(len(r.Segments), "new segment", "new segments"))
+	})
+}
+
 func (a *app) compact() *cobra.Command {
 	var full bool
 	cmd := &cobra.Command{

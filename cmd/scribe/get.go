@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -30,11 +29,11 @@ func (a *app) get() *cobra.Command {
 	cmd.Flags().StringVarP(&output, "output", "o", "", "write to `FILE`")
 	cmd.Flags().StringVar(&seq, "seq", "", "exactly the version with this seq")
 	cmd.Flags().StringVar(&asOfSeq, "as-of-seq", "", "the newest version at or before this seq")
-	cmd.Flags().StringVar(&asOfTime, "as-of-time", "", "the newest version at or before this time, RFC 3339")
+	cmd.Flags().StringVar(&asOfTime, "as-of-time", "", "the newest version at or before this `TIME`: "+timeForms)
 	cmd.Flags().BoolVar(&stale, "stale", false, "read the answering node's state, even if it lags behind")
 	cmd.MarkFlagsMutuallyExclusive("seq", "as-of-seq", "as-of-time")
 	return a.reading(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		version, err := selector(seq, asOfSeq, asOfTime)
+		version, err := a.selector(seq, asOfSeq, asOfTime)
 		if err != nil {
 			return err
 		}
@@ -50,7 +49,7 @@ func (a *app) get() *cobra.Command {
 	})
 }
 
-func selector(seq, asOfSeq, asOfTime string) (client.Selector, error) {
+func (a *app) selector(seq, asOfSeq, asOfTime string) (client.Selector, error) {
 	if seq != "" {
 		n, err := parseSeq("--seq", seq)
 		return client.AtSeq(n), err
@@ -62,11 +61,8 @@ func selector(seq, asOfSeq, asOfTime string) (client.Selector, error) {
 	if asOfTime == "" {
 		return client.Selector{}, nil
 	}
-	t, err := time.Parse(time.RFC3339Nano, asOfTime)
-	if err != nil {
-		return client.Selector{}, &usageError{"--as-of-time takes a time such as 2026-11-22T10:00:00Z"}
-	}
-	return client.AsOfTime(t), nil
+	t, err := a.moment("--as-of-time", asOfTime)
+	return client.AsOfTime(t), err
 }
 
 func parseSeq(flag, text string) (uint64, error) {

@@ -2,10 +2,11 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"io"
 	"iter"
 
 	"github.com/spf13/cobra"
@@ -44,16 +45,19 @@ func (a *app) history() *cobra.Command {
 func (a *app) scan() *cobra.Command {
 	var o client.RangeOptions
 	var asOf string
+	var conditions filterFlags
 	cmd := &cobra.Command{
-		Use:   "range",
-		Short: "List live keys in order",
+		Use:     "range [PREFIX]",
+		Aliases: []string{"ls"},
+		Short:   "List live keys in order",
 		Long: `Range lists the newest live versions of the keys that have PREFIX and stand from START up to, not including,
 END. All of it is as of one moment, however long it takes.`,
-		Example: `  scribe range --prefix logs/
+		Example: `  scribe range logs/
+  scribe range orders/ --where status:open
   scribe range --start a --end m --reverse --limit 20
   scribe range --prefix logs/ --json > logs.ndjson
   scribe range --prefix logs/ --bucket ./scribe-data/cold`,
-		Args: cobra.NoArgs,
+		Args: cobra.MaximumNArgs(1),
 	}
 	cmd.Flags().StringVar(&o.Prefix, "prefix", "", "only keys that begin with this")
 	cmd.Flags().StringVar(&o.Start, "start", "", "first key")
@@ -62,7 +66,14 @@ END. All of it is as of one moment, however long it takes.`,
 	cmd.Flags().BoolVar(&o.Reverse, "reverse", false, "from the last key to the first")
 	cmd.Flags().BoolVar(&o.KeysOnly, "keys-only", false, "with --json: leave the values out")
 	cmd.Flags().StringVar(&asOf, "as-of-seq", "", "as it was after the entry with this seq")
-	return a.reading(cmd, func(ctx context.Context, c *client.Client, _ []string) (err error) {
+	conditions.addAll(cmd)
+	return a.reading(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
+		if o.Prefix, err = prefixOf(o.Prefix, args); err != nil {
+			return err
+		}
+		if o.Filter, err = a.filter(&conditions); err != nil {
+			return err
+		}
 		if o.AsOfSeq, err = optionalSeq("--as-of-seq", asOf); err != nil {
 			return err
 		}
@@ -73,11 +84,13 @@ END. All of it is as of one moment, however long it takes.`,
 
 func (a *app) entries() *cobra.Command {
 	var o client.EntriesOptions
+	var conditions filterFlags
 	cmd := &cobra.Command{
 		Use:   "entries",
 		Short: "List the ledger in seq order",
 		Long:  `Entries lists the ledger's entries in seq order, the ledger's own segment entries included.`,
 		Example: `  scribe entries --limit 20
+  scribe entries --from-time 2026-03-01 --to-time 2026-04-01 --where user.id:42
   scribe entries --from 1000 --json > ledger.ndjson
   scribe entries --bucket s3://archive/ledger --keys-only --json`,
 		Args: cobra.NoArgs,
@@ -85,7 +98,12 @@ func (a *app) entries() *cobra.Command {
 	cmd.Flags().Uint64Var(&o.From, "from", 0, "first seq")
 	cmd.Flags().Uint64Var(&o.Limit, "limit", 0, "list this many at most; 0 is all")
 	cmd.Flags().BoolVar(&o.KeysOnly, "keys-only", false, "with --json: leave the values out")
-	return a.reading(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
+	cmd.Flags().StringVar(&o.Prefix, "prefix", "", "only keys that begin with this")
+	conditions.addAll(cmd)
+	return a.reading(cmd, func(ctx context.Context, c *client.Client, _ []string) (err error) {
+		if o.Filter, err = a.filter(&conditions); err != nil {
+			return err
+		}
 		o.KeysOnly = o.KeysOnly || !a.json
 		return a.list(c.Entries(ctx, o))
 	})
@@ -94,12 +112,18 @@ func (a *app) entries() *cobra.Command {
 // list prints entries as they come, as a table or as one JSON object a line. The table has a header on a terminal only.
 func (a *app) list(entries iter.Seq2[*client.Entry, error]) error {
 	out := bufio.NewWriter(a.stdout)
+	return cmp.Or(a.listTo(out, entries, 0), out.Flush())
+}
+
+// listTo is list without a buffer, of at most so many entries; 0 is all.
+func (a *app) listTo(out io.Writer, entries iter.Seq2[*client.Entry, error], limit uint64) error {
 	header := !a.json && a.isTerminal(a.stdout)
 	encode := json.NewEncoder(out)
 	encode.SetEscapeHTML(false)
+	listed := uint64(0)
 	for e, err := range entries {
 		if err != nil {
-			return errors.Join(err, out.Flush())
+			return err
 		}
 		if header {
 			fmt.Fprintf(out, "%10s  %-27s  %-7s  %12s  %s\n", "SEQ", "TIME", "OP", "BYTES", "KEY")
@@ -111,9 +135,9 @@ func (a *app) list(entries iter.Seq2[*client.Entry, error]) error {
 			_, err = fmt.Fprintf(out, "%10d  %s  %-7s  %12d  %s\n",
 				e.Seq, e.Time.Format(timeLayout), e.Op, e.Size, display(e.Key))
 		}
-		if err != nil {
+		if listed++; err != nil || listed == limit {
 			return err
 		}
 	}
-	return out.Flush()
+	return nil
 }

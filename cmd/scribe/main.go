@@ -1,7 +1,5 @@
-// Scribe is the command-line client of a Scribe Ledger: put, get, del, history, range, entries, verify, checkpoint, status,
-// members, join, leave, promote, transfer, compact, tier, scrub; and, offline, on the files of a node, inspect, fsck and
-// recover; certs, which makes certificates; key, which makes the keys of a ledger; login and logout. What reads can also
-// read the ledger's archive in an object store, with no server; inspect shows it, and fsck checks it.
+// Scribe is the command-line client of a Scribe Ledger; scribe --help lists its commands. Most of them ask a node. What reads can also
+// read the ledger's archive in an object store, with no server, and inspect, fsck and recover work on the files of a node.
 //
 // It exits with 0 when all went well, 1 when something failed, was not found or did not verify, 2 for a mistake on the
 // command line, and 5 when fsck found damage, or something does not hold against a key that was given. An error is one line

@@ -59,8 +59,9 @@ func (a *app) del() *cobra.Command {
 	var o client.DeleteOptions
 	var ifMatch string
 	cmd := &cobra.Command{
-		Use:   "del KEY",
-		Short: "Delete a key by appending a tombstone",
+		Use:     "del KEY",
+		Aliases: []string{"delete"},
+		Short:   "Delete a key by appending a tombstone",
 		Long: `Del appends a tombstone for KEY and prints its receipt. Earlier versions stay readable by their seq. A key
 without a live version is an error, and nothing is appended.`,
 		Example: `  scribe del greeting
