@@ -380,7 +380,7 @@ func TestExitCodes(t *testing.T) {
 		{"put a b --if-match x", exitUsage, "--if-match takes the seq"},
 		{"put a b --if-none-match x", exitUsage, "--if-none-match takes '*' only"},
 		{"put a b --if-none-match * --if-match 1", exitUsage, "if-match"},
-		{"range x", exitUsage, "see scribe range --help"},
+		{"range x y", exitUsage, "see scribe range --help"},
 		{"history a --before x", exitUsage, "--before takes a whole number"},
 		{"verify a --value x --no-value", exitUsage, "no-value"},
 	} {

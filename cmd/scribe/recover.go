@@ -195,8 +195,6 @@ func (o *recoveryOutput) done(p *recovery.Plan) error {
 	switch {
 	case o.json:
 		return o.encode()
-	case p.Alone && len(p.Lost) == 0 && !p.Nothing:
-		o.printf("\nrecovered: start node %d\n", o.doc.NodeID)
 	case p.Alone:
 		o.printf("\nrecovered: start node %d, then have the others join it with empty directories\n", o.doc.NodeID)
 	default:
