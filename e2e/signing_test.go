@@ -158,16 +158,17 @@ func TestLostLedgerKey(t *testing.T) {
 	c.startAll()
 	c.awaitReady(c.nodes...)
 	other.cli(0, "transfer", "2")
-	other.cli(0, "put", "a", "one")
 	if keys := other.ledgerKeys(); keys[0] != first || other.hasLedgerKey() || !holder.hasLedgerKey() {
 		t.Fatalf("the keys are %q; node 2 has a private one: %v", keys, other.hasLedgerKey())
 	}
 	eventually(t, func() string {
-		if said := other.cli(1, "signing", "rotate"); !strings.Contains(said, holder.addr) {
+		if said := c.nodes[2].cli(1, "signing", "rotate"); !strings.Contains(said, holder.addr) {
 			return said
 		}
 		return ""
 	})
+	other.cli(0, "put", "a", "one")
+	other.signedAll()
 
 	holder.kill()
 	other.cli(0, "put", "a", "two")

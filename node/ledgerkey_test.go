@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -83,12 +84,20 @@ func TestReplaceKey(t *testing.T) {
 		}
 	}
 	given := testKey(t, n.ledger.Origin(), 7)
-	n.UseKeys(func(had []*sign.Key) []*sign.Key { return append(had, given) })
+	n.UseKeys(func(had []*sign.Key) []*sign.Key { return append(had, given, given) })
 	if out, err = replace(member.KeyReplacement{Key: given.Verifier()}); err != nil || out.Key != given.Verifier() {
 		t.Errorf("%+v, %v", out, err)
 	}
 	if by := signedBy(t, n); !slices.Equal(by, []string{given.Verifier()}) {
 		t.Errorf("signed by %v, of %s alone", by, given)
+	}
+	if s := n.ledger.Signing().Shown.Note; strings.Count(s, "\n— ") != 1 {
+		t.Errorf("a key that was given twice signs twice: %s", s)
+	} else if _, err := sign.Open(s, out.Key, out.Key); err != nil {
+		t.Errorf("a public key that is given twice: %v", err)
+	}
+	if _, err := replace(member.KeyReplacement{Key: first}); !errors.As(err, new(*member.ChangeError)) {
+		t.Errorf("a key that was replaced comes back: %v", err)
 	}
 
 	var wg sync.WaitGroup

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/identity"
+	"github.com/scribe-ledger/scribe/recovery"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -239,5 +241,27 @@ func TestNewLeaderIsWaitedFor(t *testing.T) {
 	c.lead(1 + 2 + 3 - holder - other.opts.NodeID)
 	if _, err, done := other.BeginCovering(size, time.Time{}).Outcome(); done {
 		t.Errorf("nobody waits for the new leader: %v", err)
+	}
+}
+
+// TestLastCheckpointIsLeftBehind: a setting that has kept the origin once does not do so again, when more was signed since.
+func TestLastCheckpointIsLeftBehind(t *testing.T) {
+	c := newSigningCluster(t, 1, nil)
+	origin, m := c.signs().Origin, c.member(1)
+	for _, keeps := range []bool{true, false} {
+		last := c.mustCover(m.node, c.mustWrite(m.node, "key", "v").FirstSeq+1)
+		m.opts.Signing.LastCheckpoint = cmp.Or(m.opts.Signing.LastCheckpoint, last.Note)
+		c.kill(1)
+		r, err := recovery.Prepare(recovery.Options{FS: m.fsys, Dir: m.opts.Dir, FromCopy: true})
+		if err == nil {
+			err = errors.Join(r.Do(), r.Close())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.restart(1)
+		if now := c.signs().Origin; keeps != (now == origin) {
+			t.Fatalf("it goes on as %s", now)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"golang.org/x/mod/sumdb/note"
@@ -60,12 +61,13 @@ func Open(text string, verifiers ...string) (tlog.Checkpoint, error) {
 		return tlog.Checkpoint{}, ErrUnsigned
 	}
 	known := make([]note.Verifier, 0, len(verifiers))
-	for _, text := range verifiers {
+	for i, text := range verifiers {
 		v, err := note.NewVerifier(strings.TrimSpace(text))
 		if err != nil {
 			return tlog.Checkpoint{}, fmt.Errorf("%w: %w", ErrKey, err)
 		}
-		if v.Name() == c.Origin {
+		twice := slices.ContainsFunc(verifiers[:i], func(other string) bool { return strings.TrimSpace(other) == strings.TrimSpace(text) })
+		if v.Name() == c.Origin && !twice {
 			known = append(known, v)
 		}
 	}

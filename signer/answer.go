@@ -64,7 +64,7 @@ func (d *Daemon) signFor(m *mail, now time.Time) {
 	switch {
 	case m.size > 0 && m.size <= state.Newest.Size:
 		c, err = d.prefix(state, m.size)
-	case m.from == st.Leader && m.term == st.Term:
+	case m.size == 0, m.from == st.Leader && m.term == st.Term:
 		c.Root, err = l.RootAt(m.size)
 	default:
 		return

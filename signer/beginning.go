@@ -66,6 +66,7 @@ func (d *Daemon) begin(state *sign.State, st *raft.Status, now time.Time) (worke
 		}
 	}
 	waited := now.Sub(b.since)
+	other = other || silent && state != nil // that member may be asking archive and witnesses whether the origin can stay
 	if silent && waited < beginPatience || other && waited < otherPatience {
 		return d.askKeys(st, now)
 	}

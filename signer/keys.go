@@ -10,12 +10,22 @@ import (
 // signers returns the private keys of this node that sign for the ledger now, and whether these are all that do.
 func (d *Daemon) signers(state *sign.State, now time.Time) (own []*sign.Key, all bool) {
 	verifiers := state.Verifiers(now.UnixMicro())
-	for _, k := range *d.keys.Load() {
-		if slices.Contains(verifiers, k.Verifier()) {
+	for _, v := range verifiers {
+		if k := d.private(v); k != nil {
 			own = append(own, k)
 		}
 	}
 	return own, len(verifiers) > 0 && len(own) == len(verifiers)
+}
+
+// private returns this node's private key for a public one; nil for none.
+func (d *Daemon) private(verifier string) *sign.Key {
+	for _, k := range *d.keys.Load() {
+		if k.Verifier() == verifier {
+			return k
+		}
+	}
+	return nil
 }
 
 // Use has the node use the private keys that read returns, in place of those that it has. Options.Store is not called meanwhile. Any
@@ -32,14 +42,13 @@ func (d *Daemon) Use(read func(had []*sign.Key) []*sign.Key) {
 func (d *Daemon) addKey(k *sign.Key) error {
 	d.keysMu.Lock()
 	defer d.keysMu.Unlock()
-	had := *d.keys.Load()
-	if slices.ContainsFunc(had, func(x *sign.Key) bool { return x.Verifier() == k.Verifier() }) {
+	if d.private(k.Verifier()) != nil {
 		return nil
 	}
 	if err := d.opts.Store(k); err != nil {
 		return err
 	}
-	keys := append(slices.Clone(had), k)
+	keys := append(slices.Clone(*d.keys.Load()), k)
 	d.keys.Store(&keys)
 	return nil
 }

@@ -34,7 +34,11 @@ func (d *Daemon) goesOn(state *sign.State, origin string) (*sign.Key, error) {
 	*v = verdict{at: now}
 	problem := "this node has no key of the ledger that has signed it"
 	key, last := d.signerOfLast(state, origin, now)
-	if key != nil {
+	switch {
+	case key == nil:
+	case state != nil && state.Restored != "" && last.Size < state.Shown.Size:
+		problem = fmt.Sprintf("it covers %d entries, and the ledger has shown %d: it may be left from the restore before", last.Size, state.Shown.Size)
+	default:
 		problem, v.err = d.compareOutside(last)
 	}
 	switch {

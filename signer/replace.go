@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -23,11 +24,11 @@ func (d *Daemon) Replace(ctx context.Context, r member.KeyReplacement, key *sign
 		return nil, nil, "", &member.ChangeError{Problem: member.Conflict, Reason: "the ledger's newest key is another one by now: " + newest}
 	}
 	own, _ := d.signers(state, now)
-	has := slices.ContainsFunc(own, func(k *sign.Key) bool { return k.Verifier() == newest })
+	has := d.private(newest) != nil
 	if r.Lost || !has {
 		holder := d.host.NodeID
 		if !has {
-			holder = d.holder(ctx, state)
+			holder = d.holder(ctx)
 		}
 		if !r.Lost || holder != 0 {
 			return nil, nil, "", &member.KeyElsewhereError{NodeID: holder, HTTPAddr: d.addressOf(holder), Lost: r.Lost}
@@ -72,17 +73,22 @@ func (d *Daemon) newKey(state *sign.State, public string, made *sign.Key, now ti
 		return &member.ChangeError{Problem: member.Invalid, Reason: fmt.Sprintf(format, args...)}
 	}
 	if public != "" {
-		keys := *d.keys.Load()
-		i := slices.IndexFunc(keys, func(k *sign.Key) bool { return k.Verifier() == public })
+		key := d.private(public)
 		switch {
-		case i < 0:
+		case key == nil:
 			return nil, refuse("this node has no private key for %.400q: put it into signing.key_file and send the node a SIGHUP", public)
-		case keys[i].Origin() != state.Origin:
-			return nil, refuse("the key is for the origin %q, and the ledger's is %q", keys[i].Origin(), state.Origin)
+		case key.Origin() != state.Origin:
+			return nil, refuse("the key is for the origin %q, and the ledger's is %q", key.Origin(), state.Origin)
 		case slices.Contains(state.Verifiers(now.UnixMicro()), public):
 			return nil, refuse("the ledger's checkpoints are signed with this key already")
 		}
-		return keys[i], nil
+		changes, err := d.host.Ledger().KeyChanges()
+		for _, note := range changes {
+			if _, signed, _ := sign.ParseChange(note, public); slices.Contains(signed, public) {
+				return nil, refuse("this key was replaced before, and may have leaked: make a new one")
+			}
+		}
+		return key, err
 	}
 	if made != nil {
 		return made, nil
@@ -105,10 +111,10 @@ func (d *Daemon) addressOf(id uint64) string {
 	return m.HTTPAddr
 }
 
-// holder finds a member that has the ledger's newest key: it has the others sign what is signed already. 0: nobody does in time.
-func (d *Daemon) holder(ctx context.Context, state *sign.State) uint64 {
+// holder finds a member that has the ledger's newest key: it has the others sign the checkpoint of no entries. 0: nobody does in time.
+func (d *Daemon) holder(ctx context.Context) uint64 {
 	began := d.host.Now()
-	order := (&message{kind: KindOrder, size: state.Newest.Size, root: state.Newest.Root}).encode()
+	order := (&message{kind: KindOrder, root: merkle.RootOf(nil)}).encode()
 	for _, m := range d.host.Status().Members.Members {
 		if m.ID != d.host.NodeID {
 			d.host.Send(m.ID, slices.Clone(order))

@@ -1,6 +1,7 @@
 package signer
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/scribe-ledger/scribe/raft"
@@ -57,7 +58,10 @@ const spreadEvery = 10 * time.Second
 
 // spread asks members of whom it is not known that they have all keys, so that they are given them (takeRoot) while no entries come.
 func (d *Daemon) spread(state *sign.State, st *raft.Status, now time.Time) (asked bool) {
-	if own, _ := d.signers(state, now); len(own) == 0 || now.Sub(d.members.asked) < spreadEvery {
+	if own, _ := d.signers(state, now); len(own) == 0 || len(st.Members.Members) == 1 {
+		return false
+	}
+	if d.pause = cmp.Or(d.pause, spreadEvery); now.Sub(d.members.asked) < spreadEvery {
 		return false
 	}
 	d.members.asked = now
