@@ -1,0 +1,148 @@
+package e2e
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// patientClient is a client of all nodes that outlasts an election.
+func (c *cluster) patientClient() *client.Client {
+	var urls []string
+	for _, p := range c.nodes {
+		urls = append(urls, p.url(""))
+	}
+	api, err := client.New(urls, client.Options{Rounds: 200, MaxBackoff: 200 * time.Millisecond})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(api.CloseIdleConnections)
+	return api
+}
+
+// TestStreamAndWatchOutlastKills: every node is killed once, and the leader once more, under a writer and a watcher. Each write is
+// in the ledger once, in its order and at the seq of its receipt, and the watcher has seen the whole ledger.
+func TestStreamAndWatchOutlastKills(t *testing.T) {
+	c := formCluster(t, clusterOptions{})
+	api := c.patientClient()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	var seen []*client.Entry
+	running.Go(func() {
+		for e, err := range api.Watch(ctx, client.WatchOptions{From: new(uint64(0))}) {
+			if err != nil {
+				t.Errorf("the watch ends: %v", err)
+				return
+			}
+			if seen = append(seen, e); e.Key == "last" {
+				return
+			}
+		}
+	})
+
+	var receipts []uint64
+	w := api.NewWriter(func(w client.Written) error {
+		receipts = append(receipts, w.Receipt.Seq)
+		return w.Err
+	})
+	const each = 4000
+	for round := range 4 {
+		victim := c.leader()
+		if round < 3 {
+			victim = c.nodes[round]
+		}
+		before, flushed := victim.status().TreeSize, make(chan error, 1)
+		running.Go(func() {
+			var err error
+			for i := round * each; i < (round+1)*each && err == nil; i++ {
+				err = w.Write(ctx, client.BatchOp{Op: client.OpPut, Key: fmt.Sprint("k", i%7), Value: fmt.Append(nil, i)})
+			}
+			flushed <- cmp.Or(err, w.Flush(ctx))
+		})
+		for victim.status().TreeSize == before && len(flushed) == 0 { // until the first group is applied, and not the last
+		}
+		victim.kill()
+		if err := <-flushed; err != nil {
+			t.Fatal(err)
+		}
+		victim.start()
+		c.awaitReady(c.nodes...)
+		c.awaitAgreement(c.nodes...)
+	}
+	if _, err := api.Put(ctx, "last", nil, client.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	running.Wait()
+
+	puts := 0
+	for seq, e := range seen {
+		if e.Seq != uint64(seq) {
+			t.Fatalf("the watcher sees entry %d in place of %d", e.Seq, seq)
+		}
+		if e.Op == client.OpPut && e.Key != "last" {
+			if string(e.Value) != fmt.Sprint(puts) || receipts[puts] != e.Seq {
+				t.Fatalf("entry %d has write %s, where write %d is due", seq, e.Value, puts)
+			}
+			puts++
+		}
+	}
+	if puts != 4*each {
+		t.Errorf("%d of %d writes are in the ledger", puts, 4*each)
+	}
+}
+
+// TestWatchIsResumed: a watcher loses its connection 50 times, on its way from cold segments over local ones and memory to what is
+// written meanwhile, and sees each entry once.
+func TestWatchIsResumed(t *testing.T) {
+	s := start(t, options{env: onFolder(t)})
+	s.fill("cold")
+	s.evict()
+	s.fill("local")
+	last, next := "", uint64(0)
+	const each = 8
+	for range 50 {
+		conn := s.dial()
+		fmt.Fprintf(conn, "GET /v1/watch?from=0 HTTP/1.0\r\nLast-Event-ID: %s\r\n\r\n", last)
+		lines, end := bufio.NewScanner(conn), next+each
+		lines.Buffer(nil, 1<<20)
+		lines.Scan() // the watch has begun
+		for size := s.status().TreeSize; size < end+1; size++ {
+			s.put("live", "v")
+		}
+		for next < end && lines.Scan() {
+			if id, ok := strings.CutPrefix(lines.Text(), "id: "); ok {
+				if last = id; id != fmt.Sprint(next) {
+					t.Fatalf("entry %s comes in place of %d", id, next)
+				}
+				next++
+			}
+		}
+		if conn.Close(); next < end {
+			t.Fatalf("the watch ends before entry %d: %v", next, lines.Err())
+		}
+	}
+	if got := s.cli(0, "entries", "--prefix", "live", "--op", "put", "--from-time", "2020-01-01", "--limit", "2"); strings.Count(got, "live") != 2 {
+		t.Errorf("a filtered list: %s", got)
+	}
+
+	conn := s.dial()
+	defer conn.Close()
+	fmt.Fprint(conn, "GET /v1/watch HTTP/1.0\r\n\r\n")
+	answer := bufio.NewReader(conn)
+	answer.Peek(1)
+	s.stop()
+	if rest, _ := io.ReadAll(answer); !bytes.Contains(rest, []byte("event: end")) || strings.Contains(s.log.String(), "cut off") {
+		t.Errorf("a node that stops tells its watcher: %s", rest)
+	}
+}
