@@ -1,6 +1,10 @@
 package ledger
 
-import "github.com/scribe-ledger/scribe/sstable"
+import (
+	"cmp"
+
+	"github.com/scribe-ledger/scribe/sstable"
+)
 
 // Entries walks the ledger in seq order from a seq up to its end at the time of the call, the ledger's own records of
 // segments included.
@@ -43,7 +47,9 @@ func (it *entriesIterator) Next() bool {
 		}
 		if t := it.view.tableOf(it.next); t != nil {
 			it.inside = t
-			it.from = t.BySeq(sstable.ScanOptions{From: it.next, KeysOnly: it.keysOnly, Leaves: true})
+			// The walk jumps from block to block. Those of a large file would fill the cache, and be gone before they are met again.
+			large := !t.cold() && int64(t.Info().Bytes) > cmp.Or(it.ledger.opts.BlockCacheBytes, sstable.DefaultCacheBytes)/8
+			it.from = t.BySeq(sstable.ScanOptions{From: it.next, KeysOnly: it.keysOnly, Leaves: true, Reuse: large})
 			continue
 		}
 		it.from = nil

@@ -85,6 +85,7 @@ type ScanIter struct {
 	ahead readAhead
 	i     int // entry in b
 	tile  leafReader
+	seqs  ordinalReader // with opts.Reuse
 	keys  keyArena
 	own   dataBlock // the current block, with opts.Reuse
 	entry Entry
@@ -116,7 +117,7 @@ func (it *ScanIter) load() error {
 	ordinal, fill := it.next, !it.opts.NoFill
 	if it.bySeq {
 		var err error
-		if ordinal, err = it.t.ordinal(it.t.props.FirstSeq+it.next, fill); err != nil {
+		if ordinal, err = it.ordinal(fill); err != nil {
 			return err
 		}
 	}
@@ -136,10 +137,35 @@ func (it *ScanIter) load() error {
 	}
 	if it.opts.Leaves {
 		var err error
-		it.entry.Leaf, err = it.tile.read(it.t, ordinal, fill)
+		it.entry.Leaf, err = it.leaf(ordinal, fill)
 		return err
 	}
 	return nil
+}
+
+// ordinal returns that of the next seq.
+func (it *ScanIter) ordinal(fill bool) (_ uint64, err error) {
+	seq, r := it.t.props.FirstSeq+it.next, &it.seqs
+	if !it.opts.Reuse {
+		return it.t.ordinal(seq, fill)
+	}
+	if at := it.next / seqTileWidth; r.tile == nil || at != r.at {
+		if r.tile, err = it.t.readTile(it.t.seqs, at, r.tile); err != nil {
+			return 0, err
+		}
+		r.at = at
+	}
+	return r.read(it.t, seq)
+}
+
+func (it *ScanIter) leaf(ordinal uint64, fill bool) (leaf merkle.Hash, err error) {
+	if r, at := &it.tile, ordinal/merkle.TileWidth; it.bySeq && it.opts.Reuse && (r.tile == nil || at != r.at) {
+		if r.tile, err = it.t.readTile(it.t.leaves, at, r.tile); err != nil {
+			return leaf, err
+		}
+		r.at = at
+	}
+	return it.tile.read(it.t, ordinal, fill)
 }
 
 // move makes the block that holds an ordinal the current one.
