@@ -150,7 +150,9 @@ func (s *scribe) pacedPuts(rate int) (reached float64, took []time.Duration) {
 	return reached, took
 }
 
-// compareTurns has writers take turns without and with others beside them, and reports the medians of five turns.
+const turns = 5
+
+// compareTurns has writers take turns without and with others beside them, and reports the medians.
 func compareTurns(b *testing.B, s *scribe, rate int, others func() (end func())) {
 	figures := make(map[string][]float64)
 	turn := func(name string) {
@@ -159,7 +161,7 @@ func compareTurns(b *testing.B, s *scribe, rate int, others func() (end func()))
 			figures[unit+name] = append(figures[unit+name], v)
 		}
 	}
-	for range 5 {
+	for range turns {
 		turn("-alone")
 		end := others()
 		turn("-beside")

@@ -43,10 +43,9 @@ func (r *rudeness) send(s *scribe) {
 }
 
 // BenchmarkRudeClients is what 500 slow connections, and each other rudeness once a second, cost 1,000 writes a second and the node's memory.
+// That is held against a second node, which gets the same writes and nothing else.
 func BenchmarkRudeClients(b *testing.B) {
 	s := start(b, options{env: []string{"SCRIBE_HTTP_BODY_TIMEOUT=3s"}})
-	s.pacedPuts(1000)
-	before := s.rss("VmRSS")
 	compareTurns(b, s, 1000, func() func() {
 		var rude sync.WaitGroup
 		for range 500 {
@@ -63,5 +62,7 @@ func BenchmarkRudeClients(b *testing.B) {
 		}
 		return rude.Wait
 	})
-	b.ReportMetric(float64(s.rss("VmHWM")-before)/(1<<20), "MiB-more")
+	calm := start(b, options{})
+	calm.pacedPuts(2 * turns * 1000)
+	b.ReportMetric(float64(s.rss("VmHWM")-calm.rss("VmHWM"))/(1<<20), "MiB-more")
 }

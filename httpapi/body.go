@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -12,8 +13,6 @@ const (
 	// bodyPiece is what must arrive within Options.BodyTimeout. The first byte of a put must do so within
 	// Options.HeaderTimeout: a small body mostly comes with the headers, and then needs no deadline of its own.
 	bodyPiece = 64 << 10
-	// firstPiece is the space made for a body that does not say its length.
-	firstPiece = 4 << 10
 )
 
 // readBody reads the whole body into memory of its own, which the caller may keep. The budget is charged before the
@@ -81,37 +80,46 @@ func (c *call) readSized(n int) ([]byte, error) {
 	return buf, nil
 }
 
-// readUnsized reads a chunked body in space that doubles. The old and the new space are both charged while the bytes
-// are moved over.
+// readUnsized reads a chunked body into pieces that all requests share, so that one which is refused leaves no garbage. The pieces and the
+// whole are both charged while the bytes are moved over.
 func (c *call) readUnsized(most int, tooLarge func() *problem) ([]byte, error) {
-	var buf []byte
-	pieceEnd := 0
+	var pieces [][]byte
+	size, pieceEnd := 0, 0
+	defer func() {
+		for _, p := range pieces {
+			c.api.pieces.Put((*[readPiece]byte)(p[:readPiece]))
+		}
+	}()
 	if c.route.brief {
 		pieceEnd = 1 // until then the deadline of the headers holds
 	}
+	before := c.held
 	for {
-		if len(buf) == cap(buf) {
-			grown := min(max(2*cap(buf), firstPiece), most+1)
-			if err := c.hold(int64(grown)); err != nil {
+		if size == len(pieces)*readPiece {
+			if err := c.hold(readPiece); err != nil {
 				return nil, err
 			}
-			old := int64(cap(buf))
-			buf = append(make([]byte, 0, grown), buf...)
-			c.unhold(old)
+			p, _ := c.api.pieces.Get().(*[readPiece]byte) // the pool's New makes nothing else
+			pieces = append(pieces, p[:0])
 		}
-		if len(buf) >= pieceEnd {
+		if size >= pieceEnd {
 			c.extendRead()
-			pieceEnd = len(buf) + bodyPiece
+			pieceEnd = size + bodyPiece
 		}
-		n, err := c.r.Body.Read(buf[len(buf):cap(buf)])
-		buf = buf[:len(buf)+n]
+		last := &pieces[len(pieces)-1]
+		n, err := c.r.Body.Read((*last)[len(*last):readPiece])
+		*last, size = (*last)[:len(*last)+n], size+n
 		c.took(n)
 		switch {
-		case len(buf) > most:
+		case size > most:
 			return nil, tooLarge()
 		case err == io.EOF:
 			c.endRead()
-			return buf, nil
+			if err := c.hold(int64(size)); err != nil {
+				return nil, err
+			}
+			defer c.unhold(max(0, c.held-before-int64(size)))
+			return slices.Concat(pieces...), nil
 		case err != nil:
 			return nil, bodyError(err)
 		}

@@ -98,7 +98,7 @@ func TestEmptyValueReadsBack(t *testing.T) {
 
 func TestChunkedPut(t *testing.T) {
 	r := newRig(t, nil)
-	for _, size := range []int{0, 1, firstPiece - 1, firstPiece, firstPiece + 1, 100_000} {
+	for _, size := range []int{0, 1, readPiece - 1, readPiece, readPiece + 1, 100_000} {
 		value := strings.Repeat("x", size)
 		body := ""
 		if size > 0 {
