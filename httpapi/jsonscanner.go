@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strconv"
 	"unicode/utf16"
@@ -13,10 +14,11 @@ import (
 type jsonScanner struct {
 	b   []byte
 	pos int
+	of  string // what b is, for messages; empty for the body
 }
 
 func (s *jsonScanner) errorf(format string, args ...any) error {
-	return badRequest(fmt.Sprintf(format, args...) + fmt.Sprintf(" (at byte %d of the body)", s.pos))
+	return badRequest(fmt.Sprintf(format, args...) + fmt.Sprintf(" (at byte %d of the %s)", s.pos, cmp.Or(s.of, "body")))
 }
 
 func (s *jsonScanner) unknown(name []byte) error {

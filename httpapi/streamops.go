@@ -47,7 +47,7 @@ func (l *lineCutter) whole(b []byte, last bool) (n, ops int, err error) {
 func (*lineCutter) decode(ops []streamOp, b []byte) []streamOp {
 	var s jsonScanner
 	for line := range bytes.Lines(b) {
-		if s = (jsonScanner{b: bytes.TrimPrefix(line, []byte("\ufeff"))}); s.atEnd() {
+		if s = (jsonScanner{b: bytes.TrimPrefix(line, []byte("\ufeff")), of: "line"}); s.atEnd() {
 			continue
 		}
 		ops = append(ops, streamOp{})
