@@ -187,6 +187,8 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.scan(w, q)
 	case path == "/v1/entries":
 		f.page(w, f.all[min(number(q, "from"), uint64(len(f.all))):], q, "keys_only")
+	case path == streamPath:
+		f.stream(w, r)
 	case path == "/v1/batch":
 		f.batch(w, r)
 	case path == "/v1/admin/seal":

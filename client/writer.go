@@ -20,6 +20,9 @@ const (
 	writerBytes = 4 << 20
 )
 
+// MaxWriterValueBytes is the largest value of a Writer: in base64, and with its key, it fits the 64 MiB of a stream's operation.
+const MaxWriterValueBytes = 47 << 20
+
 const streamPath = "/v1/stream"
 
 // Written is what became of one operation of a Writer.
@@ -32,7 +35,8 @@ type Written struct {
 // Writer writes many operations with few requests. Each is durable, and succeeds or fails, by itself; they take effect in their order.
 //
 // Every operation has an idempotency key, so what a lost connection or leader leaves open is sent again and applied once, as long as
-// the ledger remembers the keys: those of its last 100,000 such writes. A Writer is for one goroutine.
+// the ledger remembers the keys: those of its last 100,000 such writes. A Writer is for one goroutine. Its receipts are not
+// proven, whatever Options.Verifiers says.
 type Writer struct {
 	c    *Client
 	each func(Written) error
@@ -44,6 +48,7 @@ type Writer struct {
 	// guarded has the keys of those that may be refused. A refusal is not remembered, so the retry of one must not meet a later
 	// operation on its key.
 	guarded map[string]bool
+	unknown bool // some of them may have been applied by a Flush that has failed
 }
 
 // NewWriter returns a Writer that calls each with the outcome of every operation, in their order, from Write and Flush. These return the
@@ -59,6 +64,9 @@ func (c *Client) NewWriter(each func(Written) error) *Writer {
 // Write adds an operation, which is durable after the next Flush at the latest. It may flush those before; after an error of that the
 // operation is not added. The caller keeps the value.
 func (w *Writer) Write(ctx context.Context, op BatchOp) error {
+	if len(op.Value) > MaxWriterValueBytes { // it would end every stream, and so hold up all that follows
+		return fmt.Errorf("client: a Writer takes values of up to %d MiB, and that of %q has %d bytes", MaxWriterValueBytes>>20, op.Key, len(op.Value))
+	}
 	if len(w.keys) == writerOps || w.body.Len()+len(op.Value) > writerBytes || w.guarded[op.Key] {
 		if err := w.Flush(ctx); err != nil {
 			return err
@@ -85,21 +93,22 @@ func (w *Writer) Flush(ctx context.Context) error {
 		return nil
 	}
 	var outcomes []Written
-	begun := false
 	_, err := w.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: w.body.Bytes(), change: true,
 		header: map[string]string{"Content-Type": mediaNDJSON},
 		check: func(a *answer) (err error) {
-			begun = true
+			w.unknown = true
 			outcomes, err = w.outcomes(a)
 			return err
 		}})
 	if err != nil {
-		if begun && !errors.As(err, new(*OutcomeUnknownError)) {
+		if errors.As(err, new(*OutcomeUnknownError)) {
+			w.unknown = true
+		} else if w.unknown {
 			err = &OutcomeUnknownError{Err: err}
 		}
 		return err
 	}
-	w.sent += uint64(len(w.keys))
+	w.sent, w.unknown = w.sent+uint64(len(w.keys)), false
 	w.body, w.keys = bytes.Buffer{}, w.keys[:0] // net/http may still read the old body
 	clear(w.guarded)
 	for _, o := range outcomes {

@@ -1,0 +1,46 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// Many writes share a request, and each has an outcome of its own.
+func ExampleWriter() {
+	url, _ := client.ServeLedger()
+	c, err := client.New([]string{url}, client.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	w := c.NewWriter(func(o client.Written) error {
+		switch {
+		case client.IsCode(o.Err, client.CodeKeyNotFound):
+			fmt.Println(o.Key, "was not there")
+		case o.Err != nil:
+			return o.Err
+		default:
+			fmt.Println(o.Key, "is entry", o.Receipt.Seq)
+		}
+		return nil
+	})
+	ctx := context.Background()
+	for _, op := range []client.BatchOp{
+		{Op: client.OpPut, Key: "orders/1", Value: []byte("a book")},
+		{Op: client.OpDelete, Key: "carts/1"},
+		{Op: client.OpPut, Key: "orders/2", Value: []byte("a pen")},
+	} {
+		if err := w.Write(ctx, op); err != nil {
+			log.Fatal(err)
+		}
+	}
+	if err := w.Flush(ctx); err != nil {
+		log.Fatal(err)
+	}
+	// Output:
+	// orders/1 is entry 2
+	// carts/1 was not there
+	// orders/2 is entry 3
+}

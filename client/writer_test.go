@@ -1,0 +1,121 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// stream answers /v1/stream. Like the ledger, it remembers receipts and no refusals.
+func (f *fake) stream(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	for line := range bytes.Lines(body) {
+		var op wireOp
+		if err := json.Unmarshal(line, &op); err != nil {
+			f.t.Error(err)
+		}
+		key, _, _ := joinBytes(op.Key, op.KeyB64)
+		value, _, _ := joinBytes(op.Value, op.ValueB64)
+		if f.receipts[op.Idempotency] == nil {
+			if op.Op == OpDelete && f.newest(key) == nil {
+				fmt.Fprintln(w, `{"status":404,"code":"key_not_found"}`)
+				continue
+			}
+			e := f.append(op.Op, key, value, op.ContentType)
+			e.HasValue = false
+			f.receipts[op.Idempotency], _ = e.MarshalJSON()
+		}
+		fmt.Fprintf(w, "%s\n", f.receipts[op.Idempotency])
+	}
+}
+
+// spoiling returns a client whose requests are all applied; spoil sends the answer to the nth.
+func spoiling(t *testing.T, rounds int, spoil func(n int32, w http.ResponseWriter, answer []byte)) (*fake, *Client) {
+	f, _ := newFake(t)
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		answer := httptest.NewRecorder()
+		f.ServeHTTP(answer, r)
+		spoil(requests.Add(1), w, answer.Body.Bytes())
+	}))
+	t.Cleanup(server.Close)
+	c, err := New([]string{server.URL}, Options{Rounds: rounds, Sleep: func(context.Context, time.Duration) error { return nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.CloseIdleConnections)
+	return f, c
+}
+
+func TestWriterRepeatsWithoutDoubling(t *testing.T) {
+	f, c := spoiling(t, 4, func(n int32, w http.ResponseWriter, answer []byte) {
+		w.Write([][]byte{answer, answer[:len(answer)/2], nil, []byte(`{"status":503,"code":"not_ready","resume":0}`)}[n%4])
+	})
+	var got, want []string
+	w := c.NewWriter(func(o Written) error {
+		got = append(got, fmt.Sprint(o.Key, " ", o.Receipt.Seq, IsCode(o.Err, CodeKeyNotFound)))
+		return nil
+	})
+	// A retry of the refused delete must not meet the put behind it.
+	err := w.Write(t.Context(), BatchOp{Op: OpDelete, Key: "0"})
+	want = append(want, "0 0 true")
+	for i := range writerOps + 1 {
+		err = errors.Join(err, w.Write(t.Context(), BatchOp{Op: OpPut, Key: strconv.Itoa(i)}))
+		want = append(want, fmt.Sprint(i, i, false))
+	}
+	if len(got) != len(want)-1 {
+		t.Errorf("%d outcomes before Flush", len(got))
+	}
+	if err = errors.Join(err, w.Flush(t.Context())); err != nil || !slices.Equal(got, want) || len(f.all) != writerOps+1 {
+		t.Errorf("%d outcomes, %d entries: %v", len(got), len(f.all), err)
+	}
+}
+
+func TestWriterOutcomeStaysUnknown(t *testing.T) {
+	f, c := spoiling(t, 1, func(n int32, w http.ResponseWriter, answer []byte) {
+		w.WriteHeader([]int{502, 401, 200, 401}[n-1])
+		w.Write(answer)
+	})
+	w := c.NewWriter(nil)
+	for i, want := range []struct{ write, fails, unknown bool }{{true, true, true}, {false, true, true}, {}, {true, true, false}} {
+		if want.write {
+			if err := w.Write(t.Context(), BatchOp{Op: OpPut, Key: "a"}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := w.Flush(t.Context()); (err != nil) != want.fails || errors.As(err, new(*OutcomeUnknownError)) != want.unknown {
+			t.Errorf("flush %d: %v", i, err)
+		}
+	}
+	if len(f.all) != 2 {
+		t.Errorf("%d entries of 2 writes", len(f.all))
+	}
+}
+
+func TestWriterGoesOnAfterRefusals(t *testing.T) {
+	f, c := newFake(t)
+	w, ctx := c.NewWriter(nil), t.Context()
+	if err := w.Write(ctx, BatchOp{Op: OpPut, Key: "a", Value: make([]byte, MaxWriterValueBytes+1)}); err == nil {
+		t.Error("a value that no stream takes is added")
+	}
+	if err := errors.Join(w.Write(ctx, BatchOp{Op: OpDelete, Key: "a"}), w.Flush(ctx)); !IsCode(err, CodeKeyNotFound) {
+		t.Errorf("a refused delete: %v", err)
+	}
+	large := make([]byte, writerBytes+1)
+	if err := w.Write(ctx, BatchOp{Op: OpPut, Key: "\xff", Value: large}); err != nil || w.body.Len() > 2*len(large) {
+		t.Fatalf("a body of %d bytes: %v", w.body.Len(), err)
+	}
+	if err := w.Flush(ctx); err != nil || len(f.all) != 1 || f.all[0].Key != "\xff" || !bytes.Equal(f.all[0].Value, large) {
+		t.Errorf("%d entries: %v", len(f.all), err)
+	}
+}
