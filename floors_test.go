@@ -19,6 +19,7 @@ var floors = map[string]struct {
 	may   []string
 }{
 	"buildinfo": {0, nil},
+	"dataset":   {0, nil},
 	"merkle":    {0, nil},
 	"metricset": {0, nil},
 	"quota":     {0, nil},
@@ -68,10 +69,11 @@ var floors = map[string]struct {
 	"audit":              {7, []string{"access", "archive", "command", "identity", "manifest", "merkle", "objstore", "segfile", "sign", "sstable", "tlog", "vfs"}},
 	"fsck":               {7, []string{"access", "command", "founding", "idempotency", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs"}},
 	"readonly":           {7, []string{"access", "ledger", "archive", "objstore", "sign", "tier", "tlog", "merkle", "vfs", "metricset", "member"}},
-	"cmd/scribe-node":    {8, []string{"access", "tier", "archive", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},
-	"cmd/scribe":         {8, []string{"access", "command", "archive", "audit", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "idempotency", "identity", "ledger", "manifest", "merkle", "raft", "readonly", "recovery", "segfile", "sign", "sstable", "objstore", "objstore/open", "tlog", "vfs", "wal", "witness"}},
-	"cmd/scribe-demo":    {8, []string{"client"}},
-	"cmd/scribe-cluster": {8, []string{"certs", "client", "config", "keyfile", "sign", "vfs"}},
+	"bulk":               {8, []string{"access", "client", "dataset", "tlog"}},
+	"cmd/scribe-node":    {9, []string{"access", "tier", "archive", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},
+	"cmd/scribe":         {9, []string{"access", "bulk", "dataset", "command", "archive", "audit", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "idempotency", "identity", "ledger", "manifest", "merkle", "raft", "readonly", "recovery", "segfile", "sign", "sstable", "objstore", "objstore/open", "tlog", "vfs", "wal", "witness"}},
+	"cmd/scribe-demo":    {9, []string{"client"}},
+	"cmd/scribe-cluster": {9, []string{"certs", "client", "config", "keyfile", "sign", "vfs"}},
 }
 
 // testKits help the tests of other packages: any test, and any unbound package, may import them; nothing else may.

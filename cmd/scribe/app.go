@@ -122,7 +122,7 @@ what does not hold.`,
 	flags.BoolVar(&a.json, "json", false, "print JSON, one object a line")
 	root.AddCommand(a.put(), a.get(), a.del(), a.history(), a.scan(), a.entries(), a.watch(), a.verify(), a.checkpoint(),
 		a.status(), a.members(), a.join(), a.leave(), a.promote(), a.transfer(),
-		a.seal(), a.compact(), a.tier(), a.scrub(), a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.certs(),
+		a.importFiles(), a.export(), a.seal(), a.compact(), a.tier(), a.scrub(), a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.certs(),
 		a.key(), a.signing(), a.login(), a.logout())
 	return root
 }

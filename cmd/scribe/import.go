@@ -1,0 +1,150 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/schollz/progressbar/v3"
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/bulk"
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/dataset"
+)
+
+func (a *app) importFiles() *cobra.Command {
+	var o bulk.ImportOptions
+	cmd := &cobra.Command{
+		Use:   "import FILE...",
+		Short: "Bring in CSV, TSV, NDJSON, JSON or folders",
+		Long: `Import reads files, folders, or - for standard input. With --key each row becomes a JSON value. Without it a file
+holds keys and values, as export and range --json print them. Each file of a folder becomes a value, with its path as the key.
+
+All input is checked before the first write, and only what the ledger lacks is written. So the same command goes on
+after an interruption, and doubles nothing.`,
+		Example: `  printf 'id,item\n1,book\n2,pen\n' | scribe import - --key 'orders/{id}'
+  scribe export orders/ | scribe import - --prefix copy/ --dry-run`,
+		Args: cobra.MinimumNArgs(1),
+	}
+	f := cmd.Flags()
+	f.Func("key", "`TEMPLATE` of the keys: {id} is a column or field, {#} the row's number, {#file} the file's name", func(text string) (err error) {
+		o.File.Key, err = dataset.ParseTemplate(text)
+		return err
+	})
+	f.StringVar(&o.Prefix, "prefix", "", "put this before every key")
+	f.StringVar((*string)(&o.Duplicates), "duplicates", "", "`WHICH` of several records with one key counts: first or last (default: stop)")
+	f.BoolVar(&o.KeepExisting, "keep-existing", false, "leave keys alone that have another value")
+	f.BoolVar(&o.DryRun, "dry-run", false, "check and count, and write nothing")
+	f.Func("encoding", "`NAME` of the encoding, such as windows-1252 (default: by the byte-order mark, else UTF-8)", func(name string) error {
+		o.File.Encoding = name
+		_, err := dataset.EncodingNamed(name)
+		return err
+	})
+	formatFlags(cmd, &o.File.Format, &o.File.Separator)
+	f.IntVar(&o.File.HeaderLine, "header-line", 0, "the `LINE` of a table's header (default: the first with the columns of --key)")
+	f.IntVar(&o.File.LastLine, "last-line", 0, "leave out a table's rows below this `LINE`")
+	f.StringSliceVar(&o.File.Columns, "columns", nil, "`NAMES` for a table without a header, or in place of those on --header-line")
+	f.BoolVar(&o.File.Pad, "pad", false, "fill short rows with empty cells")
+	f.BoolVar(&o.File.NoQuotes, "no-quotes", false, "take quotes in a table as plain text")
+	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
+		switch {
+		case o.Duplicates != "" && o.Duplicates != bulk.First && o.Duplicates != bulk.Last:
+			return &usageError{fmt.Sprintf("--duplicates is first or last, not %q", o.Duplicates)}
+		case o.File.HeaderLine < 0 || o.File.LastLine < 0:
+			return &usageError{"lines count from 1"}
+		}
+		o.Stdin = a.stdin
+		end := a.observe(&o.Observer)
+		result, err := bulk.Import(ctx, c, args, o)
+		if end(); err != nil {
+			return err
+		}
+		return a.reportImport(result, o.DryRun)
+	})
+}
+
+func (a *app) reportImport(r bulk.Result, dry bool) error {
+	if a.json {
+		return json.NewEncoder(a.stdout).Encode(struct {
+			bulk.Result
+			DryRun bool `json:"dry_run"`
+		}{r, dry})
+	}
+	p := printer{w: a.stdout}
+	p.printf("%s: %d added, %d updated, %d unchanged", count(int(r.Records), "record", "records"), r.Added, r.Updated, r.Unchanged)
+	if r.Deleted > 0 {
+		p.printf(", %d deleted", r.Deleted)
+	}
+	if r.Kept > 0 {
+		p.printf(", %d kept with another value", r.Kept)
+	}
+	if r.Duplicates > 0 {
+		p.printf(", %s left out", count(int(r.Duplicates), "duplicate", "duplicates"))
+	}
+	if dry {
+		p.printf(" (dry run: nothing was written)")
+	}
+	p.printf("\n")
+	return p.err
+}
+
+// formatFlags adds the flags that import and export share.
+func formatFlags(cmd *cobra.Command, format *dataset.Format, separator *byte) {
+	set := func(name string) error {
+		named := dataset.FormatNamed(name)
+		if named == "" || *format != "" && *format != named {
+			return errors.New("the format is one of csv, tsv, ndjson and json")
+		}
+		*format = named
+		return nil
+	}
+	cmd.Flags().Func("format", "`FORMAT` of the file: csv, tsv, ndjson, or json for an array (default: by its name)", set)
+	for _, name := range []string{"csv", "tsv"} {
+		cmd.Flags().BoolFunc(name, "short for --format "+name, func(text string) error {
+			if on, err := strconv.ParseBool(text); !on {
+				return err
+			}
+			return set(name)
+		})
+	}
+	cmd.Flags().Func("separator", "the `CHARACTER` between a table's cells, or tab", func(text string) error {
+		if text == `\t` || strings.EqualFold(text, "tab") {
+			text = "\t"
+		}
+		if len(text) != 1 || text[0] > unicode.MaxASCII || strings.ContainsAny(text, "\"\r\n") {
+			return errors.New("a separator is one ASCII character, and no quote or line break")
+		}
+		*separator = text[0]
+		return nil
+	})
+}
+
+// observe sends notes to standard error, with a bar for each stage on a terminal. It returns what takes the last bar away.
+func (a *app) observe(o *bulk.Observer) (end func()) {
+	var move func(done, total int64)
+	current, finish := "", func() {}
+	end = func() {
+		finish()
+		current, finish = "", func() {}
+	}
+	o.Note = func(text string) {
+		end()
+		fmt.Fprintf(a.stderr, "scribe: %s\n", printable(text))
+	}
+	o.Progress = func(stage string, done, total int64) {
+		if stage != current {
+			end()
+			current = stage
+			move, finish = a.progressWith(stage, progressbar.OptionShowCount(), progressbar.OptionSetSpinnerChangeInterval(0))
+		}
+		if move != nil {
+			move(done, total)
+		}
+	}
+	return end
+}

@@ -1,0 +1,105 @@
+package dataset
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/ianaindex"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
+)
+
+// headBytes is how much of a file is searched for its header.
+const headBytes = 1 << 20
+
+const byteOrderMark = "\ufeff"
+
+func peek(in *bufio.Reader) ([]byte, error) {
+	head, err := in.Peek(headBytes)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return head, err
+}
+
+// EncodingNamed finds an encoding by its name on the web or at IANA, or by the number of its code page.
+func EncodingNamed(name string) (encoding.Encoding, error) {
+	page := strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(name), "cp"), "windows-")
+	alias := map[string]string{"932": "shift_jis", "936": "gbk", "950": "big5", "65001": "utf-8"}[page]
+	for _, label := range []string{name, "windows-" + page, alias} {
+		if e, err := htmlindex.Get(label); err == nil && e != encoding.Replacement {
+			return e, nil
+		}
+		if e, err := ianaindex.IANA.Encoding(label); err == nil && e != nil {
+			return e, nil
+		}
+	}
+	return nil, fmt.Errorf("the encoding %q is unknown; known ones include windows-1252, cp850, macintosh, shift_jis and utf-16le", name)
+}
+
+// decode sets r.in, and leaves in r.Encoding what is converted from: nothing for UTF-8.
+func (r *reader) decode(in io.Reader) error {
+	r.in = bufio.NewReaderSize(in, headBytes)
+	head, err := peek(r.in)
+	if err != nil {
+		return err
+	}
+	begins := func(mark string) bool { return bytes.HasPrefix(head, []byte(mark)) }
+	e := unicode.UTF8
+	switch {
+	case begins("PK\x03\x04"), begins("\xd0\xcf\x11\xe0"):
+		return errors.New("it is a workbook or an archive, not text; save it as CSV, or unpack it")
+	case begins("\x1f\x8b"), begins("\x28\xb5\x2f\xfd"):
+		return errors.New("it is compressed; unpack it, or pipe it into scribe import -")
+	case begins(byteOrderMark):
+		_, _ = r.in.Discard(len(byteOrderMark)) // it is buffered
+	case begins("\xff\xfe\x00\x00"), begins("\x00\x00\xfe\xff"):
+		r.Encoding, e = "UTF-32", utf32.UTF32(utf32.BigEndian, utf32.ExpectBOM)
+	case begins("\xff\xfe"), begins("\xfe\xff"):
+		r.Encoding, e = "UTF-16", unicode.UTF16(unicode.BigEndian, unicode.ExpectBOM)
+	case r.Encoding != "":
+		if e, err = EncodingNamed(r.Encoding); err != nil {
+			return err
+		}
+		lines := head[:bytes.LastIndexAny(head, "\r\n")+1]
+		if e != unicode.UTF8 && utf8.Valid(lines) && utf8.RuneCount(lines) < len(lines) {
+			return fmt.Errorf("it reads as UTF-8, whose letters %s would garble; leave --encoding out", r.Encoding)
+		}
+	case len(head) >= 4 && head[1] == 0 && head[3] == 0:
+		return errors.New("it looks like UTF-16 without a byte-order mark; if it is, give --encoding utf-16le")
+	case len(head) >= 4 && head[0] == 0 && head[2] == 0:
+		return errors.New("it looks like UTF-16 without a byte-order mark; if it is, give --encoding utf-16be")
+	}
+	if e == unicode.UTF8 {
+		r.Encoding = ""
+	} else {
+		r.in = bufio.NewReaderSize(e.NewDecoder().Reader(r.in), headBytes)
+	}
+	return nil
+}
+
+// checkText refuses text that was not in the file's encoding. A decoder puts U+FFFD in the place of such bytes.
+func (r *reader) checkText(text []byte) error {
+	if r.Encoding == "" && utf8.Valid(text) {
+		return nil
+	}
+	at := bytes.IndexRune(text, utf8.RuneError)
+	if at < 0 {
+		return nil
+	}
+	near := text[bytes.LastIndexAny(text[:at], "\",;\t\r\n")+1:]
+	if end := bytes.IndexAny(near, "\",;\t\r\n"); end >= 0 {
+		near = near[:end]
+	}
+	if r.Encoding == "" {
+		return fmt.Errorf("%s is not UTF-8; name the file's encoding, such as --encoding windows-1252", excerpt(string(near)))
+	}
+	return fmt.Errorf("%s has a character that is damaged, or not %s", excerpt(string(near)), r.Encoding)
+}

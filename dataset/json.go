@@ -1,0 +1,120 @@
+package dataset
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+)
+
+// objectScanner cuts JSON into its outermost objects. Unlike json.Decoder it knows their lines, and bounds them.
+type objectScanner struct {
+	lineReader
+	text    []byte
+	compact bytes.Buffer
+}
+
+// readJSON reads objects, and arrays of them, one after another. That covers NDJSON, and what jq prints.
+func (r *reader) readJSON() error {
+	s := &objectScanner{lineReader: lineReader{in: r.in}}
+	inArray, before := false, byte(0) // before is the last token; '{' stands for a whole object
+	for {
+		c, err := s.readByte()
+		line := s.ended + 1
+		switch {
+		case errors.Is(err, io.EOF) && inArray:
+			return fmt.Errorf("line %d: the file ends within its array", line)
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case c == ' ' || c == '\t' || c == '\r' || c == '\n':
+			continue
+		case c == '{' && inArray && before == '{':
+			return fmt.Errorf("line %d: a comma is missing between two objects", line)
+		case c == '{':
+			object, err := s.object(inArray)
+			if err != nil {
+				return fmt.Errorf("line %d: %w", line, err)
+			}
+			if err := r.object(object, line); err != nil {
+				return err
+			}
+		case c == ']' && before == ',':
+			return fmt.Errorf("line %d: JSON allows no comma before ]", line)
+		case c == '[' && !inArray, c == ']' && inArray:
+			inArray = !inArray
+		case c != ',' || !inArray || before != '{':
+			rest, _, _ := r.in.ReadLine() // for the message only
+			return fmt.Errorf("line %d: %s stands where a JSON object should", line, excerpt(string(append([]byte{c}, rest...))))
+		}
+		before = c
+	}
+}
+
+// object reads the object whose brace was just read. A line of NDJSON stays as it is; any other loses the space between its tokens.
+func (s *objectScanner) object(inArray bool) ([]byte, error) {
+	s.text = append(s.text[:0], '{')
+	began := s.ended
+	for depth, quoted, escaped := 1, false, false; depth > 0; {
+		c, err := s.readByte()
+		if errors.Is(err, io.EOF) {
+			break // Compact says what is wrong
+		}
+		switch s.text = append(s.text, c); {
+		case err != nil:
+			return nil, err
+		case len(s.text) > MaxRecordBytes:
+			return nil, fmt.Errorf("the object has more than %d MiB; is a brace or a quote not closed?", MaxRecordBytes>>20)
+		case escaped:
+			escaped = false
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+			escaped = c == '\\'
+		case c == '{':
+			depth++
+		case c == '}':
+			depth--
+		}
+	}
+	s.compact.Reset()
+	if err := json.Compact(&s.compact, s.text); err != nil {
+		return nil, fmt.Errorf("%s is not JSON: %w", excerpt(string(s.text)), err)
+	}
+	if inArray || s.ended > began {
+		return s.compact.Bytes(), nil
+	}
+	return s.text, nil
+}
+
+// appendField appends a field with a string to an open object.
+func appendField(b []byte, name, text string) []byte {
+	if b[len(b)-1] != '{' {
+		b = append(b, ',')
+	}
+	return appendString(append(appendString(b, name), ':'), text)
+}
+
+// appendString appends a JSON string. Its escapes must never change, or a repeated import would find other values than it has written.
+func appendString(b []byte, text string) []byte {
+	b = append(b, '"')
+	for _, c := range []byte(text) {
+		switch {
+		case c == '"' || c == '\\':
+			b = append(b, '\\', c)
+		case c >= ' ':
+			b = append(b, c)
+		case c == '\n':
+			b = append(b, `\n`...)
+		case c == '\r':
+			b = append(b, `\r`...)
+		case c == '\t':
+			b = append(b, `\t`...)
+		default:
+			b = fmt.Appendf(b, `\u%04x`, c)
+		}
+	}
+	return append(b, '"')
+}

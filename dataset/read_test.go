@@ -1,0 +1,196 @@
+package dataset
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/japanese"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
+)
+
+const (
+	clean       = "id,name\n1,Zoë\n2,Bob\n"
+	zoe, bob    = `{"id":"1","name":"Zoë"}`, `{"id":"2","name":"Bob"}`
+	cleanResult = "1=" + zoe + " 2=" + bob
+)
+
+// form is a file, and how it is read.
+type form struct {
+	text string
+	key  string // empty is {id}, "-" is none
+	o    Options
+	want string // the records, where they are not the clean ones
+	says string // part of the note or the error
+}
+
+func (f form) read(t *testing.T) (records, notes string, err error) {
+	if f.key == "" {
+		f.key = "{id}"
+	}
+	if f.key != "-" {
+		if f.o.Key, err = ParseTemplate(f.key); err != nil {
+			return "", "", err
+		}
+	}
+	f.o.Note = func(text string) { notes += text + "\n" }
+	err = Read(strings.NewReader(f.text), "some/march.txt", f.o, func(r Record) error {
+		if f.o.Key != nil && (!json.Valid(r.Value) || !utf8.Valid(r.Value)) {
+			t.Errorf("the row %q is no JSON", r.Value)
+		}
+		if r.Delete {
+			r.Value = []byte("(deleted)")
+		}
+		records += " " + r.Key + "=" + string(r.Value)
+		return nil
+	})
+	return strings.TrimPrefix(records, " "), notes, err
+}
+
+func encoded(t *testing.T, e encoding.Encoding, text string) string {
+	out, err := e.NewEncoder().String(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+func with(old, new string) string { return strings.ReplaceAll(clean, old, new) }
+
+func TestFormsThatAreRead(t *testing.T) {
+	for name, f := range map[string]form{
+		"clean":            {text: clean},
+		"mark":             {text: byteOrderMark + clean, o: Options{Encoding: "1252"}},
+		"UTF-16":           {text: encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), with(",", "\t"))},
+		"UTF-16BE":         {text: encoded(t, unicode.UTF16(unicode.BigEndian, unicode.UseBOM), zoe+bob)},
+		"UTF-16 unmarked":  {text: encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), clean), o: Options{Encoding: "utf-16le"}},
+		"UTF-32":           {text: encoded(t, utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), clean)},
+		"Windows":          {text: encoded(t, charmap.Windows1252, clean), o: Options{Encoding: "1252"}},
+		"DOS":              {text: encoded(t, charmap.CodePage850, clean), o: Options{Encoding: "CP850"}},
+		"Japanese":         {text: encoded(t, japanese.ShiftJIS, "id\n表\n"), o: Options{Encoding: "cp932"}, want: `表={"id":"表"}`},
+		"CRLF":             {text: with("\n", "\r\n")},
+		"CR":               {text: with("\n", "\r")},
+		"no last line end": {text: strings.TrimSpace(clean)},
+		"empty rows":       {text: "\n" + with("\n", "\n\r\n  \n,,\n")},
+		"semicolons":       {text: with(",", ";")},
+		"bars":             {text: with(",", "|")},
+		"Excel's hint":     {text: "sep=:\r\n" + with(",", ":")},
+		"quotes":           {text: "\"id\";\"name\"\n\"1\";\"Zoë\"\n\"2\";\"Bob\""},
+		"empty column":     {text: with("\n", ",\n")},
+		"spaced":           {text: "id, name\n1, \"Zoë\"\n2, Bob", says: "part of the separator"},
+		"spaced names":     {text: with("id,name", "id ,name "), says: "spaces around column names"},
+		"title":            {text: "\"Q1\" report, final\r\n;\r\n" + with(",", ";"), says: "line 3 is the header"},
+		"two headers":      {text: "Who,\n" + clean, says: `left out: "Who,"`},
+		"header line":      {text: "\"open\n" + clean, key: "{#}", o: Options{HeaderLine: 2}},
+		"numbered":         {text: with(",", ";"), key: "{#}", says: "line 1 is taken as the header"},
+		"no header":        {text: with("id,name\n", ""), o: Options{Columns: []string{"id", "name"}}},
+		"renamed":          {text: with("name", "id"), o: Options{Columns: []string{"id", "name"}, HeaderLine: 1}},
+		"footer":           {text: clean + "Total,2\n\"", o: Options{LastLine: 3}},
+		"letter case":      {text: clean, key: "{ID}"},
+		"padded":           {text: "id,a\n1", o: Options{Pad: true}, want: `1={"id":"1","a":""}`},
+		"plain quotes":     {text: "id\ta\n1\t\"x\" y", o: Options{NoQuotes: true}, want: `1={"id":"1","a":"\"x\" y"}`},
+		"as typed": {text: "id;a;b;c;d\n007; 1.234,50 ;\"x\r\n\"\"y\";5\" <\x00;1E3",
+			want: `007={"id":"007","a":" 1.234,50 ","b":"x\r\n\"y","c":"5\" <\u0000","d":"1E3"}`},
+		"rewritten id": {text: "id\n1.0", want: `1.0={"id":"1.0"}`, says: "not as whole numbers"},
+		"spaced key":   {text: "id\n1 ", want: `1 ={"id":"1 "}`, says: "part of their keys"},
+		"NDJSON":       {text: zoe + "\r\n \r" + bob},
+		"array":        {text: "[ " + strings.ReplaceAll(zoe, ":", ": ") + ",\n" + bob + "]"},
+		"indented":     {text: strings.ReplaceAll(zoe+bob, ",", ",\n  ")},
+		"template": {text: `{"u": {"id":12345678901234567890},"a":"\"}"}`, key: "{{{#file}}}/{u.id}",
+			want: `{march}/12345678901234567890={"u": {"id":12345678901234567890},"a":"\"}"}`},
+		"entries": {text: `{"seq":1,"key_b64":"/w==","value":""} {"op":"segment"} {"op":"delete","key":"b"} {"key":7,"value":[1.0]}`,
+			key: "-", want: "\xff= b=(deleted) 7=[1.0]", says: "segment entries"},
+		"table of entries": {text: "Key;Value\na;1", key: "-", want: "a=1"},
+	} {
+		if f.want == "" {
+			f.want = cleanResult
+		}
+		got, notes, err := f.read(t)
+		if err != nil || got != f.want || !strings.Contains(notes, f.says) || f.says == "" && notes != "" {
+			t.Errorf("%s: %s, notes %q, error %v", name, got, notes, err)
+		}
+	}
+	for _, empty := range []string{"", byteOrderMark, "id,name\n", "[]"} {
+		if got, notes, err := (form{text: empty}).read(t); got != "" || notes != "it has no records\n" || err != nil {
+			t.Errorf("%q: %s, notes %q, error %v", empty, got, notes, err)
+		}
+	}
+}
+
+func TestFormsThatAreRefused(t *testing.T) {
+	for _, f := range []form{
+		{text: encoded(t, charmap.Windows1252, clean), says: `line 2: "Zo\xeb" is not UTF-8`},
+		{text: "N\xba\n1", key: "{Nº}", says: "--encoding"},
+		{text: clean, o: Options{Encoding: "latin1"}, says: "it reads as UTF-8"},
+		{text: clean, o: Options{Encoding: "ansi"}, says: "is unknown"},
+		{text: "id\n\x81\n", o: Options{Encoding: "shift_jis"}, says: "damaged, or not shift_jis"},
+		{text: "i\x00d\x00", says: "utf-16le"},
+		{text: "PK\x03\x04", says: "workbook"},
+		{text: "\x1f\x8b", says: "compressed"},
+		{text: "id,a,a\n1,2,3", says: `columns 2 and 3 are both named "a"`},
+		{text: "Id,ID\n1,2", says: "2 have that name"},
+		{text: "1,Zoë\n", says: "--columns"},
+		{text: "1,Zoë\n", key: "{#}", says: "looks like data"},
+		{text: "Report\n" + with(",", ";"), key: "{#}", says: "--header-line"},
+		{text: "a,b;c\n1,2;3", key: "{#}", says: "could be the separator"},
+		{text: ",,\n", key: "{#}", o: Options{Separator: ','}, says: "no header"},
+		{text: clean, o: Options{HeaderLine: 9}, says: "from line 9 on"},
+		{text: "id,a\r\n1,\"x\r\ny\"\r\n2\r\n", says: "line 4: the table has 2 columns, and this row 1"},
+		{text: clean + "3,a,b", o: Options{Pad: true}, says: "and this row 3"},
+		{text: "id,\n1,x", says: `column 2 holds "x", and has no name`},
+		{text: clean + "3,\"a\n4,b", says: "line 4: the quote that opens cell 2"},
+		{text: clean + "3,\"a\"b", says: "behind its closing quote"},
+		{text: clean + strings.Repeat(",", maxColumns), says: "more than 16384 cells"},
+		{text: clean + "Total,2\n", says: "--last-line 3 leaves it out"},
+		{text: clean + byteOrderMark + clean, says: "line 4 repeats the header"},
+		{text: "id,a\n,kg\n1,2", says: `line 2: the key needs the field "id", which is empty`},
+		{text: "```csv\n" + clean + "```", says: "code fence"},
+		{text: clean, key: "-", says: "--key"},
+		{text: "Report,\n" + clean, key: "-", says: "--key"},
+		{text: clean, key: "id", says: "in braces"},
+		{text: clean, key: "{id", says: "do not enclose"},
+		{text: "[" + zoe + ",\n]", says: "line 2: JSON allows no comma"},
+		{text: "[" + zoe + bob + "]", says: "comma is missing"},
+		{text: "[" + zoe, says: "ends within its array"},
+		{text: zoe + "\n// more", says: `line 2: "// more" stands where`},
+		{text: zoe + "\n" + `{"id":NaN}`, says: "is not JSON"},
+		{text: `{"id":"1`, says: "unexpected end"},
+		{text: zoe, o: Options{LastLine: 1}, says: "for tables"},
+		{text: `{"id":null}`, says: "is empty"},
+		{text: `{"id":[1]}`, says: "text or a number"},
+		{text: `{"a":1}`, says: "does not have"},
+		{text: `{"seq":0,"key":"a","size":3}`, key: "-", says: `no "value"`},
+		{text: `{"key":"a","value_b64":"?"}`, key: "-", says: "not base64"},
+		{text: `{"key":"a","value":"b","if_match":1}`, key: "-", says: "if_match"},
+		{text: "key,value,time\na,b,noon", key: "-", says: `the field "time"`},
+	} {
+		if _, _, err := f.read(t); err == nil || !strings.Contains(err.Error(), f.says) {
+			t.Errorf("%.80q: %v, want %q", f.text, err, f.says)
+		}
+	}
+}
+
+func TestFailedReadIsNoEnd(t *testing.T) {
+	for _, text := range []string{"", "key,value\n" + strings.Repeat("a", headBytes), `{"key":"` + strings.Repeat("a", headBytes)} {
+		in := io.MultiReader(strings.NewReader(text), iotest.ErrReader(io.ErrClosedPipe))
+		if err := Read(in, "", Options{}, func(Record) error { return nil }); !errors.Is(err, io.ErrClosedPipe) {
+			t.Errorf("%.20q: %v", text, err)
+		}
+	}
+}
+
+func FuzzRead(f *testing.F) {
+	f.Add("title\n"+clean, "{id}", uint8(0))
+	f.Add("sep=;\na; \"b\"\n1;2", "{#}", uint8(2))
+	f.Add(`[{"key":"a","value_b64":"AA=="}]`, "-", uint8(0))
+	f.Fuzz(func(t *testing.T, text, key string, line uint8) {
+		form{text: text, key: key, o: Options{HeaderLine: int(line % 4), Pad: line > 127}}.read(t)
+	})
+}

@@ -1,0 +1,118 @@
+package dataset
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/tidwall/gjson"
+	"golang.org/x/text/unicode/norm"
+)
+
+// These placeholders are no fields.
+const (
+	rowNumber = "#"
+	fileName  = "#file"
+)
+
+// Template makes the key of a row. In its text {id} stands for a column or field, {user.id} also for a nested one, {#} for the row's
+// number in its file, {#file} for the file's name without folder and extension, and {{ and }} for braces.
+type Template struct {
+	names []string // of the placeholders
+	texts []string // before each placeholder, and behind the last
+}
+
+// ParseTemplate reads a template with at least one placeholder.
+func ParseTemplate(text string) (*Template, error) {
+	t := &Template{texts: []string{""}}
+	for rest := text; rest != ""; {
+		last := &t.texts[len(t.texts)-1]
+		switch {
+		case strings.HasPrefix(rest, "{{"), strings.HasPrefix(rest, "}}"):
+			*last, rest = *last+rest[:1], rest[2:]
+		case rest[0] == '{' || rest[0] == '}':
+			name, behind, closed := strings.Cut(rest[1:], "}")
+			if rest[0] == '}' || !closed || blank(name) || strings.Contains(name, "{") {
+				return nil, fmt.Errorf("the braces of %q do not enclose a name, as in 'orders/{id}'", text)
+			}
+			t.names, t.texts, rest = append(t.names, strings.TrimSpace(name)), append(t.texts, ""), behind
+		default:
+			*last, rest = *last+rest[:1], rest[1:]
+		}
+	}
+	if t.names == nil {
+		return nil, fmt.Errorf("%q would give all rows one key; name a column in braces, as in 'orders/{id}'", text)
+	}
+	return t, nil
+}
+
+// fields returns the names that a row must have.
+func (t *Template) fields() (names []string) {
+	for _, name := range t.names {
+		if name != rowNumber && name != fileName {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// key makes the key of the current row.
+func (r *reader) key(object []byte, line int) (string, error) {
+	parsed, key := gjson.ParseBytes(object), r.Key.texts[0]
+	for i, name := range r.Key.names {
+		switch name {
+		case rowNumber:
+			key += strconv.Itoa(r.rows)
+		case fileName:
+			key += r.stem
+		default:
+			value, matches := findField(parsed, name)
+			text := textOf(value)
+			switch {
+			case matches == 0:
+				return "", fmt.Errorf("the key needs the field %q, which %s does not have", name, excerpt(parsed.Raw))
+			case matches > 1:
+				return "", fmt.Errorf("the key needs the field %q, and %d have that name", name, matches)
+			case blank(text) || value.Type == gjson.Null:
+				return "", fmt.Errorf("the key needs the field %q, which is empty in %s", name, excerpt(parsed.Raw))
+			case value.Type == gjson.JSON:
+				return "", fmt.Errorf("the key needs text or a number in the field %q, not %s", name, excerpt(text))
+			case text != strings.TrimSpace(text):
+				r.notef("line %d: the spaces around cells such as %s become part of their keys", line, excerpt(text))
+			case (strings.HasSuffix(text, ".0") || strings.Contains(text, "E+")) && isNumber(text):
+				r.notef("line %d: numbers such as %s go into keys as they are written, not as whole numbers", line, excerpt(text))
+			}
+			key += text
+		}
+		key += r.Key.texts[i+1]
+	}
+	return key, nil
+}
+
+// findField looks for a field by its exact name, else by sameName, else by a path with dots.
+func findField(object gjson.Result, name string) (found gjson.Result, matches int) {
+	if !object.IsObject() {
+		return found, 0
+	}
+	for _, exact := range []bool{true, false} {
+		for field, value := range object.ForEach {
+			if field.Str == name || !exact && sameName(field.Str, name) {
+				found, matches = value, matches+1
+			}
+		}
+		if matches > 0 {
+			return found, matches
+		}
+	}
+	if outer, inner, nested := strings.Cut(name, "."); nested {
+		if found, matches = findField(object, outer); matches == 1 {
+			return findField(found, inner)
+		}
+	}
+	return found, matches
+}
+
+// sameName ignores letter case, how accents are composed, and the spaces around what was typed.
+func sameName(typed, name string) bool {
+	return strings.EqualFold(norm.NFC.String(strings.TrimSpace(typed)), norm.NFC.String(name))
+}

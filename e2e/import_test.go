@@ -1,0 +1,183 @@
+package e2e
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+var importRows = flag.Int("import-rows", 10_000, "rows of TestImportRoundTrip")
+
+// desk is a folder in which command lines run against a node.
+type desk struct {
+	*scribe
+	folder string
+}
+
+func newDesk(t *testing.T) desk { return desk{start(t, options{}), t.TempDir()} }
+
+// says runs a line that must succeed, and print each of the texts.
+func (d desk) says(line string, texts ...string) {
+	d.t.Helper()
+	out, err := d.shell(fmt.Sprintf("set -eo pipefail; PATH=%q:$PATH; cd %q; %s", programs(), d.folder, line))
+	for _, text := range append(texts, "") {
+		if err != nil || !strings.Contains(out, text) {
+			d.t.Fatalf("%s: %v, want %q in\n%s", line, err, text, out)
+		}
+	}
+}
+
+// orders writes orders.csv, whose rows are not in the order of their keys.
+func (d desk) orders(rows int) {
+	notes := []string{"plain", `"a, b"`, "\"two\r\nlines\"", `"5"" disk"`, "=1+1", "", " 007 ", "表;é"}
+	b := []byte("id,customer,amount,day,note\n")
+	for i := range rows {
+		b = fmt.Appendf(b, "%d,Zoë Müller %d,%d.50,2026-03-%02d,%s\n", rows-i, i%977, i%2000-1000, 1+i%31, notes[i%len(notes)])
+	}
+	if err := os.WriteFile(filepath.Join(d.folder, "orders.csv"), b, 0o600); err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+func (d desk) wantPuts(n int) {
+	d.t.Helper()
+	d.says("echo $(scribe entries --op put | wc -l) | sed 's/.*/<&>/'", fmt.Sprintf("<%d>", n))
+}
+
+// heldImport starts an import of orders.csv, and returns with the body of its nth stream, which the node gets only after release.
+func (d desk) heldImport(n int32) (cmd *exec.Cmd, body []byte, release func()) {
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: d.addr})
+	held, released := make(chan []byte, 1), make(chan struct{})
+	var streams atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if r.URL.Path == "/v1/stream" && streams.Add(1) == n {
+			held <- body
+			select {
+			case <-released:
+			case <-r.Context().Done():
+				return
+			}
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		proxy.ServeHTTP(w, r)
+	}))
+	d.t.Cleanup(server.Close)
+	cmd = exec.CommandContext(d.t.Context(), filepath.Join(programs(), "scribe"), "import", "orders.csv", "--key", "orders/{id}",
+		"--endpoint", server.URL)
+	out := new(bytes.Buffer)
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = d.folder, cleanEnv(), out, out
+	if err := cmd.Start(); err != nil {
+		d.t.Fatal(err)
+	}
+	select {
+	case body = <-held:
+	case <-time.After(2 * time.Minute):
+		d.t.Fatalf("the import has sent %d streams", streams.Load())
+	}
+	return cmd, body, func() { close(released) }
+}
+
+const importOrders = "scribe import orders.csv --key 'orders/{id}'"
+
+func TestImportRoundTrip(t *testing.T) {
+	d, n := newDesk(t), *importRows
+	d.orders(n)
+	for _, step := range [][]string{
+		{importOrders, fmt.Sprintf(": %d added, 0 updated, 0 unchanged", n)},
+		{importOrders, fmt.Sprintf(": 0 added, 0 updated, %d unchanged", n)},
+		{"scribe export orders/ --exact -o back.csv"},
+	} {
+		began := time.Now()
+		d.says(step[0], step[1:]...)
+		t.Logf("%s: %v", step[0], time.Since(began))
+	}
+	d.says("cmp orders.csv back.csv")
+	d.wantPuts(n)
+}
+
+// TestImportKilled: the last request of a killed import arrives while the next import is under way, and again after it.
+func TestImportKilled(t *testing.T) {
+	d := newDesk(t)
+	d.orders(4200)
+	first, late, _ := d.heldImport(2)
+	first.Process.Kill()
+	first.Wait()
+	second, _, release := d.heldImport(1)
+	d.do("POST", "/v1/stream", bytes.Join(bytes.SplitAfter(late, []byte("\n"))[:4], nil), "Content-Type", "application/x-ndjson").want(200)
+	release()
+	if err := second.Wait(); err != nil || fmt.Sprint(second.Stdout) != "4200 records: 100 added, 0 updated, 4100 unchanged\n" {
+		t.Fatalf("%v: %s", err, second.Stdout)
+	}
+	d.do("POST", "/v1/stream", late, "Content-Type", "application/x-ndjson").want(200)
+	d.wantPuts(4200)
+	d.says("scribe export --csv --exact | cmp - orders.csv")
+}
+
+func TestImportMeetsOtherValues(t *testing.T) {
+	d := newDesk(t)
+	d.orders(3)
+	d.put("orders/2", "old")
+	cmd, _, release := d.heldImport(1)
+	d.put("orders/2", "theirs")
+	release()
+	if err := cmd.Wait(); err == nil || !strings.Contains(fmt.Sprint(cmd.Stdout), `line 3 of orders.csv: the key "orders/2" is not written`) {
+		t.Fatalf("%v: %s", err, cmd.Stdout)
+	}
+	d.says(importOrders+" --keep-existing", "2 unchanged, 1 kept")
+	d.says(importOrders+" --dry-run --json; scribe get orders/2", `"updated":1`, "theirs")
+	d.says("scribe del orders/1; "+importOrders, "1 added, 1 updated, 1 unchanged")
+	d.says(`printf 'key,value\nz,1\na,1\nz,2\n' > twice.csv; ! scribe import twice.csv`, "line 2 of twice.csv and line 4 of twice.csv")
+	d.says(`! printf 'key,value\na,1\nb\n' | scribe import -`, "nothing was written: standard input: line 3")
+	d.wantPuts(6)
+	d.says("scribe import twice.csv --duplicates first; scribe export z", "2 added", `"value":"1"`)
+	d.says("for i in 1 2; do scribe import twice.csv --duplicates last; done", "1 updated", "2 unchanged, 1 duplicate")
+	d.says(`for i in 1 2; do echo '{"op":"delete","key":"z"}' | scribe import -; done`, "1 deleted", "1 unchanged")
+	d.wantPuts(9)
+}
+
+func TestExportAnyKey(t *testing.T) {
+	d := newDesk(t)
+	for _, key := range []string{"a", "a/b", "a/b/c", "../x", "/x", "b//c", "b/./c", "b/", ".", "nul\x00", "\xff", "c/d e", strings.Repeat("n", 300)} {
+		d.do("PUT", "/v1/kv/"+url.PathEscape("f/"+key), []byte("="+key), "Content-Type", "text/x-test").want(201)
+	}
+	d.says("! scribe export f/ --dir out", "11 of 13 keys are left out", `"f/../x" is left out`, "in its way", "too long")
+	d.says("echo [ $(find . -type f | sort) ]", "[ ./out/a ./out/c/d e ]")
+	d.says("! scribe export f/ --dir out", "not empty")
+	d.says("ln -s a out/link; scribe import out --prefix f/", "2 records: 0 added, 0 updated, 2 unchanged", `"link" is left out`)
+	d.says("scribe range --json | scribe import -", "13 unchanged")
+	for _, file := range []string{"all.ndjson", "all.json", "all.CSV", "all.tsv"} {
+		d.says("scribe export --exact -o "+file+"; scribe import "+file, "13 unchanged")
+	}
+	d.says("! scribe export --rows -o all.json", "no JSON object")
+	other := desk{start(t, options{}), d.folder}
+	other.says("scribe import all.json; scribe export | cmp - all.ndjson; ! ls *.partial")
+}
+
+func TestImportWithAccessKeys(t *testing.T) {
+	d := newDesk(t)
+	d.orders(3)
+	keys := protect(t, d.scribe)
+	keys.add("shop", "--role", "writer", "--prefix", "orders/")
+	keys.add("check", "--role", "auditor")
+	shop := " --key-from " + keys.file("shop")
+	d.says(importOrders+shop, "3 added")
+	d.says(importOrders+shop, "3 unchanged")
+	d.says("! "+importOrders+shop+" --prefix other/", "forbidden")
+	d.says("! scribe export --key-from "+keys.file("check"), "a role that reads values")
+	if out := keys.must("export"); strings.Count(out, `{"key":`) != 3 {
+		t.Errorf("the export of an admin: %s", out)
+	}
+}
