@@ -63,6 +63,11 @@ e2e: ## the end-to-end tests in full: 30 leaders killed, 100,000 operations unde
 	@mkdir -p $(BIN)
 	$(GO) test ./e2e -v -timeout 60m -artifacts -outputdir $(BIN) -kills 30 -operations 100000 -catchup 1024
 
+.PHONY: prism
+prism: ## the contract test through Prism, a proxy that validates against openapi.yaml (needs npm)
+	npm install --prefix $(BIN)/prism --ignore-scripts --no-audit --no-fund @stoplight/prism-cli@5.14.2
+	$(GO) test ./e2e -run '^TestContract$$' -count 1 -v -prism $(abspath $(BIN))/prism/node_modules/.bin/prism
+
 .PHONY: judges
 judges: build ## Tessera, torchwood, litewitness and sumdb check real clusters; JUDGES takes flags of go test
 	$(JUDGES_GO) build -C judges -o ../$(BIN)/judges/ tool

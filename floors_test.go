@@ -63,6 +63,7 @@ var floors = map[string]struct {
 	"node":      {6, []string{"access", "sign", "signer", "identity", "tier", "command", "catchup", "raft", "wal", "founding", "ledger", "archive", "tlog", "merkle", "vfs", "metricset", "wire", "member"}},
 
 	"httpapi":            {7, []string{"quota", "access", "filter", "watch", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs"}},
+	"backup":             {7, []string{"archive", "identity", "ledger", "manifest", "merkle", "node", "objstore", "segfile", "tier", "tlog", "vfs"}},
 	"certs":              {7, nil},
 	"client":             {7, []string{"access", "merkle", "sign", "tlog"}},
 	"objstore/open":      {7, []string{"config", "objstore", "objstore/s3store", "vfs"}},
@@ -70,8 +71,8 @@ var floors = map[string]struct {
 	"fsck":               {7, []string{"access", "command", "founding", "idempotency", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs"}},
 	"readonly":           {7, []string{"access", "ledger", "archive", "objstore", "sign", "tier", "tlog", "merkle", "vfs", "metricset", "member"}},
 	"bulk":               {8, []string{"access", "client", "dataset", "tlog"}},
-	"cmd/scribe-node":    {9, []string{"access", "tier", "archive", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},
-	"cmd/scribe":         {9, []string{"access", "bulk", "dataset", "command", "archive", "audit", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "idempotency", "identity", "ledger", "manifest", "merkle", "raft", "readonly", "recovery", "segfile", "sign", "sstable", "objstore", "objstore/open", "tlog", "vfs", "wal", "witness"}},
+	"cmd/scribe-node":    {9, []string{"access", "tier", "archive", "backup", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},
+	"cmd/scribe":         {9, []string{"access", "bulk", "dataset", "command", "archive", "audit", "backup", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "idempotency", "identity", "ledger", "manifest", "merkle", "raft", "readonly", "recovery", "segfile", "sign", "sstable", "objstore", "objstore/open", "tlog", "vfs", "wal", "witness"}},
 	"cmd/scribe-demo":    {9, []string{"client"}},
 	"cmd/scribe-cluster": {9, []string{"certs", "client", "config", "keyfile", "sign", "vfs"}},
 }

@@ -23,6 +23,7 @@ type call struct {
 	change bool   // it changes something without an idempotency key, and can be repeated
 	limit  int64  // of the answer's body; 0 is MaxResponseBytes
 	status int    // that is an answer beside 2xx; 0 for none
+	unread bool   // the body of a 2xx is left to the caller
 	// check looks into an answer of 2xx. Its error is that of the attempt. nil takes every such answer.
 	check func(*answer) error
 }
@@ -33,6 +34,7 @@ type answer struct {
 	status   int
 	header   http.Header
 	body     []byte
+	unread   io.ReadCloser // in place of body, for a call that asks for it
 }
 
 // do sends a call until an endpoint gives a final answer, which is a 2xx or an *Error, or the rounds are used up.
@@ -149,6 +151,9 @@ func (c *Client) backoff(n int, err error) time.Duration {
 }
 
 func (c *Client) attempt(ctx context.Context, endpoint string, r *call) (*answer, error) {
+	if r.unread {
+		return c.attemptUnread(ctx, endpoint, r)
+	}
 	ctx, cancel := context.WithTimeout(ctx, c.opts.AttemptTimeout)
 	defer cancel()
 	resp, err := c.send(ctx, endpoint, r)
@@ -196,6 +201,9 @@ func (c *Client) send(ctx context.Context, endpoint string, r *call) (*http.Resp
 	}
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
+	}
+	if names := resp.Header.Get("X-Scribe-Ignored"); names != "" && c.opts.Ignored != nil {
+		c.opts.Ignored(names)
 	}
 	return resp, nil
 }

@@ -40,6 +40,9 @@ type Options struct {
 	Header http.Header
 	// Name is what errors call whoever answers, where its URL says nothing to people. Default: the endpoint.
 	Name string
+	// Ignored is told the query parameters that a server did not know, separated by commas: it has answered as if they were not
+	// given. Several goroutines may call it. Default: nobody is told.
+	Ignored func(names string)
 	// Rounds is how often each endpoint is tried before a call gives up. Default 4; 1 does not retry.
 	Rounds int
 	// AttemptTimeout bounds one attempt, answer included. Default 1 minute. The context bounds the whole call.

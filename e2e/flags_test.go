@@ -16,6 +16,8 @@ var (
 	catchUp    = flag.Int("catchup", 64, "MiB written in TestCatchUp while a node is down")
 	badPieces  = flag.Duration("badpieces", 8*time.Second, "how long TestBadPieces writes and reads past what is bad")
 	badObjects = flag.Int("badobjects", 8, "of how many objects one is bad in TestBadPieces")
+	backups    = flag.Int("backups", 3, "backups that TestBackupUnderLoad takes")
+	prism      = flag.String("prism", "", "Prism's program, which TestContract then sends its JSON requests through")
 	quiet      = flag.Bool("quiet", false, "the machine has nothing else to do: hold latencies against their limits, too")
 )
 

@@ -35,6 +35,7 @@ type API struct {
 
 	hub              *watch.Hub
 	watches, streams *seats
+	backups          *seats
 	closing          context.Context // done once the server shuts down
 	close            context.CancelFunc
 
@@ -56,6 +57,8 @@ type route struct {
 	path    string // as the router has it; empty for what has no route
 	probe   bool   // is always answered, whoever has asked how often
 	mends   bool   // changes nothing but copies that are damaged, and so may go on without a majority
+
+	params []string // of the query
 
 	needs    []access.Need // of whoever asks, one of them
 	public   bool          // nobody is asked who it is
@@ -84,6 +87,7 @@ func newAPI(opt Options, needs map[string][]access.Need) *API {
 	a.callers = newCallers(opt, a.metrics)
 	a.hub = watch.NewHub(func() watch.Ledger { return opt.Backend() })
 	a.watches, a.streams = newSeats("watches", opt.MaxWatches, opt.Registerer), newSeats("streams", opt.MaxStreams, opt.Registerer)
+	a.backups = newSeats("backups", maxBackups, opt.Registerer)
 	a.closing, a.close = context.WithCancel(context.Background())
 	a.origins = newOrigins(opt.Origins)
 	a.preflight = &route{class: classOther, method: http.MethodOptions, handler: (*call).preflight}
@@ -130,6 +134,7 @@ func (a *API) routes() {
 	a.add("/v1/admin/tier", &route{class: classAdmin, method: http.MethodPost, handler: (*call).tier})
 	get("/v1/admin/tier", classAdmin, (*call).tierStatus)
 	a.add("/v1/admin/scrub", &route{class: classAdmin, method: http.MethodPost, handler: (*call).scrub, mends: true})
+	a.add("/v1/admin/backup", &route{class: classAdmin, method: http.MethodPost, handler: (*call).backup})
 	get("/v1/admin/keys", classAdmin, (*call).listKeys)
 	a.add("/v1/admin/keys", &route{class: classAdmin, method: http.MethodPost, handler: (*call).addKey, writes: true})
 	a.add("/v1/admin/keys/:name", &route{class: classAdmin, method: http.MethodDelete, handler: (*call).revokeKey, writes: true})
@@ -153,6 +158,7 @@ func (a *API) routes() {
 	get("/readyz", classHealth, (*call).readyz)
 	get("/metrics", classMetrics, (*call).metricsDigest)
 	get("/metrics/prometheus", classMetrics, (*call).metricsText)
+	get("/v1/openapi.yaml", classIndex, (*call).openAPI)
 	get("/", classIndex, (*call).index)
 	for _, method := range append(knownMethods(), "") {
 		rt := &route{class: classOther, method: method, handler: (*call).unrouted}
@@ -172,6 +178,7 @@ func (a *API) prepare(rt *route, needs []access.Need) {
 
 func (a *API) add(path string, rt *route) {
 	rt.path, rt.probe = path, path == "/livez" || path == "/readyz"
+	rt.params = paramsOf(rt.method, path)
 	a.prepare(rt, a.needsOf(rt.method, path))
 	a.router.Handle(rt.method, path, func(w http.ResponseWriter, r *http.Request, ps httprouter.Params) {
 		raw := ""

@@ -42,7 +42,7 @@ func (c *call) audit() {
 	switch {
 	case c.status == http.StatusUnauthorized, c.status == http.StatusForbidden, c.status == http.StatusTooManyRequests:
 		event = AuditRefused
-	case slices.Contains(c.route.needs, access.Administer):
+	case slices.Contains(c.route.needs, access.Administer) && c.route.path != "/v1/admin/backup":
 		event = AuditKey
 	case !c.route.operates:
 		return

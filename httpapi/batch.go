@@ -19,7 +19,7 @@ const (
 // batch answers POST /v1/batch.
 func (c *call) batch() error {
 	c.unread = true // until the body was read
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

@@ -81,6 +81,9 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 	}
 	err := c.letIn()
 	if err == nil {
+		if c.rawQuery() != "" && rt.path != "" {
+			c.nameIgnored()
+		}
 		err = rt.handler(c)
 	} else {
 		c.reviewed, c.unread = true, r.ContentLength != 0

@@ -10,7 +10,7 @@ import (
 
 // checkpoint answers /checkpoint: the ledger's newest signed one, as C2SP tlog-tiles has it.
 func (c *call) checkpoint() error {
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ func (c *call) history() error {
 	if err := c.covered(key); err != nil {
 		return err
 	}
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (c *call) history() error {
 // entries answers /v1/entries. Its cursor is the seq that comes next, in decimal, and works as ?cursor= beside the
 // first query or as ?from= alone.
 func (c *call) entries() error {
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ curl http://HOST/verify/greeting</pre>
 <li><a href="/v1/range">/v1/range</a>: keys and values in key order
 <li><a href="/v1/entries">/v1/entries</a>: the ledger in the order it was written
 <li><a href="/v1/manifest">/v1/manifest</a>, <a href="/v1/segments">/v1/segments</a>: what is sealed
+<li><a href="/v1/openapi.yaml">/v1/openapi.yaml</a>: all routes
 </ul></body></html>
 `
 
@@ -58,6 +59,8 @@ func (c *call) index() error {
 		"tier":        "/v1/admin/tier",
 		"scrub":       "/v1/admin/scrub",
 		"keys":        "/v1/admin/keys",
+		"backup":      "/v1/admin/backup",
+		"openapi":     "/v1/openapi.yaml",
 		"cluster":     "/cluster/status",
 		"health":      "/health",
 		"metrics":     "/metrics",

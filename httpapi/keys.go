@@ -31,7 +31,7 @@ func accessKeyOf(k *access.Key) accessKeyJSON {
 
 // listKeys answers GET /v1/admin/keys, with those that another node has just made too.
 func (c *call) listKeys() error {
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

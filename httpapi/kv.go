@@ -21,7 +21,7 @@ func (c *call) getKV() error {
 	if err != nil {
 		return err
 	}
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}
@@ -187,7 +187,7 @@ func (c *call) prepareWrite(op tlog.Op) (*single, error) {
 	if err := c.writable(key); err != nil {
 		return nil, err // before there is a body to read
 	}
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func (c *call) latestProof() error {
 	if err != nil {
 		return err
 	}
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 
 // keyChanges answers /checkpoint/key/changes: the signed notes by which whoever trusts an old key finds the one of today.
 func (c *call) keyChanges() error {
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

@@ -103,7 +103,7 @@ func (c *call) seal() error {
 
 // compact answers /v1/admin/compact. It takes as long as the merges do; the client's leaving ends the wait, not the merges.
 func (c *call) compact() error {
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

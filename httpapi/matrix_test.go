@@ -72,6 +72,8 @@ var outsiders = []struct{ request, body, in string }{
 	{"POST /v1/admin/tier", "", "operator admin"},
 	{"GET /v1/admin/tier", "", "operator admin"},
 	{"POST /v1/admin/scrub", "", "operator admin"},
+	{"POST /v1/admin/backup", "", "admin"},
+	{"GET /v1/openapi.yaml", "", anyKey},
 	{"GET /v1/admin/keys", "", "admin"},
 	{"POST /v1/admin/keys", `{"name":"x","role":"reader","secret_sha256":"` + strings.Repeat("0", 64) + `"}`, "admin"},
 	{"POST /v1/admin/keys/nobody/rotate", "", "admin"},
@@ -168,7 +170,7 @@ func boolInt(b bool) int {
 // indiscreet returns what an answer tells that the holder of a key may not know.
 func indiscreet(name string, ring keyring, p reply) string {
 	role, _, bound := strings.Cut(name, "-")
-	text := fmt.Sprint(p.header) + p.body
+	text := fmt.Sprint(p.header) + strings.TrimPrefix(p.body, openAPIText) // which names every field, and is the same for all ledgers
 	secret := func(s string) bool { return strings.Contains(text, s) }
 	seesKeys := role == "reader" || role == "writer" || role == "auditor" || role == "admin"
 	for _, s := range ring {

@@ -53,8 +53,10 @@ func routeNeeds() map[string][]access.Need {
 		"POST /v1/admin/keys":              {access.Administer},
 		"DELETE /v1/admin/keys/:name":      {access.Administer},
 		"POST /v1/admin/keys/:name/rotate": {access.Administer},
+		"POST /v1/admin/backup":            {access.Administer}, // it has all values, and the hashes of all secrets
 		"POST /v1/admin/signing/rotate":    {access.Administer},
 
+		"GET /v1/openapi.yaml":        {access.AnyKey},
 		"GET /checkpoint/key":         {access.Nothing},
 		"GET /checkpoint/key/changes": {access.Inspect},
 

@@ -10,7 +10,7 @@ import (
 
 // scan answers /v1/range.
 func (c *call) scan() error {
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

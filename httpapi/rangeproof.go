@@ -12,7 +12,7 @@ import (
 // rangeProof answers /v1/proof/range. Each page is a proof of its own, of the part of the range that it names. A cursor has where the
 // next part begins, and how many entries the first page was as of.
 func (c *call) rangeProof() error {
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func (c *call) writeStream() error {
 }
 
 func (c *call) prepareStream() (*streaming, error) {
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return nil, err
 	}

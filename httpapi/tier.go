@@ -74,7 +74,7 @@ func (c *call) tierStatus() error {
 
 // tier answers POST /v1/admin/tier. It takes as long as the uploads do; the client's leaving ends the wait.
 func (c *call) tier() error {
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

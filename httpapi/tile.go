@@ -19,7 +19,7 @@ func (c *call) tile() error {
 	if t.Level == merkle.EntryBundle && c.who != nil && !c.who.May(access.InspectAll) {
 		return lacking(c.who, []access.Need{access.InspectAll}) // an entry shows its key
 	}
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

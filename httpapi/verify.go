@@ -19,7 +19,7 @@ func (c *call) verify() error {
 	if err != nil {
 		return err
 	}
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func appendProof(dst []byte, p *ledger.Proof, record *tlog.Record) []byte {
 
 // consistencyProof answers /v1/proof/consistency. Without to, it is to the ledger's present size.
 func (c *call) consistencyProof() error {
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return err
 	}

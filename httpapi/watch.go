@@ -59,7 +59,7 @@ func (c *call) watch() error {
 
 // prepareWatch reads the request, and finds where the watch begins.
 func (c *call) prepareWatch() (*watching, error) {
-	q, err := parseQuery(c.rawQuery())
+	q, err := c.query()
 	if err != nil {
 		return nil, err
 	}

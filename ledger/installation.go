@@ -92,6 +92,11 @@ func PutRestored(fsys vfs.FS, dir string, published *manifest.State, members []b
 	return nil
 }
 
+// RestoredSegment is where the verified file of a segment without an object must be before PutRestored.
+func RestoredSegment(dir string, g *manifest.Segment) string {
+	return (&directory{path: dir}).incomingSegment(infoOf(*g).ID)
+}
+
 // IsOfInstallation says whether a name in a ledger's directory belongs to an installation.
 func IsOfInstallation(name string) bool {
 	return name == installName || name == incomingName || name == installName+temporarySuffix

@@ -1,7 +1,9 @@
 package ledger
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/manifest"
@@ -49,6 +51,20 @@ func (h *Held) OpenSegment(part SegmentPart) (*SegmentFile, error) {
 		return nil, fmt.Errorf("%w: %s", ErrNoSegment, part.ID())
 	}
 	return h.l.openSegmentFile(part)
+}
+
+// State is the state held.
+func (h *Held) State() *manifest.State { return h.state }
+
+// ReadSegment opens the bytes of the state's segment i, unchecked: its file, or its object if it is evicted.
+func (h *Held) ReadSegment(ctx context.Context, i int) (r io.ReadCloser, size uint64, err error) {
+	t := h.refs[i]
+	if t.cold() {
+		r, err = h.l.opts.Cold.Fetch(ctx, t.object, 0, t.object.Bytes)
+		return r, t.object.Bytes, t.failed(err)
+	}
+	n, err := t.file.Size()
+	return io.NopCloser(io.NewSectionReader(t.file, 0, n)), uint64(n), err
 }
 
 // Release lets the files go. It is called once.

@@ -61,7 +61,7 @@ func checkRestore(opts *Options, p *archive.Published, id *identity.Record) erro
 	switch {
 	case opts.Join != nil:
 		return refuse("a node that joins a cluster gets its state from that")
-	case opts.Ledger.Cold == nil && opts.Tier == nil:
+	case opts.Ledger.Cold == nil && opts.Tier == nil && p.State.Segments[0].Object.Exists():
 		return refuse("no object store is configured, and its segments are in one")
 	case len(p.Identity.LedgerID) > identity.MaxLedgerIDBytes:
 		return refuse("the archive is of ledger %.80q…, and a ledger's name has at most %d bytes", p.Identity.LedgerID,

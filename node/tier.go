@@ -31,7 +31,7 @@ func (n *Node) openTier() {
 		NumberedNames:  func() bool { return n.status.Load().Members.Level >= levelSegmentNames },
 		RestoredFrom:   n.restoredFrom,
 		MayTakeOver:    n.inherits,
-		Checkpoint:     func(ctx context.Context, size uint64) (string, error) { return n.signer.ForArchive(ctx, size) },
+		Checkpoint:     n.ArchiveCheckpoint,
 		WakeRaftLoop:   func() { wake(n.wake) },
 		Send:           func(to uint64, payload []byte) bool { return n.net().SendRequest(to, payload) },
 		Incarnation:    func() uint64 { return n.forwards.life },
@@ -51,6 +51,11 @@ func (n *Node) openTier() {
 	}
 	scrub.Seed = source(o).Uint64()
 	n.scrubber = tier.NewScrubber(n.host, n.tier, scrub)
+}
+
+// ArchiveCheckpoint returns the checkpoint of exactly the first size entries; unsigned when nobody signs in time.
+func (n *Node) ArchiveCheckpoint(ctx context.Context, size uint64) (string, error) {
+	return n.signer.ForArchive(ctx, size)
 }
 
 // restoredFrom says whether this ledger was restored from that very publication.

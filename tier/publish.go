@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/archive"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -136,13 +137,22 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 
 // withKeyChanges adds how the ledger's keys have changed. The segments that say so may be damaged, which holds up no publication.
 func (t *Daemon) withKeyChanges(state *manifest.State) (*manifest.State, error) {
-	l := t.host.Ledger()
+	out, err := WithKeyChanges(t.host.Ledger(), state)
+	if err != nil {
+		t.host.Logger.Warn("the archive is published without the changes of the ledger's keys, which cannot be read", "error", err)
+		return archive.WithKeyChanges(state, nil)
+	}
+	return out, nil
+}
+
+// WithKeyChanges returns a state to publish, with the changes of the ledger's keys if there were any.
+func WithKeyChanges(l *ledger.Ledger, state *manifest.State) (*manifest.State, error) {
 	if s := l.Signing(); s == nil || s.Changes == 1 && s.Restored == "" {
 		return state, nil
 	}
 	notes, err := l.KeyChanges()
 	if err != nil {
-		t.host.Logger.Warn("the archive is published without the changes of the ledger's keys, which cannot be read", "error", err)
+		return nil, err
 	}
 	return archive.WithKeyChanges(state, notes)
 }

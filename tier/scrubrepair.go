@@ -181,7 +181,7 @@ func (s *Scrubber) reuploadObject(ctx context.Context, file io.ReaderAt, g manif
 	s.setUploading(r.Object.Name)
 	defer s.setUploading("")
 	made, err := objstore.NewUploader(s.store, objstore.UploaderOptions{Retry: s.daemon.retry}).Remake(ctx,
-		segmentFile(&g, file, r.Object.Bytes, sum, r.Object.MetaOffset), r.Object.Name)
+		SegmentFile(&g, file, r.Object.Bytes, sum, r.Object.MetaOffset), r.Object.Name)
 	if err != nil {
 		return fmt.Errorf("put the object again: %w", err)
 	}

@@ -32,11 +32,11 @@ func (t *Daemon) uploadFile(ctx context.Context, g *manifest.Segment) (o objstor
 		t.host.SegmentDamaged(err) // which repairs the file if the error is damage
 		return o, false, fmt.Errorf("verify the file: %w", err)
 	}
-	return t.uploader.Upload(ctx, segmentFile(g, file, uint64(src.Size()), sum, metaOffset))
+	return t.uploader.Upload(ctx, SegmentFile(g, file, uint64(src.Size()), sum, metaOffset))
 }
 
-// segmentFile describes a segment's file, whose meta tail begins at metaOffset, for an upload.
-func segmentFile(g *manifest.Segment, file io.ReaderAt, size uint64, sum [sha256.Size]byte, metaOffset uint64) objstore.SegmentFile {
+// SegmentFile describes a segment's file, whose meta tail begins at metaOffset, for an upload.
+func SegmentFile(g *manifest.Segment, file io.ReaderAt, size uint64, sum [sha256.Size]byte, metaOffset uint64) objstore.SegmentFile {
 	return objstore.SegmentFile{
 		SegmentMetadata: objstore.SegmentMetadata{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Entries: g.Entries, Root: g.Root,
 			MetaOffset: int64(metaOffset), MinKey: g.MinKey, MaxKey: g.MaxKey},
@@ -99,7 +99,7 @@ func (t *Daemon) checkOther(ctx context.Context, o objstore.SealedObject, _ objs
 	if err != nil {
 		return err
 	}
-	metaOffset, err := verifySegment(ctx, src.Uncached(), &u.segment)
+	metaOffset, err := VerifySegment(ctx, src.Uncached(), &u.segment)
 	if err == nil && metaOffset != uint64(o.MetaOffset) {
 		err = &vfs.CorruptError{File: src.Name(), Offset: int64(metaOffset),
 			Reason: fmt.Sprintf("the object says of itself that its meta tail begins at %d", o.MetaOffset)}
@@ -107,8 +107,8 @@ func (t *Daemon) checkOther(ctx context.Context, o objstore.SealedObject, _ objs
 	return err
 }
 
-// verifySegment reads all of a segment, checks it against the manifest, and returns where its meta tail begins.
-func verifySegment(ctx context.Context, src segfile.Source, g *manifest.Segment) (metaOffset uint64, err error) {
+// VerifySegment reads all of a segment, checks it against the manifest, and returns where its meta tail begins.
+func VerifySegment(ctx context.Context, src segfile.Source, g *manifest.Segment) (metaOffset uint64, err error) {
 	table, err := openSegment(src, g)
 	if err != nil {
 		return 0, err

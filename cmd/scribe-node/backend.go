@@ -1,8 +1,10 @@
 package main
 
 import (
+	"context"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/backup"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/node"
@@ -14,6 +16,11 @@ type opened struct {
 	*node.Node
 	awaitsKey bool       // access.admin_key_file is set
 	witnesses *cosigning // nil for none
+}
+
+// OpenSnapshot implements httpapi.Snapshots.
+func (o opened) OpenSnapshot(ctx context.Context) (httpapi.Snapshot, error) {
+	return backup.Open(ctx, o.Node)
 }
 
 // slot holds what the HTTP API serves, for the life of the process: a node or, while it joins, is opened or is rebuilt, an

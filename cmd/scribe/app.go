@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -122,7 +123,8 @@ what does not hold.`,
 	flags.BoolVar(&a.json, "json", false, "print JSON, one object a line")
 	root.AddCommand(a.put(), a.get(), a.del(), a.history(), a.scan(), a.entries(), a.watch(), a.verify(), a.checkpoint(),
 		a.status(), a.members(), a.join(), a.leave(), a.promote(), a.transfer(),
-		a.importFiles(), a.export(), a.seal(), a.compact(), a.tier(), a.scrub(), a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.certs(),
+		a.importFiles(), a.export(), a.seal(), a.compact(), a.tier(), a.scrub(), a.backup(), a.restore(),
+		a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.certs(),
 		a.key(), a.signing(), a.login(), a.logout())
 	return root
 }
@@ -156,6 +158,12 @@ func (a *app) client(o client.Options) (*client.Client, error) {
 	}
 	if o, err = r.options(o); err != nil {
 		return nil, err
+	}
+	var warned sync.Once
+	o.Ignored = func(names string) {
+		warned.Do(func() {
+			fmt.Fprintf(a.stderr, "scribe: warning: the server does not know %s, and has ignored it\n", printable(names))
+		})
 	}
 	c, err := client.New(r.endpoints, o)
 	if errors.Is(err, client.ErrKeyInClear) {

@@ -1,0 +1,172 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/archive"
+	"github.com/scribe-ledger/scribe/backup"
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/objstore/open"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+const backupNote = `
+
+A place is s3://bucket/prefix, dir:/path or a folder. Endpoint and credentials of a bucket are as for a node:
+SCRIBE_TIER_S3_ENDPOINT and so on, or the file that SCRIBE_CONFIG names; else the AWS SDK's usual chain.
+What was cut short goes on when it is run again. Exit status: 5 for damage.`
+
+func (a *app) backup() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "backup DEST",
+		Short: "Back up a running ledger into a folder or a bucket",
+		Long: `Backup brings the archive at DEST up to date: it then has every write that was acknowledged before the command began, and
+never the ledger's private key. Only segments that DEST lacks are copied. Each is verified in $TMPDIR, and read back from DEST.
+A protected ledger asks for an admin's key.` + backupNote,
+		Example: `  scribe backup ./backup
+  scribe backup ./backup --recheck --prune-after 24h`,
+		Args: cobra.ExactArgs(1),
+	}
+	opts := backup.Options{Scratch: newScratch, Retrying: func(err error) {
+		fmt.Fprintf(a.stderr, "scribe: backup: %s; trying again\n", oneLine(err.Error()))
+	}}
+	cmd.Flags().BoolVar(&opts.Recheck, "recheck", false, "read the segments that DEST has already, too, and replace damaged ones")
+	age := cmd.Flags().Duration("prune-after", 0, "delete segments and manifests that newer ones in DEST replaced this long ago (default: never)")
+	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
+		if cmd.Flags().Changed("prune-after") && *age <= 0 {
+			return &usageError{"--prune-after takes a time above zero, such as 24h"}
+		}
+		store, err := a.openCopy(args[0])
+		if err != nil {
+			return err
+		}
+		opts.Snapshot = c.Snapshot
+		return errors.Join(backupError(a.takeBackup(ctx, store, opts, *age)), open.Close(store))
+	})
+}
+
+func (a *app) takeBackup(ctx context.Context, store objstore.Store, opts backup.Options, pruneAge time.Duration) error {
+	var done func()
+	opts.Progress, done = a.progress("backing up")
+	r, err := backup.Take(ctx, store, opts)
+	done()
+	if err != nil {
+		return err
+	}
+	out := struct {
+		backupJSON
+		Copied      int   `json:"copied"` // segments
+		CopiedBytes int64 `json:"copied_bytes"`
+		PrunedBytes int64 `json:"pruned_bytes"`
+	}{backupJSON: backupOf(store, r.Published), Copied: r.Copied, CopiedBytes: r.Bytes}
+	if !out.Signed {
+		fmt.Fprintln(a.stderr, "scribe: backup: its checkpoint has no signature; see signing.problem in /health")
+	}
+	if pruneAge > 0 {
+		if out.PrunedBytes, err = backup.Prune(ctx, store, r.Published, pruneAge); err != nil {
+			return fmt.Errorf("the backup is complete, but pruning failed: %w", err)
+		}
+	}
+	if a.json {
+		return json.NewEncoder(a.stdout).Encode(out)
+	}
+	p := out.print(a.stdout)
+	p.printf("copied    %s, %s\n", count(r.Copied, "segment", "segments"), sizeText(uint64(r.Bytes)))
+	if pruneAge > 0 {
+		p.printf("pruned    %s\n", sizeText(uint64(out.PrunedBytes)))
+	}
+	return p.err
+}
+
+func (a *app) restore() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "restore SOURCE DIR",
+		Short: "Make a data directory of a backup",
+		Long: `Restore makes DIR the data directory of a one-node ledger with all that the backup or cold tier at SOURCE has published.
+Every segment is verified. It needs no server, SOURCE is only read, and the node never needs it. Other nodes can then join.
+The ledger keeps its access keys, and goes on under a new signing key and origin.` + backupNote,
+		Example: `  scribe backup ./backup
+  scribe restore ./backup ./restored`,
+		Args: cobra.ExactArgs(2),
+	}
+	opts := backup.RestoreOptions{RaftAddr: "127.0.0.1:9001", HTTPAddr: "127.0.0.1:8001"}
+	cmd.Flags().Uint64Var(&opts.NodeID, "node-id", 1, "the id of the node that is to run on DIR")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if opts.NodeID == 0 || args[1] == "" {
+			return &usageError{"DIR must not be empty, and --node-id is 1 or more"}
+		}
+		a.began, a.offline = true, true
+		store, err := a.openBucket(args[0])
+		if err != nil {
+			return err
+		}
+		opts.FS, opts.Dir = a.fs, args[1]
+		return errors.Join(backupError(a.restoreBackup(cmd.Context(), store, opts)), open.Close(store))
+	}
+	return cmd
+}
+
+func (a *app) restoreBackup(ctx context.Context, store objstore.Store, opts backup.RestoreOptions) error {
+	var done func()
+	opts.Progress, done = a.progress("restoring")
+	from, err := backup.Restore(ctx, store, opts)
+	done()
+	if errors.Is(err, archive.ErrNothingPublished) {
+		return fmt.Errorf("%s holds no finished backup", store.Name())
+	} else if err != nil {
+		return err
+	}
+	out := struct {
+		backupJSON
+		Dir string `json:"dir"`
+	}{backupOf(store, from), opts.Dir}
+	if a.json {
+		return json.NewEncoder(a.stdout).Encode(out)
+	}
+	p := out.print(a.stdout)
+	p.printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", display(opts.Dir), opts.NodeID)
+	return p.err
+}
+
+// backupJSON is what a backup holds.
+type backupJSON struct {
+	Backup   string `json:"backup"`
+	Entries  uint64 `json:"entries"`
+	Root     string `json:"root"`
+	Segments int    `json:"segments"`
+	Signed   bool   `json:"signed"` // the checkpoint has a signature; scribe verify --key checks it
+}
+
+func backupOf(store objstore.Store, p *archive.Published) backupJSON {
+	_, signatures, _ := tlog.ParseCheckpoint(string(p.Note)) // archive.Read has parsed it
+	return backupJSON{store.Name(), p.Checkpoint.Size, p.Checkpoint.Root.String(), len(p.State.Segments), signatures != ""}
+}
+
+func (b *backupJSON) print(w io.Writer) *printer {
+	p := &printer{w: w}
+	p.printf("backup    %s\n", display(b.Backup))
+	p.printf("entries   %d in %s\n", b.Entries, count(b.Segments, "segment", "segments"))
+	p.printf("root      %s\n", b.Root)
+	return p
+}
+
+func backupError(err error) error {
+	switch {
+	case errors.Is(err, context.Canceled):
+		return errors.New("it was cut short; run it again, and it goes on")
+	case client.IsCode(err, "no_route"):
+		return errors.New("this server has no route for backups; upgrade it, or copy its cold tier with scribe tier copy")
+	case vfs.IsCorrupt(err):
+		return &statusError{exitDamage, err.Error() + "; scribe fsck says what is damaged, and what to do"}
+	}
+	return err
+}

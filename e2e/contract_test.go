@@ -1,0 +1,225 @@
+package e2e
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/getkin/kin-openapi/openapi3"
+	"github.com/getkin/kin-openapi/openapi3filter"
+	"github.com/getkin/kin-openapi/routers"
+)
+
+// contract compares the requests and answers of one node with the openapi.yaml that it serves.
+type contract struct {
+	t     *testing.T
+	node  *scribe
+	proxy *scribe // Prism in front of the node; nil for none
+	doc   *openapi3.T
+	seen  map[string]bool // "operation status" and "operation parameter"
+}
+
+func newContract(t *testing.T, s *scribe) *contract {
+	text := s.get("/v1/openapi.yaml").want(200).body
+	doc, err := openapi3.NewLoader().LoadFromData(text)
+	if err == nil {
+		err = doc.Validate(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, schema := range doc.Components.Schemas { // clients are to allow for new fields, but today's must all be described
+		if len(schema.Value.Properties) > 0 {
+			schema.Value.AdditionalProperties.Has = new(false)
+		}
+	}
+	return &contract{t: t, node: s, proxy: startPrism(t, s, text), doc: doc, seen: make(map[string]bool)}
+}
+
+// route finds a request's operation. Unlike the library's routers it lets a last parameter have slashes.
+func (c *contract) route(r *http.Request) (*routers.Route, map[string]string) {
+	paths := slices.Sorted(maps.Keys(c.doc.Paths.Map())) // with the short form last
+	for _, path := range paths {
+		pattern := regexp.MustCompile("^" + strings.NewReplacer("{name}", "(?P<name>[^/]+)", "{", "(?P<", "}", ">.*)").Replace(path) + "$")
+		item := c.doc.Paths.Value(path)
+		if m := pattern.FindStringSubmatch(r.URL.EscapedPath()); m != nil && item.GetOperation(r.Method) != nil {
+			return &routers.Route{Spec: c.doc, Path: path, PathItem: item, Method: r.Method, Operation: item.GetOperation(r.Method)},
+				map[string]string{pattern.SubexpNames()[len(m)-1]: m[len(m)-1]}
+		}
+	}
+	c.t.Fatalf("%s %s is not described", r.Method, r.URL)
+	return nil, nil
+}
+
+// ask sends "METHOD target [body]", and compares both sides with the document. A body is JSON unless the headers say otherwise.
+func (c *contract) ask(status int, request string, headers ...string) *answer {
+	c.t.Helper()
+	method, rest, _ := strings.Cut(request, " ")
+	target, body, _ := strings.Cut(rest, " ")
+	if body != "" && !slices.Contains(headers, "Content-Type") {
+		headers = append(headers, "Content-Type", "application/json")
+	}
+	r := httptest.NewRequest(method, target, nil)
+	for pair := range slices.Chunk(headers, 2) {
+		r.Header.Set(pair[0], pair[1])
+	}
+	route, params := c.route(r)
+	op := route.Operation
+	in := &openapi3filter.RequestValidationInput{Request: r, PathParams: params, Route: route,
+		Options: &openapi3filter.Options{ExcludeRequestBody: true, AuthenticationFunc: openapi3filter.NoopAuthenticationFunc}}
+	if status != 400 && status != 415 {
+		c.check(request, openapi3filter.ValidateRequest(c.t.Context(), in))
+		if body != "" {
+			c.checkBody(request, op.RequestBody.Value.Content, r.Header, []byte(body))
+		}
+	}
+	var a *answer
+	switch {
+	case op.OperationID == "watch" && status == 200:
+		a = c.firstEvent(target, r.Header)
+	case c.proxy != nil && prismMatches(in, status):
+		a = c.proxy.do(method, target, []byte(body), headers...)
+		c.t.Logf("through Prism: %s %s", method, target)
+		a.wantHeader("Sl-Violations", "")
+	default:
+		a = c.node.do(method, target, []byte(body), headers...)
+	}
+	c.checkAnswer(in, a.want(status))
+	c.seen[fmt.Sprint(op.OperationID, " ", status)] = true
+	for name := range r.URL.Query() {
+		c.seen[op.OperationID+" "+name] = true
+	}
+	return a
+}
+
+func (c *contract) check(what string, err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Errorf("%s: %.600s", what, err)
+	}
+}
+
+func (c *contract) checkAnswer(in *openapi3filter.RequestValidationInput, a *answer) {
+	c.t.Helper()
+	c.check(a.what, openapi3filter.ValidateResponse(c.t.Context(), &openapi3filter.ResponseValidationInput{RequestValidationInput: in,
+		Status: a.status, Header: a.header, Options: &openapi3filter.Options{IncludeResponseStatus: true, ExcludeResponseBody: true}}))
+	responses := in.Route.Operation.Responses
+	described := cmp.Or(responses.Status(a.status), responses.Default()).Value
+	for name := range a.header { // X-Scribe-Ignored among them: the walk has no unknown parameters
+		if strings.HasPrefix(name, "X-Scribe-") && described.Headers[name] == nil {
+			c.t.Errorf("%s: %s: %s is not described", a.what, name, a.header.Get(name))
+		}
+	}
+	if a.header.Get("X-Request-Id") == "" {
+		c.t.Errorf("%s: no request id", a.what)
+	}
+	if len(a.body) > 0 || len(described.Content) > 0 {
+		c.checkBody(a.what, described.Content, a.header, a.body)
+	}
+}
+
+// checkBody compares a body with the schema of its media type; NDJSON and events line by line.
+func (c *contract) checkBody(what string, content openapi3.Content, header http.Header, body []byte) {
+	c.t.Helper()
+	media := content.Get(header.Get("Content-Type"))
+	if media == nil {
+		c.t.Errorf("%s: Content-Type %q is not described", what, header.Get("Content-Type"))
+		return
+	}
+	schema := media.Schema.Value
+	for d := json.NewDecoder(bytes.NewReader(body)); !schema.Type.Is("string"); {
+		var v any
+		if err := d.Decode(&v); err != nil {
+			c.t.Fatalf("%s: %v: %s", what, err, body)
+		}
+		if c.check(what, schema.VisitJSON(v)); !d.More() {
+			return
+		}
+	}
+}
+
+// firstEvent returns the answer of a watch, with the data of its first event for a body.
+func (c *contract) firstEvent(target string, header http.Header) *answer {
+	r, err := http.NewRequest("GET", c.node.url(target), nil)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	r.Header = header
+	a := &answer{t: c.t, what: "GET " + target}
+	eventually(c.t, func() string {
+		resp, err := plain().Do(r)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		a.status, a.header, a.body = resp.StatusCode, resp.Header, nil
+		for lines := bufio.NewScanner(resp.Body); !bytes.HasPrefix(a.body, []byte("{")) && lines.Scan(); {
+			a.body = []byte(strings.TrimPrefix(lines.Text(), "data: "))
+		}
+		if a.status == http.StatusServiceUnavailable {
+			return string(a.body)
+		}
+		return ""
+	})
+	return a
+}
+
+// checkCoverage fails for each success and each query parameter of the document that the walk has left out.
+func (c *contract) checkCoverage() {
+	for _, item := range c.doc.Paths.Map() {
+		for _, op := range item.Operations() {
+			due := slices.DeleteFunc(slices.Collect(maps.Keys(op.Responses.Map())), func(status string) bool { return status >= "400" })
+			for _, p := range op.Parameters {
+				if p.Value.In == "query" {
+					due = append(due, p.Value.Name)
+				}
+			}
+			for _, what := range due {
+				if !c.seen[op.OperationID+" "+what] {
+					c.t.Errorf("the walk has not tried %s with %s", op.OperationID, what)
+				}
+			}
+		}
+	}
+}
+
+// startPrism starts Prism as a validating proxy of a node, where -prism names it.
+func startPrism(t *testing.T, s *scribe, document []byte) *scribe {
+	if *prism == "" {
+		return nil
+	}
+	file, port := filepath.Join(t.TempDir(), "openapi.yaml"), strconv.Itoa(freePort(t))
+	if err := os.WriteFile(file, document, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p := &scribe{t: t, addr: "127.0.0.1:" + port, log: &output{}, member: s.member}
+	p.cmd = exec.CommandContext(t.Context(), *prism, "proxy", file, s.url(""), "--errors", "--host", "127.0.0.1", "--port", port)
+	p.cmd.Stdout, p.cmd.Stderr = p.log, p.log
+	if err := p.cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = p.cmd.Wait() }) // it was killed
+	p.awaitLine("Prism is listening")
+	return p
+}
+
+// prismMatches says whether Prism can judge a request: a well-formed one for JSON, with a key of text and without slashes.
+func prismMatches(in *openapi3filter.RequestValidationInput, status int) bool {
+	h, described := in.Request.Header, in.Route.Operation.Responses.Status(status)
+	return status != 400 && status != 415 && !strings.ContainsAny(in.PathParams["key"]+in.PathParams["tile"], "/%") &&
+		h.Get("Accept") == "" && !strings.Contains(h.Get("Content-Type"), "/x-") &&
+		(described == nil || described.Value.Content["application/json"] != nil)
+}

@@ -1,0 +1,1447 @@
+openapi: 3.0.3
+info:
+  title: Scribe Ledger
+  version: '1'
+  description: |
+    An append-only key-value ledger whose answers can be proven. Any member of a cluster takes any request.
+
+    A key is 1 to 4,096 bytes of any kind. In a path it is percent-decoded once, and a slash in it may stand raw or as %2F. In JSON a key or
+    a value that is no UTF-8 stands in base64, under its name with `_b64`.
+
+    Every GET is served for HEAD too. Every answer has `X-Request-ID`. Query parameters that a route does not know are ignored, and
+    `X-Scribe-Ignored` names them. Later versions may add fields to answers. A ledger asks for an access key once it has one.
+servers:
+  - url: /
+security: [{}, {bearer: []}, {basic: []}]
+paths:
+  /v1/kv/{key}:
+    get:
+      operationId: getValue
+      summary: Read a value
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/seq'
+        - $ref: '#/components/parameters/as_of_seq'
+        - $ref: '#/components/parameters/as_of_time'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+        - $ref: '#/components/parameters/If-Match'
+        - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/Range'
+      responses:
+        '200':
+          description: The value with its stored content type.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            Last-Modified: {$ref: '#/components/headers/Last-Modified'}
+            Repr-Digest: {$ref: '#/components/headers/Repr-Digest'}
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            "*/*": {schema: {type: string, format: binary}}
+        '206':
+          description: A part of it.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            Content-Range: {$ref: '#/components/headers/Content-Range'}
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            "*/*": {schema: {type: string, format: binary}}
+        '304':
+          description: The client has this version.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+        default: {$ref: '#/components/responses/Problem'}
+    put:
+      operationId: putValue
+      summary: Append a version
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/If-Match'
+        - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/Idempotency-Key'
+      requestBody:
+        content:
+          "*/*": {schema: {type: string, format: binary}}
+      responses:
+        '201':
+          description: It is durable on a majority.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            Location: {$ref: '#/components/headers/Location'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Receipt'}}
+        default: {$ref: '#/components/responses/Problem'}
+    delete:
+      operationId: deleteValue
+      summary: Append a tombstone
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/If-Match'
+        - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/Idempotency-Key'
+      responses:
+        '200':
+          description: It is durable on a majority.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Receipt'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/batch:
+    post:
+      operationId: batch
+      summary: Append all operations or none
+      parameters:
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/Idempotency-Key'
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Batch'}}
+          application/x-scribe-batch: {schema: {$ref: '#/components/schemas/BinaryOperations'}}
+      responses:
+        '201':
+          description: They have contiguous seqs.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/BatchReceipt'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/stream:
+    post:
+      operationId: stream
+      summary: Append many operations that each stand for themselves
+      parameters:
+        - $ref: '#/components/parameters/stop_on_error'
+      requestBody:
+        content:
+          application/x-ndjson: {schema: {$ref: '#/components/schemas/StreamOperation'}}
+          application/x-scribe-batch: {schema: {$ref: '#/components/schemas/BinaryOperations'}}
+      responses:
+        '200':
+          description: A line for each operation as soon as it is durable.
+          content:
+            application/x-ndjson: {schema: {$ref: '#/components/schemas/StreamResult'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/history/{key}:
+    get:
+      operationId: history
+      summary: List the versions of a key from the newest on
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/before'
+        - $ref: '#/components/parameters/values'
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: A page; as NDJSON one entry a line.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/List'}}
+            application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/range:
+    get:
+      operationId: range
+      summary: List live versions in key order
+      parameters:
+        - $ref: '#/components/parameters/start'
+        - $ref: '#/components/parameters/end'
+        - $ref: '#/components/parameters/reverse'
+        - $ref: '#/components/parameters/as_of_seq'
+        - $ref: '#/components/parameters/as_of_time'
+        - $ref: '#/components/parameters/prefix'
+        - $ref: '#/components/parameters/from_time'
+        - $ref: '#/components/parameters/op'
+        - $ref: '#/components/parameters/where'
+        - $ref: '#/components/parameters/keys_only'
+        - $ref: '#/components/parameters/to_time'
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: A page; as NDJSON one entry a line.
+          headers:
+            X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/List'}}
+            application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/entries:
+    get:
+      operationId: entries
+      summary: List the ledger in seq order
+      parameters:
+        - $ref: '#/components/parameters/from'
+        - $ref: '#/components/parameters/prefix'
+        - $ref: '#/components/parameters/from_time'
+        - $ref: '#/components/parameters/op'
+        - $ref: '#/components/parameters/where'
+        - $ref: '#/components/parameters/keys_only'
+        - $ref: '#/components/parameters/to_time'
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: A page; as NDJSON one entry a line.
+          headers:
+            X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/List'}}
+            application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/watch:
+    get:
+      operationId: watch
+      summary: Follow the ledger as it grows
+      parameters:
+        - $ref: '#/components/parameters/from'
+        - $ref: '#/components/parameters/prefix'
+        - $ref: '#/components/parameters/from_time'
+        - $ref: '#/components/parameters/op'
+        - $ref: '#/components/parameters/where'
+        - $ref: '#/components/parameters/keys_only'
+        - $ref: '#/components/parameters/refused_to_time'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+        - $ref: '#/components/parameters/Last-Event-ID'
+      responses:
+        '200':
+          description: "Events `entry` and perhaps a last one `end`; as NDJSON their data, and empty lines as signs of life."
+          headers:
+            X-Scribe-From: {$ref: '#/components/headers/X-Scribe-From'}
+            X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            text/event-stream: {schema: {$ref: '#/components/schemas/WatchEvent'}}
+            application/x-ndjson: {schema: {$ref: '#/components/schemas/WatchEvent'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /verify/{key}:
+    get:
+      operationId: verify
+      summary: Prove a version
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/seq'
+        - $ref: '#/components/parameters/refused_as_of_seq'
+        - $ref: '#/components/parameters/refused_as_of_time'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The proof.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Proof'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/consistency:
+    get:
+      operationId: proveConsistency
+      summary: Prove that the ledger only grew
+      parameters:
+        - $ref: '#/components/parameters/from_size'
+        - $ref: '#/components/parameters/to'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The proof of RFC 6962.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/ConsistencyProof'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/latest/{key}:
+    get:
+      operationId: proveLatest
+      summary: Prove the newest version of a key or its absence
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/as_of'
+        - $ref: '#/components/parameters/refused_seq'
+        - $ref: '#/components/parameters/refused_as_of_seq'
+        - $ref: '#/components/parameters/refused_as_of_time'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The proof.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/LatestProof'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/range:
+    get:
+      operationId: proveRange
+      summary: Prove all that a range of keys holds
+      parameters:
+        - $ref: '#/components/parameters/prefix'
+        - $ref: '#/components/parameters/start'
+        - $ref: '#/components/parameters/end'
+        - $ref: '#/components/parameters/as_of'
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+        - $ref: '#/components/parameters/refused_as_of_seq'
+        - $ref: '#/components/parameters/refused_as_of_time'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The proof.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/RangeProof'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /checkpoint:
+    get:
+      operationId: checkpoint
+      summary: Read the newest signed checkpoint
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: A C2SP signed note.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            text/plain: {schema: {type: string}}
+        default: {$ref: '#/components/responses/Problem'}
+  /checkpoint/key:
+    get:
+      operationId: verifierKeys
+      summary: Read the ledger's public keys
+      security: []
+      responses:
+        '200':
+          description: A line for each key that signs now.
+          content:
+            text/plain: {schema: {type: string}}
+        default: {$ref: '#/components/responses/Problem'}
+  /checkpoint/key/changes:
+    get:
+      operationId: keyChanges
+      summary: List the changes of those keys
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The last 256 as signed notes.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/KeyChanges'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /tile/{tile}:
+    get:
+      operationId: tile
+      summary: Read a tile or an entry bundle
+      parameters:
+        - $ref: '#/components/parameters/tile'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: As C2SP tlog-tiles has it.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            application/octet-stream: {schema: {type: string, format: binary}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/manifest:
+    get:
+      operationId: manifest
+      summary: Read the recorded state
+      responses:
+        '200':
+          description: This node's.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Manifest'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/segments:
+    get:
+      operationId: segments
+      summary: List the segments
+      responses:
+        '200':
+          description: In seq order.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Segments'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/seal:
+    post:
+      operationId: seal
+      summary: Seal all that is committed
+      responses:
+        '200':
+          description: It is done.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Sealed'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/compact:
+    post:
+      operationId: compact
+      summary: Merge segments
+      parameters:
+        - $ref: '#/components/parameters/full'
+      responses:
+        '200':
+          description: It is done.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Compacted'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/tier:
+    get:
+      operationId: tierStatus
+      summary: Describe the cold tier
+      responses:
+        '200':
+          description: What this node knows.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/TierStatus'}}
+        default: {$ref: '#/components/responses/Problem'}
+    post:
+      operationId: tier
+      summary: Upload segments and publish the archive
+      parameters:
+        - $ref: '#/components/parameters/evict'
+      responses:
+        '200':
+          description: It is done.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Tiered'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/scrub:
+    post:
+      operationId: scrub
+      summary: Check and repair copies of segments
+      responses:
+        '200':
+          description: It is done.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Scrubbed'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/backup:
+    post:
+      operationId: backup
+      summary: Seal and send what a backup lacks
+      requestBody:
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/BackupRequest'}}
+      responses:
+        '200':
+          description: "A snapshot for `scribe backup`."
+          content:
+            application/x-tar: {schema: {type: string, format: binary}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/keys:
+    get:
+      operationId: listAccessKeys
+      summary: List the access keys
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: Without their secrets.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessKeys'}}
+        default: {$ref: '#/components/responses/Problem'}
+    post:
+      operationId: addAccessKey
+      summary: Make an access key; the first one protects the ledger
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/NewAccessKey'}}
+      responses:
+        '201':
+          description: The secret is shown this once.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessKey'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/keys/{name}:
+    delete:
+      operationId: revokeAccessKey
+      summary: Revoke an access key
+      parameters:
+        - $ref: '#/components/parameters/name'
+      responses:
+        '200':
+          description: It is done.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Revoked'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/keys/{name}/rotate:
+    post:
+      operationId: rotateAccessKey
+      summary: Give an access key a new secret
+      parameters:
+        - $ref: '#/components/parameters/name'
+      requestBody:
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Rotation'}}
+      responses:
+        '200':
+          description: The secret is shown this once.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessKey'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/signing/rotate:
+    post:
+      operationId: rotateSigningKey
+      summary: Give the ledger a new key to sign with
+      requestBody:
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/SigningRotation'}}
+      responses:
+        '200':
+          description: It is done.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/SigningKey'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /cluster/status:
+    get:
+      operationId: status
+      summary: Describe this node and the members
+      responses:
+        '200':
+          description: This node's view.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Status'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /cluster/members:
+    get:
+      operationId: members
+      summary: List the members
+      responses:
+        '200':
+          description: This node's view.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Members'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /cluster/leader:
+    get:
+      operationId: leader
+      summary: Name the leader
+      responses:
+        '200':
+          description: This node's view.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Leader'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /cluster/join:
+    post:
+      operationId: join
+      summary: Add a member
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Join'}}
+      responses:
+        '200':
+          description: It is committed or held already.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Changed'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /cluster/leave:
+    post:
+      operationId: leave
+      summary: Remove a member
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Node'}}
+      responses:
+        '200':
+          description: It is committed or held already.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Changed'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /cluster/promote:
+    post:
+      operationId: promote
+      summary: Give a learner a vote
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Node'}}
+      responses:
+        '200':
+          description: It is committed or held already.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Changed'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /cluster/transfer:
+    post:
+      operationId: transfer
+      summary: Hand the leadership over
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Transfer'}}
+      responses:
+        '200':
+          description: It is committed or held already.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Changed'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /health:
+    get:
+      operationId: health
+      summary: Ask whether this node can serve
+      security: []
+      responses:
+        '200':
+          description: Yes.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Health'}}
+        '503':
+          description: No.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Health'}}
+            application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /readyz:
+    get:
+      operationId: ready
+      summary: Ask whether this node should get requests
+      security: []
+      responses:
+        '200':
+          description: Yes.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Health'}}
+        '503':
+          description: No.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Health'}}
+            application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /livez:
+    get:
+      operationId: live
+      summary: Ask whether the process answers
+      security: []
+      responses:
+        '200':
+          description: Yes.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Alive'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /metrics:
+    get:
+      operationId: metrics
+      summary: Read the metrics
+      responses:
+        '200':
+          description: A digest; Prometheus text where Accept prefers it.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Metrics'}}
+            text/plain: {schema: {type: string}}
+        default: {$ref: '#/components/responses/Problem'}
+  /metrics/prometheus:
+    get:
+      operationId: prometheus
+      summary: Read the metrics as Prometheus text
+      responses:
+        '200':
+          description: All metrics.
+          content:
+            text/plain: {schema: {type: string}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/openapi.yaml:
+    get:
+      operationId: openAPI
+      summary: Read this document
+      responses:
+        '200':
+          description: The document.
+          content:
+            application/yaml: {schema: {type: string}}
+        default: {$ref: '#/components/responses/Problem'}
+  /:
+    get:
+      operationId: index
+      summary: Find the routes
+      responses:
+        '200':
+          description: A page where Accept prefers HTML.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Index'}}
+            text/html: {schema: {type: string}}
+        default: {$ref: '#/components/responses/Problem'}
+  /{key}:
+    get:
+      operationId: getShort
+      summary: Read a value (short form; not for v1 health livez readyz metrics verify cluster checkpoint tile debug ui)
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/seq'
+        - $ref: '#/components/parameters/as_of_seq'
+        - $ref: '#/components/parameters/as_of_time'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+        - $ref: '#/components/parameters/If-Match'
+        - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/Range'
+      responses:
+        '200':
+          description: The value with its stored content type.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            Last-Modified: {$ref: '#/components/headers/Last-Modified'}
+            Repr-Digest: {$ref: '#/components/headers/Repr-Digest'}
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            "*/*": {schema: {type: string, format: binary}}
+        '206':
+          description: A part of it.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            Content-Range: {$ref: '#/components/headers/Content-Range'}
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+          content:
+            "*/*": {schema: {type: string, format: binary}}
+        '304':
+          description: The client has this version.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+        default: {$ref: '#/components/responses/Problem'}
+    put:
+      operationId: putShort
+      summary: Append a version (short form; not for v1 health livez readyz metrics verify cluster checkpoint tile debug ui)
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/If-Match'
+        - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/Idempotency-Key'
+      requestBody:
+        content:
+          "*/*": {schema: {type: string, format: binary}}
+      responses:
+        '201':
+          description: It is durable on a majority.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            Location: {$ref: '#/components/headers/Location'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Receipt'}}
+        default: {$ref: '#/components/responses/Problem'}
+    delete:
+      operationId: deleteShort
+      summary: Append a tombstone (short form; not for v1 health livez readyz metrics verify cluster checkpoint tile debug ui)
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/If-Match'
+        - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/Idempotency-Key'
+      responses:
+        '200':
+          description: It is durable on a majority.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Receipt'}}
+        default: {$ref: '#/components/responses/Problem'}
+components:
+  securitySchemes:
+    bearer: {type: http, scheme: bearer}
+    basic: {type: http, scheme: basic, description: The name of an access key and its secret.}
+  responses:
+    Problem:
+      description: An error. A write was not applied after 4xx, 503 or 507; after `outcome_unknown` repeat it with its Idempotency-Key.
+      headers:
+        ETag: {description: Of 412; the newest version., schema: {type: string}}
+        X-Scribe-Seq: {description: The newest version or the tombstone., schema: {type: integer}}
+        X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+        Retry-After: {description: Seconds., schema: {type: integer}}
+      content:
+        application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}
+  headers:
+    ETag: {required: true, schema: {type: string}, description: The seq in quotes.}
+    Location: {required: true, schema: {type: string}, description: The URL of this version.}
+    Last-Modified: {required: true, schema: {type: string}, description: The time of the version in whole seconds.}
+    Repr-Digest: {required: true, schema: {type: string}, description: SHA-256 of the whole value (RFC 9530).}
+    Content-Range: {required: true, schema: {type: string}, description: Which bytes these are.}
+    X-Scribe-Seq: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq of the version.}
+    X-Scribe-Time: {required: true, schema: {type: string, format: date-time}, description: The time of the version.}
+    X-Scribe-From: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq at which the watch begins.}
+    X-Scribe-Applied: {schema: {type: integer, format: int64, minimum: 0}, description: Of a stale read; the last seq that this node has applied.}
+    X-Scribe-Filtered: {schema: {type: string, enum: ['1']}, description: Entries may be left out.}
+  parameters:
+    key:
+      {name: key, in: path, required: true, schema: {type: string},
+       description: The key; percent-encoded bytes.}
+    name:
+      {name: name, in: path, required: true, schema: {type: string},
+       description: The name of an access key.}
+    tile:
+      {name: tile, in: path, required: true, schema: {type: string},
+       description: "`<level>/<index>[.p/<width>]` or `entries/<index>[.p/<width>]`, with raw slashes."}
+    seq:
+      {name: seq, in: query, schema: {type: integer, format: int64, minimum: 0},
+       description: Just this version.}
+    as_of_seq:
+      {name: as_of_seq, in: query, schema: {type: integer, format: int64, minimum: 0},
+       description: The newest version at or before this seq.}
+    as_of_time:
+      {name: as_of_time, in: query, schema: {type: string, format: date-time},
+       description: The newest version at or before this time.}
+    as_of:
+      {name: as_of, in: query, schema: {type: integer, format: int64, minimum: 0},
+       description: The proof is as of at least so many entries.}
+    consistency:
+      {name: consistency, in: query, schema: {type: string, enum: [linearizable, stale]},
+       description: A stale read asks no other member. The default is linearizable.}
+    max_staleness:
+      {name: max_staleness, in: query, schema: {type: string},
+       description: Bounds the age of a stale read; such as 5s.}
+    wait:
+      {name: wait, in: query, schema: {type: string, enum: [checkpoint]},
+       description: Answer once a signed checkpoint covers the write.}
+    limit:
+      {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1},
+       description: Entries of a page; 100 by default and cut to 10000. NDJSON has no default.}
+    cursor:
+      {name: cursor, in: query, schema: {type: string},
+       description: "The `next` of the page before."}
+    before:
+      {name: before, in: query, schema: {type: integer, format: int64, minimum: 0},
+       description: Only versions below this seq.}
+    values:
+      {name: values, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: Show values too.}
+    keys_only:
+      {name: keys_only, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: Leave values out.}
+    reverse:
+      {name: reverse, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: From the last key down.}
+    prefix:
+      {name: prefix, in: query, allowEmptyValue: true, schema: {type: string},
+       description: Only keys that begin so.}
+    start:
+      {name: start, in: query, allowEmptyValue: true, schema: {type: string},
+       description: The first key.}
+    end:
+      {name: end, in: query, allowEmptyValue: true, schema: {type: string},
+       description: Only keys before this one.}
+    from:
+      {name: from, in: query, schema: {type: integer, format: int64, minimum: 0},
+       description: "The first seq; by default 0, and for a watch the next to come."}
+    from_time:
+      {name: from_time, in: query, schema: {type: string, format: date-time},
+       description: Only what was written at or after this time.}
+    to_time:
+      {name: to_time, in: query, schema: {type: string, format: date-time},
+       description: Only what was written before this time.}
+    op:
+      {name: op, in: query, schema: {type: string, enum: [put, delete, segment]},
+       description: Only entries of this kind.}
+    where:
+      {name: where, in: query, schema: {type: array, items: {type: string}},
+       description: "Only JSON values with all these fields, such as `user.id:42`."}
+    from_size:
+      {name: from, in: query, required: true, schema: {type: integer, format: int64, minimum: 0},
+       description: The earlier size of the ledger.}
+    to:
+      {name: to, in: query, schema: {type: integer, format: int64, minimum: 0},
+       description: The later size; by default the present one.}
+    stop_on_error:
+      {name: stop_on_error, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: Apply nothing behind the first operation that fails.}
+    full:
+      {name: full, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: Merge into as few segments as the limits allow.}
+    evict:
+      {name: evict, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: Also drop every local file that may go.}
+    refused_seq:
+      {name: seq, in: query, schema: {type: integer, format: int64, minimum: 0},
+       description: Refused with 400 on this route.}
+    refused_as_of_seq:
+      {name: as_of_seq, in: query, schema: {type: integer, format: int64, minimum: 0},
+       description: Refused with 400 on this route.}
+    refused_as_of_time:
+      {name: as_of_time, in: query, schema: {type: string, format: date-time},
+       description: Refused with 400 on this route.}
+    refused_to_time:
+      {name: to_time, in: query, schema: {type: string, format: date-time},
+       description: Refused with 400 on this route.}
+    If-Match:
+      {name: If-Match, in: header, schema: {type: string},
+       description: Only if the live version has one of these entity tags.}
+    If-None-Match:
+      {name: If-None-Match, in: header, schema: {type: string},
+       description: "Only if it has none of them; `*` for no live version."}
+    Idempotency-Key:
+      {name: Idempotency-Key, in: header, schema: {type: string},
+       description: 1 to 64 bytes. A repeated request gets the first answer.}
+    Range:
+      {name: Range, in: header, schema: {type: string},
+       description: One range of bytes.}
+    Last-Event-ID:
+      {name: Last-Event-ID, in: header, schema: {type: integer, format: int64, minimum: 0},
+       description: "Begin behind this seq whatever `from` says."}
+  schemas:
+    Flag: {type: string, enum: ['1', 'true', '0', 'false']}
+    Hash: {type: string, pattern: '^[0-9a-f]{64}$'}
+    Time: {type: string, format: date-time, pattern: '\.[0-9]{6}Z$'}
+    SegmentID: {type: string, pattern: '^[0-9a-f]{16}-[0-9a-f]{16}$'}
+    Role: {type: string, enum: [reader, writer, auditor, operator, admin]}
+    Code:
+      type: string
+      enum: [bad_request, key_empty, key_too_long, unauthenticated, forbidden, key_not_found, version_not_found, no_route,
+        member_not_found, access_key_not_found, method_not_allowed, read_only, request_timeout, no_cold_tier, membership_conflict,
+        access_key_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
+        range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
+        outcome_unknown, disk_full]
+    BinaryOperations:
+      type: string
+      format: binary
+      description: For each operation a byte (1 put, 2 delete), a uvarint length, the key, a uvarint length and the value.
+    StreamResult:
+      oneOf: [{$ref: '#/components/schemas/Receipt'}, {$ref: '#/components/schemas/Failure'}]
+    WatchEvent:
+      oneOf: [{$ref: '#/components/schemas/Entry'}, {$ref: '#/components/schemas/Failure'}]
+    Problem:
+      type: object
+      required: [type, title, status, detail, code, request_id]
+      properties:
+        type: {type: string}
+        title: {type: string}
+        status: {type: integer, format: int64, minimum: 0}
+        detail: {type: string}
+        code: {$ref: '#/components/schemas/Code'}
+        request_id: {type: string}
+        op_index: {type: integer, format: int64, minimum: 0}
+    Failure:
+      type: object
+      required: [status, code, detail]
+      properties:
+        status: {type: integer, format: int64, minimum: 0}
+        code: {$ref: '#/components/schemas/Code'}
+        detail: {type: string}
+        resume: {type: integer, format: int64, minimum: 0}
+    Receipt:
+      type: object
+      required: [seq, time, leaf_hash, size]
+      properties:
+        seq: {type: integer, format: int64, minimum: 0}
+        time: {$ref: '#/components/schemas/Time'}
+        leaf_hash: {$ref: '#/components/schemas/Hash'}
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        size: {type: integer, format: int64, minimum: 0}
+        principal: {type: string}
+        proof: {type: string, nullable: true}
+        proof_missing: {type: string}
+    Operation:
+      type: object
+      required: [op]
+      properties:
+        op: {type: string, enum: [put, delete]}
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        value: {type: string}
+        value_b64: {type: string, format: byte}
+        content_type: {type: string}
+        if_match: {type: integer, format: int64, minimum: 0}
+        if_none_match: {type: string, enum: ['*']}
+    StreamOperation:
+      type: object
+      required: [op]
+      properties:
+        op: {type: string, enum: [put, delete]}
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        value: {type: string}
+        value_b64: {type: string, format: byte}
+        content_type: {type: string}
+        if_match: {type: integer, format: int64, minimum: 0}
+        if_none_match: {type: string, enum: ['*']}
+        idempotency_key: {type: string}
+    Batch:
+      type: object
+      required: [ops]
+      properties:
+        ops: {type: array, items: {$ref: '#/components/schemas/Operation'}}
+    BatchReceipt:
+      type: object
+      required: [first_seq, count, time]
+      properties:
+        first_seq: {type: integer, format: int64, minimum: 0}
+        count: {type: integer, format: int64, minimum: 0}
+        time: {$ref: '#/components/schemas/Time'}
+        principal: {type: string}
+        checkpoint: {type: string, nullable: true}
+        checkpoint_missing: {type: string}
+    Entry:
+      type: object
+      required: [seq, time, op, size, leaf_hash]
+      properties:
+        seq: {type: integer, format: int64, minimum: 0}
+        time: {$ref: '#/components/schemas/Time'}
+        op: {type: string, enum: [put, delete, segment]}
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        value: {type: string}
+        value_b64: {type: string, format: byte}
+        size: {type: integer, format: int64, minimum: 0}
+        content_type: {type: string}
+        principal: {type: string}
+        leaf_hash: {$ref: '#/components/schemas/Hash'}
+    List:
+      type: object
+      required: [entries]
+      properties:
+        entries: {type: array, items: {$ref: '#/components/schemas/Entry'}}
+        next: {type: string}
+    Proof:
+      type: object
+      required: [seq, verified, record, leaf_hash, value_sha256, ledger, segment]
+      properties:
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        seq: {type: integer, format: int64, minimum: 0}
+        verified: {type: boolean}
+        record: {type: string, format: byte}
+        leaf_hash: {$ref: '#/components/schemas/Hash'}
+        value_sha256: {$ref: '#/components/schemas/Hash'}
+        ledger: {$ref: '#/components/schemas/LedgerInclusion'}
+        segment: {$ref: '#/components/schemas/SegmentInclusion'}
+    LedgerInclusion:
+      type: object
+      required: [index, tree_size, root, proof, checkpoint]
+      properties:
+        index: {type: integer, format: int64, minimum: 0}
+        tree_size: {type: integer, format: int64, minimum: 0}
+        root: {$ref: '#/components/schemas/Hash'}
+        proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+        checkpoint: {type: string}
+    SegmentInclusion:
+      type: object
+      nullable: true
+      required: [id, ordinal, entries, root, proof]
+      properties:
+        id: {$ref: '#/components/schemas/SegmentID'}
+        ordinal: {type: integer, format: int64, minimum: 0}
+        entries: {type: integer, format: int64, minimum: 0}
+        root: {$ref: '#/components/schemas/Hash'}
+        proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+    ConsistencyProof:
+      type: object
+      required: [from, to, from_root, to_root, proof]
+      properties:
+        from: {type: integer, format: int64, minimum: 0}
+        to: {type: integer, format: int64, minimum: 0}
+        from_root: {$ref: '#/components/schemas/Hash'}
+        to_root: {$ref: '#/components/schemas/Hash'}
+        proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+    LatestProof:
+      type: object
+      required: [as_of, found, checkpoint, segments]
+      properties:
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        as_of: {type: integer, format: int64, minimum: 0}
+        found: {type: boolean}
+        seq: {type: integer, format: int64, minimum: 0}
+        checkpoint: {type: string}
+        segments: {type: array, items: {$ref: '#/components/schemas/SegmentLeaves'}}
+    SegmentEntry:
+      type: object
+      required: [record, index, proof]
+      properties:
+        record: {type: string, format: byte}
+        index: {type: integer, format: int64, minimum: 0}
+        proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+    SegmentLeaves:
+      type: object
+      required: [entry, value, leaves]
+      properties:
+        entry: {$ref: '#/components/schemas/SegmentEntry'}
+        value: {type: string, format: byte}
+        leaves: {type: array, items: {$ref: '#/components/schemas/Leaf'}}
+    Leaf:
+      type: object
+      required: [ordinal, record, proof]
+      properties:
+        ordinal: {type: integer, format: int64, minimum: 0}
+        record: {type: string, format: byte}
+        proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+    RangeProof:
+      type: object
+      required: [as_of, checkpoint, segments]
+      properties:
+        start: {type: string}
+        start_b64: {type: string, format: byte}
+        end: {type: string}
+        end_b64: {type: string, format: byte}
+        as_of: {type: integer, format: int64, minimum: 0}
+        checkpoint: {type: string}
+        segments: {type: array, items: {$ref: '#/components/schemas/SegmentRun'}}
+        next: {type: string}
+    SegmentRun:
+      type: object
+      required: [entry, value, first, records, first_proof, last_proof]
+      properties:
+        entry: {$ref: '#/components/schemas/SegmentEntry'}
+        value: {type: string, format: byte}
+        first: {type: integer, format: int64, minimum: 0}
+        records: {type: array, items: {type: string, format: byte}}
+        first_proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+        last_proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+    KeyChanges:
+      type: object
+      required: [changes]
+      properties:
+        changes: {type: array, items: {type: string}}
+    Segment:
+      type: object
+      required: [id, first_seq, last_seq, entries, bytes, merkle_root, tier, object]
+      properties:
+        id: {$ref: '#/components/schemas/SegmentID'}
+        first_seq: {type: integer, format: int64, minimum: 0}
+        last_seq: {type: integer, format: int64, minimum: 0}
+        entries: {type: integer, format: int64, minimum: 0}
+        bytes: {type: integer, format: int64, minimum: 0}
+        merkle_root: {$ref: '#/components/schemas/Hash'}
+        min_key: {type: string}
+        min_key_b64: {type: string, format: byte}
+        max_key: {type: string}
+        max_key_b64: {type: string, format: byte}
+        tier: {type: string, enum: [local, cold, both]}
+        object: {type: string}
+    Segments:
+      type: object
+      required: [segments]
+      properties:
+        segments: {type: array, items: {$ref: '#/components/schemas/Segment'}}
+    Manifest:
+      type: object
+      required: [version, applied_index, tree_size, segments, members, settings]
+      properties:
+        version: {type: integer, format: int64, minimum: 0}
+        applied_index: {type: integer, format: int64, minimum: 0}
+        tree_size: {type: integer, format: int64, minimum: 0}
+        segments: {type: array, items: {$ref: '#/components/schemas/Segment'}}
+        members: {type: array, items: {$ref: '#/components/schemas/Member'}}
+        settings: {type: object, additionalProperties: {type: string}}
+    Sealed:
+      type: object
+      required: [segments]
+      properties:
+        segments: {type: array, items: {$ref: '#/components/schemas/SegmentID'}}
+        sealed_through: {type: integer, format: int64, minimum: 0}
+    Compacted:
+      type: object
+      required: [segments, merged, left]
+      properties:
+        segments: {type: array, items: {$ref: '#/components/schemas/SegmentID'}}
+        merged: {type: integer, format: int64, minimum: 0}
+        left: {type: integer, format: int64, minimum: 0}
+    Tiered:
+      type: object
+      required: [uploaded, uploaded_bytes, evicted, evicted_bytes, published, waiting]
+      properties:
+        uploaded: {type: array, items: {$ref: '#/components/schemas/SegmentID'}}
+        uploaded_bytes: {type: integer, format: int64, minimum: 0}
+        evicted: {type: array, items: {$ref: '#/components/schemas/SegmentID'}}
+        evicted_bytes: {type: integer, format: int64, minimum: 0}
+        published: {type: integer, format: int64, minimum: 0}
+        waiting: {type: integer, format: int64, minimum: 0}
+    TierStatus:
+      type: object
+      required: [store, report, usable, waiting, waiting_bytes, waiting_age_seconds, local_segments, local_bytes, cold_segments, cold_bytes, published]
+      properties:
+        store: {type: string}
+        report: {type: string}
+        usable: {type: boolean}
+        problem: {type: string}
+        waiting: {type: integer, format: int64, minimum: 0}
+        waiting_bytes: {type: integer, format: int64, minimum: 0}
+        waiting_age_seconds: {type: number}
+        local_segments: {type: integer, format: int64, minimum: 0}
+        local_bytes: {type: integer, format: int64, minimum: 0}
+        cold_segments: {type: integer, format: int64, minimum: 0}
+        cold_bytes: {type: integer, format: int64, minimum: 0}
+        published: {type: integer, format: int64, minimum: 0}
+        published_at: {$ref: '#/components/schemas/Time'}
+    Scrubbed:
+      type: object
+      required: [segments, objects, bytes, findings]
+      properties:
+        segments: {type: integer, format: int64, minimum: 0}
+        objects: {type: integer, format: int64, minimum: 0}
+        bytes: {type: integer, format: int64, minimum: 0}
+        findings: {type: array, items: {$ref: '#/components/schemas/Finding'}}
+    Finding:
+      type: object
+      required: [segment, file, offset, reason, repaired]
+      properties:
+        segment: {type: string}
+        file: {type: string}
+        offset: {type: integer, format: int64, minimum: 0}
+        reason: {type: string}
+        repaired: {type: boolean}
+        from: {type: string}
+    BackupRequest:
+      type: object
+      properties:
+        entries: {type: integer, format: int64, minimum: 0}
+        segments: {type: array, items: {type: string}}
+    NewAccessKey:
+      type: object
+      required: [name, role]
+      properties:
+        name: {type: string}
+        role: {$ref: '#/components/schemas/Role'}
+        prefixes: {type: array, items: {type: string}}
+        expires: {type: string, format: date-time}
+        certificate: {type: boolean}
+        reserved_prefix: {type: string}
+        secret_sha256: {$ref: '#/components/schemas/Hash'}
+    AccessKey:
+      type: object
+      required: [name, role, prefixes, certificate]
+      properties:
+        name: {type: string}
+        role: {$ref: '#/components/schemas/Role'}
+        prefixes: {type: array, items: {type: string}}
+        expires: {type: string, format: date-time}
+        certificate: {type: boolean}
+        key: {type: string}
+        previous_expires: {type: string, format: date-time}
+    AccessKeys:
+      type: object
+      required: [keys]
+      properties:
+        keys: {type: array, items: {$ref: '#/components/schemas/AccessKey'}}
+    Revoked:
+      type: object
+      required: [name]
+      properties:
+        name: {type: string}
+    Rotation:
+      type: object
+      properties:
+        overlap: {type: string}
+        secret_sha256: {$ref: '#/components/schemas/Hash'}
+    SigningRotation:
+      type: object
+      properties:
+        overlap: {type: string}
+        lost: {type: boolean}
+        key: {type: string}
+        replaces: {type: string}
+    SigningKey:
+      type: object
+      required: [key, seq, previous_expires]
+      properties:
+        key: {type: string}
+        seq: {type: integer, format: int64, minimum: 0}
+        previous_expires: {type: string, format: date-time}
+    Member:
+      type: object
+      required: [node_id, raft_addr, http_addr, role, voter, healthy, match_index, lag]
+      properties:
+        node_id: {type: integer, format: int64, minimum: 0}
+        raft_addr: {type: string}
+        http_addr: {type: string}
+        role: {type: string}
+        voter: {type: boolean}
+        healthy: {type: boolean}
+        match_index: {type: integer, format: int64, minimum: 0}
+        lag: {type: integer, format: int64, minimum: 0}
+        detail: {type: string}
+        level: {type: integer, format: int64, minimum: 0}
+    Members:
+      type: object
+      required: [members]
+      properties:
+        members: {type: array, items: {$ref: '#/components/schemas/Member'}}
+    Status:
+      type: object
+      required: [node_id, cluster_id, status, role, leader, term, commit_index, applied_index, first_index, last_index, tree_size, root, level, members]
+      properties:
+        node_id: {type: integer, format: int64, minimum: 0}
+        cluster_id: {type: string}
+        status: {type: string}
+        detail: {type: string}
+        role: {type: string}
+        leader: {type: integer, format: int64, minimum: 0}
+        term: {type: integer, format: int64, minimum: 0}
+        commit_index: {type: integer, format: int64, minimum: 0}
+        applied_index: {type: integer, format: int64, minimum: 0}
+        first_index: {type: integer, format: int64, minimum: 0}
+        last_index: {type: integer, format: int64, minimum: 0}
+        tree_size: {type: integer, format: int64, minimum: 0}
+        root: {type: string}
+        level: {type: integer, format: int64, minimum: 0}
+        members: {type: array, items: {$ref: '#/components/schemas/Member'}}
+    Leader:
+      type: object
+      required: [leader, term, raft_addr, http_addr]
+      properties:
+        leader: {type: integer, format: int64, minimum: 0}
+        term: {type: integer, format: int64, minimum: 0}
+        raft_addr: {type: string}
+        http_addr: {type: string}
+    Join:
+      type: object
+      required: [node_id, raft_addr]
+      properties:
+        node_id: {type: integer, format: int64, minimum: 1}
+        raft_addr: {type: string}
+        http_addr: {type: string}
+        learner: {type: boolean}
+        instance: {type: string}
+    Node:
+      type: object
+      required: [node_id]
+      properties:
+        node_id: {type: integer, format: int64, minimum: 1}
+    Transfer:
+      type: object
+      properties:
+        node_id: {type: integer, format: int64, minimum: 0}
+    Changed:
+      type: object
+      required: [cluster_id, ledger_id, leader, members]
+      properties:
+        node_id: {type: integer, format: int64, minimum: 0}
+        cluster_id: {type: string}
+        ledger_id: {type: string}
+        leader: {type: integer, format: int64, minimum: 0}
+        members: {type: array, items: {$ref: '#/components/schemas/Member'}}
+    Alive:
+      type: object
+      required: [status]
+      properties:
+        status: {type: string}
+    Health:
+      type: object
+      required: [status, node_id, role, leader]
+      properties:
+        status: {type: string, enum: [ok, degraded, not_ready, failed]}
+        node_id: {type: integer, format: int64, minimum: 0}
+        role: {type: string}
+        leader: {type: integer, format: int64, minimum: 0}
+        term: {type: integer, format: int64, minimum: 0}
+        tree_size: {type: integer, format: int64, minimum: 0}
+        detail: {type: string}
+        tier: {$ref: '#/components/schemas/TierHealth'}
+        signing: {$ref: '#/components/schemas/Signing'}
+        damaged: {type: array, items: {$ref: '#/components/schemas/Damage'}}
+        open: {type: string}
+        certificate: {$ref: '#/components/schemas/Certificate'}
+        cluster_certificate: {$ref: '#/components/schemas/Certificate'}
+    TierHealth:
+      type: object
+      required: [store, usable]
+      properties:
+        store: {type: string}
+        usable: {type: boolean}
+        problem: {type: string}
+    Signing:
+      type: object
+      required: [origin, has_key, signed, published]
+      properties:
+        origin: {type: string}
+        has_key: {type: boolean}
+        signed: {type: integer, format: int64, minimum: 0}
+        published: {type: integer, format: int64, minimum: 0}
+        problem: {type: string}
+        witnesses: {type: array, items: {$ref: '#/components/schemas/Witness'}}
+    Witness:
+      type: object
+      required: [name, cosigned]
+      properties:
+        name: {type: string}
+        cosigned: {type: integer, format: int64, minimum: 0}
+        cosigned_at: {type: string, format: date-time}
+        problem: {type: string}
+    Damage:
+      type: object
+      required: [segment, what, problem]
+      properties:
+        segment: {type: string}
+        what: {type: string, enum: [file, object, upload]}
+        problem: {type: string}
+    Certificate:
+      type: object
+      required: [expires]
+      properties:
+        expires: {type: string, format: date-time}
+        problem: {type: string}
+    Metrics:
+      type: object
+      required: [node_id, role, uptime_seconds, term, commit_index, applied_index, tree_size, requests_in_flight, in_flight_bytes, routes]
+      properties:
+        node_id: {type: integer, format: int64, minimum: 0}
+        role: {type: string}
+        uptime_seconds: {type: number}
+        term: {type: integer, format: int64, minimum: 0}
+        commit_index: {type: integer, format: int64, minimum: 0}
+        applied_index: {type: integer, format: int64, minimum: 0}
+        tree_size: {type: integer, format: int64, minimum: 0}
+        requests_in_flight: {type: integer, format: int64, minimum: 0}
+        in_flight_bytes: {type: integer, format: int64, minimum: 0}
+        routes: {type: object, additionalProperties: {$ref: '#/components/schemas/Latency'}}
+        tier: {$ref: '#/components/schemas/TierStatus'}
+        signing: {$ref: '#/components/schemas/Signing'}
+    Latency:
+      type: object
+      required: [count, p50_ms, p95_ms, p99_ms]
+      properties:
+        count: {type: integer, format: int64, minimum: 0}
+        p50_ms: {type: number}
+        p95_ms: {type: number}
+        p99_ms: {type: number}
+    Index:
+      type: object
+      required: [name, node_id, cluster_id, routes]
+      properties:
+        name: {type: string}
+        version: {type: string}
+        node_id: {type: integer, format: int64, minimum: 0}
+        cluster_id: {type: string}
+        routes: {type: object, additionalProperties: {type: string}}

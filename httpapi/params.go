@@ -1,0 +1,92 @@
+package httpapi
+
+import (
+	_ "embed"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/access"
+)
+
+//go:embed openapi.yaml
+var openAPIText string
+
+// openAPI answers /v1/openapi.yaml.
+func (c *call) openAPI() error {
+	c.head.add("Content-Type", "application/yaml")
+	c.send(http.StatusOK, []byte(openAPIText))
+	return nil
+}
+
+// paramsOf returns the query parameters of a route, also those that it knows only to refuse them. A handler is shown no others, and a
+// test compares them with openapi.yaml: so none works without being described there.
+func paramsOf(method, path string) []string {
+	const (
+		fresh   = " consistency max_staleness"
+		version = " seq as_of_seq as_of_time"
+		filters = " prefix from_time to_time op where keys_only"
+		page    = " limit cursor"
+	)
+	if method == http.MethodHead {
+		method = http.MethodGet
+	}
+	return strings.Fields(map[string]string{
+		"GET /v1/kv/*key":             version + fresh,
+		"PUT /v1/kv/*key":             "wait",
+		"DELETE /v1/kv/*key":          "wait",
+		"POST /v1/batch":              "wait",
+		"POST /v1/stream":             "stop_on_error",
+		"GET /v1/history/*key":        "before values" + page + fresh,
+		"GET /v1/range":               "start end reverse as_of_seq as_of_time" + filters + page + fresh,
+		"GET /v1/entries":             "from" + filters + page + fresh,
+		"GET /v1/watch":               "from" + filters + fresh,
+		"GET /verify/*key":            version + fresh,
+		"GET /v1/proof/consistency":   "from to" + fresh,
+		"GET /v1/proof/latest/*key":   "as_of" + version + fresh,
+		"GET /v1/proof/range":         "prefix start end as_of as_of_seq as_of_time" + page + fresh,
+		"GET /checkpoint":             fresh,
+		"GET /checkpoint/key/changes": fresh,
+		"GET /tile/*tile":             fresh,
+		"GET /v1/admin/keys":          fresh,
+		"POST /v1/admin/compact":      "full",
+		"POST /v1/admin/tier":         "evict",
+	}[method+" "+path])
+}
+
+// query parses the request's query, and leaves out the parameters that the route does not know.
+func (c *call) query() (query, error) {
+	q, err := parseQuery(c.rawQuery())
+	q.params = slices.DeleteFunc(q.params, func(p param) bool { return !slices.Contains(c.route.params, p.name) })
+	return q, err
+}
+
+// Bounds of X-Scribe-Ignored, which fits into the 4 KiB that proxies have for all headers.
+const (
+	maxIgnored      = 8
+	maxIgnoredBytes = 64 // of a name, before it is percent-encoded
+)
+
+// nameIgnored has the answer, a problem too, name the parameters that the route does not know. It allocates only if there are any.
+func (c *call) nameIgnored() {
+	var ignored []string
+	for n, rest := 0, c.rawQuery(); rest != "" && n < maxParams && len(ignored) < maxIgnored; n++ {
+		var name string
+		name, rest, _ = strings.Cut(rest, "&")
+		name, _, _ = strings.Cut(name, "=")
+		if plain, err := url.PathUnescape(name); err == nil {
+			name = plain
+		}
+		if name == "" || slices.Contains(c.route.params, name) {
+			continue
+		}
+		name = access.Redact(name)
+		if name = url.PathEscape(name[:min(len(name), maxIgnoredBytes)]); !slices.Contains(ignored, name) {
+			ignored = append(ignored, name)
+		}
+	}
+	if ignored != nil {
+		c.w.Header().Set("X-Scribe-Ignored", strings.Join(ignored, ", "))
+	}
+}
