@@ -159,4 +159,4 @@ func (v peersValue) text() string {
 func (v peersValue) want() string {
 	return "a list of raft addresses such as 1=10.0.0.1:9001,2=10.0.0.2:9001, each id and address once"
 }
-func (v peersValue) accepts(t any) bool { return isString(t) }
+func (v peersValue) accepts(t any) bool { return isList(t) }

@@ -29,6 +29,8 @@ type Config struct {
 	Mode Mode
 	// File is the path of the TOML file that was read; empty for none. SIGHUP reads it again.
 	File string
+	// Settings are all values with their origins, for PrintConfig; nil in the other modes.
+	Settings []Setting
 }
 
 // Mode is what the process shall do.
@@ -37,6 +39,7 @@ type Mode uint8
 const (
 	Run         Mode = iota // run a node
 	CheckConfig             // --check-config: say that the configuration is good, and exit
+	PrintConfig             // config print: show every value with its origin, and exit
 	ShowVersion             // --version
 	ShowHelp                // --help
 )

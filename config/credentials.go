@@ -6,7 +6,7 @@ import "strings"
 const maxCredentialBytes = 4096
 
 // readCredentials takes the credentials that stand in files, as secret stores mount them.
-func (l *loader) readCredentials(readFile func(name string) ([]byte, error)) error {
+func (l *loader) readCredentials() error {
 	s := &l.c.Tier.S3
 	for _, c := range []struct {
 		file, key string
@@ -23,11 +23,11 @@ func (l *loader) readCredentials(readFile func(name string) ([]byte, error)) err
 		case c.is:
 			return l.blame("and "+c.key+" are both set; set only one of them", c.key+"_file")
 		}
-		data, err := readFile(c.file)
+		data, err := l.readFile(c.file)
 		if err != nil {
 			return fileError(c.file, err, c.key+"_file")
 		}
-		text := strings.TrimRight(string(data), "\r\n")
+		text := strings.TrimRight(PlainText(data), "\r\n")
 		if text == "" || len(text) > maxCredentialBytes || strings.ContainsAny(text, "\r\n\x00") {
 			return &Error{Source: c.file, Problem: "must hold the value of " + c.key + " on one line, and nothing else"}
 		}

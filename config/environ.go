@@ -10,7 +10,8 @@ const configEnv = "SCRIBE_CONFIG"
 
 // clientEnv are read by the scribe command. A node that runs in the same environment leaves them alone.
 func clientEnv() []string {
-	return []string{"SCRIBE_ENDPOINT", "SCRIBE_CA_FILE", "SCRIBE_CERT_FILE", "SCRIBE_KEY_FILE", "SCRIBE_KEY", "SCRIBE_KEY_FROM"}
+	return []string{"SCRIBE_ENDPOINT", "SCRIBE_CA_FILE", "SCRIBE_CERT_FILE", "SCRIBE_KEY_FILE", "SCRIBE_KEY", "SCRIBE_KEY_FROM",
+		"SCRIBE_CONTEXT", "SCRIBE_DETAILED_EXIT_CODES"}
 }
 
 // parseEnviron picks the SCRIBE_ variables out of environ and refuses those that do not exist. A variable set to the

@@ -13,6 +13,8 @@ type field struct {
 	flag  string // without the dashes; empty for none
 	to    value
 	help  string
+	// unitHint is set for durations that people count in another unit than seconds. A bare number is refused there.
+	unitHint string
 }
 
 // env is the general variable: SCRIBE_SECTION_KEY.
@@ -201,11 +203,11 @@ func storageFields(c *Storage) []field {
 
 func raftFields(c *Raft) []field {
 	return []field{
-		{key: "raft.heartbeat", to: durationValue{&c.Heartbeat, time.Millisecond, time.Minute},
+		{key: "raft.heartbeat", unitHint: "ms", to: durationValue{&c.Heartbeat, time.Millisecond, time.Minute},
 			help: "time between two heartbeats of the leader"},
-		{key: "raft.election_min", to: durationValue{&c.ElectionMin, 2 * time.Millisecond, time.Hour},
+		{key: "raft.election_min", unitHint: "ms", to: durationValue{&c.ElectionMin, 2 * time.Millisecond, time.Hour},
 			help: "shortest time without a leader before an election; at least twice the heartbeat"},
-		{key: "raft.election_max", to: durationValue{&c.ElectionMax, 2 * time.Millisecond, time.Hour},
+		{key: "raft.election_max", unitHint: "ms", to: durationValue{&c.ElectionMax, 2 * time.Millisecond, time.Hour},
 			help: "longest such time; more than election_min"},
 		{key: "raft.snapshot_bytes_per_second", to: sizeValue{&c.SnapshotBytesPerSecond, 0, unbounded},
 			help: "bytes of segments sent each second to members that fetch them, all together, and fetched at most; 0 is no limit"},
@@ -227,7 +229,7 @@ func tierFields(c *Tier) []field {
 			help: "how fast they are, all together; 0 is no limit"},
 		{key: "tier.scrub_bytes_per_second", to: sizeValue{&c.ScrubBytesPerSecond, 0, unbounded},
 			help: "how fast segments, here and in the store, are read again and checked; 0 only when asked to"},
-		{key: "tier.scrub_interval", to: durationValue{&c.ScrubInterval, time.Second, century},
+		{key: "tier.scrub_interval", unitHint: "d", to: durationValue{&c.ScrubInterval, time.Second, century},
 			help: "time that it takes at least for all segments here, and seven times as long, on the leader, for those in the store"},
 	}
 }
@@ -246,14 +248,14 @@ func storeFields(c *S3) []field {
 		{key: "tier.s3.secret_access_key_file", to: textValue{&c.SecretAccessKeyFile, false, "the path of a file"},
 			help: "file that holds its secret, in place of secret_access_key"},
 		{key: "tier.s3.path_style", to: boolValue{&c.PathStyle}, help: "put the bucket into the path, not the host name"},
-		{key: "tier.s3.prefix", to: textValue{&c.Prefix, false, "a text in quotes"},
+		{key: "tier.s3.prefix", to: objectPrefixValue{textValue{&c.Prefix, false, "a text in quotes"}},
 			help: "put before every object name"},
 		{key: "tier.s3.storage_class", to: textValue{&c.StorageClass, false, "a storage class such as STANDARD_IA"},
 			help: "storage class of uploaded segments; empty is the bucket's own"},
 		{key: "tier.s3.object_lock", to: boolValue{&c.ObjectLock}, help: "ask for Object Lock retention on upload"},
 		{key: "tier.s3.object_lock_mode", to: choiceValue{&c.ObjectLockMode, []string{"governance", "compliance"}},
 			help: "kind of that retention: compliance cannot be lifted by anybody"},
-		{key: "tier.s3.object_lock_retention", to: durationValue{&c.ObjectLockRetention, time.Second, century},
+		{key: "tier.s3.object_lock_retention", unitHint: "d", to: durationValue{&c.ObjectLockRetention, time.Second, century},
 			help: "how long from the upload on"},
 		{key: "tier.s3.sse", to: choiceValue{&c.SSE, []string{"", "AES256", "aws:kms"}},
 			help: "encryption on the server; empty is the bucket's own"},
@@ -272,7 +274,7 @@ func policyFields(c *Policy) []field {
 			help: "local segments beyond this are evicted, the least read first, once uploaded; 0 evicts none"},
 		{key: "tier.policy.interval", to: durationValue{&c.Interval, 10 * time.Millisecond, 24 * time.Hour},
 			help: "time between two rounds of the tier daemon"},
-		{key: "tier.policy.delete_after", to: durationValue{&c.DeleteAfter, time.Second, century},
+		{key: "tier.policy.delete_after", unitHint: "h", to: durationValue{&c.DeleteAfter, time.Second, century},
 			help: "age at which objects that nothing names any more are deleted"},
 		{key: "tier.policy.pins", to: listValue{&c.Pins},
 			help: "prefixes of keys: segments that may hold such keys are never evicted"},

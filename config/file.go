@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
@@ -14,9 +15,11 @@ import (
 
 // applyFile sets what the TOML document data says.
 func (l *loader) applyFile(name string, data []byte) error {
+	plain := PlainText(data)
+	data = []byte(plain)
 	var document map[string]any
 	if err := toml.Unmarshal(data, &document); err != nil {
-		return syntaxError(name, err)
+		return syntaxError(name, plain, err)
 	}
 	lines := keyLines(data)
 	at := func(key string) origin {
@@ -47,7 +50,7 @@ func (l *loader) applyFile(name string, data []byte) error {
 			text = list
 		}
 		if !f.to.accepts(found[key]) {
-			return l.wrong(f, text, at(key))
+			return l.wrongType(f, found[key], text, at(key))
 		}
 		if err := l.set(f, text, at(key)); err != nil {
 			return err
@@ -56,12 +59,12 @@ func (l *loader) applyFile(name string, data []byte) error {
 	return nil
 }
 
-// joined is an array of texts as variables and flags have it: with commas.
+// joined is an array of texts or numbers as variables and flags have it: with commas.
 func joined(toml any) (text string, ok bool) {
 	array, ok := toml.([]any)
 	items := make([]string, len(array))
 	for i, v := range array {
-		if items[i], ok = v.(string); !ok || items[i] == "" || strings.Contains(items[i], ",") {
+		if items[i] = fmt.Sprint(v); !isString(v) && !isInteger(v) || items[i] == "" || strings.Contains(items[i], ",") {
 			return "", false
 		}
 	}
@@ -93,14 +96,22 @@ func (l *loader) unknownKey(key string, o origin) error {
 		Problem: "there is no such key; the nearest is " + nearest(key, slices.Collect(maps.Keys(l.byKey)))}
 }
 
-func syntaxError(name string, err error) error {
+func syntaxError(name, text string, err error) error {
 	var decode *toml.DecodeError
 	if !errors.As(err, &decode) {
 		return &Error{Source: name, Problem: "is not TOML: " + err.Error()}
 	}
 	line, column := decode.Position()
+	hint := ""
+	// A line that is TOML by itself, such as a second one of a key, has none of the usual causes.
+	if lines := strings.Split(text, "\n"); line >= 1 && line <= len(lines) && toml.Unmarshal([]byte(lines[line-1]), new(any)) != nil {
+		hint = syntaxHint(lines[line-1])
+	}
+	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
+		hint = "; the file is neither UTF-8 text nor UTF-16 with a byte-order mark: save it as UTF-8"
+	}
 	return &Error{Source: fmt.Sprintf("%s:%d:%d", name, line, column), Key: strings.Join(decode.Key(), "."),
-		Problem: "is not TOML: " + strings.TrimPrefix(decode.Error(), "toml: ")}
+		Problem: "is not TOML: " + strings.TrimPrefix(decode.Error(), "toml: ") + hint}
 }
 
 // keyLines finds the line of every key of a document that decodes. The decoder itself tells positions only of the

@@ -14,10 +14,14 @@ func (l *loader) parseFlags(args []string) (map[string]string, error) {
 	for len(args) > 0 {
 		arg := args[0]
 		args = args[1:]
+		if arg == "config" && len(args) > 0 && args[0] == "print" {
+			l.c.Mode, args = max(l.c.Mode, PrintConfig), args[1:]
+			continue
+		}
 		dashed, text, hasText := strings.Cut(arg, "=")
 		name := strings.TrimPrefix(strings.TrimPrefix(dashed, "-"), "-")
 		if !strings.HasPrefix(arg, "-") || name == "" {
-			return nil, &Error{Source: "command line", Key: arg, Problem: "is not expected; only flags are, see --help"}
+			return nil, &Error{Source: "command line", Key: arg, Problem: "is not expected; only flags are, and config print; see --help"}
 		}
 		if mode, ok := modeOf(name); ok {
 			if hasText {
@@ -113,6 +117,7 @@ func Usage() string {
 
 Usage:
   scribe-node [flags]
+  scribe-node config print [flags]    show every setting and where it comes from, secrets hidden
 
 Flags:
 `)
@@ -144,6 +149,7 @@ Examples:
   scribe-node
   scribe-node --data-dir /var/lib/scribe --listen 0.0.0.0:8001
   scribe-node --config /etc/scribe.toml --check-config
+  scribe-node config print --config /etc/scribe.toml
   scribe-node --listen 10.0.0.1:8001 --tls-cert-file certs/node1.pem --tls-key-file certs/node1-key.pem
   scribe-node --node-id 1 --initial-cluster 1=10.0.0.1:9001,2=10.0.0.2:9001,3=10.0.0.3:9001
   SCRIBE_LOG_LEVEL=debug scribe-node --join 10.0.0.1:8001 --node-id 4

@@ -16,6 +16,12 @@ import (
 func Load(args, environ []string, readFile func(name string) ([]byte, error)) (Config, error) {
 	c := Default()
 	l := newLoader(&c)
+	l.readFile = readFile
+	for _, item := range environ {
+		if home, ok := strings.CutPrefix(item, "HOME="); ok {
+			l.home = home
+		}
+	}
 	flags, err := l.parseFlags(args)
 	if err != nil {
 		return Config{}, err
@@ -30,6 +36,9 @@ func Load(args, environ []string, readFile func(name string) ([]byte, error)) (C
 	c.File = flags[configFlag]
 	if c.File == "" {
 		c.File = vars[configEnv]
+	}
+	if c.File, err = l.expandHome(c.File, origin{source: c.File}); err != nil {
+		return Config{}, err
 	}
 	if c.File != "" {
 		data, err := readFile(c.File)
@@ -46,11 +55,15 @@ func Load(args, environ []string, readFile func(name string) ([]byte, error)) (C
 	if err := l.applyFlags(flags); err != nil {
 		return Config{}, err
 	}
-	if err := l.readCredentials(readFile); err != nil {
+	given := l.texts()
+	if err := l.readCredentials(); err != nil {
 		return Config{}, err
 	}
 	if err := l.validate(); err != nil {
 		return Config{}, err
+	}
+	if c.Mode == PrintConfig {
+		c.Settings = l.settings(given)
 	}
 	return c, nil
 }
@@ -74,10 +87,17 @@ type loader struct {
 	fields []field
 	byKey  map[string]*field
 	source map[string]origin // by key; absent for defaults
+
+	home     string // what ~ stands for
+	readFile func(name string) ([]byte, error)
 }
 
 // origin is where a value was set: what a message names.
 type origin struct{ source, name string }
+
+func (o origin) refuse(problem string) *Error {
+	return &Error{Source: o.source, Key: o.name, Problem: problem}
+}
 
 func newLoader(c *Config) *loader {
 	l := &loader{c: c, fields: fields(c), byKey: make(map[string]*field), source: make(map[string]origin)}
@@ -89,6 +109,10 @@ func newLoader(c *Config) *loader {
 
 // set gives a field the value text, as it was found at o.
 func (l *loader) set(f *field, text string, o origin) error {
+	text, err := l.complete(f, text, o)
+	if err != nil {
+		return err
+	}
 	if !f.to.set(text) {
 		return l.wrong(f, text, o)
 	}
@@ -96,7 +120,7 @@ func (l *loader) set(f *field, text string, o origin) error {
 	return nil
 }
 
-func (l *loader) wrong(f *field, found string, o origin) error {
+func (l *loader) wrong(f *field, found string, o origin) *Error {
 	switch f.to.(type) {
 	case secretValue:
 		found = redacted
@@ -109,8 +133,7 @@ func (l *loader) wrong(f *field, found string, o origin) error {
 	if len(found) > longest {
 		found = found[:longest] + "…"
 	}
-	problem := fmt.Sprintf("%q is not possible; it must be %s", found, f.to.want())
-	return &Error{Source: o.source, Key: o.name, Problem: problem}
+	return o.refuse(fmt.Sprintf("%q is not possible; it must be %s", found, f.to.want()))
 }
 
 // DataPath joins elements below the data directory.

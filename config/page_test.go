@@ -62,14 +62,30 @@ Flags beat the environment, the environment beats the file, the file beats the d
 
 - Every key has a variable: 'SCRIBE_', the section and the key in capitals, joined by underscores. Some have a short
   form beside it; both set to different values is an error. A variable that is set to nothing counts as not set.
-- Sizes are whole numbers of bytes or texts such as '"64MiB"' (KiB, MiB, GiB, TiB: powers of 1,024; KB, MB, GB, TB:
-  powers of 1,000). Durations are texts such as '"1m30s"'. Variables and flags take the same texts without quotes.
 - An unknown key, variable or flag, or a value that cannot work, stops the start with exit status 2 and one line that
   names the source, the key and what would be right:
   'scribe.toml:5: limits.max_keybytes: there is no such key; the nearest is limits.max_key_bytes'.
-- 'scribe-node --check-config' checks all of it without starting. The secret is never printed.
-- 'SCRIBE_ENDPOINT', 'SCRIBE_CA_FILE', 'SCRIBE_CERT_FILE', 'SCRIBE_KEY_FILE', 'SCRIBE_KEY' and 'SCRIBE_KEY_FROM' belong to the
-  'scribe' command; a node leaves them alone.
+- 'scribe-node --check-config' checks all of it without starting. 'scribe-node config print' shows every value and where it
+  comes from, as TOML. Secrets are never printed.
+- 'SCRIBE_ENDPOINT', 'SCRIBE_CA_FILE', 'SCRIBE_CERT_FILE', 'SCRIBE_KEY_FILE', 'SCRIBE_KEY', 'SCRIBE_KEY_FROM', 'SCRIBE_CONTEXT' and
+  'SCRIBE_DETAILED_EXIT_CODES' belong to the 'scribe' command; a node leaves them alone.
+
+<!-- test:scribe -->
+'''console
+SCRIBE_STORAGE_SEAL_AGE="1h 30m" .bin/scribe-node config print --log-level DEBUG | grep -v "# default"
+'''
+
+The file is UTF-8, or UTF-16 with a byte-order mark. Variables and flags take the same texts as the file, without quotes.
+
+| kind of value | how it is written |
+|---|---|
+| size | '4096' (bytes), '"64MiB"', '"64M"', '"1.5G"'. K, M, G, T and KiB, MiB, GiB, TiB are powers of 1,024; KB, MB, GB, TB of 1,000 |
+| duration | '"500ms"', '"5min"', '"1h 30m"', '"1d"', '"2 weeks"', '0'. A bare '300' is seconds. The keys of '[raft]', 'scrub_interval', 'object_lock_retention' and 'delete_after' ask for a unit |
+| one of some words | in any case: '"INFO"', '"S3"' |
+| switch | 'true' or 'false'; in variables also '1', '0', 'yes', 'no', 'on', 'off' |
+| list | '["a", "b"]' or '"a,b"' |
+| path | '~/' is the home directory, unless the path exists below a folder that is named '~' |
+| 'tier.s3.prefix' | with or without slashes around it |
 
 [scribe.example.toml](scribe.example.toml) has every key at its default.
 `

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -28,7 +27,10 @@ func isInteger(v any) bool { _, ok := v.(int64); return ok }
 func isBoolean(v any) bool { _, ok := v.(bool); return ok }
 
 // isList takes an array of texts, and one text with commas.
-func isList(v any) bool { _, ok := joined(v); return ok || isString(v) }
+func isList(v any) bool {
+	_, ok := joined(v)
+	return ok && !slices.ContainsFunc(v.([]any), isInteger) || isString(v)
+}
 
 type textValue struct {
 	p        *string
@@ -86,8 +88,8 @@ type choiceValue struct {
 
 func (v choiceValue) set(s string) bool {
 	for _, c := range v.choices {
-		if s == c {
-			*v.p = s
+		if strings.EqualFold(s, c) || c == "warn" && strings.EqualFold(s, "warning") {
+			*v.p = c
 			return true
 		}
 	}
@@ -125,11 +127,15 @@ func (v listValue) accepts(t any) bool { return isList(t) }
 type boolValue struct{ p *bool }
 
 func (v boolValue) set(s string) bool {
-	b, err := strconv.ParseBool(s)
-	if err == nil {
-		*v.p = b
+	switch strings.ToLower(s) {
+	case "true", "t", "1", "yes", "on":
+		*v.p = true
+	case "false", "f", "0", "no", "off":
+		*v.p = false
+	default:
+		return false
 	}
-	return err == nil
+	return true
 }
 func (v boolValue) text() string       { return strconv.FormatBool(*v.p) }
 func (v boolValue) want() string       { return "true or false" }
@@ -180,8 +186,11 @@ func (v idsValue) text() string {
 	}
 	return strings.Join(items, ",")
 }
-func (v idsValue) want() string       { return "node ids such as 2,3, each once" }
-func (v idsValue) accepts(t any) bool { return isString(t) || isInteger(t) }
+func (v idsValue) want() string { return "node ids such as 2,3, each once" }
+func (v idsValue) accepts(t any) bool {
+	_, array := joined(t)
+	return array || isString(t) || isInteger(t)
+}
 
 type countValue struct {
 	p        *int
@@ -241,79 +250,15 @@ type durationValue struct {
 }
 
 func (v durationValue) set(s string) bool {
-	d, err := time.ParseDuration(s)
-	if err != nil || d < v.min || d > v.max {
+	d, ok := parseDuration(s)
+	if !ok || d < v.min || d > v.max {
 		return false
 	}
 	*v.p = d
 	return true
 }
 func (v durationValue) text() string       { return formatDuration(*v.p) }
-func (v durationValue) accepts(t any) bool { return isString(t) }
+func (v durationValue) accepts(t any) bool { return isString(t) || isInteger(t) }
 func (v durationValue) want() string {
 	return fmt.Sprintf("a duration such as \"1m30s\", from %s to %s", formatDuration(v.min), formatDuration(v.max))
-}
-
-// formatDuration is d.String without the zero minutes and seconds at its end.
-func formatDuration(d time.Duration) string {
-	s := d.String()
-	if d != 0 && strings.HasSuffix(s, "m0s") {
-		s = strings.TrimSuffix(s, "0s")
-	}
-	if d != 0 && strings.HasSuffix(s, "h0m") {
-		s = strings.TrimSuffix(s, "0m")
-	}
-	return s
-}
-
-var errSize = errors.New("config: a size is a whole number with one of the units B, KiB, MiB, GiB, TiB, KB, MB, GB, TB")
-
-// ParseSize reads a number of bytes: digits, then optionally a unit. KiB, MiB, GiB and TiB are powers of 1,024; KB,
-// MB, GB and TB are powers of 1,000.
-func ParseSize(s string) (int64, error) {
-	digits := len(s) - len(strings.TrimLeft(s, "0123456789"))
-	n, err := strconv.ParseInt(s[:digits], 10, 64)
-	if err != nil {
-		return 0, errSize
-	}
-	var unit int64
-	switch strings.ToLower(strings.TrimPrefix(s[digits:], " ")) {
-	case "", "b":
-		unit = 1
-	case "kib":
-		unit = 1 << 10
-	case "mib":
-		unit = 1 << 20
-	case "gib":
-		unit = 1 << 30
-	case "tib":
-		unit = 1 << 40
-	case "kb":
-		unit = 1e3
-	case "mb":
-		unit = 1e6
-	case "gb":
-		unit = 1e9
-	case "tb":
-		unit = 1e12
-	default:
-		return 0, errSize
-	}
-	if n > math.MaxInt64/unit {
-		return 0, errSize
-	}
-	return n * unit, nil
-}
-
-// FormatSize writes n in the largest unit that divides it, as ParseSize reads it.
-func FormatSize(n int64) string {
-	for _, u := range []struct {
-		bytes int64
-		name  string
-	}{{1 << 40, "TiB"}, {1 << 30, "GiB"}, {1 << 20, "MiB"}, {1 << 10, "KiB"}} {
-		if n != 0 && n%u.bytes == 0 {
-			return strconv.FormatInt(n/u.bytes, 10) + u.name
-		}
-	}
-	return strconv.FormatInt(n, 10)
 }

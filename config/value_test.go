@@ -15,13 +15,13 @@ import (
 func TestSizes(t *testing.T) {
 	for text, want := range map[string]int64{
 		"0": 0, "1": 1, "1B": 1, "4KiB": 4096, "64MiB": 64 << 20, "64 mib": 64 << 20, "3GB": 3e9, "1TiB": 1 << 40,
-		"9223372036854775807": 1<<63 - 1,
+		"9223372036854775807": 1<<63 - 1, "1.5MiB": 3 << 19, "1 K": 1024, "010": 10,
 	} {
 		if got, err := ParseSize(text); err != nil || got != want {
 			t.Errorf("%q: %d, %v, want %d", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"", "B", "-1", "1.5MiB", "1 K", "1K", "9223372036854775808", "8388608TiB", "1MiB x"} {
+	for _, text := range []string{"", "B", "-1", "1.1KiB", "4.000", "1,5M", "1 X", "9223372036854775808", "8388608TiB", "1MiB x"} {
 		if got, err := ParseSize(text); err == nil {
 			t.Errorf("%q is taken for %d", text, got)
 		}

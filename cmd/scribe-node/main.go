@@ -37,6 +37,11 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	case config.ShowVersion:
 		fmt.Fprintln(stdout, "scribe-node", buildinfo.Read())
 		return 0
+	case config.PrintConfig:
+		for _, s := range c.Settings {
+			fmt.Fprintln(stdout, s)
+		}
+		return 0
 	case config.CheckConfig:
 		if err := checkFiles(c); err != nil {
 			fmt.Fprintln(stderr, "scribe-node:", err)

@@ -1,12 +1,12 @@
 package main
 
 import (
-	"encoding/binary"
 	"fmt"
 	"io"
 	"os"
 	"strings"
-	"unicode/utf16"
+
+	"github.com/scribe-ledger/scribe/config"
 )
 
 // privateKeyMark begins a private key of a ledger.
@@ -31,21 +31,10 @@ func readText(name string, limit int) (string, error) {
 	return text, nil
 }
 
-// plainText undoes what the shells and editors of Windows do to a text: UTF-16, a byte-order mark and CRLF. More than limit bytes stay
-// as they are, so that a text that was cut off is still too long.
+// plainText is config.PlainText. More than limit bytes stay as they are, so that a text that was cut off is still too long.
 func plainText(b []byte, limit int) string {
-	text := string(b)
 	if len(b) > limit {
-		return text
+		return string(b)
 	}
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if len(b) >= 2 && len(b)%2 == 0 && order.Uint16(b) == '\ufeff' {
-			units := make([]uint16, len(b)/2)
-			for i := range units {
-				units[i] = order.Uint16(b[2*i:])
-			}
-			text = string(utf16.Decode(units))
-		}
-	}
-	return strings.ReplaceAll(strings.TrimPrefix(text, "\ufeff"), "\r\n", "\n")
+	return config.PlainText(b)
 }
