@@ -26,6 +26,8 @@ type call struct {
 	unread bool   // the body of a 2xx is left to the caller
 	// check looks into an answer of 2xx. Its error is that of the attempt. nil takes every such answer.
 	check func(*answer) error
+
+	upload *upload // in place of body; nil for none
 }
 
 // answer is a response whose body was read to its end.
@@ -74,7 +76,15 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 			return a, nil
 		}
 		again, applied := c.judge(ctx, err)
+		repeatable, readErr := r.upload.detach()
+		if readErr != nil {
+			err, applied = readErr, false
+		}
 		maybe = maybe || applied
+		if again && !repeatable {
+			c.preferred.Store((at + 1) % n) // for the caller's own retry
+			break
+		}
 		if !again {
 			c.preferred.Store(at) // it did answer, or the caller gave up
 			break
@@ -177,6 +187,9 @@ func (c *Client) send(ctx context.Context, endpoint string, r *call) (*http.Resp
 	req, err := http.NewRequestWithContext(ctx, r.method, endpoint+r.target, body)
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
+	}
+	if r.upload != nil {
+		r.upload.attach(req)
 	}
 	for name, values := range c.opts.Header {
 		req.Header[name] = values

@@ -10,6 +10,7 @@
 // code of the contract.
 //
 // A [Writer] does the same for many writes with few requests, and [Client.Watch] follows the ledger across nodes that go away.
+// [Client.PutReader] and [Client.GetReader] move large values without holding them in memory.
 //
 // # Keys
 //

@@ -189,6 +189,13 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.page(w, f.all[min(number(q, "from"), uint64(len(f.all))):], q, "keys_only")
 	case path == streamPath:
 		f.stream(w, r)
+	case path == "/v1/watch": // ends behind what there is, as a node does that goes away
+		w.Header().Set("X-Scribe-From", q.Get("from"))
+		for _, e := range f.all[min(number(q, "from"), uint64(len(f.all))):] {
+			if strings.HasPrefix(e.Key, q.Get("prefix")) {
+				json.NewEncoder(w).Encode(&e)
+			}
+		}
 	case path == "/v1/batch":
 		f.batch(w, r)
 	case path == "/v1/admin/seal":

@@ -73,19 +73,24 @@ type Receipt struct {
 
 // Put appends a version of a key and returns once it is durable. Errors: *Error, *OutcomeUnknownError.
 func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions) (Receipt, error) {
+	if value == nil {
+		value = []byte{}
+	}
+	r := c.putCall(key, o)
+	r.body = value
+	if o.Prove {
+		return c.writeProven(ctx, r, Claim{Key: key, Value: value, HasValue: true})
+	}
+	return c.write(ctx, r)
+}
+
+func (c *Client) putCall(key string, o PutOptions) *call {
 	header := make(map[string]string)
 	if o.ContentType != "" {
 		header["Content-Type"] = o.ContentType
 	}
 	o.If.addTo(header)
-	if value == nil {
-		value = []byte{}
-	}
-	r := &call{method: http.MethodPut, target: keyPath("/v1/kv/", key), header: header, body: value, key: c.keyOr(o.IdempotencyKey)}
-	if o.Prove {
-		return c.writeProven(ctx, r, Claim{Key: key, Value: value, HasValue: true})
-	}
-	return c.write(ctx, r)
+	return &call{method: http.MethodPut, target: keyPath("/v1/kv/", key), header: header, key: c.keyOr(o.IdempotencyKey)}
 }
 
 // Delete appends a tombstone. A key without a live version is an *Error with CodeKeyNotFound, and nothing is appended.
@@ -150,6 +155,13 @@ type GetOptions struct {
 	Consistency
 }
 
+func (o GetOptions) target(key string) string {
+	var q query
+	o.Version.addTo(&q)
+	o.Consistency.addTo(&q)
+	return keyPath("/v1/kv/", key) + q.String()
+}
+
 // Value is one version of a key.
 type Value struct {
 	Data        []byte
@@ -170,14 +182,20 @@ func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Value, err
 }
 
 func (c *Client) get(ctx context.Context, key string, o GetOptions) (*Value, error) {
-	var q query
-	o.Version.addTo(&q)
-	o.Consistency.addTo(&q)
-	target := keyPath("/v1/kv/", key) + q.String()
+	target := o.target(key)
 	a, err := c.do(ctx, &call{method: http.MethodGet, target: target})
 	if err != nil {
 		return nil, err
 	}
+	sum := sha256.Sum256(a.body)
+	if err := checkSum(a.header.Get("Repr-Digest"), sum[:]); err != nil {
+		return nil, &ProtocolError{Path: target, Problem: err.Error()}
+	}
+	return a.value(target)
+}
+
+// value is the version that an answer holds.
+func (a *answer) value(target string) (_ *Value, err error) {
 	v := &Value{Data: a.body, ContentType: a.header.Get("Content-Type")}
 	if v.Seq, err = strconv.ParseUint(a.header.Get("X-Scribe-Seq"), 10, 64); err != nil {
 		return nil, &ProtocolError{Path: target, Problem: "there is no X-Scribe-Seq"}
@@ -185,23 +203,17 @@ func (c *Client) get(ctx context.Context, key string, o GetOptions) (*Value, err
 	if v.Time, err = parseTime(a.header.Get("X-Scribe-Time")); err != nil {
 		return nil, &ProtocolError{Path: target, Problem: "there is no X-Scribe-Time"}
 	}
-	if digest := a.header.Get("Repr-Digest"); digest != "" {
-		if err := checkDigest(digest, a.body); err != nil {
-			return nil, &ProtocolError{Path: target, Problem: err.Error()}
-		}
-	}
 	return v, nil
 }
 
-// checkDigest checks body against the sha-256 member of a Repr-Digest (RFC 9530 §3), if it has one.
-func checkDigest(digest string, body []byte) error {
+// checkSum checks the hash of a value against the sha-256 member of a Repr-Digest (RFC 9530 §3), if it has one.
+func checkSum(digest string, sum []byte) error {
 	for member := range strings.SplitSeq(digest, ",") {
 		text, ok := strings.CutPrefix(strings.TrimSpace(member), "sha-256=:")
 		if !ok {
 			continue
 		}
-		sum := sha256.Sum256(body)
-		if want := base64.StdEncoding.EncodeToString(sum[:]) + ":"; text != want {
+		if want := base64.StdEncoding.EncodeToString(sum) + ":"; text != want {
 			return fmt.Errorf("the value does not have the digest sent with it: sha-256=:%s, not %s", want, digest)
 		}
 	}

@@ -139,7 +139,7 @@ func ServeLedger() (url, verifier string) {
 	if err != nil {
 		panic(err)
 	}
-	f := &fake{signer: signer{keys: []*sign.Key{k}}, receipts: make(map[string][]byte)}
+	f := &fake{pageSize: 10_000, receipts: make(map[string][]byte), signer: signer{keys: []*sign.Key{k}}}
 	f.add(OpPut, "first", "1", "")
 	f.add(OpPut, "greeting", "hello", "text/plain")
 	f.all[1].Principal = "alice"
