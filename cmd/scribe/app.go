@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 
@@ -42,11 +43,15 @@ type app struct {
 	loginFile  string                               // of scribe login; empty where there is no place for one
 	readSecret func() ([]byte, error)               // from the terminal, without an echo
 
-	endpoint   string
-	tls        certs.Files
-	keyFrom    string
-	keyInClear bool
-	reached    *reach // nil until it is asked for
+	interrupted  <-chan struct{} // closed by a signal
+	detailedExit bool
+
+	contextName string
+	endpoint    string
+	tls         certs.Files
+	keyFrom     string
+	keyInClear  bool
+	reached     *reach // nil until it is asked for
 
 	json    bool
 	offline bool // it reads an archive, and asks no server
@@ -62,7 +67,11 @@ func (e *usageError) Error() string { return e.text }
 
 func (a *app) run(ctx context.Context, args []string) int {
 	root := a.root()
-	root.SetArgs(args)
+	a.interrupted = ctx.Done()
+	if len(args) == 2 && slices.Contains(args, "--version") && slices.Contains(args, "--json") {
+		args = []string{"version", "--json"}
+	}
+	root.SetArgs(keepDashes(root, args))
 	root.SetIn(a.stdin)
 	root.SetOut(a.stdout)
 	root.SetErr(a.stderr)
@@ -84,6 +93,9 @@ func (a *app) run(ctx context.Context, args []string) int {
 	if a.trusts && client.Refused(err) {
 		return exitDamage
 	}
+	if a.detailedExit {
+		return detailedExit(err)
+	}
 	return exitFailure
 }
 
@@ -97,7 +109,8 @@ func (a *app) root() *cobra.Command {
 
 A key is taken as the argument's bytes. Exit status: 0 when all went well, 1 when something failed, was not found or
 did not verify, 2 for a mistake on the command line, 5 when fsck or scrub found damage, or audit or verify --key
-what does not hold.`,
+what does not hold. With --detailed-exit-codes, in place of 1: 3 not found, 4 conflict, 6 unavailable, 7 a write
+whose outcome is unknown.`,
 		Example: `  scribe put greeting 'hello, world'
   scribe get greeting
   scribe history greeting
@@ -112,7 +125,7 @@ what does not hold.`,
 	}
 	flags := root.PersistentFlags()
 	flags.StringVar(&a.endpoint, "endpoint", "",
-		"URLs of the ledger's nodes, separated by commas (default $"+endpointEnv+", else "+client.DefaultEndpoint+")")
+		"URLs or HOST:PORT of the ledger's nodes, separated by commas (default $"+endpointEnv+", else "+client.DefaultEndpoint+")")
 	flags.StringVar(&a.tls.CA, "ca-file", "",
 		"PEM `FILE` of the CA of the nodes' certificates (default $"+caFileEnv+", else the system's CAs)")
 	flags.StringVar(&a.tls.Cert, "cert-file", "", "PEM `FILE` of a certificate to show to nodes (default $"+certFileEnv+")")
@@ -120,13 +133,31 @@ what does not hold.`,
 	flags.StringVar(&a.keyFrom, "key-from", "",
 		"`FILE` that holds a key of the ledger, - for standard input (default $"+keyFromEnv+", or the key itself in $"+keyEnv+")")
 	flags.BoolVar(&a.keyInClear, "key-in-clear", false, "send the key over plain HTTP to other machines, where all on the way can read it")
+	flags.StringVar(&a.contextName, "context", "", "the ledger that scribe context add has kept under this `NAME` (default $"+contextEnv+")")
+	flags.BoolVar(&a.detailedExit, "detailed-exit-codes", false,
+		"exit with 3 for not found, 4 for a conflict, 6 for unavailable, 7 for an unknown outcome (default $"+detailedExitEnv+")")
 	flags.BoolVar(&a.json, "json", false, "print JSON, one object a line")
 	root.AddCommand(a.put(), a.get(), a.del(), a.history(), a.scan(), a.entries(), a.watch(), a.verify(), a.checkpoint(),
 		a.status(), a.members(), a.join(), a.leave(), a.promote(), a.transfer(),
 		a.importFiles(), a.export(), a.seal(), a.compact(), a.tier(), a.scrub(), a.backup(), a.restore(),
 		a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.certs(),
 		a.key(), a.signing(), a.login(), a.logout())
+	root.AddCommand(a.batch(), a.bench(), a.contexts(), a.version())
+	root.PersistentPreRunE = a.checkGlobalFlags
+	root.SetFlagErrorFunc(flagError)
+	a.addBuiltins(root)
+	a.addCompletions(root)
 	return root
+}
+
+func (a *app) checkGlobalFlags(cmd *cobra.Command, _ []string) error {
+	if cmd.Flags().Changed("context") && a.contextName == "" { // an unset variable of a script must not choose another ledger
+		return &usageError{"--context is empty"}
+	}
+	if cmd.Flags().Changed("detailed-exit-codes") {
+		return nil
+	}
+	return a.readDetailedExit()
 }
 
 // command gives a cobra command its body.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -18,7 +19,8 @@ func (a *app) get() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Write a key's value to standard output",
-		Long:  `Get writes the bytes of the newest version of KEY, or of an earlier one, to standard output or to a file.`,
+		Long: `Get writes the bytes of the newest version of KEY, or of an earlier one, to standard output or to a file. With --json it
+prints an object with seq, time, key, size, content type and, unless that goes to a file, the value.`,
 		Example: `  scribe get greeting
   scribe get docs/plan.pdf --output plan.pdf
   scribe get greeting --seq 12
@@ -41,12 +43,39 @@ func (a *app) get() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("%s: %w", display(args[0]), err)
 		}
+		if a.json {
+			return a.printVersion(args[0], v, output)
+		}
 		if output == "" {
 			_, err = a.stdout.Write(v.Data)
 			return err
 		}
 		return writeOutput(output, v.Data)
 	})
+}
+
+// printVersion prints a version as JSON. Its value goes to the file output instead, if one is named.
+func (a *app) printVersion(key string, v *client.Value, output string) error {
+	doc := struct {
+		Seq  uint64 `json:"seq"`
+		Time string `json:"time"`
+		jsonKey
+		Value       *string `json:"value,omitempty"`
+		ValueB64    []byte  `json:"value_b64,omitempty"`
+		Size        int     `json:"size"`
+		ContentType string  `json:"content_type,omitempty"`
+	}{Seq: v.Seq, Time: v.Time.Format(timeLayout), jsonKey: keyJSON(key), Size: len(v.Data), ContentType: v.ContentType}
+	switch {
+	case output != "":
+		if err := writeOutput(output, v.Data); err != nil {
+			return err
+		}
+	case utf8.Valid(v.Data):
+		doc.Value = new(string(v.Data))
+	default:
+		doc.ValueB64 = v.Data
+	}
+	return a.told(doc, "")
 }
 
 func (a *app) selector(seq, asOfSeq, asOfTime string) (client.Selector, error) {

@@ -22,6 +22,7 @@ import (
 
 // login is what scribe login keeps, as JSON in a file that its owner alone can read: how to reach one ledger, and who is there.
 type login struct {
+	Name       string   `json:"name,omitempty"` // of a context
 	Endpoints  []string `json:"endpoints"`
 	CA         string   `json:"ca,omitempty"` // this and the next two are PEM
 	Cert       string   `json:"cert,omitempty"`
@@ -62,7 +63,11 @@ func (l *login) config() (*tls.Config, error) {
 
 // readLogin gives the zero login when there is none.
 func (a *app) readLogin() (login, error) {
-	l := login{file: a.loginFile}
+	return readLoginFile(a.loginFile, "scribe login again, or scribe logout")
+}
+
+func readLoginFile(name, remedy string) (login, error) {
+	l := login{file: name}
 	if l.file == "" {
 		return l, nil
 	}
@@ -71,7 +76,7 @@ func (a *app) readLogin() (login, error) {
 		return l, nil
 	}
 	wrong := func(problem string) (login, error) {
-		return login{}, fmt.Errorf("the login in %s %s; scribe login again, or scribe logout", l.file, problem)
+		return login{}, fmt.Errorf("the login in %s %s; %s", l.file, problem, remedy)
 	}
 	switch {
 	case err != nil:
@@ -101,39 +106,49 @@ to one file in your configuration directory, with mode 0600.
 
 Flags and variables of later commands come before what is kept, and what is kept is shown to the URLs of the login alone: name all
 nodes that you use.`,
-		Example: `  scribe login https://10.0.0.1:8001,https://10.0.0.2:8001 --ca-file certs/ca.pem
+		Example: `  scribe login 127.0.0.1:8001
+  scribe login https://10.0.0.1:8001,https://10.0.0.2:8001 --ca-file certs/ca.pem
   scribe login https://ledger.example.com --key-from alice.key
   pass show ledger | scribe login https://ledger.example.com --key-from -`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) > 0 {
-			if a.endpoint != "" {
-				return &usageError{"the URL stands there twice, as argument and as --endpoint"}
-			}
-			a.endpoint = args[0]
-		}
-		r, err := a.named()
-		if err != nil {
-			return err
-		}
-		a.began = true
-		if len(r.endpoints) == 0 {
-			r.endpoints = []string{client.DefaultEndpoint}
-		}
-		if r.key == "" {
-			if r.key, err = a.askSecret("Key, or nothing for an open ledger: "); err != nil {
-				return err
-			}
-		}
-		return a.logIn(cmd.Context(), r)
+		return a.askAndLogIn(cmd.Context(), login{file: a.loginFile}, args)
 	}
 	return cmd
 }
 
-func (a *app) logIn(ctx context.Context, r *reach) error {
+// askAndLogIn fills l from flags, variables, the URLs in args and the terminal, and keeps it in its file.
+func (a *app) askAndLogIn(ctx context.Context, l login, args []string) error {
+	if a.contextName != "" {
+		return &usageError{"--context names a ledger that is kept already; scribe context use makes it the login"}
+	}
+	if len(args) > 0 {
+		if a.endpoint != "" {
+			return &usageError{"the URL stands there twice, as argument and as --endpoint"}
+		}
+		a.endpoint = args[0]
+	}
+	r, err := a.named()
+	if err != nil {
+		return err
+	}
+	a.began = true
+	r.addSchemes(login{})
+	if len(r.endpoints) == 0 {
+		r.endpoints = []string{client.DefaultEndpoint}
+	}
+	if r.key == "" {
+		if r.key, err = a.askSecret("Key, or nothing for an open ledger: "); err != nil {
+			return err
+		}
+	}
+	return a.logIn(ctx, l, r)
+}
+
+func (a *app) logIn(ctx context.Context, l login, r *reach) error {
 	if a.loginFile == "" {
-		return errors.New("there is no configuration directory to keep it in: set HOME")
+		return errNoHome
 	}
 	o, err := r.options(impatient())
 	if err != nil {
@@ -150,7 +165,7 @@ func (a *app) logIn(ctx context.Context, r *reach) error {
 			return err
 		}
 	}
-	l := login{Key: strings.TrimSpace(r.key), KeyInClear: r.inClear}
+	l.Key, l.KeyInClear = strings.TrimSpace(r.key), r.inClear
 	for _, e := range r.endpoints {
 		l.Endpoints = append(l.Endpoints, plainURL(e))
 	}
@@ -167,20 +182,27 @@ func (a *app) logIn(ctx context.Context, r *reach) error {
 		}
 		*f.to = string(b)
 	}
-	text, err := json.MarshalIndent(l, "", "  ")
+	if err = a.writeLogin(l, l.file); err == nil && a.contextInUse(l.Name) {
+		err = a.writeLogin(l, a.loginFile)
+	}
 	if err != nil {
-		return err
-	}
-	if err := a.fs.MkdirAll(filepath.Dir(a.loginFile)); err != nil {
-		return err
-	}
-	if err := writeFile(a.fs, a.loginFile, append(text, '\n')); err != nil {
 		return err
 	}
 	return a.told(struct {
 		Endpoints []string `json:"endpoints"`
 		File      string   `json:"file"`
-	}{l.Endpoints, a.loginFile}, "%s: kept in %s", strings.Join(l.Endpoints, ", "), a.loginFile)
+	}{l.Endpoints, l.file}, "%s: kept in %s", strings.Join(l.Endpoints, ", "), l.file)
+}
+
+func (a *app) writeLogin(l login, file string) error {
+	text, err := json.MarshalIndent(l, "", "  ")
+	if err != nil {
+		return err
+	}
+	if err := a.fs.MkdirAll(filepath.Dir(file)); err != nil {
+		return err
+	}
+	return writeFile(a.fs, file, append(text, '\n'))
 }
 
 func (a *app) logout() *cobra.Command {
@@ -208,27 +230,7 @@ func (a *app) logout() *cobra.Command {
 	}
 }
 
-// askSecret asks on a terminal for what is not shown there; without one it is empty.
-func (a *app) askSecret(question string) (string, error) {
-	if a.json || !a.isTerminal(a.stdin) || !a.isTerminal(a.stdout) {
-		return "", nil
-	}
-	fmt.Fprint(a.stdout, question)
-	b, err := a.readSecret()
-	fmt.Fprintln(a.stdout)
-	return strings.TrimSpace(string(b)), err
-}
-
 // ownerOnly says that nobody but its owner can read or change a file.
 func ownerOnly(info fs.FileInfo) bool {
 	return runtime.GOOS == "windows" || info.Mode().Perm()&0o077 == 0
-}
-
-// told prints what a command has done: as JSON, or as a line for people.
-func (a *app) told(doc any, format string, args ...any) error {
-	if a.json {
-		return json.NewEncoder(a.stdout).Encode(doc)
-	}
-	_, err := fmt.Fprintf(a.stdout, format+"\n", args...)
-	return err
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
@@ -89,4 +90,13 @@ func sizeText(n uint64) string {
 		v, unit = v/(1<<10), unit+1
 	}
 	return fmt.Sprintf("%.1f %ciB", v, units[unit])
+}
+
+// told prints what a command has done: as JSON, or as a line for people.
+func (a *app) told(doc any, format string, args ...any) error {
+	if a.json {
+		return json.NewEncoder(a.stdout).Encode(doc)
+	}
+	_, err := fmt.Fprintf(a.stdout, format+"\n", args...)
+	return err
 }

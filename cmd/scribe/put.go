@@ -27,9 +27,11 @@ func (a *app) put() *cobra.Command {
 		Long: `Put appends a version of KEY and prints its receipt once the write is durable.
 
 The value is VALUE, the bytes of FILE for @FILE, or standard input for - and when none is given. A value that begins
-with @, or is a single -, goes through standard input.`,
+with @, or is a single -, goes through standard input. One that looks like a flag goes behind --; -5 needs none.`,
 		Example: `  scribe put greeting 'hello, world'
   scribe put docs/plan.pdf @plan.pdf --content-type application/pdf
+  scribe put balance -5
+  scribe put options -- --verbose
   date | scribe put now -
   scribe put config/a new --if-match 12
   scribe put config/b first --if-none-match '*'`,
@@ -57,20 +59,38 @@ with @, or is a single -, goes through standard input.`,
 
 func (a *app) del() *cobra.Command {
 	var o client.DeleteOptions
-	var ifMatch string
+	var ifMatch, prefix string
+	var yes bool
 	cmd := &cobra.Command{
-		Use:     "del KEY",
+		Use:     "del KEY | --prefix PREFIX",
 		Aliases: []string{"delete"},
 		Short:   "Delete a key by appending a tombstone",
 		Long: `Del appends a tombstone for KEY and prints its receipt. Earlier versions stay readable by their seq. A key
-without a live version is an error, and nothing is appended.`,
+without a live version is an error, and nothing is appended.
+
+With --prefix it counts the live keys that begin with PREFIX, asks, and deletes them in batches. Keys that are written after the
+count stay. A run that has stopped halfway can be repeated.`,
 		Example: `  scribe del greeting
-  scribe del greeting --if-match 12`,
-		Args: cobra.ExactArgs(1),
+  scribe del greeting --if-match 12
+  scribe del --prefix logs/2025/`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if !cmd.Flags().Changed("prefix") {
+				return cobra.ExactArgs(1)(cmd, args)
+			}
+			if len(args) > 0 || ifMatch != "" || o.IdempotencyKey != "" {
+				return errors.New("--prefix takes no KEY, --if-match or --idempotency-key beside it")
+			}
+			return nil
+		},
 	}
 	cmd.Flags().StringVar(&o.IdempotencyKey, "idempotency-key", "", "to repeat a write whose outcome is unknown")
+	cmd.Flags().StringVar(&prefix, "prefix", "", "delete all keys that begin with this")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "with --prefix: do not ask")
 	cmd.Flags().StringVar(&ifMatch, "if-match", "", "only when the newest version is the one with this `SEQ`")
 	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
+		if len(args) == 0 {
+			return a.deletePrefix(ctx, c, prefix, yes)
+		}
 		a.writes = true
 		if o.If, err = condition(ifMatch, ""); err != nil {
 			return err
@@ -129,7 +149,7 @@ func readAll(r io.Reader, name string) ([]byte, error) {
 		return nil, fmt.Errorf("reading %s: %w", name, err)
 	}
 	if len(value) > maxValueBytes {
-		return nil, errors.New(name + " has more than 64 MiB, the most that a value can have")
+		return nil, errors.New(name + " has more than 64 MiB, the most that a value or a batch can have")
 	}
 	return value, nil
 }

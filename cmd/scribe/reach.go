@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/certs"
@@ -35,7 +37,7 @@ func (a *app) reach() (*reach, error) {
 	if err != nil {
 		return nil, err
 	}
-	kept, err := a.readLogin()
+	kept, err := a.chosenLogin(r)
 	if err != nil {
 		return nil, err
 	}
@@ -55,11 +57,35 @@ func (a *app) reach() (*reach, error) {
 	return r, nil
 }
 
+// addSchemes makes a URL of each HOST:PORT: https where certificates are given or the login has it so, else http.
+func (r *reach) addSchemes(kept login) {
+	for i, e := range r.endpoints {
+		e = strings.TrimRight(strings.TrimSpace(e), "/")
+		host, port, _ := net.SplitHostPort(e)
+		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+			continue // a URL, or something that the client refuses
+		}
+		e = net.JoinHostPort(cmp.Or(host, "127.0.0.1"), port)
+		r.endpoints[i] = "http://" + e
+		if r.files != (certs.Files{}) || port == "443" || kept.isFor([]string{"https://" + e}) {
+			r.endpoints[i] = "https://" + e
+		}
+	}
+}
+
+// reachEnv reads a variable that says how a ledger is reached. --context comes before all of them: they may be another ledger's.
+func (a *app) reachEnv(name string) string {
+	if a.contextName != "" {
+		return ""
+	}
+	return a.getenv(name)
+}
+
 // named is what flags and variables say.
 func (a *app) named() (*reach, error) {
-	r := &reach{inClear: a.keyInClear, files: certs.Files{CA: cmp.Or(a.tls.CA, a.getenv(caFileEnv)),
-		Cert: cmp.Or(a.tls.Cert, a.getenv(certFileEnv)), Key: cmp.Or(a.tls.Key, a.getenv(keyFileEnv))}}
-	if text := cmp.Or(a.endpoint, a.getenv(endpointEnv)); text != "" {
+	r := &reach{inClear: a.keyInClear, files: certs.Files{CA: cmp.Or(a.tls.CA, a.reachEnv(caFileEnv)),
+		Cert: cmp.Or(a.tls.Cert, a.reachEnv(certFileEnv)), Key: cmp.Or(a.tls.Key, a.reachEnv(keyFileEnv))}}
+	if text := cmp.Or(a.endpoint, a.reachEnv(endpointEnv)); text != "" {
 		r.endpoints = strings.Split(text, ",")
 	}
 	var err error
@@ -69,9 +95,9 @@ func (a *app) named() (*reach, error) {
 
 // namedKey is the key that a flag or a variable gives.
 func (a *app) namedKey() (string, error) {
-	from, key := a.keyFrom, a.getenv(keyEnv)
+	from, key := a.keyFrom, a.reachEnv(keyEnv)
 	if from == "" {
-		from = a.getenv(keyFromEnv)
+		from = a.reachEnv(keyFromEnv)
 		if from != "" && key != "" {
 			return "", &usageError{keyEnv + " and " + keyFromEnv + " are both set: set only one of them"}
 		}

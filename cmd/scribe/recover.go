@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -89,22 +87,6 @@ func (a *app) runRecover(opts recovery.Options, yes bool) (err error) {
 }
 
 // errNotAsked is that of a command which asks before it acts, where nobody can answer.
-var errNotAsked = errors.New("nothing was changed: there is no terminal to ask on; look at the above, and repeat it with --yes")
-
-// confirm asks for a yes on the terminal. Everything else is a no.
-func (a *app) confirm(question string) error {
-	if a.json || !a.isTerminal(a.stdin) || !a.isTerminal(a.stdout) {
-		return errNotAsked
-	}
-	fmt.Fprintf(a.stdout, "\n%s [y/N] ", question)
-	answer, _ := bufio.NewReader(a.stdin).ReadString('\n') // what cannot be read is no yes
-	switch strings.ToLower(strings.TrimSpace(answer)) {
-	case "y", "yes":
-		return nil
-	}
-	return errors.New("nothing was changed")
-}
-
 // recoveryJSON is a recovery, before it is done and behind it.
 type recoveryJSON struct {
 	Kind      string         `json:"kind"` // plan, then recovered

@@ -32,7 +32,8 @@ tier.* set to the new place. An object of more than 1 MiB takes its size in $TMP
 
 Endpoint and credentials of a bucket are as for a node: SCRIBE_TIER_S3_ENDPOINT and so on, or the file that SCRIBE_CONFIG names;
 else the AWS SDK's usual chain. Exit status: 5 when an object is damaged; the others are copied.`,
-		Example: `  scribe tier copy ./scribe-data/cold s3://my-ledger/prod
+		Example: `  scribe tier copy ./scribe-data/cold dir:/mnt/archive
+  scribe tier copy ./scribe-data/cold s3://my-ledger/prod
   scribe tier copy s3://my-ledger/prod dir:/mnt/archive --json`,
 		Args: cobra.ExactArgs(2),
 	}

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/config"
+)
+
+// maxBatchOps is the most that any ledger takes in a batch.
+const maxBatchOps = 10_000
+
+func (a *app) batch() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "batch [FILE | -]",
+		Short: "Append several puts and deletes, all or none",
+		Long: `Batch appends the operations in FILE or on standard input as one step: all of them, or none. They are JSON objects, one
+after the other, in an array, or in {"ops":[…]}; at most 10,000. Messages count them from 0.
+
+Fields: op (put or delete), key or key_b64, value or value_b64, content_type, if_match (a seq), if_none_match ("*").`,
+		Example: `  echo '{"op":"put","key":"a","value":"1"} {"op":"put","key":"b","value":"2"}' | scribe batch
+  scribe batch changes.json --idempotency-key release-42`,
+		Args: cobra.MaximumNArgs(1),
+	}
+	key := cmd.Flags().String("idempotency-key", "", "to repeat a write whose outcome is unknown")
+	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
+		a.writes = true
+		if len(args) == 0 && a.isTerminal(a.stdin) {
+			return &usageError{"batch needs operations: FILE, or - for standard input"}
+		}
+		if len(args) > 0 && args[0] != "-" {
+			args = []string{"@" + strings.TrimPrefix(args[0], "@")}
+		}
+		data, err := a.value(args)
+		if err != nil {
+			return err
+		}
+		ops, err := parseBatch(config.PlainText(data))
+		if err != nil {
+			return fmt.Errorf("%w; nothing was written", err)
+		}
+		r, err := c.Batch(ctx, ops, *key)
+		if err != nil {
+			return err
+		}
+		at := r.Time.Format(timeLayout)
+		return a.told(struct {
+			FirstSeq uint64 `json:"first_seq"`
+			Count    uint64 `json:"count"`
+			Time     string `json:"time"`
+		}{r.FirstSeq, r.Count, at}, "%s  %s", indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
+	})
+}
+
+// parseBatch reads operations in any of the three forms. An unknown field is refused: it may be a mistyped condition.
+func parseBatch(text string) (ops []client.BatchOp, err error) {
+	if !utf8.ValidString(text) {
+		return nil, errors.New("the operations are not UTF-8; other bytes go into key_b64 and value_b64")
+	}
+	d := json.NewDecoder(strings.NewReader(text))
+	d.DisallowUnknownFields()
+	opening, closing := 0, "" // the tokens around the operations
+	if regexp.MustCompile(`^\s*\{\s*"ops"\s*:\s*\[`).MatchString(text) {
+		opening, closing = 3, "]}"
+	} else if strings.HasPrefix(strings.TrimSpace(text), "[") {
+		opening, closing = 1, "]"
+	}
+	for range opening {
+		if _, err := d.Token(); err != nil {
+			return nil, err
+		}
+	}
+	for d.More() {
+		if len(ops) == maxBatchOps {
+			return nil, errors.New("a batch has at most 10,000 operations")
+		}
+		op, err := nextBatchOp(d)
+		if err != nil {
+			return nil, fmt.Errorf("op %d: %w", len(ops), err)
+		}
+		ops = append(ops, op)
+	}
+	for _, want := range closing {
+		if got, _ := d.Token(); got != json.Delim(want) {
+			return nil, fmt.Errorf("a %c must follow the operations", want)
+		}
+	}
+	if _, err := d.Token(); err != io.EOF {
+		return nil, errors.New("there is more text behind the operations")
+	}
+	if len(ops) == 0 {
+		return nil, errors.New("there are no operations")
+	}
+	return ops, nil
+}
+
+func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
+	var w struct {
+		Op          client.Op `json:"op"`
+		Key         string    `json:"key"`
+		KeyB64      []byte    `json:"key_b64"`
+		Value       *string   `json:"value"`
+		ValueB64    []byte    `json:"value_b64"`
+		ContentType string    `json:"content_type"`
+		IfMatch     *uint64   `json:"if_match"`
+		IfNoneMatch string    `json:"if_none_match"`
+	}
+	var mistyped *json.UnmarshalTypeError
+	switch err := d.Decode(&w); {
+	case errors.As(err, &mistyped):
+		return op, fmt.Errorf("a JSON %s is out of place: an operation is an object of strings, and if_match a whole number", mistyped.Value)
+	case err != nil:
+		return op, err
+	case w.Op != client.OpPut && w.Op != client.OpDelete:
+		return op, errors.New(`op must be "put" or "delete"`)
+	case (w.Key == "") == (w.KeyB64 == nil):
+		return op, errors.New("it needs either key or key_b64")
+	case w.Op == client.OpPut && (w.Value == nil) == (w.ValueB64 == nil):
+		return op, errors.New("a put needs either value or value_b64")
+	case w.Op == client.OpDelete && (w.Value != nil || w.ValueB64 != nil):
+		return op, errors.New("a delete has no value")
+	case w.IfNoneMatch != "" && (w.IfNoneMatch != "*" || w.IfMatch != nil):
+		return op, errors.New(`if_none_match takes "*" only, and no if_match beside it`)
+	}
+	op = client.BatchOp{Op: w.Op, Key: w.Key + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType}
+	if w.Value != nil {
+		op.Value = []byte(*w.Value)
+	}
+	if w.IfMatch != nil {
+		op.If = client.IfSeq(*w.IfMatch)
+	} else if w.IfNoneMatch != "" {
+		op.If = client.IfAbsent()
+	}
+	return op, nil
+}

@@ -1,0 +1,149 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/schollz/progressbar/v3"
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/config"
+)
+
+// Bounds of a benchmark, which keeps every latency, the keys that it reads, and a value for each client.
+const (
+	maxBenchRequests = 10_000_000
+	maxBenchClients  = 256 // as many connections as a client keeps open
+	maxBenchKeys     = 10_000
+	maxBenchBytes    = 1 << 30
+)
+
+type benchFlags struct {
+	requests, clients int
+	size, prefix      string
+	yes               bool
+}
+
+// benchRequest makes request number n, and returns how long the ledger took.
+type benchRequest func(ctx context.Context, n int) (time.Duration, error)
+
+func (a *app) bench() *cobra.Command {
+	var f benchFlags
+	cmd := &cobra.Command{
+		Use:   "bench [put | get]",
+		Short: "Measure how fast a ledger writes or reads",
+		Long: `Bench prints the rate of requests and a histogram of their latencies. Each client sends its next request when the last one is
+answered. An interrupt or a failed request ends the run, and what was measured until then is printed.
+
+Put, the default, appends random values under new keys below the prefix. They stay in the ledger for good, so it asks first: use a
+ledger that you can throw away. Get writes nothing: it reads the first 10,000 keys that have the prefix, at random.`,
+		Example: `  scribe bench --requests 200 --yes
+  scribe bench put --requests 100000 --clients 64 --size 1KiB
+  scribe bench get --prefix orders/ --json`,
+		ValidArgs: []string{"put", "get"},
+		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
+	}
+	cmd.Flags().IntVarP(&f.requests, "requests", "n", 10_000, "requests in all")
+	cmd.Flags().IntVarP(&f.clients, "clients", "c", 16, "requests at a time")
+	cmd.Flags().StringVar(&f.size, "size", "256", "`BYTES` of each value that is put")
+	cmd.Flags().StringVar(&f.prefix, "prefix", "bench/", "of the keys")
+	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "write without asking")
+	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
+		if f.requests < 1 || f.requests > maxBenchRequests || f.clients < 1 || f.clients > maxBenchClients {
+			return &usageError{fmt.Sprintf("--requests takes 1 to %d, and --clients 1 to %d", maxBenchRequests, maxBenchClients)}
+		}
+		f.clients = min(f.clients, f.requests)
+		op, prepare := "put", a.benchPuts
+		if len(args) > 0 && args[0] == "get" {
+			op, prepare = "get", benchGets
+		}
+		request, err := prepare(ctx, c, f)
+		if err != nil {
+			return err
+		}
+		move, end := a.progressWith(op, progressbar.OptionShowCount(), progressbar.OptionShowIts())
+		began := time.Now()
+		latencies, err := f.run(ctx, request, move)
+		took := time.Since(began)
+		end()
+		if err != nil {
+			err = fmt.Errorf("stopped after %d of %d requests: %w", len(latencies), f.requests, withoutRetryKey(err))
+		}
+		if len(latencies) == 0 {
+			return err
+		}
+		report := newBenchReport(op, f.clients, took, latencies)
+		return cmp.Or(err, a.told(report, "%s", report))
+	})
+}
+
+func (a *app) benchPuts(_ context.Context, c *client.Client, f benchFlags) (benchRequest, error) {
+	size, err := config.ParseSize(f.size)
+	if err != nil || size > maxValueBytes || size*int64(f.clients) > maxBenchBytes {
+		return nil, &usageError{"--size takes a size such as 256 or 4KiB: at most 64MiB, and 1GiB for all clients together"}
+	}
+	prefix := fmt.Sprintf("%s%012x/", f.prefix, rand.Uint64()>>16) // so that no key of anybody gets a new version
+	err = a.agree(f.yes, fmt.Sprintf("appends %s with %s of values below %s, which can never be removed",
+		count(f.requests, "entry", "entries"), sizeText(uint64(size)*uint64(f.requests)), display(f.prefix)))
+	return func(ctx context.Context, n int) (time.Duration, error) {
+		value := make([]byte, 0, size+8)
+		for int64(len(value)) < size {
+			value = binary.LittleEndian.AppendUint64(value, rand.Uint64())
+		}
+		began := time.Now()
+		_, err := c.Put(ctx, fmt.Sprintf("%s%07d", prefix, n), value[:size], client.PutOptions{})
+		return time.Since(began), err
+	}, err
+}
+
+func benchGets(ctx context.Context, c *client.Client, f benchFlags) (benchRequest, error) {
+	var keys []string
+	for e, err := range c.Range(ctx, client.RangeOptions{Prefix: f.prefix, KeysOnly: true, Limit: maxBenchKeys}) {
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, e.Key)
+	}
+	if len(keys) == 0 {
+		return nil, fmt.Errorf("%s: %w; name the keys to read with --prefix", display(f.prefix), errNoKeys)
+	}
+	return func(ctx context.Context, _ int) (time.Duration, error) {
+		began := time.Now()
+		_, err := c.Get(ctx, keys[rand.IntN(len(keys))], client.GetOptions{})
+		return time.Since(began), err
+	}, nil
+}
+
+// run returns the latencies of the requests that succeeded. After the first failure no request begins.
+func (f benchFlags) run(ctx context.Context, request benchRequest, move func(done, total int64)) (latencies []time.Duration, failed error) {
+	latencies = make([]time.Duration, 0, f.requests)
+	var mu sync.Mutex // over the results, next and move; released while a request runs
+	var clients sync.WaitGroup
+	next := 0
+	for range f.clients {
+		clients.Go(func() {
+			mu.Lock()
+			defer mu.Unlock()
+			for next < f.requests && failed == nil {
+				n := next
+				next++
+				mu.Unlock()
+				took, err := request(ctx, n)
+				mu.Lock()
+				if err != nil {
+					failed = cmp.Or(failed, err)
+				} else if latencies = append(latencies, took); move != nil {
+					move(int64(len(latencies)), int64(f.requests))
+				}
+			}
+		})
+	}
+	clients.Wait()
+	return latencies, failed
+}

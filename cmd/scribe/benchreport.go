@@ -1,0 +1,58 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// benchReport is what a benchmark has measured. Latencies are in milliseconds.
+type benchReport struct {
+	Op        string        `json:"op"`
+	Requests  int           `json:"requests"`
+	Clients   int           `json:"clients"`
+	Seconds   float64       `json:"seconds"`
+	PerSecond float64       `json:"per_second"`
+	P50       float64       `json:"p50_ms"`
+	P95       float64       `json:"p95_ms"`
+	P99       float64       `json:"p99_ms"`
+	Max       float64       `json:"max_ms"`
+	Histogram []benchBucket `json:"histogram"`
+}
+
+// benchBucket counts the latencies above the bound of the bucket before it, up to its own.
+type benchBucket struct {
+	UpTo  float64 `json:"up_to_ms"`
+	Count int     `json:"count"`
+}
+
+// newBenchReport sorts the latencies, of which there is at least one. Percentiles are by nearest rank.
+func newBenchReport(op string, clients int, took time.Duration, latencies []time.Duration) benchReport {
+	slices.Sort(latencies)
+	n := len(latencies)
+	ms := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+	percentile := func(p int) float64 { return ms(latencies[(n*p+99)/100-1]) }
+	r := benchReport{Op: op, Requests: n, Clients: clients, Seconds: took.Seconds(), PerSecond: float64(n) / max(took, 1).Seconds(),
+		P50: percentile(50), P95: percentile(95), P99: percentile(99), Max: percentile(100)}
+	for bound, counted := 125*time.Microsecond, 0; counted < n; bound *= 2 {
+		within, _ := slices.BinarySearch(latencies, bound+1)
+		if within > 0 {
+			r.Histogram = append(r.Histogram, benchBucket{ms(bound), within - counted})
+		}
+		counted = within
+	}
+	return r
+}
+
+func (r benchReport) String() string {
+	const width = 50 // of a bar with all requests
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s by %s in %.2f s: %.0f a second\n", count(r.Requests, r.Op, r.Op+"s"), count(r.Clients, "client", "clients"),
+		r.Seconds, r.PerSecond)
+	fmt.Fprintf(&b, "p50 %.2f ms, p95 %.2f ms, p99 %.2f ms, max %.2f ms\n", r.P50, r.P95, r.P99, r.Max)
+	for _, bucket := range r.Histogram {
+		fmt.Fprintf(&b, "\nup to %6g ms  %8d  %s", bucket.UpTo, bucket.Count, strings.Repeat("#", (bucket.Count*width+r.Requests-1)/r.Requests))
+	}
+	return b.String()
+}

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/schollz/progressbar/v3"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+var errNoKeys = errors.New("no live key has this prefix")
+
+// prefixDelete deletes the versions that were counted, and none that was written since. It holds one batch in memory.
+type prefixDelete struct {
+	c       *client.Client
+	scan    client.RangeOptions
+	newest  uint64 // the highest seq that was counted; every later write has a higher one
+	batch   int    // operations a request
+	Counted int    `json:"counted"`
+	Deleted int    `json:"deleted"`
+}
+
+func (a *app) deletePrefix(ctx context.Context, c *client.Client, prefix string, yes bool) error {
+	if prefix == "" {
+		return &usageError{"--prefix is empty, which would delete every key"}
+	}
+	d := prefixDelete{c: c, scan: client.RangeOptions{Prefix: prefix, KeysOnly: true}, batch: 1000}
+	for e, err := range c.Range(ctx, d.scan) {
+		if err != nil {
+			return err
+		}
+		d.Counted, d.newest = d.Counted+1, max(d.newest, e.Seq)
+	}
+	if d.Counted == 0 {
+		return fmt.Errorf("%s: %w", display(prefix), errNoKeys)
+	}
+	keys := count(d.Counted, "key", "keys")
+	if err := a.agree(yes, fmt.Sprintf("deletes %s with the prefix %s", keys, display(prefix))); err != nil {
+		return err
+	}
+	move, end := a.progressWith("deleting", progressbar.OptionShowCount())
+	err := d.run(ctx, move)
+	end()
+	if err != nil {
+		return fmt.Errorf("stopped after %d of %s: %w", d.Deleted, keys, withoutRetryKey(err))
+	}
+	if d.Deleted < d.Counted {
+		return a.told(d, "%d of %s deleted; the others were written or deleted since the count", d.Deleted, keys)
+	}
+	return a.told(d, "%s deleted", keys)
+}
+
+// withoutRetryKey takes the idempotency key out of the error of a command that has no flag to give it back.
+func withoutRetryKey(err error) error {
+	if unknown, ok := errors.AsType[*client.OutcomeUnknownError](err); ok {
+		return &client.OutcomeUnknownError{Err: unknown.Err}
+	}
+	return err
+}
+
+func (d *prefixDelete) run(ctx context.Context, move func(done, total int64)) error {
+	var ops []client.BatchOp
+	for e, err := range d.c.Range(ctx, d.scan) {
+		if err != nil {
+			return err
+		}
+		if e.Seq <= d.newest {
+			ops = append(ops, client.BatchOp{Op: client.OpDelete, Key: e.Key, If: client.IfSeq(e.Seq)})
+		}
+		if len(ops) < d.batch {
+			continue
+		}
+		if err := d.send(ctx, ops); err != nil {
+			return err
+		}
+		if ops = ops[:0]; move != nil {
+			move(int64(d.Deleted), int64(d.Counted))
+		}
+	}
+	return d.send(ctx, ops)
+}
+
+// send leaves out keys that have changed, and makes batches smaller until the ledger takes them.
+func (d *prefixDelete) send(ctx context.Context, ops []client.BatchOp) error {
+	for len(ops) > 0 {
+		n := min(len(ops), d.batch)
+		_, err := d.c.Batch(ctx, ops[:n], "")
+		refusal, _ := errors.AsType[*client.Error](err)
+		switch {
+		case err == nil:
+			d.Deleted, ops = d.Deleted+n, ops[n:]
+		case client.IsCode(err, "batch_too_large") && n > 1:
+			d.batch = n / 2
+		case client.IsCode(err, client.CodePreconditionFailed, client.CodeKeyNotFound) && refusal.HasOpIndex && uint(refusal.OpIndex) < uint(n):
+			ops = slices.Delete(ops, refusal.OpIndex, refusal.OpIndex+1)
+		default:
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+func TestContexts(t *testing.T) {
+	other, c := newCommand(t)
+	var shown string
+	prod := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		shown = r.Header.Get("Authorization")
+		fmt.Fprint(w, `{"entries":[]}`)
+	}))
+	defer prod.Close()
+	dir, otherURL, key := t.TempDir(), c.env[endpointEnv], client.DrawSecret()
+	c.login, c.stdin = filepath.Join(dir, "login.json"), key
+	c.ok("context", "add", "prod", prod.Listener.Addr().String(), "--key-from", "-")
+	if info, err := os.Stat(filepath.Join(dir, "contexts", "prod.json")); err != nil || info.Mode().Perm() != 0o600 {
+		t.Fatal(info, err)
+	}
+	shown, c.env[keyEnv] = "", client.DrawSecret()
+	if c.ok("ls", "--context", "prod"); shown != "Bearer "+key || other.last != nil {
+		t.Error("variables come before --context")
+	}
+	for args, want := range map[string]int{"--context=": exitUsage, "--context ../login": exitUsage, "--context prdo": exitFailure,
+		"--context prod --endpoint " + otherURL: exitUsage} {
+		if code, _, stderr := c.run(strings.Fields("ls " + args)...); code != want || other.last != nil {
+			t.Errorf("%s: exit %d, %s", args, code, stderr)
+		}
+	}
+	clear(c.env)
+	c.ok("context", "use", "prod")
+	if list := c.ok("context", "list"); list != "* prod  "+prod.URL+"\n" {
+		t.Fatal(list)
+	}
+	if c.ok("ls", "--endpoint", otherURL); other.last.Header.Get("Authorization") != "" {
+		t.Error("the key goes to another ledger")
+	}
+	c.stdin = client.DrawSecret()
+	c.ok("context", "add", "prod", prod.URL, "--key-from", "-")
+	if c.ok("ls", "--endpoint", prod.URL); shown != "Bearer "+c.stdin {
+		t.Error("the context in use has kept its old key")
+	}
+	c.ok("context", "remove", "prod")
+	if _, err := os.Stat(c.login); err == nil || c.ok("context", "list") != "" {
+		t.Error("something is left of the context")
+	}
+}
+
+func TestHostAndPort(t *testing.T) {
+	r := reach{endpoints: []string{"a:1", " [::1]:2/", ":3", "b:443", "Kept:1", "http://a", "https://a:1"}}
+	r.addSchemes(login{Endpoints: []string{"https://kept:1"}})
+	if got := strings.Join(r.endpoints, " "); got != "http://a:1 http://[::1]:2 http://127.0.0.1:3 https://b:443 https://Kept:1 http://a https://a:1" {
+		t.Error(got)
+	}
+}
+
+// Of three keys that are counted, b is written again during the question, and a just before its delete.
+func TestPrefixDeleteSparesLaterWrites(t *testing.T) {
+	var scans uint64
+	var batches []string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			entry := `{"key":"p/%s","seq":%d,"op":"put","time":"` + moment + `","leaf_hash":"` + merkle.Hash{}.String() + `"}`
+			fmt.Fprintf(w, `{"entries":[`+entry+","+entry+","+entry+"]}", "a", 0, "b", 2+scans, "c", 1)
+			scans++
+			return
+		}
+		var body struct{ Ops []map[string]any }
+		json.NewDecoder(r.Body).Decode(&body)
+		if batches = append(batches, fmt.Sprint(body.Ops)); len(batches) == 1 {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusPreconditionFailed)
+			fmt.Fprint(w, `{"code":"precondition_failed","op_index":0}`)
+			return
+		}
+		fmt.Fprintf(w, `{"first_seq":9,"count":%d,"time":%q}`, len(body.Ops), moment)
+	}))
+	defer server.Close()
+	c := &command{t: t, env: map[string]string{endpointEnv: server.URL}, terminal: true, stdin: "\n"}
+	if code, out, _ := c.run("del", "--prefix", "p/"); code != exitFailure || !strings.Contains(out, "deletes 3 keys") || batches != nil {
+		t.Fatal(code, out, batches)
+	}
+	c.stdin = "y\n"
+	if out := c.ok("del", "--prefix", "p/"); !strings.Contains(out, "1 of 3 keys deleted") || batches[1] != "[map[if_match:1 key:p/c op:delete]]" {
+		t.Error(out, batches)
+	}
+}
+
+func TestParseBatch(t *testing.T) {
+	const put, del = `{"op":"put","key_b64":"/w==","value":"v","if_none_match":"*"}`, `{"op":"delete","key":"k","if_match":0}`
+	want := []client.BatchOp{{Op: client.OpPut, Key: "\xff", Value: []byte("v"), If: client.IfAbsent()},
+		{Op: client.OpDelete, Key: "k", If: client.IfSeq(0)}}
+	for _, form := range []string{"%s\n\n%s\n", " [%s,%s]", `{ "ops": [%s,%s] }`} {
+		if got, err := parseBatch(fmt.Sprintf(form, put, del)); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%q: %v, %v", form, got, err)
+		}
+	}
+	for _, text := range []string{"", "[]", "[" + put, "[" + put + "]" + del, put + "}", put + del[:9], `{"op":"put","key":"k"}`,
+		`{"op":"delete","key":"k","ifmatch":1}`, `{"op":"put","key":"k","value":{}}`, "{\"op\":\"delete\",\"key\":\"\xff\"}"} {
+		if got, err := parseBatch(text); err == nil {
+			t.Errorf("%q is taken for %v", text, got)
+		}
+	}
+}
+
+func TestBenchReport(t *testing.T) {
+	var latencies []time.Duration
+	for ms := range time.Duration(100) {
+		latencies = append(latencies, (100-ms)*time.Millisecond)
+	}
+	want := benchReport{"put", 100, 4, 2, 50, 50, 95, 99, 100, []benchBucket{{1, 1}, {2, 1}, {4, 2}, {8, 4}, {16, 8}, {32, 16}, {64, 32}, {128, 36}}}
+	if got := newBenchReport("put", 4, 2*time.Second, latencies); !reflect.DeepEqual(got, want) {
+		t.Error(got)
+	}
+}
+
+func TestUnknownOutcomeIsNotUnavailable(t *testing.T) {
+	busy := &client.Error{Status: http.StatusServiceUnavailable, Code: client.CodeNoLeader}
+	if detailedExit(busy) != exitUnavailable || detailedExit(&client.OutcomeUnknownError{Err: busy}) != exitOutcomeUnknown {
+		t.Error("a script cannot tell whether its write may have been applied")
+	}
+}
