@@ -1,0 +1,154 @@
+package e2e
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// manual has the --help of scribe-node and of every command of scribe, under names such as "scribe key add".
+type manual map[string]string
+
+func readManual(t *testing.T) manual {
+	m := manual{}
+	for todo := []string{"scribe", "scribe-node"}; len(todo) > 0; todo = todo[1:] {
+		words := strings.Fields(todo[0])
+		code, help, stderr := run(t, nil, words[0], append(words[1:], "--help")...)
+		if code != 0 {
+			t.Fatalf("%s --help: exit status %d: %s", todo[0], code, stderr)
+		}
+		m[todo[0]] = help
+		for _, line := range m.section(todo[0], "Available Commands") {
+			todo = append(todo, todo[0]+" "+strings.Fields(line)[0])
+		}
+	}
+	if m["scribe key add"] == "" {
+		t.Fatalf("the commands were not found in:\n%s", m["scribe"])
+	}
+	return m
+}
+
+// section returns the lines below a heading of a command's help.
+func (m manual) section(command, heading string) (lines []string) {
+	_, text, _ := strings.Cut(m[command], "\n"+heading+":\n")
+	text, _, _ = strings.Cut(text, "\n\n")
+	for line := range strings.Lines(text) {
+		lines = append(lines, strings.TrimSpace(line))
+	}
+	return lines
+}
+
+// mistakes names the commands and flags in a line of shell that the programs do not have.
+func (m manual) mistakes(line string) (wrong []string) {
+	line = regexp.MustCompile(`'[^']*'|"[^"]*"| #.*`).ReplaceAllString(line, " _")
+	for _, call := range regexp.MustCompile(`(?:^|[ (]|\.bin/)(scribe(?:-node)?) ([^|;&)]*)`).FindAllStringSubmatch(line, -1) {
+		command, words := call[1], strings.Fields(call[2])
+		for len(words) > 0 && m[command+" "+words[0]] != "" {
+			command, words = command+" "+words[0], words[1:]
+		}
+		if len(words) > 0 && !strings.ContainsAny(words[0][:1], "-_>") && m.section(command, "Available Commands") != nil {
+			wrong = append(wrong, command+" "+words[0])
+		}
+		flags := strings.Join(append(m.section(command, "Flags"), m.section(command, "Global Flags")...), "\n")
+		for _, word := range words {
+			if word == "--" {
+				break
+			}
+			flag, _, _ := strings.Cut(word, "=")
+			if strings.HasPrefix(flag, "--") && !regexp.MustCompile(`(?m)^(-\w, )?`+regexp.QuoteMeta(flag)+` `).MatchString(flags) {
+				wrong = append(wrong, command+" "+flag)
+			}
+		}
+	}
+	return wrong
+}
+
+// prepare provides what the example of a command takes for granted.
+func (s *sample) prepare(command string) {
+	switch strings.TrimPrefix(command, "scribe ") {
+	case "certs node", "certs client", "certs operator":
+		s.must("scribe certs ca")
+	case "context use", "context remove", "context list":
+		s.must("scribe context add local")
+	case "key list", "key rotate", "key revoke":
+		s.must("scribe key add alice --role admin --to alice.key; scribe login --key-from alice.key; scribe key add orders --role writer")
+	case "fsck":
+		s.stop()
+	case "recover":
+		s.stop()
+		s.must("mkdir -p /var/lib; mv scribe-data /var/lib/scribe")
+	case "tier copy":
+		s.must("scribe seal; scribe tier; mkdir -p /mnt/archive")
+	case "transfer":
+		s.addMember(2, false)
+	case "leave":
+		s.addMember(3, true)
+	case "promote":
+		s.addMember(4, true)
+	}
+}
+
+// TestHelpExamples walks all commands. It runs the examples of each up to the first that calls the command, as they are and with
+// --json, and checks the commands and flags of all.
+func TestHelpExamples(t *testing.T) {
+	m := readManual(t)
+	if wrong := m.mistakes("date | scribe put k --nope && scribe key ad"); len(wrong) != 2 {
+		t.Errorf("of two mistakes these are found: %q", wrong)
+	}
+	ran, all := 0, 0
+	for _, command := range slices.Sorted(maps.Keys(m)) {
+		examples := m.section(command, "Examples")
+		for _, line := range examples {
+			if wrong := m.mistakes(line); wrong != nil {
+				t.Errorf("%s --help: %s: there is no %q", command, line, wrong)
+			}
+		}
+		own := slices.IndexFunc(examples, func(line string) bool { return strings.Contains(line, command) })
+		if own < 0 {
+			t.Errorf("%s --help has no example of it", command)
+			continue
+		}
+		if command == "scribe recover" { // its first example asks on a terminal
+			examples, all = examples[1:], all+1
+		}
+		ran, all = ran+own+1, all+len(examples)
+		ready := func(t *testing.T) *sample {
+			t.Parallel()
+			s := newSample(t)
+			s.prepare(command)
+			for _, line := range examples[:own] {
+				s.must(line)
+			}
+			return s
+		}
+		t.Run(command, func(t *testing.T) { ready(t).must(examples[own]) })
+		if command != "scribe-node" {
+			t.Run(command+" json", func(t *testing.T) { ready(t).wantJSON(examples[own]) })
+		}
+	}
+	t.Logf("%d commands with %d lines of examples, of which %d run", len(m), all, ran)
+}
+
+// wantJSON runs a line with --json, which has to be obeyed or refused.
+func (s *sample) wantJSON(line string) {
+	s.t.Helper()
+	code, out := s.try(`scribe() { command scribe --json "$@" | tee -a printed; }; ` + line)
+	printed, err := os.ReadFile(filepath.Join(s.work, "printed"))
+	if len(printed) == 0 && strings.Contains(out, "--json") {
+		s.t.Log("refused: ", out)
+		return
+	}
+	if code != 0 || err != nil || len(printed) == 0 {
+		s.t.Fatalf("%s: exit status %d, %v\n%s", line, code, err, out)
+	}
+	for object := range strings.Lines(string(printed)) {
+		if json.Unmarshal([]byte(object), new(map[string]any)) != nil {
+			s.t.Fatalf("%s prints a line that is no JSON object: %s", line, object)
+		}
+	}
+}
