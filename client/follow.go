@@ -50,7 +50,7 @@ func (c *Client) followKeys(ctx context.Context) error {
 			c.signers, followed = next, true
 		}
 		if change.Former.Origin != "" {
-			why = fmt.Errorf("it says that it was restored, goes on as %s, and has lost what %s may have had behind its first %d entries: ask its operator",
+			why = fmt.Errorf("it says that it was restored, goes on as %s, and may lack some of what %s had behind its first %d entries: ask its operator",
 				change.Origin, change.Former.Origin, change.Former.Size)
 		}
 	}
