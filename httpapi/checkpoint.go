@@ -32,16 +32,21 @@ func (c *call) checkpoint() error {
 
 // checkpointKey answers /checkpoint/key: a line for each key that signs now.
 func (c *call) checkpointKey() error {
-	keys := c.backend.Signing().Verifiers(time.Now().UnixMicro())
-	if keys == nil { // perhaps they are not here yet
+	// A member that lags may have old keys, or none yet. One that has some and no leader shows what it knows.
+	if known := c.backend.Signing() != nil; !known || c.backend.Status().Leader != 0 {
 		wait := c.patience()
 		defer wait.end()
-		if err := c.backend.Barrier(wait); err != nil {
+		if err := c.backend.Barrier(wait); err != nil && !known {
 			return err
 		}
-		if keys = c.signing().Verifiers(time.Now().UnixMicro()); keys == nil {
-			return unsigned("the ledger has no key to sign with yet")
-		}
+	}
+	state := c.backend.Signing()
+	if state == nil {
+		state = c.signing()
+	}
+	keys := state.Verifiers(time.Now().UnixMicro())
+	if keys == nil {
+		return unsigned("the ledger has no key to sign with yet")
 	}
 	c.out = c.out[:0]
 	for _, key := range keys {

@@ -39,3 +39,22 @@ func TestDecodeReplacement(t *testing.T) {
 		}
 	}
 }
+
+// lagging is a member that learns of a new key at its next barrier.
+type lagging struct {
+	*model
+	key string
+}
+
+func (b *lagging) Signing() *sign.State { return &sign.State{Keys: []sign.Public{{Verifier: b.key}}} }
+
+func (b *lagging) Barrier(context.Context) error {
+	b.key = "new"
+	return nil
+}
+
+func TestLaggingMemberShowsTheNewKey(t *testing.T) {
+	if got := ask(New(Options{Backend: Always(&lagging{newModel(), "old"})}), "GET /checkpoint/key", ""); got.body != "new\n" {
+		t.Errorf("status %d: %s", got.status, got.body)
+	}
+}
