@@ -64,6 +64,9 @@ func (w *watch) run(ctx context.Context) error {
 		}
 		w.failures++
 		again, _ := c.judge(ctx, err)
+		if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusInternalServerError {
+			again = w.failures < n // what is damaged on one node may be whole on the next
+		}
 		if ctx.Err() != nil || !again || errors.As(err, new(*ProtocolError)) || !w.begun && w.failures >= c.opts.Rounds*n {
 			return cmp.Or(ctx.Err(), err)
 		}

@@ -1,0 +1,113 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// turn is a request that is expected, and its answer.
+type turn struct {
+	url    string // without its scheme
+	header string // name and value, with a space between them
+	body   string
+	status int  // 0 is 200
+	silent bool // the body never ends
+}
+
+// dialogue is a transport that expects its turns, and no others.
+type dialogue struct {
+	t     *testing.T
+	turns []turn
+}
+
+func (d *dialogue) RoundTrip(r *http.Request) (*http.Response, error) {
+	if len(d.turns) == 0 || r.URL.String() != "http://"+d.turns[0].url {
+		d.t.Fatalf("%s is asked for; left are %+v", r.URL, d.turns)
+	}
+	now := d.turns[0]
+	d.turns = d.turns[1:]
+	var body io.Reader = strings.NewReader(now.body)
+	if now.silent {
+		rest, w := io.Pipe()
+		context.AfterFunc(r.Context(), func() { w.CloseWithError(context.Cause(r.Context())) })
+		body = io.MultiReader(body, rest)
+	}
+	name, value, _ := strings.Cut(now.header, " ")
+	return &http.Response{StatusCode: max(200, now.status), Header: http.Header{name: {value}}, Body: io.NopCloser(body), ContentLength: -1}, nil
+}
+
+// converse reads at most three entries of a list, from the nodes a and b. want is their seqs, and problem a part of the error behind them.
+func converse(t *testing.T, turns []turn, list func(context.Context, *Client) iter.Seq2[*Entry, error], want, problem string) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &dialogue{t, turns}
+		c, err := New([]string{"http://a", "http://b"}, Options{HTTPClient: &http.Client{Transport: d}, Rounds: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var seqs []uint64
+		for e, failure := range list(t.Context(), c) {
+			if err = errors.Join(err, failure); failure == nil {
+				seqs = append(seqs, e.Seq)
+			}
+			if len(seqs) == 3 {
+				break
+			}
+		}
+		if fmt.Sprint(seqs) != want || (err == nil) != (problem == "") || !strings.Contains(fmt.Sprint(err), problem) || len(d.turns) > 0 {
+			t.Errorf("%v and %v, want %s and %q; left are %+v", seqs, err, want, problem, d.turns)
+		}
+	})
+}
+
+// entryLines are entries with these seqs, in NDJSON.
+func entryLines(seqs ...uint64) (lines string) {
+	for _, seq := range seqs {
+		line, _ := (&Entry{Seq: seq, Time: time.Unix(1, 0), Op: OpPut, Key: fmt.Sprint("k", seq)}).MarshalJSON()
+		lines += string(line) + "\n"
+	}
+	return lines
+}
+
+func TestWatch(t *testing.T) {
+	begin := func(body string) turn { return turn{url: "a/v1/watch?prefix=k", header: "X-Scribe-From 4", body: body} }
+	at := func(node string, from int, body string) turn {
+		return turn{url: fmt.Sprintf("%s/v1/watch?from=%d&prefix=k", node, from), header: fmt.Sprint("X-Scribe-From ", from), body: body}
+	}
+	end := func(status, resume int) string {
+		return fmt.Sprintf(`{"status":%d,"code":"c","detail":"it ends","resume":%d}`+"\n", status, resume)
+	}
+	silent := begin(entryLines(4))
+	silent.silent = true
+	for _, c := range []struct {
+		name, want, problem string
+		turns               []turn
+	}{
+		{"signs of life", "[4 6 7]", "", []turn{begin("\n" + entryLines(4) + "\n\n" + entryLines(6, 7, 8))}},
+		{"cut line", "[4 5 6]", "", []turn{begin(entryLines(4) + entryLines(5)[:30]), at("b", 5, entryLines(5, 6))}},
+		{"cut before any entry, for longer than the rounds", "[4 5 6]", "", []turn{begin(""), at("b", 4, ""), at("a", 4, entryLines(4, 5, 6))}},
+		{"end line", "[4 9 10]", "", []turn{begin(entryLines(4) + end(503, 9)), at("b", 9, entryLines(9, 10))}},
+		{"end line that leads back", "[4 5 6]", "", []turn{begin(entryLines(4) + end(503, 2)), at("b", 5, entryLines(5, 6))}},
+		{"silence", "[4 5 6]", "", []turn{silent, at("b", 5, entryLines(5, 6))}},
+		{"damage on one node", "[4 5 6]", "", []turn{begin(entryLines(4) + end(500, 5)), at("b", 5, entryLines(5, 6))}},
+		{"damage on all nodes", "[4]", "it ends", []turn{begin(entryLines(4) + end(500, 5)), at("b", 5, end(500, 5))}},
+		{"revoked key", "[4]", "it ends", []turn{begin(entryLines(4) + end(401, 5))}},
+		{"repeat", "[4]", "entry 4 comes where", []turn{begin(entryLines(4, 4))}},
+		{"no entry", "[]", "has no seq", []turn{begin("{}\n")}},
+		{"no beginning", "[]", "where it begins", []turn{{url: "a/v1/watch?prefix=k"}}},
+		{"nobody takes it", "[]", "503", []turn{{url: "a/v1/watch?prefix=k", status: 503}, {url: "b/v1/watch?prefix=k", status: 503}}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			converse(t, c.turns, func(ctx context.Context, c *Client) iter.Seq2[*Entry, error] {
+				return c.Watch(ctx, WatchOptions{Prefix: "k"})
+			}, c.want, c.problem)
+		})
+	}
+}
