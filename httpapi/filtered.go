@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/filter"
@@ -15,6 +16,9 @@ const (
 	maxSeen      = 1 << 16
 	maxSeenBytes = 64 << 20
 )
+
+// maxFields bounds the conditions on fields, each of which reads a value anew.
+const maxFields = 32
 
 // filterOf reads the conditions of a query, but for its prefix.
 func (c *call) filterOf(q *query) (f filter.Filter, err error) {
@@ -30,6 +34,9 @@ func (c *call) filterOf(q *query) (f filter.Filter, err error) {
 	for _, condition := range q.all("where") {
 		if !c.readsValues() {
 			return f, forbidden("where looks into values, which your role may not read")
+		}
+		if len(f.Fields) == maxFields {
+			return f, badRequest(fmt.Sprintf("where can be given at most %d times", maxFields))
 		}
 		field, err := filter.ParseField(condition)
 		if err != nil {
@@ -93,8 +100,10 @@ type filtered struct {
 	inOrder bool // of seqs, and so of times
 	loads   bool // the walk is without values, and those of wanted entries are read one by one
 	most    int  // entries to look at, within maxSeenBytes; 0 for no bound on either
+	limit   int  // wanted entries behind which nothing is looked at; 0 for no limit
 
 	seen, bytes int
+	found       int
 	lastKey     []byte // of the last entry that was looked at
 	lastSeq     uint64
 	cut         bool // the walk has ended at its bound
@@ -108,7 +117,9 @@ func (f *filtered) list(p page) error {
 		return f.c.list(f.Iterator, p)
 	}
 	f.c.head.add("X-Scribe-Filtered", "1")
-	if !p.ndjson {
+	if p.ndjson {
+		f.limit = p.limit // no cursor says whether there is more
+	} else {
 		f.most, p.filtered = maxSeen, f
 	}
 	return f.c.list(f, p)
@@ -116,7 +127,7 @@ func (f *filtered) list(p page) error {
 
 // Next implements ledger.Iterator.
 func (f *filtered) Next() bool {
-	for f.err == nil {
+	for f.err == nil && (f.limit == 0 || f.found < f.limit) {
 		if f.cut = f.most > 0 && (f.seen == f.most || f.bytes >= maxSeenBytes); f.cut || !f.Iterator.Next() {
 			return false
 		}
@@ -134,6 +145,7 @@ func (f *filtered) Next() bool {
 		}
 		f.lastKey, f.lastSeq, f.bytes = append(f.lastKey[:0], e.Key...), e.Seq, f.bytes+len(e.Value)
 		if wanted {
+			f.found++
 			return true
 		}
 	}

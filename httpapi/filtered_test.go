@@ -2,9 +2,12 @@ package httpapi
 
 import (
 	"fmt"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/ledger"
 )
 
 func TestFilters(t *testing.T) {
@@ -49,7 +52,7 @@ func TestFilters(t *testing.T) {
 			t.Errorf("%s gives %s, want %s", target, got, want)
 		}
 	}
-	for _, query := range []string{"op=get", "where=id", "from_time=yesterday", "op=put&op=delete"} {
+	for _, query := range []string{"op=get", "where=id", "from_time=yesterday", "op=put&op=delete", strings.Repeat("where=a:1&", 33)} {
 		r.get("/v1/entries?"+query).problem(t, 400, codeBadRequest)
 	}
 }
@@ -69,5 +72,37 @@ func TestFilterWorkIsBounded(t *testing.T) {
 		if rest := r.get(target + "&cursor=" + *first.Next).list(t); keysOf(rest.Entries) != "d" || rest.Next != nil {
 			t.Errorf("%s: %+v", target, rest)
 		}
+	}
+}
+
+// tallied is a node that counts the steps of its one walk by seq.
+type tallied struct {
+	*model
+	walk tally
+}
+
+type tally struct {
+	ledger.Iterator
+	steps int
+}
+
+func (w *tally) Next() bool { w.steps++; return w.Iterator.Next() }
+
+func (b *tallied) Entries(from uint64, keysOnly bool) (_ ledger.Iterator, err error) {
+	b.walk.Iterator, err = b.model.Entries(from, keysOnly)
+	return &b.walk, err
+}
+
+// TestFilteredLinesEndAtTheirLimit: NDJSON has no cursor, so the rest of the ledger is not searched for one more entry.
+func TestFilteredLinesEndAtTheirLimit(t *testing.T) {
+	b := &tallied{model: newModel()}
+	for _, key := range []string{"a", "b", "c", "d"} {
+		b.put(key, "v")
+	}
+	answer, request := httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/entries?prefix=b&limit=1", nil)
+	request.Header.Set("Accept", mediaNDJSON)
+	New(Options{Backend: Always(b)}).ServeHTTP(answer, request)
+	if !strings.HasPrefix(answer.Body.String(), `{"seq":1,`) || b.walk.steps != 2 {
+		t.Errorf("%d steps for %s", b.walk.steps, answer.Body)
 	}
 }
