@@ -35,6 +35,7 @@ type API struct {
 
 	hub              *watch.Hub
 	watches, streams *seats
+	unread           *budget // the half of budget that their clients can hold by not reading; it is taken first
 	backups          *seats
 	closing          context.Context // done once the server shuts down
 	close            context.CancelFunc
@@ -76,6 +77,7 @@ func newAPI(opt Options, needs map[string][]access.Need) *API {
 		needs:  needs,
 		router: httprouter.New(),
 		budget: newBudget(opt.MaxInflightBytes, opt.BudgetWait),
+		unread: newBudget(opt.MaxInflightBytes/2, opt.BudgetWait),
 		fixed:  newFixedHeaders(),
 		ids:    newRequestIDs(),
 		short:  make(map[string]*route),

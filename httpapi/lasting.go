@@ -66,7 +66,7 @@ func (c *call) flush() error {
 }
 
 // throttle charges n bytes, and waits until the rates of the caller allow more. Any goroutine of the request may call it.
-func (c *call) throttle(ctx context.Context, n int) (waited bool) {
+func (c *call) throttle(ctx context.Context, n int) {
 	now := time.Now()
 	var wait time.Duration
 	take := func(b *bounds, who quota.Caller) {
@@ -84,7 +84,6 @@ func (c *call) throttle(ctx context.Context, n int) (waited bool) {
 		case <-c.api.closing.Done():
 		}
 	}
-	return wait > 0
 }
 
 // appendFailure appends a problem as a line of an answer that is under way.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"mime"
 	"net/http"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -74,7 +75,7 @@ func (c *call) prepareStream() (*streaming, error) {
 		return nil, err
 	}
 	s := &streaming{c: c, conn: http.NewResponseController(c.w), pieces: make(chan *piece, maxStreamPieces),
-		ahead: semaphore.NewWeighted(maxStreamAhead), results: results{budget: c.api.budget, ready: make(chan struct{}, 1)}}
+		ahead: semaphore.NewWeighted(maxStreamAhead), results: results{budget: c.api.budget, unread: c.api.unread, ready: make(chan struct{}, 1)}}
 	if s.stopOnError, err = q.flag("stop_on_error"); err != nil {
 		return nil, err
 	}
@@ -102,7 +103,7 @@ func (s *streaming) run() {
 	var workers sync.WaitGroup
 	workers.Go(s.read)
 	workers.Go(func() {
-		end := s.commitAll()
+		end := s.guarded(s.commitAll)
 		stop()
 		s.extendWrite()
 		s.results.finish(end)
@@ -115,9 +116,20 @@ func (s *streaming) run() {
 		s.answered.Store(new(time.Now()))
 		_ = s.conn.SetReadDeadline(time.Now().Add(lingerPause))
 		workers.Wait()
-		s.results.drop()
+		s.results.keep(0)
 	}()
 	s.answer()
+}
+
+// guarded turns a panic into the end of the stream: net/http recovers only those of the handler's own goroutine.
+func (s *streaming) guarded(work func() error) (err error) {
+	defer func() {
+		if fault := recover(); fault != nil {
+			s.c.logger().Error("panic in handler", "panic", fault, "stack", string(debug.Stack()))
+			err = &member.Unavailable{Reason: member.OutcomeUnknown, Detail: "an error that should not happen; the log has it under the request id"}
+		}
+	}()
+	return work()
 }
 
 // extendWrite gives the client time to take what is sent. While it sends operations it need not read: their results are bounded.

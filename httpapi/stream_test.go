@@ -38,6 +38,12 @@ func (l *live) sends(texts ...string) *live {
 	return l
 }
 
+// offers sends a whole body, of which the node need not take all: it hangs up on a client that pauses behind its last answer.
+func (l *live) offers(body string) *live {
+	_, _ = fmt.Fprintf(l.conn, "%x\r\n%s\r\n0\r\n\r\n", len(body), body)
+	return l
+}
+
 func putLine(key, more string) string {
 	return `{"op":"put","key":"` + key + `","value":"v"` + more + "}\n"
 }
@@ -65,7 +71,7 @@ func TestStreamEnds(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.MaxBatchBytes = 1 << 20 })
 	r.stream("?stop_on_error=1", mediaNDJSON).sends(putLine("a", "")+putLine("a", `,"if_match":9`)+putLine("b", "")).
 		shows(`^{"seq":0,`, `^{"status":412`).ends()
-	r.stream("", mediaNDJSON).sends(strings.Repeat("x", 2<<20), "\n"+putLine("b", "")).shows(`^{"status":413,.*"resume":0}`).ends()
+	r.stream("", mediaNDJSON).offers(strings.Repeat("x", 2<<20) + "\n" + putLine("b", "")).shows(`^{"status":413,.*"resume":0}`).ends()
 	r.stream("", mediaBinaryBatch).sends("\x01\x01b\x05v", "").shows(`cut short.*"resume":0}`).ends()
 	r.stream("", mediaNDJSON).sends(strings.TrimSpace(putLine("b", ""))).conn.Close()
 	r.idle()
@@ -103,7 +109,9 @@ func TestStreamFollowsTheKeys(t *testing.T) {
 func TestStreamOfClientThatReadsLast(t *testing.T) {
 	r := newRig(t, nil)
 	const ops = 1 << 20
-	s := r.stream("", mediaNDJSON).sends(strings.Repeat(strings.Repeat("x", 49)+"\n", ops), "")
+	s := r.stream("", mediaNDJSON)
+	_ = s.conn.SetDeadline(time.Now().Add(5 * time.Minute)) // for the race detector on a busy machine
+	s.sends(strings.Repeat(strings.Repeat("x", 49)+"\n", ops), "")
 	all, err := io.ReadAll(s.body)
 	lines := bytes.Count(all, []byte("\n")) - 1
 	if err != nil || len(all) < maxWaitingResults || lines >= ops || !bytes.HasSuffix(all, fmt.Appendf(nil, `while you send","resume":%d}`+"\n", lines)) {

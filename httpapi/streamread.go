@@ -29,7 +29,7 @@ type piece struct {
 // read is the reader of a stream.
 func (s *streaming) read() {
 	body := bodyBuffer{s: s}
-	err := body.readAll()
+	err := s.guarded(body.readAll)
 	s.c.api.budget.release(body.held)
 	if err != nil {
 		s.pieces <- &piece{end: err}
@@ -73,8 +73,9 @@ func (s *streaming) release(p *piece) {
 type bodyBuffer struct {
 	s    *streaming
 	buf  []byte
-	held int64 // of the budget, while buf is larger than bodyPiece
-	due  int   // length of buf at which the client gets more time
+	held int64         // of the budget, while buf is larger than bodyPiece
+	due  int           // length of buf at which the client gets more time
+	left time.Duration // of that time; only the wait for the client counts
 }
 
 // readAll passes on all operations of the body. nil says that it has ended well.
@@ -106,16 +107,16 @@ func (b *bodyBuffer) readAll() error {
 func (b *bodyBuffer) fill() error {
 	s, have := b.s, len(b.buf)
 	if have == 0 {
-		s.extendRead(s.c.api.opt.IdleTimeout)
+		b.left = s.c.api.opt.IdleTimeout
 	} else if have >= b.due {
-		s.extendRead(s.c.api.opt.BodyTimeout)
-		b.due = have + bodyPiece
+		b.left, b.due = s.c.api.opt.BodyTimeout, have+bodyPiece
 	}
+	begun := time.Now()
+	s.extendRead(b.left)
 	n, err := s.c.r.Body.Read(b.buf[have:min(cap(b.buf), have+bodyPiece)])
-	b.buf = b.buf[:have+n]
-	if s.c.throttle(s.intake, n) {
-		b.due = 0 // that time was not the client's
-	}
+	s.c.endRead() // in HTTP/2 the deadline would end the body while the reader waits for the committer, or for the caller's rate
+	b.buf, b.left = b.buf[:have+n], b.left-time.Since(begun)
+	s.c.throttle(s.intake, n)
 	return err
 }
 
@@ -132,7 +133,7 @@ func (b *bodyBuffer) makeRoom() error {
 	size := min(2*cap(b.buf), api.opt.MaxBatchBytes)
 	got, err := b.hold(int64(size) - b.held)
 	if err == nil {
-		b.buf, b.held, b.due = append(make([]byte, 0, size), b.buf...), b.held+got, 0
+		b.buf, b.held = append(make([]byte, 0, size), b.buf...), b.held+got
 	}
 	return err
 }

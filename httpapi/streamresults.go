@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"sync"
 )
@@ -26,14 +27,14 @@ func (r *result) memory() int64 { return int64(cap(r.failure)) + resultBytes }
 
 // results are those of a stream that are not sent yet. The committer adds them, and the handler takes them.
 type results struct {
-	budget *budget
-	ready  chan struct{} // capacity 1; gets a value when there is something to take
+	budget, unread *budget
+	ready          chan struct{} // capacity 1; gets a value when there is something to take
 
 	mu       sync.Mutex
 	queue    []result
 	weight   int
 	memory   int64
-	held     int64 // of the budget; no more than memory
+	held     int64 // of both budgets
 	finished bool
 	end      error // why the stream ends before its body; nil when it does not
 }
@@ -52,13 +53,24 @@ func (q *results) add(ctx context.Context, more []result) error {
 	full, held, owed := q.weight > maxWaitingResults, q.held, q.memory-q.held-smallBytes
 	q.mu.Unlock()
 	q.wake()
-	got, err := q.budget.acquire(ctx, held, owed)
+	share, noShare := q.unread.acquire(ctx, held, owed)
+	got, err := q.budget.acquire(ctx, held, share)
+	q.unread.release(share - got)
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.held += got; full || err != nil {
-		return overloaded("too many results wait to be read; read them while you send")
+	q.held += got
+	q.keep(q.memory) // the client may have read meanwhile
+	if full || cmp.Or(noShare, err) != nil && q.memory-q.held > smallBytes {
+		return overloaded("there is no room for more results that wait to be read; read them while you send")
 	}
 	return nil
+}
+
+// keep gives back what is held beyond n bytes. The caller holds mu, or nobody adds or takes any more.
+func (q *results) keep(n int64) {
+	q.budget.release(q.held - n)
+	q.unread.release(q.held - n)
+	q.held = min(q.held, n)
 }
 
 // finish says that no result follows.
@@ -91,10 +103,9 @@ func (q *results) next() (r result, last bool, end error) {
 		q.queue, q.memory = q.queue[1:], q.memory-r.memory()
 	}
 	q.weight -= r.weight()
-	q.budget.release(q.held - q.memory)
-	q.held = min(q.held, q.memory)
+	q.keep(q.memory)
+	if len(q.queue) == 0 {
+		q.queue = nil // its array may be large, and is not charged any more
+	}
 	return r, false, nil
 }
-
-// drop gives back the budget, once nobody adds or takes any more.
-func (q *results) drop() { q.budget.release(q.held) }

@@ -46,6 +46,16 @@ func (w *watching) gather(end uint64) error {
 }
 
 func (w *watching) add(e *ledger.Entry) error {
+	if !w.values {
+		e.Value = nil // so that it is not charged
+	}
+	if len(e.Value) > smallBytes {
+		share, err := w.c.api.unread.acquire(w.c.r.Context(), 0, int64(len(e.Value)))
+		if err != nil {
+			return overloaded("too many bytes wait for the clients of watches and streams")
+		}
+		defer w.c.api.unread.release(share)
+	}
 	before := len(w.out.buf)
 	if w.sse {
 		w.out.buf = strconv.AppendUint(append(w.out.buf, "id: "...), e.Seq, 10)

@@ -1,0 +1,138 @@
+package httpapi
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+func streamOf(body io.Reader) *http.Request {
+	r := httptest.NewRequest("POST", "/v1/stream", body)
+	r.Header.Set("Content-Type", mediaNDJSON)
+	return r
+}
+
+// TestStalledClientsLeaveRoom: watches and streams that are not read cannot keep a put from the budget.
+func TestStalledClientsLeaveRoom(t *testing.T) {
+	for name, request := range map[string]func() *http.Request{
+		"watches": func() *http.Request { return httptest.NewRequest("GET", "/v1/watch?from=0", nil) },
+		"streams": func() *http.Request { return streamOf(strings.NewReader(strings.Repeat("x\n", 2000))) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := newModel()
+				m.put("a", strings.Repeat("x", 256<<10))
+				api := New(Options{Backend: Always(m), MaxInflightBytes: 2 << 20, BudgetWait: time.Second / 10})
+				var clients sync.WaitGroup
+				for range 12 {
+					clients.Go(func() { api.ServeHTTP(sluggish{httptest.NewRecorder(), 20 * time.Second}, request()) })
+					<-time.After(time.Second / 2)
+				}
+				answer := httptest.NewRecorder()
+				api.ServeHTTP(answer, httptest.NewRequest("PUT", "/v1/kv/b", strings.NewReader(strings.Repeat("x", 1<<20))))
+				clients.Wait()
+				if held := api.budget.held.Load() + api.unread.held.Load(); answer.Code != 201 || held != 0 {
+					t.Errorf("%d bytes are still held; the put got %s", held, answer.Body)
+				}
+			})
+		})
+	}
+}
+
+// TestResultsThatWereSentHoldNothing: the client may take results while their committer waits for the budget.
+func TestResultsThatWereSentHoldNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api := New(Options{Backend: Always(newModel())})
+		all, _ := api.budget.acquire(t.Context(), 0, api.budget.size)
+		q := results{budget: api.budget, unread: api.unread}
+		added := make(chan error)
+		go func() { added <- q.add(t.Context(), []result{{failure: make([]byte, 2*smallBytes)}}) }()
+		synctest.Wait()
+		q.next()
+		api.budget.release(all)
+		if err := <-added; err != nil || api.budget.held.Load() != 0 || q.queue != nil {
+			t.Errorf("%d bytes are held for %#v: %v", api.budget.held.Load(), q.queue, err)
+		}
+	})
+}
+
+// hooked is a node that does something before each write of a stream.
+type hooked struct {
+	*model
+	before func()
+}
+
+func (b hooked) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
+	b.before()
+	return b.model.WriteAll(ctx, cmds)
+}
+
+type panicsOnce struct{ once sync.Once }
+
+func (p *panicsOnce) Read([]byte) (int, error) {
+	p.once.Do(func() { panic("a bug") })
+	return 0, io.EOF
+}
+
+// TestPanicEndsOnlyItsStream: net/http recovers no panic of the reader or the committer.
+func TestPanicEndsOnlyItsStream(t *testing.T) {
+	api := New(Options{Backend: Always(hooked{newModel(), func() { panic("a bug") }})})
+	for _, body := range []io.Reader{strings.NewReader(putLine("a", "")), &panicsOnce{}} {
+		answer := httptest.NewRecorder()
+		api.ServeHTTP(answer, streamOf(body))
+		if got := answer.Body.String(); !strings.Contains(got, "outcome_unknown") || !strings.Contains(got, `"resume":0`) || api.budget.held.Load() != 0 {
+			t.Errorf("%d bytes are held behind %s", api.budget.held.Load(), got)
+		}
+	}
+}
+
+// pipes is a listener in memory.
+type pipes chan net.Conn
+
+func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }
+func (p pipes) Close() error   { close(p); return nil }
+
+func (p pipes) Accept() (net.Conn, error) {
+	if conn, ok := <-p; ok {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
+	near, far := net.Pipe()
+	p <- far
+	return near, nil
+}
+
+// TestSlowCommitIsNotTheClientsPause: in HTTP/2 a deadline ends a body also while nobody reads it.
+func TestSlowCommitIsNotTheClientsPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := New(Options{Backend: Always(hooked{newModel(), func() { <-time.After(20 * time.Second) }})}).Server()
+		server.Protocols = new(http.Protocols)
+		server.Protocols.SetUnencryptedHTTP2(true)
+		listener := make(pipes)
+		go server.Serve(listener)
+		defer server.Close()
+		client := http.Client{Transport: &http.Transport{Protocols: server.Protocols, DialContext: listener.dial}}
+		const ops = 2 * maxStreamAhead / 50_000
+		resp, err := client.Post("http://127.0.0.1/v1/stream", mediaNDJSON, strings.NewReader(strings.Repeat(putLine("a", strings.Repeat(" ", 50_000)), ops)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		all, err := io.ReadAll(resp.Body)
+		if receipts := strings.Count(string(all), `{"seq"`); receipts != ops || err != nil {
+			t.Errorf("%d receipts of %d, and then %s: %v", receipts, ops, all[max(0, len(all)-120):], err)
+		}
+	})
+}
