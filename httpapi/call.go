@@ -54,7 +54,6 @@ type call struct {
 	// Browsers save such a value and never guess at it, so it goes out without nosniff: see contentLength for what a
 	// ninth header costs.
 	untyped bool
-	lasting bool // a watch or a stream, whose write deadline is lifted between its pieces
 
 	// Scratch space, kept between calls.
 	key []byte

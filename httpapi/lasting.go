@@ -52,7 +52,6 @@ func (c *call) beginLasting(media string) error {
 	c.head.add("Content-Type", media)
 	c.head.add("Cache-Control", "no-store")
 	c.head.add("X-Accel-Buffering", "no")
-	c.lasting = true
 	c.begin(http.StatusOK)
 	return c.flush()
 }

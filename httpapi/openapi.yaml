@@ -876,7 +876,7 @@ components:
       {name: op, in: query, schema: {type: string, enum: [put, delete, segment]},
        description: Only entries of this kind.}
     where:
-      {name: where, in: query, schema: {type: array, items: {type: string}},
+      {name: where, in: query, schema: {type: array, maxItems: 32, items: {type: string}},
        description: "Only JSON values with all these fields, such as `user.id:42`."}
     from_size:
       {name: from, in: query, required: true, schema: {type: integer, format: int64, minimum: 0},

@@ -132,7 +132,6 @@ func (a *API) Server() *http.Server {
 	s := &http.Server{
 		Handler:        a,
 		ReadTimeout:    a.opt.HeaderTimeout,
-		ConnContext:    newConnection,
 		IdleTimeout:    a.opt.IdleTimeout,
 		MaxHeaderBytes: a.opt.MaxHeaderBytes,
 		ErrorLog:       slog.NewLogLogger(a.opt.Logger.Handler(), slog.LevelDebug),

@@ -81,12 +81,12 @@ type deadlines struct {
 
 func (d *deadlines) SetWriteDeadline(time.Time) error { d.set++; return nil }
 
-// TestDeadlinesOfHTTP2: in HTTP/1.1 a connection keeps its deadline from one answer to the next; in HTTP/2 each request needs one.
+// TestDeadlinesOfHTTP2: each answer gets a deadline, in HTTP/1.1 and in HTTP/2.
 func TestDeadlinesOfHTTP2(t *testing.T) {
 	a := New(Options{Backend: func() Backend { return nil }})
-	for major, want := range map[int]int{1: 1, 2: 3} {
+	for major, want := range map[int]int{1: 3, 2: 3} {
 		w := &deadlines{ResponseWriter: httptest.NewRecorder()}
-		ctx := newConnection(t.Context(), net.Conn(nil))
+		ctx := t.Context()
 		for range 3 {
 			r := httptest.NewRequestWithContext(ctx, "GET", "/livez", nil)
 			r.ProtoMajor = major
