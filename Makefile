@@ -103,9 +103,9 @@ vet:
 	$(GO) vet -C bench/cold ./...
 
 .PHONY: portable
-portable: ## build the command-line client for Windows and macOS
-	GOOS=windows $(GO) build -o /dev/null ./cmd/scribe
-	GOOS=darwin $(GO) build -o /dev/null ./cmd/scribe
+portable: ## build the command-line client for Windows and macOS, without optimising it
+	GOOS=windows $(GO) build -gcflags 'all=-N -l -dwarf=false' -o /dev/null ./cmd/scribe
+	GOOS=darwin $(GO) build -gcflags 'all=-N -l -dwarf=false' -o /dev/null ./cmd/scribe
 
 .PHONY: staticcheck
 staticcheck: $(BIN)/staticcheck

@@ -153,6 +153,7 @@ func (s *scribe) damaged() (out []damagedCopy, healthy bool) {
 // uploads, evictions, scrubbing and all other reads go on, /health lists what is bad and nothing else, and once the faults are
 // over all is mended without a hand.
 func TestBadPieces(t *testing.T) {
+	t.Parallel() // most of its time it waits
 	store := s3test.Start(t)
 	front := newBadStore(t, store.Endpoint, *badObjects)
 	c := newCluster(t, clusterOptions{env: append(onStore(store), "SCRIBE_TIER_S3_ENDPOINT="+front.url, "SCRIBE_TIER_POLICY_MIN_AGE=0",

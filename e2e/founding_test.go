@@ -14,6 +14,7 @@ import (
 // TestEmptiedFoundersFoundNothing: two of three founders lose their directories, at any time and in any order, and start with
 // the flags that they always had. They never answer for the ledger that was, nor take a write.
 func TestEmptiedFoundersFoundNothing(t *testing.T) {
+	t.Parallel() // most of its time it waits
 	random := rand.New(rand.NewPCG(*faultSeed, 15))
 	for round := range *foundings {
 		c := formCluster(t, clusterOptions{})

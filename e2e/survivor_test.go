@@ -12,6 +12,7 @@ import (
 // TestSurvivor: all nodes are killed, one is started again, and what was acknowledged a moment before can be read from it, in
 // every way in which a node answers without asking the others.
 func TestSurvivor(t *testing.T) {
+	t.Parallel() // most of its time it waits
 	c := formCluster(t, clusterOptions{})
 	lead := c.leader()
 	const keys = 20

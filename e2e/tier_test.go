@@ -329,6 +329,7 @@ func httpServer(t *testing.T) string {
 // TestStoreGone: while the store stalls, and while it is gone, what is here is read and written as before, what is there is
 // 502 or 504 cold_unavailable within the deadline and never "not found"; when the store is back it is read again.
 func TestStoreGone(t *testing.T) {
+	t.Parallel() // most of its time it waits
 	dir, port := t.TempDir(), freePort(t)
 	run := func() *s3test.Server {
 		t.Helper()

@@ -97,6 +97,7 @@ var ledgerSecrets = []string{strings.Repeat("0f1e2d3c", 8), strings.Repeat("9a8b
 // another secret, all one node at a time and under load: every write succeeds when it is sent again. Who lacks the secret is refused.
 // With -older, the first of these steps is the upgrade too.
 func TestCompanyCertificates(t *testing.T) {
+	t.Parallel() // most of its time it waits
 	own := newCA(t)
 	c := formNamed(t, own)
 	first, second := newCompany(t, "first"), newCompany(t, "second")

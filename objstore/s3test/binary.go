@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"time"
 
 	"github.com/scribe-ledger/scribe/vfs"
@@ -32,17 +31,21 @@ const (
 	MinIO     = "minio"
 )
 
-// Root returns the directory of this module, found from this file.
+// Root returns the directory of this module: the working directory, or one above it.
 func Root() (string, error) {
-	_, file, _, ok := runtime.Caller(0)
-	if !ok {
-		return "", errors.New("s3test: the program does not know its source files")
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", err
 	}
-	root := filepath.Dir(filepath.Dir(filepath.Dir(file)))
-	if _, err := os.Stat(filepath.Join(root, "tools", "go.mod")); err != nil {
-		return "", fmt.Errorf("s3test: %s is not the module's directory: %w", root, err)
+	for {
+		if _, err := os.Stat(filepath.Join(dir, "tools", "go.mod")); err == nil {
+			return dir, nil
+		}
+		if dir == filepath.Dir(dir) {
+			return "", errors.New("s3test: the working directory is not in a checkout of this module")
+		}
+		dir = filepath.Dir(dir)
 	}
-	return root, nil
 }
 
 // Binary returns the path of a server's program, in .bin of the module, after building it if it is older than the go.mod
