@@ -90,7 +90,7 @@ mutants: ## plant the bugs of sim/mutations one at a time: the simulator or a te
 	$(GO) run ./sim/mutations/run
 
 .PHONY: check
-check: format vet staticcheck race ## what a change must pass: format, vet, staticcheck, floors, race tests
+check: format vet staticcheck portable race ## what a change must pass: format, vet, staticcheck, other systems, floors, race tests
 
 .PHONY: format
 format:

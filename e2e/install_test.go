@@ -78,7 +78,7 @@ func publish(t *testing.T) []string {
 		"GIT_ALLOW_PROTOCOL=file", // nothing else is asked for this module
 		"GOPRIVATE="+modulePath, "GOSUMDB=off", "GOPROXY=file://"+cache+"/cache/download,"+proxy,
 		"GOMODCACHE="+filepath.Join(dir, "mod"), "GOWORK=off",
-		"GOFLAGS=-trimpath -modcacherw") // the build cache knows a package by its module then, not by its folder
+		"GOFLAGS="+os.Getenv("GOFLAGS")+" -trimpath -modcacherw") // the build cache knows a package by its module then, not by its folder
 }
 
 // command runs a command that must succeed, and returns its output.
