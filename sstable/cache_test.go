@@ -74,10 +74,10 @@ func scanBesideHotBlocks(t *testing.T) (found, asked int) {
 	if got := hits(3); got < hotBlocks*8/10 {
 		t.Errorf("%d of %d blocks are held after reads have moved to them", got, hotBlocks)
 	}
-	return found, asked
 	if s := c.Stats(); s.Bytes > s.MaxBytes || s.MaxBytes != size || s.Evictions == 0 || s.Hits == 0 || s.Misses == 0 {
 		t.Errorf("%+v", s)
 	}
+	return found, asked
 }
 
 const hotBlocks = 128 // half of what fits
