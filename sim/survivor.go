@@ -19,8 +19,13 @@ import (
 // copyDisk keeps a copy of a member's disk from some moment of the run.
 func (s *signatures) copyDisk() {
 	if r := s.w.victim(); r != nil && s.w.member(r) && !r.rotten && !r.disk.bad.there && !r.node.Probe().Rebuilding && r.node.Probe().Last > 0 {
-		s.copied, s.copiedFrom = r.disk.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone}), r.id
-	} else if s.w.faults {
+		copied := r.disk.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
+		if _, installs, _ := ledger.ReadInstallation(copied, dataDir); !installs { // which a recovery refuses
+			s.copied, s.copiedFrom = copied, r.id
+			return
+		}
+	}
+	if s.w.faults {
 		s.w.later(time.Second, s.copyDisk)
 	}
 }
