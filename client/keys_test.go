@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,12 +17,15 @@ import (
 
 // keyServer keeps keys as a ledger does, and cuts the connection instead of its first few answers.
 type keyServer struct {
+	mu   sync.Mutex // between handlers, which a cut connection does not order
 	keys map[string]map[string]any
 	seen string // everything that was sent
 	cuts int
 }
 
 func (s *keyServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	var body map[string]any
 	_ = json.NewDecoder(r.Body).Decode(&body)
 	s.seen += fmt.Sprint(r.Method, " ", r.URL.Path, " ", body, "\n")
@@ -97,6 +101,7 @@ func TestKeysOutliveLostAnswers(t *testing.T) {
 	if _, err := c.AddKey(ctx, k); !errors.As(err, &unknown) || unknown.IdempotencyKey != "" || strings.Contains(err.Error(), "Idempotency") {
 		t.Errorf("all answers lost: %v", err)
 	}
+	server.Close() // and waits for its handlers
 	hash, err := access.HashSecret(secret)
 	if err != nil {
 		t.Fatal(err)

@@ -48,6 +48,9 @@ func TestCatchUp(t *testing.T) {
 			t.Cleanup(unix.Sync)
 			// As a server does by default; slower where little is written, so that there is a midway.
 			rate := min(32<<20, max(16<<20, missed/16))
+			if raceEnabled {
+				rate /= 4 // as what is written is a quarter
+			}
 			c := formCluster(t, clusterOptions{env: []string{"SCRIBE_STORAGE_SEAL_BYTES=4MiB", "SCRIBE_STORAGE_WAL_FILE_BYTES=1MiB",
 				"SCRIBE_STORAGE_KEEP_LOG_BYTES=2MiB", fmt.Sprintf("SCRIBE_RAFT_SNAPSHOT_BYTES_PER_SECOND=%d", rate)}})
 			c.fill("before", 8<<20, c.nodes...)

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -26,6 +27,7 @@ const moment = "2026-11-22T10:00:00.000001Z"
 
 // ledgerServer is a server whose one key is "a". It holds size entries, all of them puts of "a"; entry n has the value vn.
 type ledgerServer struct {
+	mu   sync.Mutex // for a test that changes it while an audit runs
 	t    *testing.T
 	size uint64
 	salt string    // goes into every value: another salt is another history

@@ -27,6 +27,8 @@ func newAudited(t *testing.T) (*ledgerServer, *command) {
 	}
 	l.key = key
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
 		q := r.URL.Query()
 		var from, to uint64
 		switch r.URL.Path {
@@ -185,7 +187,9 @@ func TestAuditFollows(t *testing.T) {
 		case what == "result":
 			metric("scribe_audit_entries 5")
 			metric("scribe_audit_findings 0")
+			l.mu.Lock()
 			l.salt = "!" // another history of the same length
+			l.mu.Unlock()
 		case what == "DOES":
 			metric("scribe_audit_findings 1")
 			stop()
