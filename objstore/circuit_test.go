@@ -98,6 +98,7 @@ func TestFailingObjects(t *testing.T) {
 					}
 				}
 				wg.Wait()
+				synctest.Wait() // for requests that were given up
 				if r.Failing() == nil {
 					t.Error("it is not said that reads of some objects fail")
 				}
@@ -142,6 +143,7 @@ func TestCrowdedReads(t *testing.T) {
 			wg.Go(func() { _, _ = c.ReadAt(make([]byte, 100), 0) })
 		}
 		wg.Wait()
+		synctest.Wait() // for requests that were given up
 		if err := r.Failing(); err != nil {
 			t.Errorf("the store answers %d requests, and is said to fail: %v", s.gets, err)
 		}
