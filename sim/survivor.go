@@ -36,6 +36,7 @@ func (s *signatures) recover() {
 	if s.copied == nil || w.failed != nil {
 		return
 	}
+	s.copied.SetLimit(0) // the disk may have been full
 	r, err := recovery.Prepare(recovery.Options{FS: s.copied, Dir: dataDir})
 	if err == nil {
 		err = r.Do()
