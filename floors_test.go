@@ -54,6 +54,7 @@ var floors = map[string]struct {
 
 	"ledger":    {4, []string{"access", "command", "idempotency", "partition", "sign", "memtable", "sstable", "segfile", "tlog", "manifest", "merkle", "vfs", "metricset", "ratelimit"}},
 	"config":    {4, []string{"sign"}},
+	"payload":   {4, []string{"command", "tlog"}},
 	"transport": {4, []string{"raft"}},
 	"catchup":   {5, []string{"member", "raft", "ledger", "manifest", "merkle", "metricset", "ratelimit", "vfs", "wire"}},
 	"tier":      {5, []string{"archive", "ledger", "manifest", "member", "merkle", "metricset", "objstore", "raft", "ratelimit", "segfile", "sstable", "tlog", "vfs", "wire"}},
@@ -62,7 +63,7 @@ var floors = map[string]struct {
 	"recovery":  {6, []string{"command", "founding", "identity", "ledger", "manifest", "merkle", "raft", "segfile", "vfs", "wal"}},
 	"node":      {6, []string{"access", "sign", "signer", "identity", "tier", "command", "catchup", "raft", "wal", "founding", "ledger", "archive", "tlog", "merkle", "vfs", "metricset", "wire", "member"}},
 
-	"httpapi":            {7, []string{"quota", "access", "filter", "watch", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs"}},
+	"httpapi":            {7, []string{"payload", "quota", "access", "filter", "watch", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs"}},
 	"backup":             {7, []string{"archive", "identity", "ledger", "manifest", "merkle", "node", "objstore", "segfile", "tier", "tlog", "vfs"}},
 	"certs":              {7, nil},
 	"client":             {7, []string{"access", "merkle", "sign", "tlog"}},
@@ -161,7 +162,7 @@ func TestPureCores(t *testing.T) {
 	for _, name := range goFiles(t) {
 		pkg := filepath.ToSlash(filepath.Dir(name))
 		switch pkg {
-		case "raft", "merkle", "tlog", "manifest", "founding", "command", "wire", "idempotency", "filter":
+		case "raft", "merkle", "tlog", "manifest", "founding", "command", "wire", "idempotency", "filter", "payload":
 		default:
 			continue
 		}

@@ -35,7 +35,7 @@ func drawCommand(t *rapid.T) *Write {
 			op.Conditions = append(op.Conditions, Condition{
 				Kind: rapid.SampledFrom([]ConditionKind{IfMatch, IfNoneMatch}).Draw(t, "kind"),
 				Any:  rapid.Bool().Draw(t, "any"),
-				Seqs: rapid.SliceOfN(rapid.Uint64(), 0, maxConditionSeqs).Draw(t, "seqs"),
+				Seqs: rapid.SliceOfN(rapid.Uint64(), 0, MaxConditionSeqs).Draw(t, "seqs"),
 			})
 		}
 		cmd.Ops = append(cmd.Ops, op)
@@ -183,7 +183,7 @@ func TestEncodeWriteRefuses(t *testing.T) {
 			put(func(op *Op) { op.Conditions = []Condition{{Kind: IfMatch}, {Kind: IfMatch}, {Kind: IfMatch}} })},
 		"condition kind": {put(func(op *Op) { op.Conditions = []Condition{{Kind: IfNoneMatch}} }),
 			put(func(op *Op) { op.Conditions = []Condition{{Kind: 3}} })},
-		"condition seqs": {seqs(maxConditionSeqs), seqs(maxConditionSeqs + 1)},
+		"condition seqs": {seqs(MaxConditionSeqs), seqs(maxConditionSeqs + 1)},
 	} {
 		data, err := EncodeWrite(&c.good)
 		if err != nil {
@@ -318,7 +318,7 @@ func TestDecodeCommandIsBounded(t *testing.T) {
 	wide := Write{}
 	for range 1_000 {
 		wide.Ops = append(wide.Ops, Op{Op: tlog.OpPut, Key: []byte("k"),
-			Conditions: []Condition{{Kind: IfMatch, Seqs: make([]uint64, maxConditionSeqs)}}})
+			Conditions: []Condition{{Kind: IfMatch, Seqs: make([]uint64, MaxConditionSeqs)}}})
 	}
 	for name, cmd := range map[string]*Write{"many conditions": &small, "many tags": &wide} {
 		data, err := EncodeWrite(cmd)

@@ -129,7 +129,7 @@ func decodeCondition(d *wire.Decoder, c *Condition) {
 	c.Kind = ConditionKind(d.U8())
 	c.Any = d.Bool()
 	n := d.Count(d.Uvarint(), 8)
-	if n > maxConditionSeqs {
+	if n > MaxConditionSeqs {
 		d.Fail()
 		return
 	}

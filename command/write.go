@@ -23,7 +23,7 @@ const (
 	MaxIdempotencyBytes = 64
 
 	maxConditions    = 2   // of one op
-	maxConditionSeqs = 256 // entity tags of one condition
+	MaxConditionSeqs = 256 // entity tags of one condition
 )
 
 // Write is an atomic list of writes: all are appended, with contiguous seqs, or none. Conditions, and whether a deleted key is
@@ -102,8 +102,8 @@ func (op *Op) check() error {
 		if c.Kind != IfMatch && c.Kind != IfNoneMatch {
 			return fmt.Errorf("unknown condition kind %d", c.Kind)
 		}
-		if len(c.Seqs) > maxConditionSeqs {
-			return fmt.Errorf("a condition names at most %d versions", maxConditionSeqs)
+		if len(c.Seqs) > MaxConditionSeqs {
+			return fmt.Errorf("a condition names at most %d versions", MaxConditionSeqs)
 		}
 	}
 	return nil

@@ -36,7 +36,7 @@ type Snapshot interface {
 
 // backup answers POST /v1/admin/backup.
 func (c *call) backup() error {
-	body, err := c.readBody(maxBackupRequest, func() *problem { return badRequest("the body has more than 16 MiB") })
+	body, err := c.readBody(maxBackupRequest, func() error { return badRequest("the body has more than 16 MiB") })
 	if err != nil {
 		return err
 	}

@@ -1,13 +1,12 @@
 package httpapi
 
 import (
-	"errors"
 	"mime"
 	"net/http"
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/payload"
 )
 
 // The media types of a batch.
@@ -40,8 +39,8 @@ func (c *call) batch() error {
 		return &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
 			detail: "a batch is " + mediaJSON + " or " + mediaBinaryBatch}
 	}
-	limits := c.api.opt.batchLimits()
-	body, err := c.readBody(limits.bytes, limits.tooLarge)
+	limits := c.api.opt.limits()
+	body, err := c.readBody(limits.Bytes, limits.BatchTooLarge)
 	if err != nil {
 		return err
 	}
@@ -49,9 +48,9 @@ func (c *call) batch() error {
 	cmd := &ledger.Command{IdempotencyKey: idem}
 	c.identify(cmd, nil, body)
 	if media == mediaJSON {
-		cmd.Ops, err = decodeBatchJSON(body, limits)
+		cmd.Ops, err = payload.DecodeJSON(body, limits)
 	} else {
-		cmd.Ops, err = decodeBatchBinary(body, limits)
+		cmd.Ops, err = payload.DecodeBinary(body, limits)
 	}
 	if err != nil {
 		return err
@@ -75,55 +74,25 @@ func (c *call) batch() error {
 	return nil
 }
 
-// batchLimits bound a batch and the keys and values in it. They are the Options of the same names.
-type batchLimits struct {
-	key, value int
-	ops, bytes int
+func (o *Options) limits() payload.Limits {
+	return payload.Limits{Key: o.MaxKeyBytes, Value: o.MaxValueBytes, Ops: o.MaxBatchOps, Bytes: o.MaxBatchBytes}
 }
 
-func (o *Options) batchLimits() batchLimits {
-	return batchLimits{key: o.MaxKeyBytes, value: o.MaxValueBytes, ops: o.MaxBatchOps, bytes: o.MaxBatchBytes}
+// payloadProblem is the answer to a body, or a key, that is refused.
+func payloadProblem(e *payload.Error) *problem {
+	p := badRequest(e.Detail)
+	switch e.Kind {
+	case payload.KeyEmpty:
+		p.code = codeKeyEmpty
+	case payload.KeyTooLong:
+		p.code = codeKeyTooLong
+	case payload.ValueTooLarge:
+		p.status, p.code = http.StatusRequestEntityTooLarge, codeValueTooLarge
+	case payload.BatchTooLarge:
+		p.status, p.code = http.StatusRequestEntityTooLarge, codeBatchTooLarge
+	}
+	if e.HasOp {
+		p.atOp(e.Op)
+	}
+	return p
 }
-
-func (l batchLimits) tooLarge() *problem {
-	return &problem{status: http.StatusRequestEntityTooLarge, code: codeBatchTooLarge,
-		detail: "a batch has at most " + strconv.Itoa(l.ops) + " operations and " + strconv.Itoa(l.bytes) +
-			" bytes of body"}
-}
-
-// check judges operation i: whether there may be so many, and its sizes.
-func (l batchLimits) check(op *ledger.WriteOp, i int) error {
-	if i >= l.ops {
-		return l.tooLarge().atOp(i)
-	}
-	if err := l.checkSizes(op); err != nil {
-		return opProblem(err, i)
-	}
-	return nil
-}
-
-func (l batchLimits) checkSizes(op *ledger.WriteOp) error {
-	most := ledger.MaxKeyBytes
-	if op.Op == tlog.OpPut {
-		most = l.key
-	}
-	if err := checkKey(op.Key, most); err != nil {
-		return err
-	}
-	if len(op.Value) > l.value {
-		return &problem{status: http.StatusRequestEntityTooLarge, code: codeValueTooLarge,
-			detail: "a value has at most " + strconv.Itoa(l.value) + " bytes"}
-	}
-	return nil
-}
-
-// opProblem names the operation that an error of this package is about.
-func opProblem(err error, i int) error {
-	var p *problem
-	if errors.As(err, &p) && !p.hasOp {
-		return p.atOp(i)
-	}
-	return err
-}
-
-func emptyBatch() *problem { return badRequest("a batch has at least one operation") }

@@ -1,36 +1,19 @@
 package httpapi
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
-var testLimits = batchLimits{key: 64, value: 1000, ops: ledger.MaxBatchOps}
+func sized(s string) string { return string(binary.AppendUvarint(nil, uint64(len(s)))) + s }
 
-// appendBatchBinary appends one operation as decodeBatchBinary reads it.
-func appendBatchBinary(dst []byte, op *ledger.WriteOp) []byte {
-	dst = append(dst, byte(op.Op))
-	dst = binary.AppendUvarint(dst, uint64(len(op.Key)))
-	dst = append(dst, op.Key...)
-	dst = binary.AppendUvarint(dst, uint64(len(op.Value)))
-	return append(dst, op.Value...)
-}
+func binaryPut(key, value string) string { return "\x01" + sized(key) + sized(value) }
 
-func binaryPut(key, value string) string {
-	return string(appendBatchBinary(nil, &ledger.WriteOp{Op: tlog.OpPut, Key: []byte(key), Value: []byte(value)}))
-}
-
-func binaryDelete(key string) string {
-	return string(appendBatchBinary(nil, &ledger.WriteOp{Op: tlog.OpDelete, Key: []byte(key)}))
-}
+func binaryDelete(key string) string { return "\x02" + sized(key) + sized("") }
 
 func (r *rig) batch(body string, headers ...string) reply {
 	r.t.Helper()
@@ -201,76 +184,4 @@ func TestBatchLimits(t *testing.T) {
 	if m["op_index"] != 1.0 {
 		t.Errorf("%v", m)
 	}
-}
-
-func TestBinaryBatchRefuses(t *testing.T) {
-	good := binaryPut("key", "value") + binaryDelete("key")
-	if ops, err := decodeBatchBinary([]byte(good), testLimits); err != nil || len(ops) != 2 {
-		t.Fatal(ops, err)
-	}
-	whole := len(binaryPut("key", "value"))
-	for n := range len(good) {
-		if _, err := decodeBatchBinary([]byte(good[:n]), testLimits); err == nil && n != whole {
-			t.Errorf("the first %d of %d bytes pass", n, len(good))
-		}
-	}
-	for _, bad := range []string{"\x00\x01a\x00", "\x03\x01a\x00", "\x01\x81\x00a\x00", "\x01\x01a\x80\x00",
-		"\x02\x01a\x01v", "\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01a\x00",
-		"\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01a\x00"} {
-		if ops, err := decodeBatchBinary([]byte(bad), testLimits); err == nil {
-			t.Errorf("%q passes as %v", bad, ops)
-		}
-	}
-}
-
-func drawOps(t *rapid.T) []ledger.WriteOp {
-	return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) ledger.WriteOp {
-		op := ledger.WriteOp{Op: tlog.OpDelete, Key: rapid.SliceOfN(rapid.Byte(), 1, testLimits.key).Draw(t, "key")}
-		if rapid.Bool().Draw(t, "put") {
-			op.Op, op.Value = tlog.OpPut, rapid.SliceOfN(rapid.Byte(), 0, 200).Draw(t, "value")
-		}
-		return op
-	}), 1, 20).Draw(t, "ops")
-}
-
-func sameOps(a, b []ledger.WriteOp) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if a[i].Op != b[i].Op || !bytes.Equal(a[i].Key, b[i].Key) || !bytes.Equal(a[i].Value, b[i].Value) {
-			return false
-		}
-	}
-	return true
-}
-
-func TestBatchRoundTrips(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		ops := drawOps(t)
-		var bin []byte
-		text := []byte(`{"ops":[`)
-		for i := range ops {
-			bin = appendBatchBinary(bin, &ops[i])
-			if i > 0 {
-				text = append(text, ',')
-			}
-			text = append(text, `{"op":"`...)
-			text = append(text, ops[i].Op.String()...)
-			text = append(text, `",`...)
-			text = appendBytesField(text, "key", ops[i].Key)
-			if ops[i].Op == tlog.OpPut {
-				text = append(text, ',')
-				text = appendBytesField(text, "value", ops[i].Value)
-			}
-			text = append(text, '}')
-		}
-		text = append(text, "]}"...)
-		if got, err := decodeBatchBinary(bin, testLimits); err != nil || !sameOps(got, ops) {
-			t.Fatalf("binary: %v %v", got, err)
-		}
-		if got, err := decodeBatchJSON(text, testLimits); err != nil || !sameOps(got, ops) {
-			t.Fatalf("json: %v %v", got, err)
-		}
-	})
 }

@@ -107,32 +107,6 @@ func BenchmarkScanPage100(b *testing.B) {
 	benchmarkHandler(b, New(Options{Backend: Always(m)}), "GET", "/v1/range", "")
 }
 
-func BenchmarkDecodeBatch1000(b *testing.B) {
-	bin := []byte(strings.Repeat(binaryPut("key-0123456789ab", strings.Repeat("v", 256)), 1000))
-	op := `{"op":"put","key":"key-0123456789ab","value":"` + strings.Repeat("v", 256) + `"},`
-	text := strings.Repeat(op, 1000)
-	text = `{"ops":[` + text[:len(text)-1] + `]}`
-	limits := batchLimits{key: 4096, value: 1 << 20, ops: ledger.MaxBatchOps}
-	b.Run("binary", func(b *testing.B) {
-		b.SetBytes(int64(len(bin)))
-		for b.Loop() {
-			if _, err := decodeBatchBinary(bin, limits); err != nil {
-				b.Fatal(err)
-			}
-		}
-	})
-	b.Run("json", func(b *testing.B) {
-		b.SetBytes(int64(len(text)))
-		body := make([]byte, len(text))
-		for b.Loop() {
-			copy(body, text)
-			if _, err := decodeBatchJSON(body, limits); err != nil {
-				b.Fatal(err)
-			}
-		}
-	})
-}
-
 // The four below go through net/http's server, but no network: what a request costs over a bare handler on httprouter
 // that reads the body and answers a constant. The kernel's and the load generator's share is the same for both.
 func BenchmarkServedGet256(b *testing.B) { benchmarkServed(b, benchAPI(256), "GET") }

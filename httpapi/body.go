@@ -17,7 +17,7 @@ const (
 
 // readBody reads the whole body into memory of its own, which the caller may keep. The budget is charged before the
 // space is made. A body of more than most bytes gives tooLarge, without being read when it says its length.
-func (c *call) readBody(most int, tooLarge func() *problem) ([]byte, error) {
+func (c *call) readBody(most int, tooLarge func() error) ([]byte, error) {
 	if err := c.checkCoding(); err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ func (c *call) readSized(n int) ([]byte, error) {
 
 // readUnsized reads a chunked body into pieces that all requests share, so that one which is refused leaves no garbage. The pieces and the
 // whole are both charged while the bytes are moved over.
-func (c *call) readUnsized(most int, tooLarge func() *problem) ([]byte, error) {
+func (c *call) readUnsized(most int, tooLarge func() error) ([]byte, error) {
 	var pieces [][]byte
 	size, pieceEnd := 0, 0
 	defer func() {

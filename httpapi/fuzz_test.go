@@ -11,9 +11,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // allocated runs f and returns the bytes it allocated, to about a span of each size class.
@@ -39,99 +37,6 @@ func checkAllocated(t *testing.T, input []byte, f func(input []byte)) {
 		}
 	}
 	t.Fatalf("%d bytes of input took %d bytes of memory", len(input), got)
-}
-
-func FuzzDecodeBatchBinary(f *testing.F) {
-	f.Add([]byte(binaryPut("key", "value") + binaryDelete("key")))
-	f.Add([]byte("\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01a\x00"))
-	f.Add([]byte("\x01\x81\x00a\x00"))
-	f.Fuzz(func(t *testing.T, body []byte) {
-		limits := batchLimits{key: 4096, value: 1 << 20, ops: ledger.MaxBatchOps}
-		var ops []ledger.WriteOp
-		var err error
-		checkAllocated(t, body, func(b []byte) { ops, err = decodeBatchBinary(b, limits) })
-		if err != nil {
-			return
-		}
-		// There is one encoding of a list of operations, so what is read writes back as it was.
-		var again []byte
-		for i := range ops {
-			again = appendBatchBinary(again, &ops[i])
-		}
-		if !bytes.Equal(again, body) {
-			t.Fatalf("%q reads as %q", body, again)
-		}
-	})
-}
-
-func FuzzDecodeBatchJSON(f *testing.F) {
-	f.Add([]byte(`{"ops":[{"op":"put","key":"a","value":"b","if_match":7},{"op":"delete","key":"c"}]}`))
-	f.Add([]byte(`{"ops":[{"op":"put","key_b64":"/w==","value_b64":"","content_type":"t","if_none_match":"*"}]}`))
-	f.Add([]byte(`{"ops":[{"op":"put","key":"\ud83d\ude00\u0000","value":"\"\\\/\b\f\n\r\t"}]}`))
-	f.Add([]byte(`{"ops":[{"op":"put","key":"\ud83d","value":null}]} `))
-	type wireOp struct {
-		Op          string  `json:"op"`
-		Key         *string `json:"key"`
-		KeyB64      []byte  `json:"key_b64"`
-		Value       *string `json:"value"`
-		ValueB64    []byte  `json:"value_b64"`
-		ContentType string  `json:"content_type"`
-		IfMatch     *uint64 `json:"if_match"`
-		IfNoneMatch *string `json:"if_none_match"`
-	}
-	f.Fuzz(func(t *testing.T, body []byte) {
-		var ops []ledger.WriteOp
-		var err error
-		limits := batchLimits{key: 4096, value: 1 << 20, ops: ledger.MaxBatchOps}
-		checkAllocated(t, body, func(b []byte) { ops, err = decodeBatchJSON(b, limits) })
-		if err != nil {
-			return
-		}
-		// What passes here passes encoding/json, which is laxer, and means the same there.
-		var want struct {
-			Ops []wireOp `json:"ops"`
-		}
-		d := json.NewDecoder(bytes.NewReader(body))
-		d.DisallowUnknownFields()
-		if err := d.Decode(&want); err != nil || len(want.Ops) != len(ops) {
-			t.Fatalf("%q: %d ops, encoding/json: %d, %v", body, len(ops), len(want.Ops), err)
-		}
-		for i, op := range ops {
-			w := want.Ops[i]
-			key, value := w.KeyB64, w.ValueB64
-			if w.Key != nil {
-				key = []byte(*w.Key)
-			}
-			if w.Value != nil {
-				value = []byte(*w.Value)
-			}
-			conditions := 0
-			if w.IfMatch != nil {
-				conditions++
-			}
-			if w.IfNoneMatch != nil {
-				conditions++
-			}
-			if !bytes.Equal(op.Key, key) || !bytes.Equal(op.Value, value) || op.Op.String() != w.Op ||
-				op.ContentType != w.ContentType || len(op.Conditions) != conditions {
-				t.Fatalf("%q: op %d is %+v, encoding/json has %+v", body, i, op, w)
-			}
-			if op.Op != tlog.OpPut && op.Op != tlog.OpDelete || len(op.Key) == 0 {
-				t.Fatalf("op %d is %+v", i, op)
-			}
-		}
-	})
-}
-
-// The densest batches there can be: what they decode to stays within the input and a mebibyte.
-func TestBatchMemory(t *testing.T) {
-	bin := []byte(strings.Repeat(binaryPut("k", ""), ledger.MaxBatchOps+1))
-	checkAllocated(t, bin, func(b []byte) { _, _ = decodeBatchBinary(b, testLimits) })
-	op := `{"op":"put","key_b64":"aw==","value":"","content_type":"t","if_match":1,"if_none_match":"*"},`
-	text := []byte(`{"ops":[` + strings.Repeat(op, ledger.MaxBatchOps+1))
-	checkAllocated(t, text, func(b []byte) { _, _ = decodeBatchJSON(b, testLimits) })
-	braces := []byte(`{"ops":[` + strings.Repeat("{", 1<<20))
-	checkAllocated(t, braces, func(b []byte) { _, _ = decodeBatchJSON(b, testLimits) })
 }
 
 func FuzzDecodeChange(f *testing.F) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/payload"
 )
 
 // keyRequest is what the body asks for of a key that is made or rotated.
@@ -26,7 +27,7 @@ func (c *call) readKeyBody() ([]byte, error) {
 		c.unread = true
 		return nil, err
 	}
-	return c.readBody(maxKeyBody, func() *problem {
+	return c.readBody(maxKeyBody, func() error {
 		return badRequest("the body that asks for a key has at most " + strconv.Itoa(maxKeyBody) + " bytes")
 	})
 }
@@ -46,45 +47,21 @@ func (c *call) readKeyRequest(made bool) (*keyRequest, error) {
 
 // decode reads the body, as strictly as a batch is read: a prefix under a misspelled name would be left out, and open the whole ledger.
 func (r *keyRequest) decode(body []byte, made bool) error {
-	return decodeObject(body, func(s *jsonScanner, name string) (bool, error) { return r.member(s, name, made) })
-}
-
-// decodeObject reads a body that is one object, in which member knows every name and none stands twice.
-func decodeObject(body []byte, member func(s *jsonScanner, name string) (known bool, err error)) error {
-	s := &jsonScanner{b: body}
-	seen := make(map[string]bool)
-	err := s.object(func(raw []byte) (err error) {
-		name := string(raw)
-		if seen[name] {
-			return s.errorf("the name %q stands twice", name[:min(len(name), 40)])
-		}
-		seen[name] = true
-		if known, err := member(s, name); err != nil || known {
-			return err
-		}
-		return s.unknown(raw)
-	})
-	switch {
-	case err != nil:
-		return err
-	case !s.atEnd():
-		return s.errorf("there is something behind the object")
-	}
-	return nil
+	return payload.DecodeObject(body, func(s *payload.Scanner, name string) (bool, error) { return r.member(s, name, made) })
 }
 
 // member reads the value of one name, if it is known.
-func (r *keyRequest) member(s *jsonScanner, name string, made bool) (known bool, err error) {
+func (r *keyRequest) member(s *payload.Scanner, name string, made bool) (known bool, err error) {
 	var text string
 	switch {
 	case name == "secret_sha256":
-		if s.null() {
+		if s.Null() {
 			return true, nil
 		}
-		if text, err = s.text(); err == nil {
+		if text, err = s.Text(); err == nil {
 			r.hash = new(access.Hash)
 			if r.hash.UnmarshalText([]byte(text)) != nil {
-				err = s.errorf("secret_sha256 has 64 hex digits")
+				err = s.Errorf("secret_sha256 has 64 hex digits")
 			}
 		}
 	case name == "overlap" && !made:
@@ -92,39 +69,39 @@ func (r *keyRequest) member(s *jsonScanner, name string, made bool) (known bool,
 	case !made:
 		return false, nil
 	case name == "name":
-		r.key.Name, err = s.text()
+		r.key.Name, err = s.Text()
 	case name == "role":
-		if text, err = s.text(); err == nil {
+		if text, err = s.Text(); err == nil {
 			if r.key.Role, err = access.ParseRole(text); err != nil {
-				err = s.errorf("%s", err.Error())
+				err = s.Errorf("%s", err.Error())
 			}
 		}
 	case name == "prefixes":
-		if s.null() {
+		if s.Null() {
 			return true, nil
 		}
-		err = s.array(func(int) error {
-			prefix, err := s.text()
+		err = s.Array(func(int) error {
+			prefix, err := s.Text()
 			if len(r.key.Prefixes) == access.MaxPrefixes {
-				return errors.Join(err, s.errorf("a key has at most %d prefixes", access.MaxPrefixes))
+				return errors.Join(err, s.Errorf("a key has at most %d prefixes", access.MaxPrefixes))
 			}
 			r.key.Prefixes = append(r.key.Prefixes, prefix)
 			return err
 		})
 	case name == "expires":
-		if s.null() {
+		if s.Null() {
 			return true, nil
 		}
-		if text, err = s.text(); err == nil && text != "" {
+		if text, err = s.Text(); err == nil && text != "" {
 			var valid bool
 			if r.key.Expires, valid = parseTime(strings.ToUpper(text)); !valid {
-				err = s.errorf("expires is an RFC 3339 time such as 2026-11-22T10:00:00Z")
+				err = s.Errorf("expires is an RFC 3339 time such as 2026-11-22T10:00:00Z")
 			}
 		}
 	case name == "certificate":
-		r.key.Certificate, err = s.boolean()
+		r.key.Certificate, err = s.Boolean()
 	case name == "reserved_prefix":
-		r.reserved, err = s.text()
+		r.reserved, err = s.Text()
 	default:
 		return false, nil
 	}
@@ -132,14 +109,14 @@ func (r *keyRequest) member(s *jsonScanner, name string, made bool) (known bool,
 }
 
 // scanOverlap reads how long an old key goes on beside a new one.
-func scanOverlap(s *jsonScanner) (time.Duration, error) {
-	text, err := s.text()
+func scanOverlap(s *payload.Scanner) (time.Duration, error) {
+	text, err := s.Text()
 	if err != nil {
 		return 0, err
 	}
 	overlap, err := time.ParseDuration(text)
 	if err != nil || overlap < 0 {
-		return 0, s.errorf("overlap is how long the key before goes on, such as 24h, 90m or 0s")
+		return 0, s.Errorf("overlap is how long the key before goes on, such as 24h, 90m or 0s")
 	}
 	return overlap, nil
 }

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/payload"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -131,7 +131,7 @@ func (c *call) putKV() error {
 		return err
 	}
 	op := &s.ops[0]
-	op.Value, err = c.readBody(c.api.opt.MaxValueBytes, c.valueTooLarge)
+	op.Value, err = c.readBody(c.api.opt.MaxValueBytes, c.api.opt.limits().ValueTooLarge)
 	if err != nil {
 		return err
 	}
@@ -208,7 +208,7 @@ func (c *call) prepareWrite(op tlog.Op) (*single, error) {
 	s.cmd.Ops = s.ops[:]
 	if op == tlog.OpPut {
 		s.ops[0].ContentType = h.Get("Content-Type")
-		if err := checkContentType(s.ops[0].ContentType); err != nil {
+		if err := payload.CheckContentType(s.ops[0].ContentType); err != nil {
 			return nil, err
 		}
 	}
@@ -216,28 +216,12 @@ func (c *call) prepareWrite(op tlog.Op) (*single, error) {
 	return s, err
 }
 
-// checkContentType takes what can be a header's value and a JSON string: UTF-8 without control characters but tab.
-func checkContentType(s string) error {
-	if len(s) > ledger.MaxContentTypeBytes {
-		return badRequest("a content type has at most 255 bytes")
-	}
-	if !utf8.ValidString(s) {
-		return badRequest("the content type is not UTF-8")
-	}
-	for i := 0; i < len(s); i++ {
-		if s[i] < 0x20 && s[i] != '\t' || s[i] == 0x7f {
-			return badRequest("the content type has a control character")
-		}
-	}
-	return nil
-}
-
 // write hands the command to the node and waits for its commit.
 func (c *call) write(cmd *ledger.Command) (ledger.Receipt, error) {
 	for i := range cmd.Ops {
 		if err := c.writable(cmd.Ops[i].Key); err != nil {
 			if c.route.batch {
-				err = opProblem(err, i)
+				err = classify(err, false).atOp(i)
 			}
 			return ledger.Receipt{}, err
 		}
@@ -259,9 +243,4 @@ func (c *call) attribute(cmd *ledger.Command) {
 func (c *call) receiptHeaders(rc *ledger.Receipt) {
 	c.head.addETag(rc.FirstSeq)
 	c.head.addUint("X-Scribe-Seq", rc.FirstSeq)
-}
-
-func (c *call) valueTooLarge() *problem {
-	return &problem{status: http.StatusRequestEntityTooLarge, code: codeValueTooLarge,
-		detail: "a value has at most " + strconv.Itoa(c.api.opt.MaxValueBytes) + " bytes"}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/payload"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -60,12 +61,12 @@ func decodeReplacement(body []byte) (member.KeyReplacement, error) {
 	if len(body) == 0 {
 		return r, nil
 	}
-	err := decodeObject(body, func(s *jsonScanner, name string) (known bool, err error) {
+	err := payload.DecodeObject(body, func(s *payload.Scanner, name string) (known bool, err error) {
 		switch name {
 		case "overlap":
 			r.KeepOld, err = scanOverlap(s)
 		case "lost":
-			r.Lost, err = s.boolean()
+			r.Lost, err = s.Boolean()
 		case "key":
 			r.Key, err = scanVerifier(s, name)
 		case "replaces":
@@ -79,10 +80,10 @@ func decodeReplacement(body []byte) (member.KeyReplacement, error) {
 }
 
 // scanVerifier reads a public key. Any other text stays out of the message, since it may be a private key.
-func scanVerifier(s *jsonScanner, name string) (string, error) {
-	text, err := s.text()
+func scanVerifier(s *payload.Scanner, name string) (string, error) {
+	text, err := s.Text()
 	if text = strings.TrimSpace(text); err == nil && !sign.IsVerifier(text) {
-		err = s.errorf("%s is a public key, origin+hash+base64", name)
+		err = s.Errorf("%s is a public key, origin+hash+base64", name)
 	}
 	return text, err
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/access"
 	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/payload"
 )
 
 const (
@@ -76,7 +77,7 @@ func (c *call) readChange(join bool) (member.JoinRequest, error) {
 		c.unread = true
 		return member.JoinRequest{}, err
 	}
-	body, err := c.readBody(maxChangeBody, func() *problem {
+	body, err := c.readBody(maxChangeBody, func() error {
 		return badRequest("the body of a change of the members has at most " + strconv.Itoa(maxChangeBody) + " bytes")
 	})
 	if err != nil {
@@ -87,45 +88,35 @@ func (c *call) readChange(join bool) (member.JoinRequest, error) {
 
 // decodeChange reads {"node_id":4,…}, as strictly as a batch is read: the wrong member could go.
 func decodeChange(body []byte, join bool) (m member.JoinRequest, err error) {
-	s := &jsonScanner{b: body}
-	seen := make(map[string]bool)
-	err = s.object(func(raw []byte) (err error) {
-		name := string(raw)
-		if seen[name] {
-			return s.errorf("the name %q stands twice", name[:min(len(name), 40)])
-		}
-		seen[name] = true
+	err = payload.DecodeObject(body, func(s *payload.Scanner, name string) (known bool, err error) {
 		switch {
 		case name == "node_id":
-			m.NodeID, err = s.number("a node id")
+			m.NodeID, err = s.Number("a node id")
 		case join && name == "raft_addr":
-			m.RaftAddr, err = s.text()
+			m.RaftAddr, err = s.Text()
 		case join && name == "http_addr":
-			m.HTTPAddr, err = s.text()
+			m.HTTPAddr, err = s.Text()
 		case join && name == "learner":
-			m.Learner, err = s.boolean()
+			m.Learner, err = s.Boolean()
 		case join && name == "instance":
 			m.Instance, err = readInstance(s)
 		default:
-			err = s.unknown(raw)
+			return false, nil
 		}
-		return err
+		return true, err
 	})
-	if err == nil && !s.atEnd() {
-		err = s.errorf("there is something behind the object")
-	}
 	return m, err
 }
 
 // readInstance reads a string of hex digits, which name a number other than 0.
-func readInstance(s *jsonScanner) (uint64, error) {
-	text, err := s.text()
+func readInstance(s *payload.Scanner) (uint64, error) {
+	text, err := s.Text()
 	if err != nil {
 		return 0, err
 	}
 	n, err := strconv.ParseUint(text, 16, 64)
 	if err != nil || n == 0 {
-		return 0, s.errorf("an instance is a string of up to 16 hex digits, not all of them 0")
+		return 0, s.Errorf("an instance is a string of up to 16 hex digits, not all of them 0")
 	}
 	return n, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/payload"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -77,10 +78,6 @@ func badRequest(detail string) *problem {
 	return &problem{status: http.StatusBadRequest, code: codeBadRequest, detail: detail}
 }
 
-func keyTooLong(most int) *problem {
-	return &problem{status: 400, code: codeKeyTooLong, detail: "a key has at most " + strconv.Itoa(most) + " bytes"}
-}
-
 func noRoute() *problem {
 	return &problem{status: http.StatusNotFound, code: codeNoRoute, detail: "there is nothing at this path"}
 }
@@ -115,6 +112,7 @@ func classify(err error, write bool) *problem {
 		failed      *ledger.PreconditionError
 		unavailable *member.Unavailable
 		refused     *member.ChangeError
+		invalid     *payload.Error
 		corrupt     *vfs.CorruptError
 	)
 	switch {
@@ -144,6 +142,8 @@ func classify(err error, write bool) *problem {
 		return unauthenticated("the ledger takes a key with every request since this one was sent; nothing was written")
 	case errors.Is(err, ledger.ErrReserved):
 		return forbidden("only the ledger itself writes below its reserved prefix")
+	case errors.As(err, &invalid):
+		return payloadProblem(invalid)
 	case errors.As(err, &unavailable):
 		return unavailableProblem(unavailable, write)
 	case errors.As(err, &refused):

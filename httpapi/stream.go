@@ -14,6 +14,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/payload"
 )
 
 // A stream has three goroutines, so that reading, committing and answering overlap, and a client may send all before it reads:
@@ -34,7 +35,7 @@ const (
 type streaming struct {
 	c           *call
 	conn        *http.ResponseController
-	cut         opCutter
+	cut         payload.Cutter
 	stopOnError bool
 
 	intake  context.Context // done once no further operation is taken
@@ -86,9 +87,9 @@ func (c *call) prepareStream() (*streaming, error) {
 	}
 	switch media, _, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type")); media {
 	case mediaNDJSON:
-		s.cut = &lineCutter{}
+		s.cut = &payload.LineCutter{}
 	case mediaBinaryBatch:
-		s.cut = binaryCutter{}
+		s.cut = payload.BinaryCutter{}
 	default:
 		return nil, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
 			detail: "a stream is " + mediaNDJSON + " or " + mediaBinaryBatch}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -118,32 +117,4 @@ func TestStreamOfClientThatReadsLast(t *testing.T) {
 		t.Errorf("%d lines, and then %s: %v", lines, all[max(0, len(all)-200):], err)
 	}
 	r.idle()
-}
-
-// FuzzCutters: where a body is cut into reads changes nothing.
-func FuzzCutters(f *testing.F) {
-	f.Add([]byte(putLine("a\\n", `,"if_match":1`)+"\n{\n"+strings.TrimSpace(putLine("b", ""))), uint8(2))
-	f.Add([]byte("\x01\x01a\x80\x01"+strings.Repeat("v", 128)+"\x02\x01a\x00\x01\x81\x00"), uint8(0))
-	f.Fuzz(func(t *testing.T, body []byte, step uint8) {
-		read := func(c opCutter, step int) (ops []streamOp, malformed bool) {
-			var buf []byte
-			for rest := body; len(rest) > 0 && !malformed; {
-				more := min(step, len(rest))
-				buf, rest = append(buf, rest[:more]...), rest[more:]
-				n, most, err := c.whole(buf, len(rest) == 0)
-				found := c.decode(nil, bytes.Clone(buf[:n]))
-				if len(found) > most {
-					t.Fatalf("%d operations, of at most %d", len(found), most)
-				}
-				ops, buf, malformed = append(ops, found...), buf[n:], err != nil
-			}
-			return ops, malformed
-		}
-		for _, c := range []opCutter{&lineCutter{}, binaryCutter{}} {
-			want, bad := read(c, len(body))
-			if got, malformed := read(c, int(step)+1); malformed != bad || !reflect.DeepEqual(got, want) {
-				t.Fatalf("%T: %+v in pieces, and %+v at once", c, got, want)
-			}
-		}
-	})
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/payload"
 )
 
 // A group ends at so many commands, operations, or bytes of keys and values.
@@ -35,26 +36,26 @@ type step struct {
 }
 
 // takes says whether there is room for an operation. With single the group has one step, so that nothing follows a failure.
-func (g *group) takes(op *streamOp, single bool) bool {
-	joins := g.open && op.plain()
+func (g *group) takes(op *payload.StreamOp, single bool) bool {
+	joins := g.open && op.Plain()
 	return len(g.steps) == 0 ||
 		len(g.ops) < maxGroupOps && g.bytes+len(op.Value) < maxGroupBytes && (joins || !single && len(g.steps) < maxGroupCommands)
 }
 
-func (g *group) add(op *streamOp) {
-	joins := g.open && op.plain()
-	if g.open = op.plain(); op.refused != nil {
-		g.steps = append(g.steps, step{refused: op.refused})
+func (g *group) add(op *payload.StreamOp) {
+	joins := g.open && op.Plain()
+	if g.open = op.Plain(); op.Refused != nil {
+		g.steps = append(g.steps, step{refused: op.Refused})
 		return
 	}
 	if !joins {
-		cmd := &ledger.Command{IdempotencyKey: op.idempotencyKey}
+		cmd := &ledger.Command{IdempotencyKey: op.IdempotencyKey}
 		if cmd.IdempotencyKey != "" {
-			cmd.RequestHash = hashOp(&op.WriteOp)
+			cmd.RequestHash = hashOp(&op.Op)
 		}
 		g.steps, g.commands = append(g.steps, step{command: cmd}), append(g.commands, cmd)
 	}
-	g.ops, g.bytes = append(g.ops, op.WriteOp), g.bytes+len(op.Key)+len(op.Value)
+	g.ops, g.bytes = append(g.ops, op.Op), g.bytes+len(op.Key)+len(op.Value)
 	cmd := g.commands[len(g.commands)-1]
 	cmd.Ops = g.ops[len(g.ops)-len(cmd.Ops)-1:]
 }

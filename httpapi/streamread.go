@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/payload"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 
 // piece is the operations that one read of the body has completed.
 type piece struct {
-	ops    []streamOp
+	ops    []payload.StreamOp
 	memory int64
 	held   int64 // of the budget
 	end    error // why the body cannot be read further; such a piece is the last one, and empty
@@ -87,7 +88,7 @@ func (b *bodyBuffer) readAll() error {
 			return err
 		}
 		readErr := b.fill()
-		n, ops, malformed := s.cut.whole(b.buf, readErr == io.EOF)
+		n, ops, malformed := s.cut.Whole(b.buf, readErr == io.EOF)
 		if err := cmp.Or(b.pass(n, ops), malformed); err != nil {
 			return err
 		}
@@ -167,11 +168,11 @@ func (b *bodyBuffer) pass(n, ops int) (err error) {
 		whole = bytes.Clone(whole)
 	}
 	b.buf, b.due = append(b.buf[:0], rest...), 0
-	p.ops = s.cut.decode(make([]streamOp, 0, ops), whole)
-	limits := s.c.api.opt.batchLimits()
+	p.ops = s.cut.Decode(make([]payload.StreamOp, 0, ops), whole)
+	limits := s.c.api.opt.limits()
 	for i := range p.ops {
-		if op := &p.ops[i]; op.refused == nil {
-			op.refused = cmp.Or(limits.checkSizes(&op.WriteOp), s.c.writable(op.Key))
+		if op := &p.ops[i]; op.Refused == nil {
+			op.Refused = cmp.Or(limits.Check(&op.Op), s.c.writable(op.Key))
 		}
 	}
 	s.pieces <- p

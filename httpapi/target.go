@@ -3,6 +3,8 @@ package httpapi
 import (
 	"net/http"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/payload"
 )
 
 // splitTarget returns the path and the query of a request's target, both raw. The target is taken from the request
@@ -68,23 +70,13 @@ func unhex(b byte) (v byte, ok bool) {
 // decodeKey appends the key that a raw piece of a target stands for to dst and checks its length.
 func decodeKey(dst []byte, raw string, maxKey int) ([]byte, error) {
 	if len(raw) > 3*maxKey {
-		return dst, keyTooLong(maxKey) // each byte of a key takes three at most
+		return dst, payload.CheckKeyLength(len(raw), maxKey) // each byte of a key takes three at most
 	}
 	key, ok := unescape(dst, raw)
 	if !ok {
 		return dst, badRequest("the key has a bad percent-encoding")
 	}
-	return key, checkKey(key[len(dst):], maxKey)
-}
-
-func checkKey(key []byte, maxKey int) error {
-	switch {
-	case len(key) == 0:
-		return &problem{status: 400, code: codeKeyEmpty, detail: "a key has at least one byte"}
-	case len(key) > maxKey:
-		return keyTooLong(maxKey)
-	}
-	return nil
+	return key, payload.CheckKeyLength(len(key)-len(dst), maxKey)
 }
 
 // appendEscapedKey appends the key as it stands in a URL's path. A slash stays raw as long as every segment it makes

@@ -1,4 +1,4 @@
-package httpapi
+package payload
 
 import (
 	"bytes"
@@ -9,23 +9,24 @@ import (
 	"unicode/utf8"
 )
 
-// jsonScanner reads JSON (RFC 8259) of a shape that is known beforehand, so nothing is ever skipped and nothing
+// Scanner reads JSON (RFC 8259) of a shape that is known beforehand, so nothing is ever skipped and nothing
 // recurses.
-type jsonScanner struct {
+type Scanner struct {
 	b   []byte
 	pos int
 	of  string // what b is, for messages; empty for the body
 }
 
-func (s *jsonScanner) errorf(format string, args ...any) error {
-	return badRequest(fmt.Sprintf(format, args...) + fmt.Sprintf(" (at byte %d of the %s)", s.pos, cmp.Or(s.of, "body")))
+// Errorf returns an error that names the place where the scanner stands.
+func (s *Scanner) Errorf(format string, args ...any) error {
+	return malformed(fmt.Sprintf(format, args...) + fmt.Sprintf(" (at byte %d of the %s)", s.pos, cmp.Or(s.of, "body")))
 }
 
-func (s *jsonScanner) unknown(name []byte) error {
-	return s.errorf("the name %q is not known here", name[:min(len(name), 40)])
+func (s *Scanner) unknown(name []byte) error {
+	return s.Errorf("the name %q is not known here", name[:min(len(name), 40)])
 }
 
-func (s *jsonScanner) space() {
+func (s *Scanner) space() {
 	for s.pos < len(s.b) {
 		switch s.b[s.pos] {
 		case ' ', '\t', '\n', '\r':
@@ -37,7 +38,7 @@ func (s *jsonScanner) space() {
 }
 
 // take steps over c, with space before it, when c comes next.
-func (s *jsonScanner) take(c byte) bool {
+func (s *Scanner) take(c byte) bool {
 	s.space()
 	if s.pos < len(s.b) && s.b[s.pos] == c {
 		s.pos++
@@ -46,13 +47,13 @@ func (s *jsonScanner) take(c byte) bool {
 	return false
 }
 
-func (s *jsonScanner) atEnd() bool {
+func (s *Scanner) atEnd() bool {
 	s.space()
 	return s.pos == len(s.b)
 }
 
-// null steps over null when that comes next.
-func (s *jsonScanner) null() bool {
+// Null steps over null when that comes next.
+func (s *Scanner) Null() bool {
 	s.space()
 	if rest := s.b[s.pos:]; len(rest) >= 4 && string(rest[:4]) == "null" {
 		s.pos += 4
@@ -62,9 +63,9 @@ func (s *jsonScanner) null() bool {
 }
 
 // object calls member with each name, to read the value behind it. The name is valid during the call.
-func (s *jsonScanner) object(member func(name []byte) error) error {
+func (s *Scanner) object(member func(name []byte) error) error {
 	if !s.take('{') {
-		return s.errorf("an object is missing")
+		return s.Errorf("an object is missing")
 	}
 	if s.take('}') {
 		return nil
@@ -75,7 +76,7 @@ func (s *jsonScanner) object(member func(name []byte) error) error {
 			return err
 		}
 		if !s.take(':') {
-			return s.errorf("a colon is missing")
+			return s.Errorf("a colon is missing")
 		}
 		if err := member(name); err != nil {
 			return err
@@ -84,15 +85,15 @@ func (s *jsonScanner) object(member func(name []byte) error) error {
 			return nil
 		}
 		if !s.take(',') {
-			return s.errorf("a comma is missing")
+			return s.Errorf("a comma is missing")
 		}
 	}
 }
 
-// array calls element before each element, to read it.
-func (s *jsonScanner) array(element func(i int) error) error {
+// Array calls element before each element, to read it.
+func (s *Scanner) Array(element func(i int) error) error {
 	if !s.take('[') {
-		return s.errorf("an array is missing")
+		return s.Errorf("an array is missing")
 	}
 	if s.take(']') {
 		return nil
@@ -105,13 +106,13 @@ func (s *jsonScanner) array(element func(i int) error) error {
 			return nil
 		}
 		if !s.take(',') {
-			return s.errorf("a comma is missing")
+			return s.Errorf("a comma is missing")
 		}
 	}
 }
 
-// number reads a whole number: no sign, fraction, exponent or leading zero.
-func (s *jsonScanner) number(what string) (uint64, error) {
+// Number reads a whole number: no sign, fraction, exponent or leading zero.
+func (s *Scanner) Number(what string) (uint64, error) {
 	s.space()
 	start := s.pos
 	for s.pos < len(s.b) && '0' <= s.b[s.pos] && s.b[s.pos] <= '9' {
@@ -120,13 +121,13 @@ func (s *jsonScanner) number(what string) (uint64, error) {
 	digits := string(s.b[start:min(s.pos, start+21)])
 	n, err := strconv.ParseUint(digits, 10, 64)
 	if err != nil || len(digits) > 1 && digits[0] == '0' {
-		return 0, s.errorf("%s is a whole number below 2^64", what)
+		return 0, s.Errorf("%s is a whole number below 2^64", what)
 	}
 	return n, nil
 }
 
-// boolean reads true or false.
-func (s *jsonScanner) boolean() (bool, error) {
+// Boolean reads true or false.
+func (s *Scanner) Boolean() (bool, error) {
 	s.space()
 	for _, word := range []string{"true", "false"} {
 		if bytes.HasPrefix(s.b[s.pos:], []byte(word)) {
@@ -134,20 +135,20 @@ func (s *jsonScanner) boolean() (bool, error) {
 			return word == "true", nil
 		}
 	}
-	return false, s.errorf("true or false is missing")
+	return false, s.Errorf("true or false is missing")
 }
 
-// text reads a string into memory of its own.
-func (s *jsonScanner) text() (string, error) {
+// Text reads a string into memory of its own.
+func (s *Scanner) Text() (string, error) {
 	b, err := s.str()
 	return string(b), err
 }
 
 // str reads a string. Without escapes it is a slice of the body; escapes are decoded in place, since what they stand
 // for is always shorter. Bytes that are no UTF-8, raw control characters and lone surrogates are refused.
-func (s *jsonScanner) str() ([]byte, error) {
+func (s *Scanner) str() ([]byte, error) {
 	if !s.take('"') {
-		return nil, s.errorf("a string is missing")
+		return nil, s.Errorf("a string is missing")
 	}
 	start := s.pos
 	end := start // of what was decoded so far
@@ -157,15 +158,15 @@ func (s *jsonScanner) str() ([]byte, error) {
 			s.pos++
 			text := s.b[start:end:end]
 			if !utf8.Valid(text) {
-				return nil, s.errorf("a string is not UTF-8; use the _b64 form")
+				return nil, s.Errorf("a string is not UTF-8; use the _b64 form")
 			}
 			return text, nil
 		case c < 0x20:
-			return nil, s.errorf("a string has a raw control character")
+			return nil, s.Errorf("a string has a raw control character")
 		case c == '\\':
 			r, ok := s.escape()
 			if !ok {
-				return nil, s.errorf("a string has a bad escape")
+				return nil, s.Errorf("a string has a bad escape")
 			}
 			end += utf8.EncodeRune(s.b[end:], r)
 		default:
@@ -174,11 +175,11 @@ func (s *jsonScanner) str() ([]byte, error) {
 			s.pos++
 		}
 	}
-	return nil, s.errorf("a string does not end")
+	return nil, s.Errorf("a string does not end")
 }
 
 // escape reads a backslash and what belongs to it.
-func (s *jsonScanner) escape() (r rune, ok bool) {
+func (s *Scanner) escape() (r rune, ok bool) {
 	rest := s.b[s.pos:]
 	if len(rest) < 2 {
 		return 0, false
@@ -226,12 +227,30 @@ func hex4(b []byte) (r rune, ok bool) {
 	if len(b) < 4 {
 		return 0, false
 	}
-	for _, c := range b[:4] {
-		v, ok := unhex(c)
-		if !ok {
-			return 0, false
+	n, err := strconv.ParseUint(string(b[:4]), 16, 16)
+	return rune(n), err == nil
+}
+
+// DecodeObject reads a body that is one object, in which member knows every name and none stands twice.
+func DecodeObject(body []byte, member func(s *Scanner, name string) (known bool, err error)) error {
+	s := &Scanner{b: body}
+	seen := make(map[string]bool)
+	err := s.object(func(raw []byte) (err error) {
+		name := string(raw)
+		if seen[name] {
+			return s.Errorf("the name %q stands twice", name[:min(len(name), 40)])
 		}
-		r = r<<4 | rune(v)
+		seen[name] = true
+		if known, err := member(s, name); err != nil || known {
+			return err
+		}
+		return s.unknown(raw)
+	})
+	switch {
+	case err != nil:
+		return err
+	case !s.atEnd():
+		return s.Errorf("there is something behind the object")
 	}
-	return r, true
+	return nil
 }

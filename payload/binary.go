@@ -1,38 +1,38 @@
-package httpapi
+package payload
 
 import (
 	"encoding/binary"
 
-	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// decodeBatchBinary reads application/x-scribe-batch, operations one behind the other to the end of the body:
+// DecodeBinary reads application/x-scribe-batch, operations one behind the other to the end of the body:
 //
 //	op u8 (1 put, 2 delete) · uvarint key length · key · uvarint value length · value
 //
 // The value of a delete has length 0. Lengths are in the shortest form, so a list of operations has one encoding. Keys
 // and values are slices of body.
-func decodeBatchBinary(body []byte, limits batchLimits) ([]ledger.WriteOp, error) {
-	ops := make([]ledger.WriteOp, 0, countBinary(body, limits.ops))
+func DecodeBinary(body []byte, limits Limits) ([]command.Op, error) {
+	ops := make([]command.Op, 0, countBinary(body, limits.Ops))
 	for i := 0; len(body) > 0; i++ {
-		op := ledger.WriteOp{Op: tlog.Op(body[0])}
+		op := command.Op{Op: tlog.Op(body[0])}
 		if op.Op != tlog.OpPut && op.Op != tlog.OpDelete {
-			return nil, badRequest("the op is 1 for a put or 2 for a delete").atOp(i)
+			return nil, atOp(malformed("the op is 1 for a put or 2 for a delete"), i)
 		}
 		body = body[1:]
 		var ok bool
 		if op.Key, body, ok = cutSized(body); !ok {
-			return nil, badRequest("the key is cut short or its length is malformed").atOp(i)
+			return nil, atOp(malformed("the key is cut short or its length is malformed"), i)
 		}
 		if op.Value, body, ok = cutSized(body); !ok {
-			return nil, badRequest("the value is cut short or its length is malformed").atOp(i)
+			return nil, atOp(malformed("the value is cut short or its length is malformed"), i)
 		}
 		if op.Op == tlog.OpDelete && len(op.Value) > 0 {
-			return nil, badRequest("a delete has no value").atOp(i)
+			return nil, atOp(malformed("a delete has no value"), i)
 		}
-		if err := limits.check(&op, i); err != nil {
-			return nil, err
+		if err := limits.checkAt(&op, i); err != nil {
+			return nil, atOp(err, i)
 		}
 		ops = append(ops, op)
 	}
