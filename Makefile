@@ -8,6 +8,8 @@ S3DATA ?= scribe-s3
 FUZZTIME ?= 60s
 SEEDS ?= 2000
 OPS ?= 10000
+# More flags for `make bench-peers` and `make pgo`.
+PEERS ?=
 # The module judges needs a newer Go than the ledger does. The go command fetches it.
 JUDGES_GO ?= GOTOOLCHAIN=go1.27.3 $(GO)
 
@@ -134,6 +136,16 @@ bench: ## all Go benchmarks; see docs/benchmarks.md
 .PHONY: load
 load: build ## HTTP load against the node and a bare handler, side by side (needs wrk)
 	$(GO) run ./bench/load --node $(BIN)/scribe-node
+
+.PHONY: bench-peers
+bench-peers: ## Scribe, etcd, Redis and a bare handler in turns for 5 minutes, written into docs/benchmarks.md (needs redis-server)
+	$(GO) run -C bench/peers . -rows goals -drivers scribe,etcd,redis,bare -window 1250ms -warm 250ms -half 3 -docs $(abspath docs) $(PEERS)
+
+.PHONY: pgo
+pgo: ## make cmd/scribe-node/default.pgo, which guides the compiler, from profiles of nodes under that load
+	rm -rf $(BIN)/profiles
+	$(GO) run -C bench/peers . -rows goals -drivers scribe -rounds 1 -window 5s -profile $(abspath $(BIN))/profiles $(PEERS)
+	$(GO) tool pprof -proto -output cmd/scribe-node/default.pgo $(BIN)/profiles/*.pprof
 
 .PHONY: cover
 cover: ## test coverage by package

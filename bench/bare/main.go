@@ -12,8 +12,9 @@ import (
 
 func main() {
 	listen := flag.String("listen", "127.0.0.1:8099", "address")
+	size := flag.Int("value", 256, "`bytes` that a GET is answered with")
 	flag.Parse()
-	value := make([]byte, 256)
+	value := make([]byte, *size)
 	for i := range value {
 		value[i] = 'x'
 	}

@@ -14,13 +14,13 @@ func BenchmarkPeers(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	for _, k := range []kind{put, get} {
-		sums := summarize(samples, k)
+	for _, r := range rowsOf(samples) {
+		sums := summarize(samples, r)
 		etcd, _ := fastest(sums, "etcd")
 		scribe, _ := fastest(sums, "scribe")
-		b.ReportMetric(etcd.rate, "etcd-"+k.String()+"/s")
-		b.ReportMetric(scribe.rate, "scribe-"+k.String()+"/s")
-		b.ReportMetric(scribe.rate/etcd.rate, k.String()+"-ratio")
+		b.ReportMetric(etcd.rate, "etcd-"+r.id()+"/s")
+		b.ReportMetric(scribe.rate, "scribe-"+r.id()+"/s")
+		b.ReportMetric(scribe.rate/etcd.rate, r.id()+"-ratio")
 	}
 	b.ReportMetric(0, "ns/op") // says nothing here
 }
@@ -70,23 +70,23 @@ func TestProcessTimes(t *testing.T) {
 }
 
 func TestReportComparesMedians(t *testing.T) {
-	run := func(k kind, driver string, ops int) sample {
-		return sample{outcome: outcome{ops: ops, elapsed: time.Second}, kind: k, driver: driver,
+	run := func(driver string, ops int) sample {
+		return sample{outcome: outcome{ops: ops, elapsed: time.Second}, row: row{name: "put", members: 3}, driver: driver,
 			serverCPU: time.Duration(ops) * 10 * time.Microsecond}
 	}
 	var samples []sample
 	for _, ops := range []int{100, 900, 200} {
-		samples = append(samples, run(put, "etcd", ops), run(put, "etcd-clientv3:12", ops/2), run(put, "scribe", 2*ops))
+		samples = append(samples, run("etcd", ops), run("etcd-clientv3:12", ops/2), run("scribe", 2*ops))
 	}
 	var out bytes.Buffer
 	report(&out, samples)
-	for _, want := range []string{"PUT: scribe has 2.00 times the rate of etcd (", "PUT: scribe has 4.00 times the rate of etcd-clientv3:12 (",
-		"PUT ratio: 2.00\n"} {
+	for _, want := range []string{"put@3: scribe has 2.00 times the rate of etcd (", "put@3: scribe has 4.00 times the rate of etcd-clientv3:12 (",
+		"put@3 ratio: 2.00\n"} {
 		if !strings.Contains(out.String(), want) {
 			t.Fatalf("no %q in:\n%s", want, out.String())
 		}
 	}
-	if strings.Contains(out.String(), "GET ratio") {
+	if strings.Contains(out.String(), "get@3 ratio") {
 		t.Fatalf("a ratio of nothing:\n%s", out.String())
 	}
 }

@@ -63,7 +63,7 @@ func callUntilOver(do call, k kind, w *work, phase *atomic.Int32, t *tally) {
 		key := string(appendKey(nil, number))
 		var value []byte
 		if k == put {
-			value = w.value()
+			value = w.appendValue(nil, number)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), callTime)
 		from := time.Now()
@@ -73,7 +73,7 @@ func callUntilOver(do call, k kind, w *work, phase *atomic.Int32, t *tally) {
 		switch {
 		case err != nil:
 			t.fail(err.Error())
-		case k == get && size != valueBytes:
+		case k == get && size != w.size:
 			t.fail(fmt.Sprintf("a value of %d bytes", size))
 		case phase.Load() == 1:
 			t.ok(took)

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -8,7 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -16,6 +18,7 @@ import (
 
 const (
 	startTime = 30 * time.Second
+	restTime  = 30 * time.Second
 	stopTime  = 20 * time.Second
 )
 
@@ -28,61 +31,19 @@ type cluster struct {
 
 // proc is one member's process; exited is closed once it has been waited for.
 type proc struct {
-	cmd    *exec.Cmd
-	log    string
-	exited chan struct{}
+	cmd     *exec.Cmd
+	log     string
+	profile string // where a node puts its CPU profile
+	exited  chan struct{}
 }
 
-// startEtcd starts n members that each keep their data in a directory of their own under dir.
-func startEtcd(program, dir string, n int) (*cluster, error) {
-	ports, err := freePorts(2 * n)
-	if err != nil {
-		return nil, err
-	}
-	c := &cluster{name: "etcd"}
-	var all []string
-	for i := range n {
-		c.addrs = append(c.addrs, ports[i])
-		all = append(all, fmt.Sprintf("m%d=http://%s", i+1, ports[n+i]))
-	}
-	for i := range n {
-		name := fmt.Sprintf("m%d", i+1)
-		if err := c.start(filepath.Join(dir, "etcd-"+name), program, "-name", name,
-			"-client", "http://"+ports[i], "-peer", "http://"+ports[n+i],
-			"-initial-cluster", strings.Join(all, ",")); err != nil {
-			return nil, err
-		}
-	}
-	return c, c.awaitReady("/health")
-}
-
-// startScribe does the same for nodes.
-func startScribe(program, dir string, n int) (*cluster, error) {
-	ports, err := freePorts(2 * n)
-	if err != nil {
-		return nil, err
-	}
-	c := &cluster{name: "scribe"}
-	var all []string
-	for i := range n {
-		c.addrs = append(c.addrs, ports[i])
-		all = append(all, fmt.Sprintf("%d=%s", i+1, ports[n+i]))
-	}
-	for i := range n {
-		args := []string{"--node-id", fmt.Sprint(i + 1), "--listen", ports[i], "--raft-listen", ports[n+i], "--log-level", "error"}
-		if n > 1 {
-			args = append(args, "--initial-cluster", strings.Join(all, ","))
-		}
-		if err := c.start(filepath.Join(dir, fmt.Sprintf("scribe-%d", i+1)), program, args...); err != nil {
-			return nil, err
-		}
-	}
-	return c, c.awaitReady("/readyz")
-}
-
-// start runs one member, with its output in a file beside its data. Both programs take --data-dir.
+// start runs one member whose data is in dir, with its output in a file beside that.
 func (c *cluster) start(dir, program string, args ...string) error {
-	p := &proc{cmd: exec.Command(program, append(args, "--data-dir", dir)...), log: dir + ".log", exited: make(chan struct{})}
+	p := &proc{cmd: exec.Command(program, args...), log: dir + ".log", profile: dir + ".pprof", exited: make(chan struct{})}
+	p.cmd.Env = append(os.Environ(), "CPU_PROFILE="+p.profile)
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
 	out, err := os.Create(p.log)
 	if err != nil {
 		return err
@@ -90,7 +51,6 @@ func (c *cluster) start(dir, program string, args ...string) error {
 	defer out.Close()
 	p.cmd.Stdout, p.cmd.Stderr = out, out
 	if err := p.cmd.Start(); err != nil {
-		c.stop()
 		return err
 	}
 	c.procs = append(c.procs, p)
@@ -101,19 +61,18 @@ func (c *cluster) start(dir, program string, args ...string) error {
 	return nil
 }
 
-// awaitReady stops the members again if they do not all answer path with 200 in time.
+// awaitReady waits until all members answer path with 200 or, without a path, take a connection.
 func (c *cluster) awaitReady(path string) error {
 	client := http.Client{Timeout: time.Second}
 	defer client.CloseIdleConnections()
 	deadline := time.Now().Add(startTime)
 	for i, addr := range c.addrs {
-		for !answers(&client, "http://"+addr+path) {
+		for !answers(&client, addr, path) {
 			err := c.alive()
 			if err == nil && time.Now().After(deadline) {
 				err = fmt.Errorf("%s: member %d is not ready after %v; it said: %s", c.name, i+1, startTime, c.procs[i].tail())
 			}
 			if err != nil {
-				c.stop()
 				return err
 			}
 			time.Sleep(20 * time.Millisecond)
@@ -122,8 +81,12 @@ func (c *cluster) awaitReady(path string) error {
 	return nil
 }
 
-func answers(client *http.Client, url string) bool {
-	resp, err := client.Get(url)
+func answers(client *http.Client, addr, path string) bool {
+	if path == "" {
+		c, err := net.DialTimeout("tcp4", addr, client.Timeout)
+		return err == nil && c.Close() == nil
+	}
+	resp, err := client.Get("http://" + addr + path)
 	if err != nil {
 		return false
 	}
@@ -142,6 +105,25 @@ func (c *cluster) alive() error {
 		}
 	}
 	return nil
+}
+
+// rest waits until the members have finished their background work, for restTime at most. They rest when they have no child process
+// and take little more than their heartbeats cost.
+func (c *cluster) rest(ctx context.Context) error {
+	const step = 100 * time.Millisecond
+	for began := time.Now(); time.Since(began) < restTime && ctx.Err() == nil; {
+		before, err := c.cpu()
+		time.Sleep(step)
+		after, errAfter := c.cpu()
+		forked := slices.ContainsFunc(c.pids(), func(pid int) bool {
+			running, _ := children(pid) // cpu reports the error
+			return len(running) > 0
+		})
+		if err = cmp.Or(err, errAfter); err != nil || !forked && after-before < step*time.Duration(3+2*len(c.procs))/100 {
+			return err
+		}
+	}
+	return ctx.Err()
 }
 
 // cpu is what all members have taken so far.
@@ -165,11 +147,15 @@ func (c *cluster) pids() []int {
 	return out
 }
 
+func (c *cluster) signal(s os.Signal) {
+	for _, p := range c.procs {
+		p.cmd.Process.Signal(s)
+	}
+}
+
 // stop asks all members to end and kills those that do not in time.
 func (c *cluster) stop() {
-	for _, p := range c.procs {
-		p.cmd.Process.Signal(syscall.SIGTERM)
-	}
+	c.signal(syscall.SIGTERM)
 	late := time.After(stopTime)
 	for _, p := range c.procs {
 		select {

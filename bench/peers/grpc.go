@@ -15,13 +15,18 @@ const (
 	recvWindow = 1 << 30
 	// initialWindow is what either side of HTTP/2 may send before it hears otherwise (RFC 9113 §6.9.2).
 	initialWindow = 65_535
-	// requestRoom is more than the DATA of any request here takes.
-	requestRoom = 512
+	// requestRoom is more than the DATA of any request here takes beside its value.
+	requestRoom = 256
+	// maxFrame is the payload that every server takes in one frame (RFC 9113 §4.2).
+	maxFrame = 16 << 10
+	// maxGRPCValue keeps a request within the window of a new stream.
+	maxGRPCValue = 32 << 10
 )
 
 // grpc is one HTTP/2 connection to an etcd member that calls Put or Range, depth calls at a time.
 type grpc struct {
-	kind        kind
+	load
+	body        []byte // room for one request
 	encoder     *hpack.Encoder
 	encoded     bytes.Buffer
 	header      []byte // the header block once all its fields are in the server's dynamic table
@@ -38,11 +43,13 @@ type grpc struct {
 // stream is a call in flight.
 type stream struct {
 	slot     int
+	key      int
 	received int
+	mentions int // of the key in the answer
 }
 
-func dialGRPC(k kind, addr string, depth int) protocol {
-	g := &grpc{kind: k, window: initialWindow, nextID: 1, streams: make(map[uint32]stream, depth)}
+func dialGRPC(l load, addr string) protocol {
+	g := &grpc{load: l, window: initialWindow, nextID: 1, streams: make(map[uint32]stream)}
 	g.encoder = hpack.NewEncoder(&g.encoded)
 	g.decoder = hpack.NewDecoder(4096, func(f hpack.HeaderField) {
 		switch f.Name {
@@ -53,7 +60,7 @@ func dialGRPC(k kind, addr string, depth int) protocol {
 		}
 	})
 	path := "/etcdserverpb.KV/Put"
-	if k == get {
+	if l.kind == get {
 		path = "/etcdserverpb.KV/Range"
 	}
 	fields := []hpack.HeaderField{{Name: ":method", Value: "POST"}, {Name: ":scheme", Value: "http"}, {Name: ":path", Value: path},
@@ -82,7 +89,7 @@ func (g *grpc) open(out []byte) []byte {
 	return appendWindow(out, recvWindow-initialWindow)
 }
 
-func (g *grpc) ready() bool { return g.window >= requestRoom }
+func (g *grpc) ready() bool { return g.window >= requestRoom+g.valueSize() }
 
 func (g *grpc) request(out []byte, slot, key int, w *work) []byte {
 	block := g.header
@@ -91,22 +98,22 @@ func (g *grpc) request(out []byte, slot, key int, w *work) []byte {
 	}
 	out = appendFrame(out, http2.FrameHeaders, http2.FlagHeadersEndHeaders, g.nextID, len(block))
 	out = append(out, block...)
-	message := 2 + keyBytes
+	body := append(g.body[:0], 0, 0, 0, 0, 0)             // not compressed, and room for the length
+	body = appendKey(append(body, 1<<3|2, keyBytes), key) // field 1 of PutRequest and of RangeRequest: the key
 	if g.kind == put {
-		message += 3 + valueBytes
+		body = binary.AppendUvarint(append(body, 2<<3|2), uint64(w.size)) // field 2: the value
+		body = w.appendValue(body, key)
+	} else if g.stale {
+		body = append(body, 7<<3, 1) // field 7: serializable
 	}
-	out = appendFrame(out, http2.FrameData, http2.FlagDataEndStream, g.nextID, 5+message)
-	out = append(out, 0) // not compressed
-	out = binary.BigEndian.AppendUint32(out, uint32(message))
-	out = append(out, 1<<3|2, keyBytes) // field 1 of PutRequest and of RangeRequest: the key
-	out = appendKey(out, key)
-	if g.kind == put {
-		out = append(out, 2<<3|2) // field 2: the value
-		out = binary.AppendUvarint(out, valueBytes)
-		out = append(out, w.value()...)
+	binary.BigEndian.PutUint32(body[1:], uint32(len(body)-5))
+	g.body = body
+	g.window -= len(body)
+	for ; len(body) > maxFrame; body = body[maxFrame:] {
+		out = append(appendFrame(out, http2.FrameData, 0, g.nextID, maxFrame), body[:maxFrame]...)
 	}
-	g.window -= 5 + message
-	g.streams[g.nextID] = stream{slot: slot}
+	out = append(appendFrame(out, http2.FrameData, http2.FlagDataEndStream, g.nextID, len(body)), body...)
+	g.streams[g.nextID] = stream{slot: slot, key: key}
 	g.nextID += 2
 	return out
 }
@@ -143,6 +150,7 @@ func (g *grpc) frame(kind http2.FrameType, flags http2.Flags, id uint32, payload
 			return out, fmt.Errorf("DATA for stream %d, which is not open", id)
 		}
 		s.received += len(payload)
+		s.mentions += mentions(payload[:min(len(payload), requestRoom)], s.key)
 		g.streams[id] = s
 		g.unacked += len(payload)
 	case http2.FrameHeaders:
@@ -188,9 +196,10 @@ func (g *grpc) frame(kind http2.FrameType, flags http2.Flags, id uint32, payload
 	return out, nil
 }
 
-// judge gives the reason why a call is not the wanted one. A RangeResponse that holds the value is longer than it.
+// judge gives the reason why a call is not the wanted one. A RangeResponse that holds the value is longer than it,
+// and has the key twice: as such, and at the beginning of the value.
 func (g *grpc) judge(s stream) string {
-	if g.status == "0" && (g.kind == put && s.received > 0 || s.received > valueBytes) {
+	if g.status == "0" && (g.kind == put && s.received > 0 || s.received > g.valueSize() && s.mentions == 2) {
 		return ""
 	}
 	return fmt.Sprintf("grpc-status %q, %d bytes: %s", g.status, s.received, g.message)

@@ -8,31 +8,43 @@ import (
 
 // http1 is one keep-alive connection to a scribe-node, with one request at a time.
 type http1 struct {
-	kind  kind
+	load
+	bare  bool // the server keeps nothing, so only status and length are checked
+	key   int  // of the last request
 	addr  string
 	asked bool // and not yet answered
 }
 
-func dialHTTP1(k kind, addr string, depth int) protocol { return &http1{kind: k, addr: addr} }
+func dialHTTP1(l load, addr string) protocol {
+	if l.pipelined {
+		return &writeStream{addr: addr}
+	}
+	return &http1{load: l, addr: addr}
+}
+
+func dialBare(l load, addr string) protocol { return &http1{load: l, addr: addr, bare: true} }
 
 func (h *http1) open(out []byte) []byte { return out }
 
 func (h *http1) ready() bool { return true }
 
 func (h *http1) request(out []byte, _, key int, w *work) []byte {
-	h.asked = true
+	h.asked, h.key = true, key
 	out = append(out, h.kind.String()...)
 	out = append(out, " /v1/kv/"...)
 	out = appendKey(out, key)
+	if h.stale {
+		out = append(out, "?consistency=stale"...)
+	}
 	out = append(out, " HTTP/1.1\r\nHost: "...)
 	out = append(out, h.addr...)
 	if h.kind == get {
 		return append(out, "\r\n\r\n"...)
 	}
 	out = append(out, "\r\nContent-Length: "...)
-	out = strconv.AppendInt(out, valueBytes, 10)
+	out = strconv.AppendInt(out, int64(w.size), 10)
 	out = append(out, "\r\n\r\n"...)
-	return append(out, w.value()...)
+	return w.appendValue(out, key)
 }
 
 // maxAnswer is more than any answer that is asked for here.
@@ -76,10 +88,16 @@ func (h *http1) consume(in, out []byte, done func(int, string)) (int, []byte, er
 	}
 }
 
+// isReceipt reports whether text is a node's receipt for the key.
+func isReceipt(text []byte, key int) bool {
+	return bytes.HasPrefix(text, []byte(`{"seq":`)) && mentions(text, key) > 0
+}
+
 // judge gives the reason why an answer is not the wanted one.
 func (h *http1) judge(status string, body []byte) string {
 	switch {
-	case h.kind == put && status == "201", h.kind == get && status == "200" && len(body) == valueBytes:
+	case h.kind == put && status == "201" && (h.bare || isReceipt(body, h.key)),
+		h.kind == get && status == "200" && (h.bare && len(body) == h.valueSize() || h.isValue(body, h.key)):
 		return ""
 	}
 	return fmt.Sprintf("status %s, %d bytes: %.200q", status, len(body), body)

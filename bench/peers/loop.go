@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net/netip"
 	"runtime"
 	"time"
 
@@ -13,7 +12,7 @@ import (
 // drainTime is how long answers are waited for once no more requests are sent.
 const drainTime = 10 * time.Second
 
-// protocol is one connection's side of HTTP/1.1 or gRPC. A slot is a request in flight, 0 ≤ slot < depth.
+// protocol is one connection's side of HTTP/1.1, gRPC or RESP. A slot is a request in flight, 0 ≤ slot < depth.
 type protocol interface {
 	// open appends what a new connection begins with.
 	open(out []byte) []byte
@@ -30,25 +29,13 @@ type protocol interface {
 type lean struct {
 	// conns is how many connections the callers share; 0 = one each.
 	conns int
-	dial  func(k kind, addr string, depth int) protocol
-}
-
-// conn is one socket. All conns belong to the loop's goroutine.
-type conn struct {
-	fd       int
-	proto    protocol
-	in       []byte // in[:filled] is what was read and not yet consumed
-	filled   int
-	out      []byte
-	waiting  bool            // for the socket to take more
-	started  []time.Duration // by slot, since the loop began
-	freeSlot []int
+	dial  func(l load, addr string) protocol
 }
 
 func (d lean) run(l load) (outcome, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	lp := &loop{load: l, work: newWork(l, 0), base: time.Now()}
+	lp := &loop{load: l, work: newWork(l, 0)}
 	defer lp.close()
 	if err := lp.connect(d); err != nil {
 		return outcome{}, err
@@ -70,6 +57,7 @@ type loop struct {
 	conns      []*conn
 	inFlight   int
 	stopping   bool
+	pacer      pacer // of an open loop
 }
 
 // connect opens all connections and shares the callers out among them.
@@ -87,12 +75,16 @@ func (lp *loop) connect(d lean) error {
 		if i < lp.load.conns%n {
 			depth++
 		}
+		if lp.pipelined {
+			depth = pipeline
+		}
 		addr := lp.addrs[i%len(lp.addrs)]
 		fd, err := dialSocket(addr)
 		if err != nil {
 			return fmt.Errorf("connect to %s: %w", addr, err)
 		}
-		c := &conn{fd: fd, proto: d.dial(lp.kind, addr, depth), in: make([]byte, 32<<10), started: make([]time.Duration, depth)}
+		c := &conn{fd: fd, proto: d.dial(lp.load, addr), in: make([]byte, 32<<10+lp.valueSize()),
+			started: make([]time.Duration, depth)}
 		for slot := range depth {
 			c.freeSlot = append(c.freeSlot, slot)
 		}
@@ -106,6 +98,10 @@ func (lp *loop) connect(d lean) error {
 }
 
 func (lp *loop) run() error {
+	lp.base = time.Now()
+	if err := lp.startPacer(); err != nil {
+		return err
+	}
 	for i, c := range lp.conns {
 		c.out = c.proto.open(c.out)
 		if err := lp.fillSlots(i, c); err != nil {
@@ -130,6 +126,9 @@ func (lp *loop) run() error {
 			if err := lp.handle(int(e.Fd), e.Events); err != nil {
 				return err
 			}
+		}
+		if err := lp.sendDue(); err != nil {
+			return err
 		}
 		switch {
 		case lp.tally.errors > maxErrors:
@@ -166,6 +165,9 @@ func (lp *loop) edgeAt(at *time.Duration) {
 }
 
 func (lp *loop) handle(i int, events uint32) error {
+	if i == timerEvent {
+		return lp.pacer.acknowledge()
+	}
 	c := lp.conns[i]
 	if events&(unix.EPOLLIN|unix.EPOLLHUP|unix.EPOLLERR) != 0 {
 		if err := lp.read(c); err != nil {
@@ -175,54 +177,40 @@ func (lp *loop) handle(i int, events uint32) error {
 	return lp.fillSlots(i, c)
 }
 
-// read takes what the socket has, once; epoll tells again if there is more.
-func (lp *loop) read(c *conn) error {
-	n, err := unix.Read(c.fd, c.in[c.filled:])
-	switch {
-	case errors.Is(err, unix.EAGAIN), errors.Is(err, unix.EINTR):
-		return nil
-	case err != nil:
-		return err
-	case n == 0:
-		return errors.New("closed by the server")
-	}
-	c.filled += n
-	took, out, err := c.proto.consume(c.in[:c.filled], c.out, func(slot int, reason string) { lp.done(c, slot, reason) })
-	if err != nil {
-		return err
-	}
-	c.out = out
-	c.filled = copy(c.in, c.in[took:c.filled])
-	if c.filled == len(c.in) {
-		return fmt.Errorf("an answer is longer than %d bytes", len(c.in))
-	}
-	return nil
-}
-
 func (lp *loop) done(c *conn, slot int, reason string) {
 	lp.inFlight--
 	c.freeSlot = append(c.freeSlot, slot)
 	switch {
 	case reason != "":
 		lp.tally.fail(reason)
-	case lp.begin > 0 && lp.end == 0:
+	case lp.rate == 0 && lp.begin > 0 && lp.end == 0, lp.rate > 0 && c.started[slot] >= lp.warm:
 		lp.tally.ok(lp.now - c.started[slot])
 	}
 }
 
-// fillSlots sends a request for each free slot, and whatever else the connection has to write.
+// issue appends a request in a free slot, if there is a slot and work for it. Its latency counts from started.
+func (lp *loop) issue(c *conn, started time.Duration) bool {
+	if len(c.freeSlot) == 0 || !c.proto.ready() {
+		return false
+	}
+	key, ok := lp.work.next()
+	if !ok {
+		return false
+	}
+	last := len(c.freeSlot) - 1
+	slot := c.freeSlot[last]
+	c.freeSlot = c.freeSlot[:last]
+	c.out = c.proto.request(c.out, slot, key, lp.work)
+	c.started[slot] = started
+	lp.inFlight++
+	return true
+}
+
+// fillSlots sends a request for each free slot of a closed loop, and whatever else the connection has to write.
 func (lp *loop) fillSlots(i int, c *conn) error {
-	for len(c.freeSlot) > 0 && !lp.stopping && c.proto.ready() {
-		key, ok := lp.work.next()
-		if !ok {
-			break
+	if lp.rate == 0 && !lp.stopping && (!lp.pipelined || len(c.freeSlot) == pipeline) {
+		for lp.issue(c, lp.now) {
 		}
-		last := len(c.freeSlot) - 1
-		slot := c.freeSlot[last]
-		c.freeSlot = c.freeSlot[:last]
-		c.out = c.proto.request(c.out, slot, key, lp.work)
-		c.started[slot] = lp.now
-		lp.inFlight++
 	}
 	if len(c.out) == 0 {
 		return nil
@@ -231,50 +219,4 @@ func (lp *loop) fillSlots(i int, c *conn) error {
 		return fmt.Errorf("connection to %s: %w", lp.addrs[i%len(lp.addrs)], err)
 	}
 	return nil
-}
-
-// write gives the socket what it takes now and has epoll tell when it takes the rest.
-func (lp *loop) write(i int, c *conn) error {
-	n, err := unix.Write(c.fd, c.out)
-	if err != nil && !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EINTR) {
-		return err
-	}
-	c.out = c.out[:copy(c.out, c.out[max(n, 0):])]
-	if waiting := len(c.out) > 0; waiting != c.waiting {
-		c.waiting = waiting
-		event := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(i)}
-		if waiting {
-			event.Events |= unix.EPOLLOUT
-		}
-		return unix.EpollCtl(lp.epoll, unix.EPOLL_CTL_MOD, c.fd, &event)
-	}
-	return nil
-}
-
-func (lp *loop) close() {
-	for _, c := range lp.conns {
-		unix.Close(c.fd)
-	}
-	if lp.epoll > 0 {
-		unix.Close(lp.epoll)
-	}
-}
-
-// dialSocket connects to an IPv4 address and only then makes the socket non-blocking.
-func dialSocket(addr string) (int, error) {
-	to, err := netip.ParseAddrPort(addr)
-	if err != nil {
-		return 0, err
-	}
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return 0, err
-	}
-	err = errors.Join(unix.Connect(fd, &unix.SockaddrInet4{Port: int(to.Port()), Addr: to.Addr().As4()}),
-		unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1), unix.SetNonblock(fd, true))
-	if err != nil {
-		unix.Close(fd)
-		return 0, err
-	}
-	return fd, nil
 }

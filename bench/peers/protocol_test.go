@@ -93,7 +93,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.WriteHeader(http.StatusCreated)
-	io.WriteString(w, `{"seq":1}`)
+	fmt.Fprintf(w, `{"seq":1,"key":%q}`, key)
 }
 
 func serveGRPC(t *testing.T, s *store) string {
@@ -174,10 +174,11 @@ func TestDriversDoWhatTheyCount(t *testing.T) {
 
 // TestConsumeInPieces: an answer that comes byte by byte counts once, when it is whole.
 func TestConsumeInPieces(t *testing.T) {
-	h := dialHTTP1(get, "a", 1)
+	h := dialHTTP1(load{kind: get}, "a")
 	w := newWork(load{kind: get, keys: 10}, 0)
 	h.request(nil, 0, 1, w)
-	answer := fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\nETag: \"1\"\r\n\r\n%s", valueBytes, strings.Repeat("v", valueBytes))
+	answer := fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\nETag: \"1\"\r\n\r\n%s", valueBytes,
+		newWork(load{}, 0).appendValue(nil, 1))
 	for n := range len(answer) + 1 {
 		answered := 0
 		took, _, err := h.consume([]byte(answer[:n]), nil, func(_ int, reason string) {
@@ -197,7 +198,7 @@ func TestConsumeInPieces(t *testing.T) {
 // TestWindowIsKept: a gRPC connection sends no more DATA than the server has said it takes (RFC 9113 §6.9), and goes on when
 // it takes more. A call that brought a value but ended with an error has failed.
 func TestWindowIsKept(t *testing.T) {
-	g := dialGRPC(put, "a", 1000).(*grpc)
+	g := dialGRPC(load{kind: put}, "a").(*grpc)
 	w := newWork(load{kind: put, keys: 10}, 0)
 	calls, sent := 0, 0
 	for ; g.ready(); calls++ {
@@ -227,10 +228,9 @@ func FuzzConsume(f *testing.F) {
 	f.Add(false, []byte{0, 0, 4, 3, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 4, 3, 0, 0, 0, 0, 1, 0, 0, 0, 0}) // reset twice
 	f.Add(false, []byte{0, 0, 4, 8, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, http bool, in []byte) {
-		const depth = 2
-		p := dialGRPC(put, "a", depth)
+		p := dialGRPC(load{kind: put}, "a")
 		if http {
-			p = dialHTTP1(put, "a", 1)
+			p = dialHTTP1(load{kind: put}, "a")
 		}
 		w := newWork(load{kind: get, keys: 10}, 0)
 		w.pool = make([]byte, 2*valueBytes)

@@ -8,23 +8,25 @@ import (
 	"time"
 )
 
-// summary is the medians of one driver's runs of one kind.
+// summary is the medians of one driver's runs of one row.
 type summary struct {
 	driver               string
 	rate                 float64
 	lowest, highest      float64
 	p50, p99             time.Duration
 	serverCPU, clientCPU float64 // microseconds a request
+	afterCPU             float64 // the same, as a mean: background work is too rare for a median
 	strangers            float64 // of a core
+	idle                 float64 // of a core: the most that the other systems took in a run
 	errors               int     // in all
 }
 
 // summarize goes by driver, in the order in which they first ran.
-func summarize(samples []sample, k kind) []summary {
+func summarize(samples []sample, r row) []summary {
 	var names []string
 	by := make(map[string][]sample)
 	for _, s := range samples {
-		if s.kind != k {
+		if s.row != r {
 			continue
 		}
 		if by[s.driver] == nil {
@@ -43,6 +45,8 @@ func summarize(samples []sample, k kind) []summary {
 			strangers: median(of, sample.strangers)}
 		for i, s := range of {
 			sum.errors += s.errors
+			sum.afterCPU += s.perOp(s.afterCPU) / float64(len(of))
+			sum.idle = max(sum.idle, s.idleCPU.Seconds()/s.elapsed.Seconds())
 			if i == 0 || s.rate() < sum.lowest {
 				sum.lowest = s.rate()
 			}
@@ -73,32 +77,40 @@ func fastest(sums []summary, system string) (best summary, ok bool) {
 	return best, ok
 }
 
-// report prints the table, how the best of Scribe's compares with each of etcd's, and last with the best of etcd's.
+// rowsOf lists the rows that were measured, in their order.
+func rowsOf(samples []sample) []row {
+	var rows []row
+	for _, s := range samples {
+		rows = append(rows, s.row)
+	}
+	return slices.Compact(rows)
+}
+
+// report prints the table, how the best of Scribe's drivers compares with each other one, and with the best of etcd's.
 func report(out io.Writer, samples []sample) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(table, "load\tclient\trequests/s\tlowest\thighest\tp50\tp99\tserver CPU/op\tclient CPU/op\tothers\terrors\t")
-	for _, k := range []kind{put, get} {
-		for _, s := range summarize(samples, k) {
-			fmt.Fprintf(table, "%s\t%s\t%.0f\t%.0f\t%.0f\t%v\t%v\t%.1f µs\t%.1f µs\t%.0f %%\t%d\t\n", k, s.driver, s.rate, s.lowest,
-				s.highest, s.p50, s.p99, s.serverCPU, s.clientCPU, 100*s.strangers, s.errors)
+	fmt.Fprintln(table, "load\tclient\trequests/s\tlowest\thighest\tp50\tp99\tserver CPU/op\tafter\tclient CPU/op\tpeers\tothers\terrors\t")
+	for _, r := range rowsOf(samples) {
+		for _, s := range summarize(samples, r) {
+			fmt.Fprintf(table, "%s\t%s\t%.0f\t%.0f\t%.0f\t%v\t%v\t%.2f µs\t%.1f µs\t%.1f µs\t%.0f %%\t%.0f %%\t%d\t\n", r.id(), s.driver,
+				s.rate, s.lowest, s.highest, s.p50, s.p99, s.serverCPU, s.afterCPU, s.clientCPU, 100*s.idle, 100*s.strangers, s.errors)
 		}
 	}
 	table.Flush()
-	for _, k := range []kind{put, get} {
-		sums := summarize(samples, k)
+	for _, r := range rowsOf(samples) {
+		sums := summarize(samples, r)
 		best, ok := fastest(sums, "scribe")
+		if !ok || r.half {
+			continue
+		}
 		for _, s := range sums {
-			if ok && systemOf(s.driver) == "etcd" {
-				fmt.Fprintf(out, "%s: %s has %.2f times the rate of %s (medians), and a request takes 1/%.2f of its server CPU\n", k,
+			if systemOf(s.driver) != "scribe" {
+				fmt.Fprintf(out, "%s: %s has %.2f times the rate of %s (medians), and a request takes 1/%.2f of its server CPU\n", r.id(),
 					best.driver, best.rate/s.rate, s.driver, s.serverCPU/max(best.serverCPU, 0.001))
 			}
 		}
-	}
-	for _, k := range []kind{put, get} {
-		sums := summarize(samples, k)
-		scribe, ok := fastest(sums, "scribe")
-		if etcd, both := fastest(sums, "etcd"); ok && both {
-			fmt.Fprintf(out, "%s ratio: %.2f\n", k, scribe.rate/etcd.rate)
+		if etcd, ok := fastest(sums, "etcd"); ok {
+			fmt.Fprintf(out, "%s ratio: %.2f\n", r.id(), best.rate/etcd.rate)
 		}
 	}
 }

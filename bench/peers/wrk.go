@@ -108,7 +108,7 @@ func (d wrk) writeRequests(file string, l load) (size int, err error) {
 	for range wrkRequests {
 		from := len(all)
 		number, _ := w.next()
-		all = d.appendRequest(all, l.kind, number, w)
+		all = d.appendRequest(all, l, number, w)
 		size = len(all) - from
 	}
 	if len(all) != size*wrkRequests {
@@ -117,13 +117,13 @@ func (d wrk) writeRequests(file string, l load) (size int, err error) {
 	return size, os.WriteFile(file, all, 0o600)
 }
 
-func (d wrk) appendRequest(out []byte, k kind, number int, w *work) []byte {
+func (d wrk) appendRequest(out []byte, l load, number int, w *work) []byte {
 	if !d.gateway {
-		return (&http1{kind: k, addr: "localhost"}).request(out, 0, number, w)
+		return dialHTTP1(l, "localhost").request(out, 0, number, w)
 	}
 	path, body := "/v3/kv/range", `{"key":"`+base64.StdEncoding.EncodeToString(appendKey(nil, number))+`"`
-	if k == put {
-		path, body = "/v3/kv/put", body+`,"value":"`+base64.StdEncoding.EncodeToString(w.value())+`"`
+	if l.kind == put {
+		path, body = "/v3/kv/put", body+`,"value":"`+base64.StdEncoding.EncodeToString(w.appendValue(nil, number))+`"`
 	}
 	return fmt.Appendf(out, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s}",
 		path, len(body)+1, body)

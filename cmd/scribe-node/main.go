@@ -20,6 +20,7 @@ const (
 )
 
 func main() {
+	offerProfiles()
 	os.Exit(run(os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }
 

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+const driverNames = "scribe, before, etcd, redis, bare, etcd-clientv3, etcd-stubs, etcd-gateway, scribe-wrk"
+
+// driverNamed says which clients there are. The name begins with the system that it drives; for those that speak gRPC
+// it may end with a number of connections, as in etcd:48.
+func driverNamed(name string, members int, o Options, dir string) (driver, error) {
+	o.EtcdConns = cmp.Or(o.EtcdConns, 2*members)
+	name, conns, given := strings.Cut(name, ":")
+	if given {
+		var err error
+		if o.EtcdConns, err = strconv.Atoi(conns); err != nil || o.EtcdConns < 1 {
+			return nil, fmt.Errorf("%s:%s: not a number of connections", name, conns)
+		}
+	}
+	switch name {
+	case "etcd":
+		if o.Value > maxGRPCValue {
+			return nil, fmt.Errorf("the driver etcd takes a -value of up to %d", maxGRPCValue)
+		}
+		return lean{conns: o.EtcdConns, dial: dialGRPC}, nil
+	case "etcd-clientv3":
+		return etcdGo{conns: o.EtcdConns}, nil
+	case "etcd-stubs":
+		return etcdGo{conns: o.EtcdConns, stubs: true}, nil
+	case "etcd-gateway":
+		return wrk{dir: dir, gateway: true}, nil
+	case "redis":
+		return lean{dial: dialRESP}, nil
+	case "bare":
+		return lean{dial: dialBare}, nil
+	case "scribe", "before":
+		return lean{dial: dialHTTP1}, nil
+	case "scribe-wrk":
+		return wrk{dir: dir}, nil
+	}
+	return nil, fmt.Errorf("no driver %q: there are %s", name, driverNames)
+}
+
+func systemOf(driver string) string {
+	system, _, _ := strings.Cut(driver, ":")
+	system, _, _ = strings.Cut(system, "-")
+	return system
+}
+
+// takesPart reports whether a driver can put the load of a row on its system.
+func takesPart(name string, r row) bool {
+	system := systemOf(name)
+	switch {
+	case strings.Contains(name, "-"): // a client other than the event loop
+		return (r.name == "put" || r.name == "get") && !r.half
+	case r.name == "raft":
+		return name == "scribe" || name == "etcd"
+	case system == "redis":
+		return r.members == 1 && r.name != "stale"
+	case r.name == "stream":
+		return isNode(system)
+	}
+	return true
+}
+
+func isNode(system string) bool { return system == "scribe" || system == "before" }

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"syscall"
+	"time"
+
+	"github.com/scribe-ledger/scribe/bench/peers/cores"
+)
+
+// sample is one run of one driver.
+type sample struct {
+	outcome
+	round  int
+	row    row
+	driver string
+	// What was taken while the run was measured: by the cluster under load, by this process and its children, by the
+	// clusters that are not under load, and by the whole machine.
+	serverCPU, clientCPU, idleCPU, machineCPU time.Duration
+	// afterCPU is what the cluster took from the end of the run until it had come to rest.
+	afterCPU time.Duration
+}
+
+// strangers is the part of one core that no cluster and no client took. Some of it is the kernel's, for the network;
+// a part that differs much between runs means that something else was running.
+func (s sample) strangers() float64 {
+	return max(0, (s.machineCPU-s.serverCPU-s.clientCPU-s.idleCPU).Seconds()/s.elapsed.Seconds())
+}
+
+func (s sample) rate() float64 { return float64(s.ops) / s.elapsed.Seconds() }
+
+// perOp is in microseconds.
+func (s sample) perOp(d time.Duration) float64 {
+	return float64(d.Microseconds()) / float64(max(s.ops, 1))
+}
+
+// measure runs one window, and waits until the system has come to rest. With a rate the loop is an open one.
+func (b *bench) measure(ctx context.Context, round int, r row, name string, rate float64) (sample, error) {
+	s := sample{round: round, row: r, driver: name}
+	if r.name == "raft" {
+		err := b.measureCore(&s)
+		return s, cmp.Or(err, ctx.Err())
+	}
+	d, err := driverNamed(name, r.members, b.Options, b.dir)
+	if err != nil {
+		return s, err
+	}
+	c := b.clusters[systemOf(name)]
+	profiled := b.Profile != "" && c.name == "scribe"
+	if profiled {
+		c.signal(syscall.SIGUSR1)
+	}
+	var edges []usage
+	l := r.load(b.Options)
+	l.addrs, l.rate, l.seed = c.addrs, rate, uint64(round+1)
+	l.edge = func() { edges = append(edges, b.usage(c)) }
+	s.outcome, err = d.run(l)
+	if err == nil && profiled {
+		err = c.collectProfiles(filepath.Join(b.Profile, fmt.Sprintf("%s-round%d", r.id(), round+1)))
+	}
+	if err == nil {
+		err = c.rest(ctx)
+	}
+	for _, c := range b.clusters {
+		err = cmp.Or(c.alive(), err)
+	}
+	if err != nil {
+		return s, err
+	}
+	begin, end, rested := edges[0], edges[1], b.usage(c)
+	s.serverCPU, s.clientCPU = end.server-begin.server, end.client-begin.client
+	s.idleCPU, s.machineCPU = end.idle-begin.idle, end.machine-begin.machine
+	s.afterCPU = rested.server - end.server
+	return s, cmp.Or(begin.err, end.err, rested.err)
+}
+
+// usage is one reading of the CPU times that a sample has the differences of.
+type usage struct {
+	server, client, idle, machine time.Duration
+	err                           error
+}
+
+func (b *bench) usage(loaded *cluster) usage {
+	u := usage{client: ownTime()}
+	u.machine, u.err = machineTime()
+	for _, c := range b.clusters {
+		t, err := c.cpu()
+		u.err = cmp.Or(u.err, err)
+		if c == loaded {
+			u.server = t
+		} else {
+			u.idle += t
+		}
+	}
+	return u
+}
+
+// measureCore runs one window of three raft cores in this process, whose CPU time counts as the server's.
+func (b *bench) measureCore(s *sample) error {
+	found := cores.Scribe
+	if s.driver == "etcd" {
+		found = cores.Etcd
+	}
+	g, err := found(b.Batch, b.Value)
+	if err != nil {
+		return err
+	}
+	runtime.GC()
+	if _, err := g.Run(b.Warm); err != nil {
+		return err
+	}
+	began, begin := time.Now(), b.usage(nil)
+	s.ops, err = g.Run(b.Measured)
+	end := b.usage(nil)
+	s.elapsed, s.serverCPU, s.machineCPU = time.Since(began), end.client-begin.client, end.machine-begin.machine
+	return cmp.Or(err, begin.err, end.err)
+}
+
+// collectProfiles has the nodes end their CPU profiles, and moves these to files whose names begin with prefix.
+func (c *cluster) collectProfiles(prefix string) error {
+	c.signal(syscall.SIGUSR2)
+	deadline := time.Now().Add(5 * time.Second)
+	for i, p := range c.procs {
+		data, err := os.ReadFile(p.profile)
+		for ; err != nil; data, err = os.ReadFile(p.profile) {
+			if time.Now().After(deadline) {
+				return fmt.Errorf("-profile needs a scribe-node that was built with -tags profile: %w", err)
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+		if err := errors.Join(os.Remove(p.profile), os.MkdirAll(filepath.Dir(prefix), 0o755),
+			os.WriteFile(fmt.Sprintf("%s-node%d.pprof", prefix, i+1), data, 0o644)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	rowNames = "put, get, stale, stream, one-put, one-get, raft"
+	// goalRows are the rows that have goals. The stream is the last on its node, as it leaves millions of entries behind.
+	goalRows = "put@1,get@1,one-put@1,one-get@1,stream@1,put@3,get@3,stale@3,raft"
+)
+
+// row is a load on clusters of one size.
+type row struct {
+	name    string // out of rowNames
+	members int    // processes of each system; 0 for raft, which runs in this one
+	half    bool   // an open loop at half of the peak rate
+}
+
+// parseRows reads the flags -rows and -members. A row without a size of its own is measured at each of members.
+func parseRows(names, members string) ([]row, error) {
+	if names == "goals" {
+		names = goalRows
+	}
+	var rows []row
+	for size := range strings.SplitSeq(members, ",") {
+		for word := range strings.SplitSeq(names, ",") {
+			name, own, _ := strings.Cut(word, "@")
+			if !slices.Contains(strings.Split(rowNames, ", "), name) {
+				return nil, fmt.Errorf("no row %q: there are %s", name, rowNames)
+			}
+			n, err := strconv.Atoi(cmp.Or(own, size))
+			if err != nil || n < 1 {
+				return nil, fmt.Errorf("%q is not a number of members", cmp.Or(own, size))
+			}
+			if name == "raft" {
+				n = 0
+			}
+			if r := (row{name: name, members: n}); !slices.Contains(rows, r) {
+				rows = append(rows, r)
+			}
+		}
+	}
+	return rows, nil
+}
+
+func (r row) atHalf() row {
+	r.half = true
+	return r
+}
+
+// id names the row in reports and file names.
+func (r row) id() string {
+	switch {
+	case r.name == "raft":
+		return r.name
+	case r.half:
+		return fmt.Sprintf("%s@%d-half", r.name, r.members)
+	}
+	return fmt.Sprintf("%s@%d", r.name, r.members)
+}
+
+// title names the row in the documentation.
+func (r row) title() string {
+	title := map[string]string{"put": "PUT", "get": "GET", "stale": "stale GET", "stream": "stream",
+		"one-put": "PUT, one connection", "one-get": "GET, one connection", "raft": "raft core"}[r.name]
+	switch r.members {
+	case 0:
+		return title
+	case 1:
+		return title + ", 1 node"
+	}
+	return fmt.Sprintf("%s, %d nodes", title, r.members)
+}
+
+func (r row) load(o Options) load {
+	l := load{kind: put, conns: o.Conns, keys: o.Keys, value: o.Value, warm: o.Warm, measured: o.Measured,
+		stale: r.name == "stale", pipelined: r.name == "stream"}
+	if l.stale || strings.HasSuffix(r.name, "get") {
+		l.kind = get
+	}
+	if strings.HasPrefix(r.name, "one-") {
+		l.conns = 1
+	}
+	return l
+}
+
+// goal is the least ratio of Scribe's rate to a peer's that is aimed at; 0 for none.
+func (r row) goal(peer string) float64 {
+	return map[string]float64{
+		"put@1 etcd": 1.6, "put@1 redis": 0.7, "get@1 etcd": 1.5,
+		"one-put@1 redis": 1, "one-get@1 redis": 0.7, "stream@1 redis": 0.6,
+		"put@3 etcd": 2.3, "get@3 etcd": 1.4, "stale@3 etcd": 1.5, "raft etcd": 2,
+	}[r.id()+" "+peer]
+}
+
+// p99Goal is what Scribe's p99 is to stay below at half of its peak rate; 0 for none.
+func (r row) p99Goal() time.Duration {
+	return map[string]time.Duration{"put@1": 10, "get@1": 1, "put@3": 50, "get@3": 10}[r.id()] * time.Millisecond
+}

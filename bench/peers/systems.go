@@ -1,0 +1,107 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// start runs n members of a system, each with a data directory of its own. The caller stops the cluster, after an error too.
+func (b *bench) start(ctx context.Context, c *cluster, n int) error {
+	program, err := b.program(ctx, c.name)
+	if err != nil {
+		return err
+	}
+	ports, err := freePorts(2 * n)
+	if err != nil {
+		return err
+	}
+	parent, err := os.MkdirTemp(b.dir, c.name)
+	if err != nil {
+		return err
+	}
+	c.addrs = ports[:n]
+	var args []string
+	var ready string
+	for i, addr := range c.addrs {
+		dir := filepath.Join(parent, strconv.Itoa(i+1))
+		args, ready = b.arguments(c.name, i, addr, ports[n:], dir)
+		if err := c.start(dir, program, args...); err != nil {
+			return err
+		}
+	}
+	return c.awaitReady(ready)
+}
+
+// arguments returns the command line of member i, and the path at which it tells that it is ready.
+func (b *bench) arguments(system string, i int, addr string, peers []string, dir string) (args []string, ready string) {
+	founders := func(format string) string {
+		var all []string
+		for j, peer := range peers {
+			all = append(all, fmt.Sprintf(format, j+1, peer))
+		}
+		return strings.Join(all, ",")
+	}
+	switch system {
+	case "etcd":
+		return []string{"-name", fmt.Sprintf("m%d", i+1), "-client", "http://" + addr, "-peer", "http://" + peers[i],
+			"-initial-cluster", founders("m%d=http://%s"), "-data-dir", dir}, "/health"
+	case "redis":
+		host, port, _ := strings.Cut(addr, ":")
+		return []string{"--bind", host, "--port", port, "--dir", dir, "--appendonly", "yes", "--appendfsync", "always", "--save", ""}, ""
+	case "bare":
+		return []string{"-listen", addr, "-value", strconv.Itoa(b.Value)}, ""
+	}
+	args = []string{"--node-id", strconv.Itoa(i + 1), "--listen", addr, "--raft-listen", peers[i], "--log-level", "error", "--data-dir", dir}
+	if len(peers) > 1 {
+		args = append(args, "--initial-cluster", founders("%d=%s"))
+	}
+	return args, "/readyz"
+}
+
+// program returns the program of a system.
+func (b *bench) program(ctx context.Context, system string) (string, error) {
+	switch system {
+	case "etcd":
+		return build(ctx, b.EtcdMember, "bench/peers/etcd-member")
+	case "bare":
+		return build(ctx, b.Bare, "bench/bare")
+	case "redis":
+		program, err := exec.LookPath("redis-server")
+		if err != nil {
+			return "", fmt.Errorf("%w: install the Debian package redis-server", err)
+		}
+		return program, nil
+	case "before":
+		if b.Before == "" {
+			return "", errors.New("the driver before needs a scribe-node program: give -before")
+		}
+		return b.Before, nil
+	}
+	return build(ctx, b.ScribeNode, "cmd/scribe-node")
+}
+
+// build compiles a package of the source tree around the working directory, unless a program is given. The program stays in
+// .bin/peers, where the next run finds it up to date.
+func build(ctx context.Context, given, pkg string) (string, error) {
+	if given != "" {
+		return given, nil
+	}
+	root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/scribe-ledger/scribe").Output()
+	if err != nil {
+		return "", fmt.Errorf("build %s: go list: %w; run this in the source tree, or name the program", pkg, err)
+	}
+	dir := strings.TrimSpace(string(root))
+	program := filepath.Join(dir, ".bin", "peers", filepath.Base(pkg))
+	out, err := exec.CommandContext(ctx, "go", "build", "-C", filepath.Join(dir, pkg), "-mod=readonly", "-buildvcs=false",
+		"-tags", "profile", "-o", program).CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("build %s: %w: %s", pkg, err, out)
+	}
+	return program, nil
+}
