@@ -46,7 +46,7 @@ func (s *segments) writeMeta(ctx context.Context, name string, g manifest.Segmen
 		return nil, err
 	}
 	defer f.Close()
-	err = s.copyObject(ctx, g, g.Object.MetaOffset, (&appender{f: f}).Write)
+	err = s.copyObject(ctx, g, g.Object.MetaOffset, (&vfs.Appender{File: f}).Write)
 	if err == nil {
 		err = f.Sync()
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 const (
@@ -130,7 +131,7 @@ func (f *flusher) writeSegment(id string, s *sealed) (info sstable.Info, err err
 		defer drop()
 		opts.Scratch = scratch
 	}
-	w, err := sstable.NewWriter(&appender{f: file}, s.mem.First(), s.last, opts)
+	w, err := sstable.NewWriter(&vfs.Appender{File: file}, s.mem.First(), s.last, opts)
 	if err != nil {
 		return info, err
 	}

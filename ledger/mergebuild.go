@@ -180,14 +180,18 @@ func (c *compactor) writeMerge(temporary string, span manifest.Range, inputs []*
 		return info, err
 	}
 	defer drop()
-	out := &pacedWriter{ledger: c.l, to: appender{f: f}}
+	out := &pacedWriter{ledger: c.l, to: vfs.Appender{File: f}}
 	w, err := sstable.NewWriter(out, span.FirstSeq, span.LastSeq, sstable.WriterOptions{Compression: c.l.opts.Compression,
 		BlockBytes: c.l.opts.BlockBytes, BufferBytes: flushBufferBytes, Scratch: scratch})
 	if err != nil {
 		return info, err
 	}
-	m := newMerger(inputs)
-	for n := 0; m.next(); n++ {
+	tables := make([]*sstable.Table, len(inputs))
+	for i, t := range inputs {
+		tables[i] = t.Table
+	}
+	m := sstable.NewMerger(tables, c.l.dir.segmentFile)
+	for n := 0; m.Next(); n++ {
 		if n%mergeYield == 0 {
 			runtime.Gosched()
 		}
@@ -196,12 +200,12 @@ func (c *compactor) writeMerge(temporary string, span manifest.Range, inputs []*
 				return info, err
 			}
 		}
-		if err := w.AddFrom(m.source()); err != nil {
+		if err := w.AddFrom(m.Source()); err != nil {
 			return info, err
 		}
 	}
-	if m.err != nil {
-		return info, m.err
+	if err := m.Err(); err != nil {
+		return info, err
 	}
 	var read uint64
 	var nodes []merkle.Hash

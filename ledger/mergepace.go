@@ -2,6 +2,9 @@ package ledger
 
 import (
 	"time"
+
+	"github.com/scribe-ledger/scribe/ratelimit"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 const (
@@ -66,4 +69,34 @@ func (c *compactor) rate() float64 {
 		return 0
 	}
 	return float64(c.l.opts.CompactBytesPerSecond) * (1 + float64(len(c.l.peek().tables)/doubleRateEvery))
+}
+
+// pacedWriter writes the file of a merge at a bounded rate, and syncs it now and then.
+type pacedWriter struct {
+	ledger   *Ledger
+	to       vfs.Appender
+	limit    ratelimit.Limiter
+	unsynced int
+}
+
+// Write waits before it writes, so that the merge reads on in the time that its bytes are given. Time that it does not use is
+// lost: it never catches up with a burst.
+func (p *pacedWriter) Write(b []byte) (int, error) {
+	now := p.ledger.opts.Now()
+	p.limit.BytesPerSecond = p.ledger.compactor.rate()
+	if wait := p.limit.Wait(now); wait > time.Millisecond {
+		if err := p.ledger.pause(wait); err != nil {
+			return 0, err
+		}
+	}
+	p.limit.Take(now, int64(len(b)))
+	n, err := p.to.Write(b)
+	if err != nil {
+		return n, err
+	}
+	if p.unsynced += n; p.unsynced >= compactSyncBytes {
+		p.unsynced = 0
+		err = p.to.File.Sync()
+	}
+	return n, err
 }

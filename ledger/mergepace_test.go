@@ -44,7 +44,7 @@ func TestMergeRate(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer f.Close()
-		p := &pacedWriter{ledger: l, to: appender{f: f}}
+		p := &pacedWriter{ledger: l, to: vfs.Appender{File: f}}
 		if got, want := write(t, p, pieces), (pieces-1)*each; got < want || got > want+want/100 {
 			t.Errorf("%d bytes in %v, not %v", pieces*piece, got, want)
 		}

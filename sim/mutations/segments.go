@@ -134,7 +134,7 @@ func merges() []Mutation {
 `}},
 			Tests: []string{"./sim", "./ledger"}},
 		{Bug: 52, Name: "merge-skips", What: "a merge leaves out the first entry of the first key",
-			Edits: []Edit{{File: "ledger/merger.go", In: "func (m *merger) next(",
+			Edits: []Edit{{File: "sstable/merger.go", In: "func (m *Merger) Next(",
 				Old: "if m.begun && len(m.heap) > 0 {", New: "if len(m.heap) > 0 {"}},
 			Tests: []string{"./ledger"}},
 		{Bug: 52, Name: "merge-of-another", What: "a merge takes the segment behind its last one in, too",

@@ -1,34 +1,35 @@
-package ledger
+package sstable
 
 import (
 	"bytes"
 	"fmt"
 
-	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// merger walks the entries of several segments together in segment order: the ledger's own records by seq, then all others by
+// Merger walks the entries of several segments together in segment order: the ledger's own records by seq, then all others by
 // key, within a key the newest first. It takes over the leaf hashes, and checks each entry against its own: an entry that
 // went bad before its block got a checksum goes no further. It holds one block of each segment and no large values, and does
 // not use the block cache.
-type merger struct {
-	heap  []source // a binary heap; the first one's entry comes next
+type Merger struct {
+	heap  []mergeInput // a binary heap; the first one's entry comes next
+	file  func(id string) string
 	begun bool
 	err   error
 }
 
-// source is one of the segments that are merged.
-type source struct {
-	*sstable.ScanIter
-	of *table
+// mergeInput is one of the segments that are merged.
+type mergeInput struct {
+	*ScanIter
+	of *Table
 }
 
-func newMerger(inputs []*table) *merger {
-	m := &merger{}
+// NewMerger merges these segments. file names a segment's file by its id, for reports of damage.
+func NewMerger(inputs []*Table, file func(id string) string) *Merger {
+	m := &Merger{file: file}
 	for _, t := range inputs {
-		it := source{t.ByOrdinal(sstable.ScanOptions{Leaves: true, NoFill: true, Reuse: true, LeaveLarge: true}), t}
+		it := mergeInput{t.ByOrdinal(ScanOptions{Leaves: true, NoFill: true, Reuse: true, LeaveLarge: true}), t}
 		if m.advance(it) {
 			m.heap = append(m.heap, it)
 		}
@@ -39,8 +40,8 @@ func newMerger(inputs []*table) *merger {
 	return m
 }
 
-// next moves to the next entry; false at the end, or after an error.
-func (m *merger) next() bool {
+// Next moves to the next entry; false at the end, or after an error.
+func (m *Merger) Next() bool {
 	if m.begun && len(m.heap) > 0 {
 		if !m.advance(m.heap[0]) {
 			last := len(m.heap) - 1
@@ -53,10 +54,13 @@ func (m *merger) next() bool {
 	return m.err == nil && len(m.heap) > 0
 }
 
-// source is the iterator that stands on the next entry.
-func (m *merger) source() *sstable.ScanIter { return m.heap[0].ScanIter }
+// Err is why Next has stopped early; nil at the end.
+func (m *Merger) Err() error { return m.err }
 
-func (m *merger) advance(s source) bool {
+// Source is the iterator that stands on the next entry.
+func (m *Merger) Source() *ScanIter { return m.heap[0].ScanIter }
+
+func (m *Merger) advance(s mergeInput) bool {
 	var err error
 	if s.Next() {
 		e := s.Entry()
@@ -64,7 +68,7 @@ func (m *merger) advance(s source) bool {
 		if e.LeafHash() == e.Leaf {
 			return true
 		}
-		err = &vfs.CorruptError{File: s.of.owner.dir.segmentFile(s.of.Info().ID), Reason: fmt.Sprintf(
+		err = &vfs.CorruptError{File: m.file(s.of.Info().ID), Reason: fmt.Sprintf(
 			"entry %d does not give the leaf hash that the segment holds; restore the segment from a peer or a backup", e.Seq)}
 	} else {
 		err = s.Err()
@@ -76,11 +80,11 @@ func (m *merger) advance(s source) bool {
 }
 
 // siftDown moves the i-th iterator down to its place.
-func (m *merger) siftDown(i int) {
+func (m *Merger) siftDown(i int) {
 	for {
 		least := i
 		for c := 2*i + 1; c <= 2*i+2 && c < len(m.heap); c++ {
-			if segmentOrder(m.heap[c].Entry(), m.heap[least].Entry()) {
+			if comesBefore(m.heap[c].Entry(), m.heap[least].Entry()) {
 				least = c
 			}
 		}
@@ -92,8 +96,8 @@ func (m *merger) siftDown(i int) {
 	}
 }
 
-// segmentOrder says whether a comes before b in a segment.
-func segmentOrder(a, b *Entry) bool {
+// comesBefore says whether a comes before b in a segment.
+func comesBefore(a, b *Entry) bool {
 	if a.Op == tlog.OpSegment || b.Op == tlog.OpSegment {
 		return a.Op == tlog.OpSegment && (b.Op != tlog.OpSegment || a.Seq < b.Seq)
 	}
