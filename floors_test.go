@@ -19,6 +19,7 @@ var floors = map[string]struct {
 	may   []string
 }{
 	"buildinfo": {0, nil},
+	"clock":     {0, nil},
 	"dataset":   {0, nil},
 	"merkle":    {0, nil},
 	"metricset": {0, nil},
@@ -61,7 +62,7 @@ var floors = map[string]struct {
 	"watch":     {5, []string{"ledger"}},
 	"signer":    {5, []string{"command", "ledger", "member", "merkle", "metricset", "raft", "sign", "tlog", "wire"}},
 	"recovery":  {6, []string{"command", "founding", "identity", "ledger", "manifest", "merkle", "raft", "segfile", "vfs", "wal"}},
-	"node":      {6, []string{"access", "sign", "signer", "identity", "tier", "command", "catchup", "raft", "wal", "founding", "ledger", "archive", "tlog", "merkle", "vfs", "metricset", "wire", "member"}},
+	"node":      {6, []string{"clock", "access", "sign", "signer", "identity", "tier", "command", "catchup", "raft", "wal", "founding", "ledger", "archive", "tlog", "merkle", "vfs", "metricset", "wire", "member"}},
 
 	"httpapi":            {7, []string{"payload", "quota", "access", "filter", "watch", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs"}},
 	"backup":             {7, []string{"archive", "identity", "ledger", "manifest", "merkle", "node", "objstore", "segfile", "tier", "tlog", "vfs"}},

@@ -76,6 +76,7 @@ func (a *applier) restart(state *manifest.State, active *memtable.Table, window 
 	a.active, a.window = active, window
 	a.next, a.sealedThrough = state.TreeSize, state.TreeSize
 	a.lastTime, a.members = state.LastTime, state.Members
+	a.l.lastTime.Store(a.lastTime)
 }
 
 func (a *applier) applyBatch(commands []Committed, results []Result) ([]Result, error) {
@@ -126,6 +127,7 @@ func (a *applier) publish() error {
 		*r.leaf = a.active.Leaf(r.seq)
 	}
 	a.receipts = a.receipts[:0]
+	a.l.lastTime.Store(a.lastTime)
 	a.l.published.Store(a.next)
 	return a.takeRoots()
 }

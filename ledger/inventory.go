@@ -40,7 +40,7 @@ func (l *Ledger) Manifest() ManifestInfo {
 	}
 	if signing := l.signing.Load(); signing != nil {
 		out.Settings["origin"] = signing.Origin
-		out.Settings["verifier_key"] = strings.Join(signing.Verifiers(l.opts.Now().UnixMicro()), "\n")
+		out.Settings["verifier_key"] = strings.Join(signing.Verifiers(l.opts.TimeOfDay().UnixMicro()), "\n")
 	}
 	p := l.partition.Load()
 	for _, s := range v.state.Segments {

@@ -27,6 +27,7 @@ type Ledger struct {
 	signing   atomic.Pointer[sign.State]          // what is known of the ledger's signatures; the applier replaces it
 	applied   atomic.Uint64                       // raft index of the last applied command
 	published atomic.Uint64                       // size of the ledger, as readers see it
+	lastTime  atomic.Int64                        // of the newest entry, microseconds
 	stuck     atomic.Pointer[stuckApply]
 
 	applier   applier

@@ -72,6 +72,11 @@ type Options struct {
 	windowSize int
 	linkRun    int // memtable.Options.LinkRun
 
+	// TimeOfDay is the time by which signing keys end. Default Now.
+	TimeOfDay func() time.Time
+	// Overdue is how long ago the entry with this seq and time reached an age; negative while it has not. Default: by its time.
+	Overdue func(now time.Time, seq uint64, micros int64, age time.Duration) time.Duration
+
 	Now        func() time.Time                     // default time.Now
 	After      func(time.Duration) <-chan time.Time // default time.After
 	Logger     *slog.Logger                         // default discards
@@ -114,6 +119,14 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.TimeOfDay == nil {
+		o.TimeOfDay = o.Now
+	}
+	if o.Overdue == nil {
+		o.Overdue = func(now time.Time, _ uint64, micros int64, age time.Duration) time.Duration {
+			return now.Sub(time.UnixMicro(micros).Add(age))
+		}
 	}
 	if o.After == nil {
 		o.After = time.After

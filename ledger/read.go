@@ -3,6 +3,7 @@ package ledger
 import (
 	"bytes"
 	"sort"
+	"time"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -98,6 +99,9 @@ func (l *Ledger) Exists(key []byte) (bool, error) {
 	l.damage.report(err)
 	return e != nil, err
 }
+
+// Time is the time of the newest entry, and the least that the next one gets.
+func (l *Ledger) Time() time.Time { return time.UnixMicro(l.lastTime.Load()) }
 
 // SeqAtTime returns how many entries have a time at or before t, in microseconds since the epoch. Times never decrease
 // along seq, so these are the entries with a seq below the answer.

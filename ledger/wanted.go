@@ -44,8 +44,8 @@ func (l *Ledger) Wanted(now time.Time) []Want {
 // ledger's own records is never too old; otherwise an idle ledger would seal for ever.
 func (l *Ledger) WantedSeals(now time.Time) []Want {
 	active := l.peek().active
-	oldest, clients := active.Oldest()
-	old := l.opts.SealAge > 0 && clients && now.UnixMicro()-oldest >= l.opts.SealAge.Microseconds()
+	seq, micros, clients := active.Oldest()
+	old := l.opts.SealAge > 0 && clients && l.opts.Overdue(now, seq, micros, l.opts.SealAge) >= 0
 	if active.Bytes() < l.opts.SealBytes && !old {
 		return nil
 	}

@@ -31,6 +31,7 @@ type Table struct {
 	published atomic.Uint32 // versions that readers may look at
 	bytes     atomic.Int64  // keys, values and overhead
 	client    atomic.Int64  // puts and deletes
+	oldestSeq atomic.Uint64 // seq of the oldest put or delete
 	oldest    atomic.Int64  // time of the oldest put or delete, microseconds
 
 	records []uint32   // numbers of the ledger's own entries; the writer's, and free to read once no more come
@@ -77,12 +78,12 @@ func (t *Table) Keys() int { return t.index.keys }
 // Bytes is about how much memory the entries take. The entries' segment takes no more than that.
 func (t *Table) Bytes() int64 { return t.bytes.Load() }
 
-// Oldest is the time of the oldest put or delete, in microseconds since the epoch; false when there is none.
-func (t *Table) Oldest() (micros int64, ok bool) {
+// Oldest is the seq of the oldest put or delete, and its time in microseconds since the epoch; false when there is none.
+func (t *Table) Oldest() (seq uint64, micros int64, ok bool) {
 	if t.client.Load() == 0 { // it is counted after oldest is set
-		return 0, false
+		return 0, 0, false
 	}
-	return t.oldest.Load(), true
+	return t.oldestSeq.Load(), t.oldest.Load(), true
 }
 
 // Add appends an entry; its seq must be the one behind the last entry's. The table keeps value itself where retain is set, which
@@ -124,6 +125,7 @@ func (t *Table) addToKey(r *tlog.Record, number uint32, v *version) (size int64)
 		t.index.add(hash, k)
 	}
 	if t.client.Load() == 0 {
+		t.oldestSeq.Store(r.Seq)
 		t.oldest.Store(r.Time)
 	}
 	t.client.Add(1)

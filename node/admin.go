@@ -43,7 +43,7 @@ func (n *Node) Transfer(ctx context.Context, id uint64) error {
 // change hands a change to the raft loop and waits for its outcome.
 func (n *Node) change(ctx context.Context, c *change) error {
 	if at, ok := ctx.Deadline(); ok {
-		c.deadline = at.UnixNano()
+		c.deadline = n.deadlineOf(at)
 	}
 	if n.Err() == nil {
 		n.awaitReady(ctx)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -268,7 +269,9 @@ func (n *Node) retry(p *proposal) {
 		p.resolve(outcome{err: errElsewhere})
 	case p.chained:
 		p.resolve(brokenChain())
-	case p.expired(n.opts.Now().UnixNano()): // and was told so
+	case p.expired(n.now()): // no tick will find it any more
+		p.resolve(outcome{err: &member.Unavailable{Reason: member.NoLeader,
+			Detail: "the leader changed, and no time was left to try again; the write was not applied"}})
 	default:
 		p.data = raft.AppendData(make([]byte, 0, len(p.data)), p.data) // the log owns what was proposed
 		if refusal := n.count(p); refusal != nil {

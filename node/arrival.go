@@ -51,7 +51,7 @@ func (n *Node) answerArrivals() {
 }
 
 // expireArrivals answers the writes that do not arrive. Without a leader it is not known whether anybody still has them.
-func (n *Node) expireArrivals(now int64) {
+func (n *Node) expireArrivals(now instant) {
 	led := n.core.SoftState().Leader != 0
 	for i := range n.forwards.arrivals {
 		a := &n.forwards.arrivals[i]

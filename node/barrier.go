@@ -14,7 +14,7 @@ import (
 // barrier is one linearizable read that waits for its index.
 type barrier struct {
 	done     chan error // capacity 1
-	deadline int64      // when the raft loop gives up for the caller, in Unix nanoseconds; 0 never
+	deadline instant    // when the raft loop gives up for the caller; 0 never
 	since    uint64     // the tick in which the raft loop took it
 }
 
@@ -47,7 +47,7 @@ func (n *Node) Barrier(ctx context.Context) error {
 	}
 	r := newBarrier()
 	if at, ok := ctx.Deadline(); ok {
-		r.deadline = at.UnixNano()
+		r.deadline = n.deadlineOf(at)
 	}
 	if err := n.beginRead(r); err != nil {
 		return err
@@ -131,7 +131,7 @@ func (n *Node) answer(group []*barrier, err error) {
 }
 
 // expireReads answers the reads whose deadline has passed, and those that have waited for a leader long enough.
-func (n *Node) expireReads(now int64) {
+func (n *Node) expireReads(now instant) {
 	expired := func(r *barrier) bool {
 		if r.deadline == 0 || now <= r.deadline {
 			return false

@@ -36,8 +36,8 @@ type change struct {
 	raftAddr string
 	httpAddr string
 	learner  bool
-	keyed    bool  // the node that was asked knew that the ledger is protected, and so has seen a key
-	deadline int64 // Unix nanoseconds; 0 until the raft loop has set one
+	keyed    bool    // the node that was asked knew that the ledger is protected, and so has seen a key
+	deadline instant // 0 until the raft loop has set one
 
 	done    chan error      // capacity 1; nil when another node waits
 	members raft.Membership // the outcome of a join, before done
@@ -98,7 +98,7 @@ func (n *Node) addChange(c *change) {
 		return
 	}
 	if c.deadline == 0 {
-		c.deadline = n.opts.Now().Add(maxChangeWait).UnixNano()
+		c.deadline = n.now() + instant(maxChangeWait)
 	}
 	c.since = n.ticks
 	n.changes.waiting = append(n.changes.waiting, c)
@@ -170,7 +170,7 @@ func (n *Node) answerChange(c *change, err error) {
 
 // tickChanges gives up on changes whose deadline has passed, and earlier on those for which there is no leader.
 func (n *Node) tickChanges() {
-	now := n.opts.Now().UnixNano()
+	now := n.now()
 	n.changes.waiting = slices.DeleteFunc(n.changes.waiting, func(c *change) bool {
 		noLeader := !c.tried && n.leaderless(c.since)
 		if now <= c.deadline && !noLeader {
@@ -192,7 +192,7 @@ func (n *Node) changeMembers() error {
 		return nil
 	}
 	st := n.core.Status()
-	now := n.opts.Now().UnixNano()
+	now := n.now()
 	var failure error
 	n.changes.waiting = slices.DeleteFunc(n.changes.waiting, func(c *change) bool {
 		if failure != nil {

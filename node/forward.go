@@ -71,13 +71,13 @@ func (n *Node) forwardParked(to raft.SoftState) {
 }
 
 func (n *Node) forward(to raft.SoftState, batch []*proposal) bool {
-	now := n.opts.Now().UnixNano()
+	now := n.now()
 	f := forward{term: to.Term, life: n.forwards.life, id: n.forwards.last + 1}
 	for _, p := range batch {
 		if p.deadline == 0 {
-			p.deadline = now + int64(maxForwardWait)
+			p.deadline = now + instant(maxForwardWait)
 		}
-		left := (p.deadline - now + int64(time.Millisecond) - 1) / int64(time.Millisecond)
+		left := (p.deadline - now + instant(time.Millisecond) - 1) / instant(time.Millisecond)
 		f.commands = append(f.commands, forwardedCommand{uint32(min(max(left, 1), math.MaxUint32)), p.data})
 	}
 	large := f.size() >= raft.LargeBytes
@@ -161,7 +161,7 @@ func (f *forwards) broken(peers []uint64) {
 
 // expireForwards gives up on forwarded writes whose callers wait no more, and on those that went to a leader which is
 // none any more, or over a connection that broke, and that would have been answered by now.
-func (n *Node) expireForwards(now int64) {
+func (n *Node) expireForwards(now instant) {
 	known := n.core.SoftState()
 	for _, s := range n.forwards.sent {
 		replaced := n.removed.Load() || known.Leader != 0 && (s.to.Leader != known.Leader || s.to.Term != known.Term)
@@ -201,7 +201,7 @@ func (n *Node) takeForward(from uint64, payload []byte) error {
 		n.metrics.droppedForwards.Inc()
 		return nil
 	}
-	now := n.opts.Now().UnixNano()
+	now := n.now()
 	proposals, remotes := make([]proposal, len(f.commands)), make([]remote, len(f.commands))
 	var refusal *member.Unavailable // holds for the rest of the batch, which may be a chain
 	for i, c := range f.commands {
@@ -209,7 +209,7 @@ func (n *Node) takeForward(from uint64, payload []byte) error {
 		remotes[i] = remote{answers: &n.answers, to: from, life: f.life, id: f.id, ordinal: uint32(i)}
 		p.data, p.since, p.remote = c.data, n.ticks, &remotes[i]
 		if c.remaining != 0 {
-			p.deadline = now + int64(c.remaining)*int64(time.Millisecond)
+			p.deadline = now + instant(c.remaining)*instant(time.Millisecond)
 		}
 		if err := command.CheckForwarded(c.data); err != nil {
 			p.resolve(outcome{err: &member.Unavailable{Reason: member.NotReady, Detail: "the leader does not know the command: " + err.Error()}})

@@ -83,7 +83,7 @@ func (n *Node) BeginKeys(principal string, deadline time.Time, change func(*acce
 	var err error
 	if out.p, err = n.prepareKeys(principal, change); err == nil {
 		if !deadline.IsZero() {
-			out.p.deadline = deadline.UnixNano()
+			out.p.deadline = n.deadlineOf(deadline)
 		}
 		err = n.begin(out.p)
 	}

@@ -41,7 +41,7 @@ func (n *Node) ReplaceKey(ctx context.Context, principal string, r member.KeyRep
 		case result.Err != nil:
 			return out, result.Err
 		}
-		out = member.ReplacedKey{Key: key.Verifier(), Seq: result.Receipt.FirstSeq, PreviousUntil: n.opts.Now()}
+		out = member.ReplacedKey{Key: key.Verifier(), Seq: result.Receipt.FirstSeq, PreviousUntil: n.timeOfDay()}
 		for _, k := range c.Keys[1:] {
 			if until := time.UnixMicro(k.Until); until.After(out.PreviousUntil) {
 				out.PreviousUntil = until

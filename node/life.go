@@ -6,6 +6,7 @@ import (
 	"path"
 	"time"
 
+	"github.com/scribe-ledger/scribe/clock"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
@@ -21,6 +22,8 @@ func Open(opts Options) (_ *Node, err error) {
 	n := &Node{opts: opts, upkeep: make(chan struct{}, 1), sealing: make(chan struct{}, 1), compacting: make(chan struct{}, 1)}
 	n.wake, n.underWay = make(chan struct{}, 1), make(map[ledger.WantKey]any)
 	n.ready, n.stop, n.failed, n.ended = make(chan struct{}), make(chan struct{}), make(chan struct{}), make(chan struct{})
+	n.time.opened = opts.Now()
+	n.time.verdict.Store(&clock.Verdict{})
 	n.draw = source(&opts)
 	n.status.Store(&raft.Status{ID: opts.NodeID})
 	n.network.Store(&opts.Network)

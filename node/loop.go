@@ -70,6 +70,7 @@ func (n *Node) Tick() error {
 		return nil
 	}
 	n.ticks++
+	now := n.tickTime()
 	if err := n.core.Tick(); err != nil {
 		n.fail(err)
 		return err
@@ -80,6 +81,8 @@ func (n *Node) Tick() error {
 	n.tickKeys(n.core.SoftState())
 	n.publishStatus()
 	n.introduce()
+	n.surveyClocks()
+	n.logClocks(now)
 	n.tellOutlook()
 	n.tellPutBack()
 	n.tellPublished()
@@ -94,7 +97,6 @@ func (n *Node) Tick() error {
 	n.roots.due.Store(true)
 	wake(n.upkeep)
 	wake(n.writer.poke) // which notes how far the log is committed
-	now := n.opts.Now().UnixNano()
 	n.waiters.expire(now)
 	n.expireForwards(now)
 	n.expireArrivals(now)

@@ -36,7 +36,7 @@ func (n *Node) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
 	var err error
 	if out.p, err = n.prepareWrite(context.Background(), cmd); err == nil {
 		if !deadline.IsZero() {
-			out.p.deadline = deadline.UnixNano()
+			out.p.deadline = n.deadlineOf(deadline)
 		}
 		err = n.begin(out.p)
 	}
@@ -52,7 +52,7 @@ func (n *Node) BeginBarrier(deadline time.Time) *Pending {
 	}
 	out.r = newBarrier()
 	if !deadline.IsZero() {
-		out.r.deadline = deadline.UnixNano()
+		out.r.deadline = n.deadlineOf(deadline)
 	}
 	out.err = n.beginRead(out.r)
 	out.done = out.err != nil
@@ -115,7 +115,7 @@ func (n *Node) BeginTransfer(id uint64, deadline time.Time) *PendingChange {
 
 func (n *Node) pendingChange(c *change, deadline time.Time) *PendingChange {
 	if !deadline.IsZero() {
-		c.deadline = deadline.UnixNano()
+		c.deadline = n.deadlineOf(deadline)
 	}
 	err := n.beginChange(c)
 	return &PendingChange{c: c, done: err != nil, err: err}

@@ -68,6 +68,12 @@ func newMetrics(n *Node) *metrics {
 		func() float64 { return float64(n.space.free.Load()) })
 	gauge("scribe_node_disk_reserve_bytes", "Bytes that must be free for clients' writes to be taken.",
 		func() float64 { return float64(n.space.reserve.Load()) })
+	gauge("scribe_clock_offset_seconds", "How far this node's clock is ahead of the cluster's time; 0 while they agree.",
+		func() float64 { return n.Clock().Offset().Seconds() })
+	gauge("scribe_clock_ledger_ahead_seconds", "How far the time of the newest entry is ahead of the cluster's time.",
+		func() float64 { return n.Clock().LedgerAhead().Seconds() })
+	gauge("scribe_clock_compared_members", "Other voters whose clocks this node compares its own with.",
+		func() float64 { return float64(n.Clock().Others) })
 	m.set.MustRegister(n.opts.Registerer)
 	return m
 }

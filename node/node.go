@@ -54,6 +54,7 @@ type Node struct {
 	// undecided are the writes that the log had when the node was opened, and that are not known to be committed.
 	undecided  undecided
 	keyring    keyring
+	time       timekeeper
 	sealing    chan struct{} // capacity 1: one explicit seal at a time
 	sealedAt   time.Time     // the last one for the sake of proofs; guarded by sealing
 	compacting chan struct{} // capacity 1: one explicit compaction at a time

@@ -46,6 +46,7 @@ func (n *Node) open() error {
 	lo := opts.Ledger
 	lo.FS, lo.Dir, lo.ClusterID, lo.Origin = opts.FS, opts.Dir, id.LedgerID(), id.Origin
 	lo.Now, lo.Logger, lo.Registerer = opts.Now, opts.Logger, opts.Registerer
+	lo.TimeOfDay, lo.Overdue = n.timeOfDay, n.overdue
 	lo.Superseded = n.applier.superseded
 	n.openTier()
 	lo.Notify, lo.Damaged, lo.ObjectDamaged, lo.Manual = n.ledgerChanged, n.segmentDamaged, n.scrubber.ObjectDamaged, opts.Manual
@@ -114,6 +115,7 @@ func (n *Node) openCore() error {
 	}
 	n.forwards.life = n.draw.Uint64() &^ largeLife
 	n.applier.applied.Store(index)
+	n.inheritAges()
 	n.keyring.fresh.Store(len(n.identity.Founding) == 0 && n.log.LastIndex() == 0)
 	n.undecided.through.Store(n.log.LastIndex())
 	n.publishStatus()

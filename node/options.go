@@ -93,7 +93,11 @@ type Options struct {
 	// until it hears of one, since a key may have been revoked. Default 30 s. It means nothing in an open ledger.
 	OfflineGrace time.Duration
 
-	Now        func() time.Time      // default time.Now
+	// Now measures durations, and callers' deadlines are by it. Default time.Now, whose monotonic part does that.
+	Now func() time.Time
+	// Wall is the time of day by this machine, which may leap. Default: what Now returns.
+	Wall func() time.Time
+
 	Logger     *slog.Logger          // default discards
 	Registerer prometheus.Registerer // default none
 }

@@ -92,7 +92,7 @@ func (n *Node) refuseWrites(refusal *member.Unavailable) (some bool) {
 }
 
 // expireParked answers the parked writes whose deadline has passed, and those that have waited for a leader long enough.
-func (n *Node) expireParked(now int64) {
+func (n *Node) expireParked(now instant) {
 	n.filterParked(func(p *proposal) bool {
 		var refusal *member.Unavailable
 		switch {

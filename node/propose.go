@@ -110,7 +110,10 @@ func (n *Node) propose(batch []*proposal) error {
 	if len(batch) == 0 {
 		return nil
 	}
-	now := max(0, n.opts.Now().UnixMicro()) // no replica applies a time before the epoch
+	now, ok := n.entryTime()
+	if !ok {
+		return raft.ErrOverloaded // the batch waits, as it does for room
+	}
 	commands := make([][]byte, len(batch))
 	size := 0
 	for i, p := range batch {

@@ -28,6 +28,7 @@ func (n *Node) seekReady() {
 // setReady notes that the node has caught up for the first time.
 func (n *Node) setReady() {
 	if !n.caughtUp.Swap(true) {
+		n.inheritAges()
 		close(n.ready)
 	}
 }

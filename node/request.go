@@ -30,6 +30,7 @@ const (
 	requestPutBack   requestKind = 13 // that it has lost entries, from the leader (putback.go)
 	firstSigning                 = requestKind(signer.KindAsk)
 	lastSigning                  = requestKind(signer.KindDemand)
+	requestClock     requestKind = 20 // what a member's wall clock shows (clocksurvey.go)
 )
 
 var errRequest = errors.New("node: malformed request")

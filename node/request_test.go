@@ -83,6 +83,10 @@ func reencode(b []byte) []byte {
 		if c, err := parseChanged(b); err == nil {
 			return c.encode()
 		}
+	case requestClock:
+		if m, err := parseClockMessage(b); err == nil {
+			return m.encode()
+		}
 	case requestOutlook:
 		if o, err := parseOutlook(b); err == nil {
 			return o.encode(levelKeys)

@@ -23,6 +23,7 @@ func (n *Node) openSigner() {
 	n.signer = signer.New(&signer.Host{
 		NodeID: o.NodeID, ClusterID: n.ClusterID(), LedgerID: n.LedgerID(),
 		Now: o.Now, Logger: o.Logger, Registerer: o.Registerer, Manual: o.Manual, Heartbeat: o.Heartbeat,
+		TimeOfDay:   n.timeOfDay,
 		Random:      privateRandom(o),
 		Ledger:      func() *ledger.Ledger { return n.ledger },
 		Status:      n.status.Load,
@@ -130,7 +131,7 @@ const maxSigned = 8
 func (n *Node) proposeSigned(data []byte) error {
 	if n.status.Load().Role != raft.Leader {
 		p := newProposal(data)
-		p.deadline = n.opts.Now().Add(time.Duration(2*n.opts.ElectionTicks) * n.opts.Heartbeat).UnixNano()
+		p.deadline = n.now() + instant(time.Duration(2*n.opts.ElectionTicks)*n.opts.Heartbeat)
 		return n.begin(p)
 	}
 	n.signed.mu.Lock()

@@ -23,6 +23,8 @@ func (n *Node) openTier() {
 		AnswerTimeout:  time.Duration(2*o.ElectionTicks) * o.Heartbeat,
 		LeaderPatience: time.Duration(noLeaderTimeouts*2*o.ElectionTicks) * o.Heartbeat,
 		Ledger:         func() *ledger.Ledger { return n.ledger },
+		TimeOfDay:      n.timeOfDay,
+		Overdue:        n.overdue,
 		Rebuilding:     n.restoring.Load,
 		Status:         n.status.Load,
 		AppliedIndex:   n.applier.applied.Load,

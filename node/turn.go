@@ -36,6 +36,7 @@ func (n *Node) turn() (worked bool, err error) {
 	for _, peer := range n.mail.moving {
 		n.core.Heard(peer)
 	}
+	n.noteAges()
 	n.answerArrivals()
 	n.forwards.broken(n.mail.broken)
 	n.park(n.mail.proposals)
@@ -242,6 +243,8 @@ func (n *Node) takeRequest(from uint64, payload []byte) error {
 		return n.tier.ReceiveAnswer(payload)
 	case requestPublished:
 		return n.takePublished(from, payload)
+	case requestClock:
+		return n.takeClock(from, payload)
 	case requestPutBack:
 		return n.takePutBack(from, payload)
 	}

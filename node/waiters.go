@@ -85,7 +85,7 @@ func (w *waiters) skip(index uint64) (unknown []*proposal) {
 
 // expire answers those whose deadline has passed. What becomes of their entries they will not learn. Other nodes look
 // after the deadlines of theirs.
-func (w *waiters) expire(now int64) {
+func (w *waiters) expire(now instant) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, list := range [][]waiter{w.queue, w.displaced} {

@@ -27,8 +27,8 @@ type proposal struct {
 	since  uint64 // the tick in which the raft loop took it
 	// chained says that it is one of a chain (chain.go), and follows that it is not the first.
 	chained, follows bool
-	// deadline is when the raft loop gives up for the caller, in Unix nanoseconds; 0 never.
-	deadline int64
+	// deadline is when the raft loop gives up for the caller; 0 never.
+	deadline instant
 	resolved atomic.Bool  // whoever sets it may send to done, once
 	done     chan outcome // capacity 1; nil when nobody waits
 }
@@ -50,7 +50,7 @@ func (p *proposal) resolve(o outcome) {
 	}
 }
 
-func (p *proposal) expired(now int64) bool { return p.deadline != 0 && now > p.deadline }
+func (p *proposal) expired(now instant) bool { return p.deadline != 0 && now > p.deadline }
 
 // Write proposes cmd and returns once it is durable on a quorum and applied. The context's deadline is kept to within a
 // tick, by the raft loop, without a timer for each write: a context that has a deadline and is never done is best.
@@ -121,7 +121,7 @@ func (n *Node) pace(ctx context.Context, proposals ...*proposal) {
 	size := 0
 	for _, p := range proposals {
 		if size += len(p.data); limited {
-			p.deadline = at.UnixNano()
+			p.deadline = n.deadlineOf(at)
 		}
 	}
 	n.slowDown(ctx, size)

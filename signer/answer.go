@@ -40,7 +40,7 @@ func (d *Daemon) flags(state *sign.State, now time.Time) (f flags, err error) {
 		}
 		return f, err
 	}
-	own, all := d.signers(state, now)
+	own, all := d.signers(state)
 	if len(own) > 0 {
 		f |= hasKey
 	}
@@ -55,7 +55,7 @@ func (d *Daemon) flags(state *sign.State, now time.Time) (f flags, err error) {
 func (d *Daemon) signFor(m *mail, now time.Time) {
 	l, st := d.host.Ledger(), d.host.Status()
 	state := l.Signing()
-	own, _ := d.signers(state, now)
+	own, _ := d.signers(state)
 	if len(own) == 0 || state.Inherited(d.host.ClusterID) {
 		return
 	}

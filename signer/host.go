@@ -18,7 +18,8 @@ type Host struct {
 	NodeID              uint64
 	ClusterID, LedgerID string
 
-	Now        func() time.Time
+	Now        func() time.Time // measures durations
+	TimeOfDay  func() time.Time // the cluster's time, by which keys end
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
 	// Manual says that the owner calls the steps, and that its clock stands still during a step.

@@ -79,6 +79,6 @@ func (d *Daemon) handle(m *mail, now time.Time) {
 	case KindDemand:
 		d.waiting.demand(m.size, now.Add(d.opts.Patience))
 	case KindSecret:
-		d.takeKey(m.from, m.key, now)
+		d.takeKey(m.from, m.key)
 	}
 }

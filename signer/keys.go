@@ -7,9 +7,14 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
+// verifiers returns the public keys that sign for the ledger now.
+func (d *Daemon) verifiers(state *sign.State) []string {
+	return state.Verifiers(d.host.TimeOfDay().UnixMicro())
+}
+
 // signers returns the private keys of this node that sign for the ledger now, and whether these are all that do.
-func (d *Daemon) signers(state *sign.State, now time.Time) (own []*sign.Key, all bool) {
-	verifiers := state.Verifiers(now.UnixMicro())
+func (d *Daemon) signers(state *sign.State) (own []*sign.Key, all bool) {
+	verifiers := d.verifiers(state)
 	for _, v := range verifiers {
 		if k := d.private(v); k != nil {
 			own = append(own, k)
@@ -68,9 +73,9 @@ func (d *Daemon) giveKeys(to uint64, keys []*sign.Key, now time.Time) {
 }
 
 // takeKey keeps a key that another member gives, if it is one of the ledger's.
-func (d *Daemon) takeKey(from uint64, k *sign.Key, now time.Time) {
+func (d *Daemon) takeKey(from uint64, k *sign.Key) {
 	state := d.host.Ledger().Signing()
-	if d.opts.Store == nil || !slices.Contains(state.Verifiers(now.UnixMicro()), k.Verifier()) {
+	if d.opts.Store == nil || !slices.Contains(d.verifiers(state), k.Verifier()) {
 		return // it may come again once this node knows of it
 	}
 	if err := d.addKey(k); err != nil {

@@ -56,7 +56,7 @@ func (d *Daemon) goesOn(state *sign.State, origin string) (*sign.Key, error) {
 func (d *Daemon) signerOfLast(state *sign.State, origin string, now time.Time) (*sign.Key, sign.Signed) {
 	keys := *d.keys.Load()
 	if state != nil {
-		keys, _ = d.signers(state, now)
+		keys, _ = d.signers(state)
 	}
 	for _, key := range keys {
 		if c, err := sign.Open(d.opts.LastCheckpoint, key.Verifier()); err == nil && c.Origin == origin {

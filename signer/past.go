@@ -76,7 +76,6 @@ func (d *Daemon) at(ctx context.Context, size uint64) (string, error) {
 	if err != nil || signed.Size == size {
 		return signed.Note, err
 	}
-	now := d.host.Now()
 	state := d.host.Ledger().Signing()
 	if state.Inherited(d.host.ClusterID) {
 		return "", fmt.Errorf("%w: the ledger was restored or recovered, and goes on under a new key soon", sign.ErrNoSigner)
@@ -85,7 +84,7 @@ func (d *Daemon) at(ctx context.Context, size uint64) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if own, _ := d.signers(state, now); len(own) > 0 {
+	if own, _ := d.signers(state); len(own) > 0 {
 		d.metrics.signatures.Inc()
 		return sign.Checkpoint(&c, own...)
 	}

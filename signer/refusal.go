@@ -99,7 +99,7 @@ func (d *Daemon) look(state *sign.State, size uint64, now time.Time) {
 	if state.Changes != w.changes {
 		w.changes = state.Changes
 		d.host.Logger.Info("the ledger's checkpoints are signed; clients verify them with these keys", "origin", state.Origin,
-			"keys", state.Verifiers(now.UnixMicro()))
+			"keys", d.verifiers(state))
 	}
 	if state.Newest.Size != w.newest {
 		w.newest = state.Newest.Size
@@ -126,17 +126,17 @@ func (d *Daemon) look(state *sign.State, size uint64, now time.Time) {
 	case now.Sub(w.since) > overdue:
 		d.fail(reasonLate, "the newest entries wait for a signature; the leader may know why", w.since)
 	}
-	d.lookAtKeys(state, now)
+	d.lookAtKeys(state)
 }
 
 // lookAtKeys says so when this node was given a key that is none of the ledger's.
-func (d *Daemon) lookAtKeys(state *sign.State, now time.Time) {
+func (d *Daemon) lookAtKeys(state *sign.State) {
 	if d.watch.foreign || len(d.opts.Keys) == 0 || state.Inherited(d.host.ClusterID) || d.host.AppliedTerm() != d.host.Status().Term {
 		return
 	}
-	if own, _ := d.signers(state, now); len(own) == 0 {
+	if own, _ := d.signers(state); len(own) == 0 {
 		d.watch.foreign = true
 		d.host.Logger.Warn("the key that this node was given is none of the ledger's, and is not used; members that have one sign",
-			"given", d.opts.Keys[0], "ledger", state.Verifiers(now.UnixMicro()))
+			"given", d.opts.Keys[0], "ledger", d.verifiers(state))
 	}
 }

@@ -15,7 +15,7 @@ import (
 // those before: who trusts one of them can follow. The new key is stored by then; key is that of an earlier call, nil for none yet.
 // Errors: sign.ErrNoSigner for a ledger without a key, *member.KeyElsewhereError, *member.ChangeError, *member.Unavailable.
 func (d *Daemon) Replace(ctx context.Context, r member.KeyReplacement, key *sign.Key) (*sign.Key, *sign.Change, string, error) {
-	state, now := d.host.Ledger().Signing(), d.host.Now()
+	state, now := d.host.Ledger().Signing(), d.host.TimeOfDay()
 	if state == nil || state.Inherited(d.host.ClusterID) {
 		return nil, nil, "", fmt.Errorf("%w: it gets its key as soon as all members can sign", sign.ErrNoSigner)
 	}
@@ -23,7 +23,7 @@ func (d *Daemon) Replace(ctx context.Context, r member.KeyReplacement, key *sign
 	if r.Replaces != "" && r.Replaces != newest {
 		return nil, nil, "", &member.ChangeError{Problem: member.Conflict, Reason: "the ledger's newest key is another one by now: " + newest}
 	}
-	own, _ := d.signers(state, now)
+	own, _ := d.signers(state)
 	has := d.private(newest) != nil
 	if r.Lost || !has {
 		holder := d.host.NodeID
@@ -44,7 +44,7 @@ func (d *Daemon) Replace(ctx context.Context, r member.KeyReplacement, key *sign
 		return nil, nil, "", &member.ChangeError{Problem: member.Conflict, Reason: fmt.Sprintf("%d keys sign side by side already: wait until one "+
 			"of them has ended, or have them end at once", len(c.Keys)-1)}
 	}
-	key, err := d.newKey(state, r.Key, key, now)
+	key, err := d.newKey(state, r.Key, key)
 	if err != nil {
 		return nil, nil, "", err
 	}
@@ -68,7 +68,7 @@ func goOn(keys []sign.Public, now time.Time, longest time.Duration) (out []sign.
 }
 
 // newKey returns the one that was given under a public key, or makes one and stores it.
-func (d *Daemon) newKey(state *sign.State, public string, made *sign.Key, now time.Time) (*sign.Key, error) {
+func (d *Daemon) newKey(state *sign.State, public string, made *sign.Key) (*sign.Key, error) {
 	refuse := func(format string, args ...any) error {
 		return &member.ChangeError{Problem: member.Invalid, Reason: fmt.Sprintf(format, args...)}
 	}
@@ -79,7 +79,7 @@ func (d *Daemon) newKey(state *sign.State, public string, made *sign.Key, now ti
 			return nil, refuse("this node has no private key for %.400q: put it into signing.key_file and send the node a SIGHUP", public)
 		case key.Origin() != state.Origin:
 			return nil, refuse("the key is for the origin %q, and the ledger's is %q", key.Origin(), state.Origin)
-		case slices.Contains(state.Verifiers(now.UnixMicro()), public):
+		case slices.Contains(d.verifiers(state), public):
 			return nil, refuse("the ledger's checkpoints are signed with this key already")
 		}
 		changes, err := d.host.Ledger().KeyChanges()

@@ -32,7 +32,7 @@ func (d *Daemon) takeRoot(m *mail, now time.Time) {
 		r.roots[m.from] = m.root
 	}
 	state := d.host.Ledger().Signing()
-	if own, _ := d.signers(state, now); len(own) > 0 && m.flags&hasKeys == 0 && !state.Inherited(d.host.ClusterID) {
+	if own, _ := d.signers(state); len(own) > 0 && m.flags&hasKeys == 0 && !state.Inherited(d.host.ClusterID) {
 		d.giveKeys(m.from, own, now)
 	}
 }
@@ -58,7 +58,7 @@ const spreadEvery = 10 * time.Second
 
 // spread asks members of whom it is not known that they have all keys, so that they are given them (takeRoot) while no entries come.
 func (d *Daemon) spread(state *sign.State, st *raft.Status, now time.Time) (asked bool) {
-	if own, _ := d.signers(state, now); len(own) == 0 || len(st.Members.Members) == 1 {
+	if own, _ := d.signers(state); len(own) == 0 || len(st.Members.Members) == 1 {
 		return false
 	}
 	if d.pause = cmp.Or(d.pause, spreadEvery); now.Sub(d.members.asked) < spreadEvery {

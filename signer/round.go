@@ -138,7 +138,7 @@ func (d *Daemon) agree(r *round, st *raft.Status) bool {
 // gather signs what is agreed on, or has members do it that have the keys, and then wants it in the log. Where several keys sign, it
 // waits a little for those of other members.
 func (d *Daemon) gather(r *round, state *sign.State, st *raft.Status, now time.Time) bool {
-	own, all := d.signers(state, now)
+	own, all := d.signers(state)
 	if len(own) > 0 && r.note == "" {
 		note, err := sign.Checkpoint(&r.c, own...)
 		if err != nil {
@@ -154,7 +154,7 @@ func (d *Daemon) gather(r *round, state *sign.State, st *raft.Status, now time.T
 		d.round = nil
 		return false
 	}
-	if !all && !signedByAll(r.note, state.Verifiers(now.UnixMicro())) {
+	if !all && !signedByAll(r.note, d.verifiers(state)) {
 		if r.ordered.IsZero() || now.Sub(r.ordered) >= 2*d.host.Heartbeat && r.note == "" {
 			r.ordered = now
 			return d.orderRound(r, st)

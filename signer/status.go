@@ -16,11 +16,11 @@ func (d *Daemon) Status() member.SigningStatus {
 	if state == nil {
 		return out
 	}
-	own, _ := d.signers(state, now)
+	own, _ := d.signers(state)
 	out.HasKey = len(own) > 0
 	out.Origin = state.Origin
 	if !state.Inherited(d.host.ClusterID) {
-		out.Keys = state.Verifiers(now.UnixMicro())
+		out.Keys = d.verifiers(state)
 	}
 	out.Signed, out.Shown = state.Newest.Size, state.Shown.Size
 	if at := d.signedAt.Load(); at != nil {

@@ -25,7 +25,7 @@ func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, now time.Tim
 		if s != nil {
 			failures[e.id], e.failures = s, s.failures
 		}
-		if !now.Before(time.UnixMicro(p.LastTime).Add(t.opts.MinAge)) && (s == nil || !now.Before(s.until)) {
+		if t.host.Overdue(now, p.LastSeq, p.LastTime, t.opts.MinAge) >= 0 && (s == nil || !now.Before(s.until)) {
 			t.evictions = append(t.evictions, e)
 		}
 	}

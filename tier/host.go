@@ -18,7 +18,11 @@ type Host struct {
 	NodeID              uint64
 	ClusterID, LedgerID string
 
-	Now        func() time.Time
+	// Now measures durations. TimeOfDay is the cluster's time.
+	Now, TimeOfDay func() time.Time
+	// Overdue is how long ago the entry with this seq and time reached an age; negative while it has not.
+	Overdue func(now time.Time, seq uint64, micros int64, age time.Duration) time.Duration
+
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
 	// Manual says that the owner calls the steps, and that its clock stands still during a step: all work is done inline.

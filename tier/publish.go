@@ -79,7 +79,7 @@ func (t *Daemon) publish(ctx context.Context, was published, known bool, candida
 	}
 	if a.term == term {
 		if now.at = a.published.at; now.size != a.published.size || !known {
-			now.at = t.host.Now()
+			now.at = t.host.TimeOfDay()
 		}
 		now.term = term
 		a.published, a.known = now, true

@@ -82,7 +82,7 @@ func (t *Daemon) ReceiveAnswer(payload []byte) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.archive.published.size < a.published {
-		t.archive.published = published{size: a.published, at: t.host.Now()}
+		t.archive.published = published{size: a.published, at: t.host.TimeOfDay()}
 	}
 	for _, r := range t.requests {
 		if r.origin != 0 || r.number != a.number || r.stage != stageFindLeader {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -26,7 +25,7 @@ func (t *Daemon) Status(rebuilding bool) member.TierStatus {
 		return out
 	}
 	for _, g := range t.host.Ledger().Untiered() {
-		if age := now.Sub(time.UnixMicro(g.LastTime).Add(t.opts.MinAge)); age >= 0 {
+		if age := t.host.Overdue(now, g.LastSeq, g.LastTime, t.opts.MinAge); age >= 0 {
 			out.Waiting++
 			out.WaitingBytes += g.Bytes
 			out.WaitingAge = max(out.WaitingAge, age)

@@ -37,7 +37,7 @@ type upload struct {
 
 // isDue says whether a segment is old enough to be uploaded, or a request is waiting for it.
 func (t *Daemon) isDue(g *manifest.Segment, now time.Time) bool {
-	return !now.Before(time.UnixMicro(g.LastTime).Add(t.opts.MinAge)) || g.LastSeq < t.requestedThrough()
+	return t.host.Overdue(now, g.LastSeq, g.LastTime, t.opts.MinAge) >= 0 || g.LastSeq < t.requestedThrough()
 }
 
 // nextUpload returns the upload that has failed the least, so that one that always fails delays no other.
