@@ -30,6 +30,7 @@ var floors = map[string]struct {
 	"wire":      {0, nil},
 
 	"access":      {1, []string{"wire"}},
+	"httpserver":  {1, []string{"metricset"}},
 	"idempotency": {1, []string{"merkle", "wire"}},
 	"wal":         {1, []string{"raft", "vfs", "metricset"}},
 	"founding":    {1, []string{"raft", "vfs"}},
@@ -64,7 +65,7 @@ var floors = map[string]struct {
 	"recovery":  {6, []string{"command", "founding", "identity", "ledger", "manifest", "merkle", "raft", "segfile", "vfs", "wal"}},
 	"node":      {6, []string{"clock", "access", "sign", "signer", "identity", "tier", "command", "catchup", "raft", "wal", "founding", "ledger", "archive", "tlog", "merkle", "vfs", "metricset", "wire", "member"}},
 
-	"httpapi":            {7, []string{"payload", "quota", "access", "filter", "watch", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs"}},
+	"httpapi":            {7, []string{"httpserver", "payload", "quota", "access", "filter", "watch", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs"}},
 	"backup":             {7, []string{"archive", "identity", "ledger", "manifest", "merkle", "node", "objstore", "segfile", "tier", "tlog", "vfs"}},
 	"certs":              {7, nil},
 	"client":             {7, []string{"access", "merkle", "sign", "tlog"}},
@@ -73,14 +74,14 @@ var floors = map[string]struct {
 	"fsck":               {7, []string{"access", "command", "founding", "idempotency", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs"}},
 	"readonly":           {7, []string{"access", "ledger", "archive", "objstore", "sign", "tier", "tlog", "merkle", "vfs", "metricset", "member"}},
 	"bulk":               {8, []string{"access", "client", "dataset", "tlog"}},
-	"cmd/scribe-node":    {9, []string{"access", "tier", "archive", "backup", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},
+	"cmd/scribe-node":    {9, []string{"httpserver", "access", "tier", "archive", "backup", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},
 	"cmd/scribe":         {9, []string{"access", "bulk", "dataset", "command", "archive", "audit", "backup", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "idempotency", "identity", "ledger", "manifest", "merkle", "raft", "readonly", "recovery", "segfile", "sign", "sstable", "objstore", "objstore/open", "tlog", "vfs", "wal", "witness"}},
 	"cmd/scribe-demo":    {9, []string{"client"}},
 	"cmd/scribe-cluster": {9, []string{"certs", "client", "config", "keyfile", "sign", "vfs"}},
 }
 
 // testKits help the tests of other packages: any test, and any unbound package, may import them; nothing else may.
-var testKits = []string{"objstore/storetest", "objstore/s3test", "objstore/s3test/run", "readonly/buckettest"}
+var testKits = []string{"httpserver/servertest", "objstore/storetest", "objstore/s3test", "objstore/s3test/run", "readonly/buckettest"}
 
 // unbound packages may import anything and are imported by nothing.
 var unbound = []string{"sim", "bench", "e2e", "fuzz", "judges"}

@@ -158,6 +158,7 @@ type Limits struct {
 	MaxBatchOps      int
 	MaxInflightBytes int64 // values of requests in flight, taken together
 	MaxHeaderBytes   int64
+	MaxConnections   int
 
 	Caller  Rates // of each key, and of each address that sends requests without one
 	Address Rates // of each address, whatever keys it uses
@@ -274,6 +275,7 @@ type HTTP struct {
 	BodyTimeout       time.Duration // a request body must make progress within this
 	RequestTimeout    time.Duration // a write or a barrier waits this long
 	IdleTimeout       time.Duration
+	DrainTime         time.Duration // between the signal to stop and the closing of the port
 	ShutdownTimeout   time.Duration
 }
 
@@ -287,7 +289,7 @@ func Default() Config {
 		Access:  Access{ReservedPrefix: "scribe/audit/", OfflineGrace: 30 * time.Second},
 		Log:     Log{Level: "info", Format: "text", MaxSizeMB: 100, MaxAgeDays: 30, MaxBackups: 10, Compress: true},
 		Limits: Limits{MaxKeyBytes: 4096, MaxValueBytes: 32 << 20, MaxBatchBytes: 64 << 20, MaxBatchOps: 10_000,
-			MaxInflightBytes: 256 << 20, MaxHeaderBytes: 64 << 10},
+			MaxInflightBytes: 256 << 20, MaxConnections: 20_000, MaxHeaderBytes: 64 << 10},
 		Storage: Storage{SealBytes: 64 << 20, SealAge: 5 * time.Minute, WALFileBytes: 32 << 20, WALAppend: "pwrite",
 			BlockBytes: 8 << 10, BlockCacheBytes: 128 << 20, Compression: "s2",
 			KeepLogBytes: 256 << 20, KeepLogAge: 10 * time.Minute,
@@ -303,6 +305,6 @@ func Default() Config {
 		Archive: Archive{Refresh: 10 * time.Second},
 		Witness: Witness{Timeout: 5 * time.Second},
 		HTTP: HTTP{ReadHeaderTimeout: 10 * time.Second, BodyTimeout: 30 * time.Second,
-			RequestTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute, ShutdownTimeout: 10 * time.Second},
+			RequestTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute, DrainTime: time.Second, ShutdownTimeout: 10 * time.Second},
 	}
 }

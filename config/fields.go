@@ -152,6 +152,8 @@ func limitFields(c *Limits) []field {
 		{key: "limits.max_batch_ops", to: countValue{&c.MaxBatchOps, 1, 10_000}, help: "most operations in a batch"},
 		{key: "limits.max_inflight_bytes", to: sizeValue{&c.MaxInflightBytes, 4 << 10, unbounded},
 			help: "values held in memory for all requests together; at least the largest value and batch"},
+		{key: "limits.max_connections", to: countValue{&c.MaxConnections, 1, 1_000_000},
+			help: "connections of clients, as far as the limit of open files allows; beyond it idle ones are closed, else new ones get 503"},
 		{key: "limits.max_header_bytes", to: sizeValue{&c.MaxHeaderBytes, 16 << 10, 1 << 20},
 			help: "request line and headers; the longest key takes 12 KiB percent-encoded"},
 		{key: "limits.requests_per_second", to: countValue{&c.Caller.RequestsPerSecond, 0, 1_000_000_000},
@@ -318,6 +320,8 @@ func httpFields(c *HTTP) []field {
 			help: "longest wait for a write to commit or a read to be confirmed"},
 		{key: "http.idle_timeout", to: durationValue{&c.IdleTimeout, time.Millisecond, 24 * time.Hour},
 			help: "time an idle connection is kept"},
+		{key: "http.drain_time", to: durationValue{&c.DrainTime, 0, 10 * time.Minute},
+			help: "time between SIGTERM and the closing of the port, in which /readyz says 503 and answers close their connections"},
 		{key: "http.shutdown_timeout", to: durationValue{&c.ShutdownTimeout, 0, 10 * time.Second},
 			help: "time for requests in flight when the process ends"},
 	}

@@ -70,6 +70,7 @@ func launch(t testing.TB, o options) *scribe {
 	}
 	if o.programs == "" {
 		o.programs = programs()
+		o.env = append([]string{"SCRIBE_HTTP_DRAIN_TIME=0"}, o.env...) // a second for each of hundreds of stops
 	}
 	args := append(append([]string{}, o.wrap...), filepath.Join(o.programs, "scribe-node"),
 		"--data-dir", o.dir, "--listen", "127.0.0.1:0", "--raft-listen", "127.0.0.1:0")

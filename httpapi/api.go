@@ -37,6 +37,7 @@ type API struct {
 	watches, streams *seats
 	unread           *budget // the half of budget that their clients can hold by not reading; it is taken first
 	backups          *seats
+	draining         atomic.Bool     // the server is about to shut down
 	closing          context.Context // done once the server shuts down
 	close            context.CancelFunc
 

@@ -13,10 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
-	"pgregory.net/rapid"
 )
 
 // middleman stands between a client and the API, and may change requests and answers.

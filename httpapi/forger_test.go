@@ -8,12 +8,13 @@ import (
 	"sort"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
-	"pgregory.net/rapid"
 )
 
 // forger is a server that lies as well as it can. It has all entries and all segments that were ever recorded, computes every hash

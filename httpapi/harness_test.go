@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/scribe-ledger/scribe/httpserver"
 )
 
 // rig is an API over a model behind a real server.
@@ -37,7 +39,7 @@ func newRig(t testing.TB, change func(*Options)) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := r.api.Server()
+	server := r.api.Port(httpserver.Options{})
 	stopped := make(chan error, 1)
 	go func() { stopped <- server.Serve(listener) }()
 	t.Cleanup(func() {

@@ -107,6 +107,8 @@ func (c *call) readyz() error {
 	status, body := healthOf(c.backend.Status())
 	all := c.operator()
 	switch {
+	case c.api.draining.Load():
+		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, detail: "this node was told to stop; ask another one"}
 	case status != http.StatusOK && !all:
 		return &problem{status: status, code: codeNotReady, detail: "this node cannot serve now; /health tells an operator why"}
 	case status != http.StatusOK:

@@ -9,12 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"pgregory.net/rapid"
+
 	"github.com/scribe-ledger/scribe/command"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
-	"pgregory.net/rapid"
 )
 
 // life is a real ledger behind the API, on a disk in memory, with the log that it was fed and all that it should hold.

@@ -108,7 +108,7 @@ func (o Options) withDefaults() Options {
 	o.WriteTimeout = limit(o.WriteTimeout, 30*time.Second, time.Hour)
 	o.RequestTimeout = limit(o.RequestTimeout, 30*time.Second, time.Hour)
 	o.HeaderTimeout = limit(o.HeaderTimeout, 10*time.Second, time.Hour)
-	o.IdleTimeout = limit(o.IdleTimeout, 2*time.Minute, time.Hour)
+	o.IdleTimeout = limit(o.IdleTimeout, 2*time.Minute, 24*time.Hour)
 	o.Heartbeat = limit(o.Heartbeat, 10*time.Second, 10*time.Second)
 	o.MaxWatches = limit(o.MaxWatches, 10_000, math.MaxInt32)
 	o.MaxStreams = limit(o.MaxStreams, 1_000, math.MaxInt32)

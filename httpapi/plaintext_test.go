@@ -4,13 +4,14 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"io"
-	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/httpserver"
 )
 
 // TestRefusedByTLS: whatever the method and however long the body, a client that speaks plain HTTP is told so, and one without a
@@ -23,12 +24,10 @@ func TestRefusedByTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "yes") }),
-		ErrorLog: log.New(io.Discard, "", 0)}
+	server := New(Options{Backend: Always(newModel())}).Port(httpserver.Options{
+		TLS: &tls.Config{Certificates: s.TLS.Certificates, ClientAuth: tls.RequireAnyClientCert}})
 	served := make(chan error, 1)
-	go func() {
-		served <- ServeTLS(server, l, &tls.Config{Certificates: s.TLS.Certificates, ClientAuth: tls.RequireAnyClientCert})
-	}()
+	go func() { served <- server.Serve(l) }()
 	defer func() {
 		server.Close()
 		<-served
@@ -63,12 +62,12 @@ func TestRefusedByTLS(t *testing.T) {
 	}
 	transport, _ := s.Client().Transport.(*http.Transport)
 	transport.TLSClientConfig.Certificates = s.TLS.Certificates
-	resp, err := s.Client().Get(s.URL)
+	resp, err := s.Client().Get(s.URL + "/livez")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	if b, err := io.ReadAll(resp.Body); err != nil || string(b) != "yes" {
+	if b, err := io.ReadAll(resp.Body); err != nil || strings.TrimSpace(string(b)) != `{"status":"ok"}` {
 		t.Errorf("over TLS: %q, %v", b, err)
 	}
 }

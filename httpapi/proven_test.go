@@ -7,9 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/tlog"
-	"pgregory.net/rapid"
 )
 
 // TestStrangerIsOne: the verifier in stranger*_test.go uses nothing of this module.

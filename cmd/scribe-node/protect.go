@@ -173,16 +173,6 @@ func (a *protection) tell() httpapi.Access {
 	return out
 }
 
-// serveHTTP answers requests until the server is shut down.
-func (p *process) serveHTTP(l net.Listener) {
-	if p.access.server == nil {
-		p.served <- p.server.Serve(plainListener{l, refusals(p.logs.Logger, nil)})
-		return
-	}
-	p.server.ErrorLog = refusals(p.logs.Logger, p.access.server.String).forServer()
-	p.served <- httpapi.ServeTLS(p.server, l, p.access.server.Config())
-}
-
 // url is that of the HTTP API at an address.
 func (p *process) url(addr string) string {
 	if p.config.TLS.On() {

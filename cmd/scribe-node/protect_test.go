@@ -138,15 +138,13 @@ func TestRefusals(t *testing.T) {
 	now := time.Unix(1000, 0)
 	r := &refusedLog{logger: slog.New(slog.NewTextHandler(&log, nil)), now: func() time.Time { return now }}
 	for range 10 {
-		if _, err := r.Write([]byte("bad certificate\n")); err != nil {
-			t.Fatal(err)
-		}
+		r.note("bad certificate")
 	}
 	if strings.Count(log.String(), "\n") != 1 {
 		t.Errorf("ten at once: %s", log.String())
 	}
 	now = now.Add(refusalInterval)
-	_, _ = r.Write([]byte("bad certificate\n"))
+	r.note("bad certificate")
 	if strings.Count(log.String(), "\n") != 2 || !strings.Contains(log.String(), "more_before=9") {
 		t.Errorf("later: %s", log.String())
 	}

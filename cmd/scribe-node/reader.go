@@ -15,7 +15,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/readonly"
 )
 
@@ -54,12 +53,11 @@ func serveArchive(c config.Config, stderr io.Writer) error {
 	if p.tier, err = openTier(p.config, logs.Logger, p.registry); err != nil {
 		return err
 	}
-	p.server = httpapi.New(p.apiOptions()).Server()
-	go p.serveHTTP(listener)
+	p.serveHTTP(listener)
 	if err = p.read(listener.Addr().String()); errors.Is(err, errStop) {
 		err = nil
 	}
-	return errors.Join(err, p.shutdown())
+	return errors.Join(err, p.shutdown(err == nil && p.reader != nil))
 }
 
 // placeCache makes a temporary directory for the cache when no directory was named.

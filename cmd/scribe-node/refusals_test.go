@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/certs"
 	"github.com/scribe-ledger/scribe/client"
@@ -237,14 +238,14 @@ func TestRefusedClients(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p := &process{logs: &logging{Logger: log.logger()}, served: make(chan error, 1), server: &http.Server{Handler: http.NotFoundHandler()}}
+			p := &process{logs: &logging{Logger: log.logger()}, served: make(chan error, 1), slot: newSlot(1), registry: prometheus.NewRegistry()}
 			if tc.node != nil {
 				p.access.server, err = certs.NewServer(certs.ServerOptions{Files: *tc.node, Now: func() time.Time { return time.Now().Add(tc.clock) }})
 				if err != nil {
 					t.Fatal(err)
 				}
 			}
-			go p.serveHTTP(l)
+			p.serveHTTP(l)
 			defer func() { p.server.Close(); <-p.served }()
 			scheme, opt := "http://", client.Options{Rounds: 1}
 			if !tc.plain {

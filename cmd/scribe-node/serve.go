@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"os/signal"
 	"syscall"
@@ -32,7 +31,7 @@ type process struct {
 	addrs    *addresses
 	slot     *slot
 	access   protection
-	server   *http.Server
+	server   httpapi.Port
 	served   chan error        // what Serve returned
 	node     *openNode         // nil while there is none
 	reader   *readonly.Archive // in place of a member, of a process that reads an archive
@@ -89,15 +88,14 @@ func serve(c config.Config, stderr io.Writer) error {
 	if err = p.openStore(); err != nil {
 		return err
 	}
-	p.server = httpapi.New(p.apiOptions()).Server()
-	go p.serveHTTP(p.addrs.http)
+	p.serveHTTP(p.addrs.http)
 	if err = p.run(join); errors.Is(err, errStop) {
 		err = nil
 	}
 	if err != nil {
 		p.slot.empty(&absent{why: err.Error(), failed: true}) // what failed answers nothing more, if it should be asked
 	}
-	return errors.Join(err, p.shutdown())
+	return errors.Join(err, p.shutdown(err == nil && p.node != nil))
 }
 
 // prepareJoin returns what asks for membership, or nil when none is to be asked for: a directory that has an identity is
@@ -289,27 +287,21 @@ func (p *process) signalled(s os.Signal) error {
 	return errStop
 }
 
-// oneSignal is how long signals count as one: some senders signal both a process and its group.
-const oneSignal = time.Second
+// leastStop is how long after the first signal another one does not cut requests off.
+const leastStop = time.Second
 
-// shutdown hands the leadership over, ends the requests, then the node. A second signal ends the waits.
-func (p *process) shutdown() error {
+// shutdown drains a process that serves, hands the leadership over, ends the requests, then the node. A further signal ends the waits.
+func (p *process) shutdown(serves bool) error {
+	began := time.Now()
+	if serves {
+		p.drain()
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), p.config.HTTP.ShutdownTimeout)
 	defer cancel()
-	began := time.Now()
-	over := make(chan struct{})
-	defer close(over)
 	go func() {
-		for {
-			select {
-			case s := <-p.signals:
-				if s != syscall.SIGHUP && time.Since(began) > oneSignal {
-					p.logs.Warn("stopping at once", "signal", s.String())
-					cancel()
-				}
-			case <-over:
-				return
-			}
+		if p.awaitSignal(ctx, began.Add(leastStop)) {
+			p.logs.Warn("stopping at once")
+			cancel()
 		}
 	}()
 	if p.node != nil {

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"context"
+	"math"
+	"net"
+	"syscall"
+	"time"
+
+	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/httpserver"
+)
+
+// serveHTTP has requests answered until the server is shut down. p.served tells when that has ended.
+func (p *process) serveHTTP(l net.Listener) {
+	opt := httpserver.Options{MaxConns: p.maxConnections(), Failed: refusals(p.logs.Logger, nil).note}
+	if server := p.access.server; server != nil {
+		opt.TLS, opt.Failed = server.Config(), refusals(p.logs.Logger, server.String).note
+	}
+	p.server = httpapi.New(p.apiOptions()).Port(opt)
+	go func() { p.served <- p.server.Serve(l) }()
+}
+
+// maxConnections is limits.max_connections, or less where the process may not open so many files.
+func (p *process) maxConnections() int {
+	want := p.config.Limits.MaxConnections
+	var files syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {
+		return want
+	}
+	most := connectionsWithin(int(min(files.Cur, math.MaxInt32)))
+	if most < want {
+		say := p.logs.Warn
+		if want == config.Default().Limits.MaxConnections {
+			say = p.logs.Info
+		}
+		say("the limit of open files allows fewer connections than limits.max_connections; for more, raise ulimit -n or LimitNOFILE",
+			"open_files", files.Cur, "connections", most, "configured", want)
+	}
+	return min(want, most)
+}
+
+// connectionsWithin leaves a reserve for the node's own files, its members and its object store: a quarter of the descriptors but at
+// least 512, or half of them where there are few.
+func connectionsWithin(files int) int {
+	return httpserver.SeatsFor(files - min(files/2, max(files/4, 512)))
+}
+
+// sameSignal is how long signals count as one when a drain begins: some senders signal both a process and its group.
+const sameSignal = 20 * time.Millisecond
+
+// drain sends clients elsewhere while all their requests are still answered, for http.drain_time or until another signal comes.
+func (p *process) drain() {
+	p.server.Drain()
+	ctx, cancel := context.WithTimeout(context.Background(), p.config.HTTP.DrainTime)
+	defer cancel()
+	p.awaitSignal(ctx, time.Now().Add(sameSignal))
+}
+
+// awaitSignal says whether a signal to stop has come after a time, and before ctx has ended.
+func (p *process) awaitSignal(ctx context.Context, after time.Time) bool {
+	for {
+		select {
+		case s := <-p.signals:
+			if s != syscall.SIGHUP && time.Now().After(after) {
+				return true
+			}
+		case <-ctx.Done():
+			return false
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package e2e
+
+import (
+	"bufio"
+	"fmt"
+	"net/http"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// TestIdleConnectionsLeaveRoomForFiles: with more of them than it may have descriptors, a node goes on making log files and segments.
+func TestIdleConnectionsLeaveRoomForFiles(t *testing.T) {
+	s := start(t, options{env: small(), wrap: []string{"sh", "-c", `ulimit -n 256 && exec "$0" "$@"`}})
+	s.awaitLine("open_files=256 connections=112")
+	for range 306 {
+		defer s.dial().Close()
+	}
+	for i := range 8 {
+		s.put(fmt.Sprint("key", i), strings.Repeat("x", 512<<10))
+	}
+	if line, grown := s.log.find("too many open files"); grown == nil {
+		t.Error(line)
+	}
+	s.stop()
+}
+
+// TestDrain: after SIGTERM a node is not ready, and still takes a write on a connection that was idle. Another signal ends that.
+func TestDrain(t *testing.T) {
+	s := start(t, options{env: []string{"SCRIBE_HTTP_DRAIN_TIME=10m"}})
+	conn := s.dial()
+	defer conn.Close()
+	put := func(last bool) {
+		t.Helper()
+		fmt.Fprint(conn, "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nb")
+		r, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		if err != nil || r.StatusCode != 201 || r.Close != last {
+			t.Fatalf("%+v, %v", r, err)
+		}
+		r.Body.Close()
+	}
+	put(false)
+	s.signal(syscall.SIGTERM)
+	eventually(t, func() string {
+		if s.get("/readyz").status != 503 {
+			return "the node is ready"
+		}
+		return ""
+	})
+	put(true)
+	s.get("/livez").want(200)
+	time.Sleep(100 * time.Millisecond) // signals that come together count as one
+	s.stop()
+}
