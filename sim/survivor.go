@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"path"
 	"time"
 
+	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/node"
 	"github.com/scribe-ledger/scribe/recovery"
@@ -20,7 +22,7 @@ import (
 func (s *signatures) copyDisk() {
 	if r := s.w.victim(); r != nil && s.w.member(r) && !r.rotten && !r.disk.bad.there && !r.node.Probe().Rebuilding && r.node.Probe().Last > 0 {
 		copied := r.disk.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
-		if _, installs, _ := ledger.ReadInstallation(copied, dataDir); !installs { // which a recovery refuses
+		if recoverable(copied) {
 			s.copied, s.copiedFrom = copied, r.id
 			return
 		}
@@ -28,6 +30,13 @@ func (s *signatures) copyDisk() {
 	if s.w.faults {
 		s.w.later(time.Second, s.copyDisk)
 	}
+}
+
+// recoverable is false for the disks that a recovery rightly refuses: one that installs a snapshot, and one with no durable entry yet.
+func recoverable(disk vfs.FS) bool {
+	_, installs, _ := ledger.ReadInstallation(disk, dataDir)
+	log, err := wal.Inspect(wal.InspectOptions{FS: disk, Dir: path.Join(dataDir, identity.LogDir)})
+	return !installs && (err != nil || log.Last > 0)
 }
 
 // recover makes a cluster of the copy, and checks what it signs.
