@@ -147,6 +147,11 @@ pgo: ## make cmd/scribe-node/default.pgo, which guides the compiler, from profil
 	$(GO) run -C bench/peers . -rows goals -drivers scribe -rounds 1 -window 5s -profile $(abspath $(BIN))/profiles $(PEERS)
 	$(GO) tool pprof -proto -output cmd/scribe-node/default.pgo $(BIN)/profiles/*.pprof
 
+.PHONY: soak
+soak: build ## an hour of checked, mixed load on a node: its last ten minutes against its first ten; SOAK takes flags
+	$(GO) build -o $(BIN)/ ./bench/bare ./bench/soak
+	@exec $(BIN)/soak -node $(BIN)/scribe-node -bare $(BIN)/bare $(SOAK)
+
 .PHONY: cover
 cover: ## test coverage by package
 	$(GO) test -coverprofile=cover.out ./... && $(GO) tool cover -func=cover.out | tail -1

@@ -1,0 +1,171 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"io"
+	"log"
+	"os"
+	"os/signal"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/scribe-ledger/scribe/bench/phase"
+)
+
+const (
+	callers = 64
+	// burstTurns is how often the node and the bare handler alternate in a burst.
+	burstTurns = 4
+)
+
+type options struct {
+	node, bare, dir      string
+	total, period, burst time.Duration
+	rate, keys           int
+}
+
+func main() {
+	log.SetFlags(0)
+	log.SetPrefix("soak: ")
+	var o options
+	flag.StringVar(&o.node, "node", ".bin/scribe-node", "the scribe-node `program`")
+	flag.StringVar(&o.bare, "bare", ".bin/bare", "the `program` of bench/bare")
+	flag.StringVar(&o.dir, "data", "", "`directory` for the node's data, which is removed at the end (default: the temporary one)")
+	flag.DurationVar(&o.total, "for", time.Hour, "length of the run")
+	flag.DurationVar(&o.period, "every", time.Minute, "time from one burst and line to the next")
+	flag.DurationVar(&o.burst, "burst", time.Second, "length of a burst, at each of the two servers")
+	flag.IntVar(&o.rate, "rate", 1000, "`requests` a second between bursts")
+	flag.IntVar(&o.keys, "keys", 100_000, "different keys")
+	flag.Parse()
+	if o.rate < 1 || o.keys < callers || o.burst <= 0 || o.period <= 2*o.burst || o.total < 2*o.period {
+		log.Fatalf("-rate and -burst must be positive, -keys %d or more, -every over twice -burst, and -for at least twice -every", callers)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := run(ctx, o, os.Stdout); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// soak is one run.
+type soak struct {
+	options
+	node, bare *server
+}
+
+func run(ctx context.Context, o options, out io.Writer) error {
+	dir, err := os.MkdirTemp(o.dir, "soak-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	s := &soak{options: o}
+	if s.node, err = start(ctx, fail, o.node, "/readyz", "--data-dir", dir, "--raft-listen", "127.0.0.1:0", "--log-level", "warn"); err != nil {
+		return err
+	}
+	defer s.node.stop()
+	if s.bare, err = start(ctx, fail, o.bare, "/v1/kv/ready"); err != nil {
+		return err
+	}
+	defer s.bare.stop()
+	for i := range callers {
+		s.node.callers[i], s.bare.callers[i] = newCaller(i, o.keys/callers, s.node.addr), newCaller(i, o.keys/callers, s.bare.addr)
+		s.bare.callers[i].bare = true
+	}
+	w := newWatcher()
+	s.node.callers[0].watcher = w
+	go func() { fail(w.follow(ctx, s.node.addr, s.node.callers[0].prefix)) }()
+	if err := s.node.each(func(c *caller) error { return c.fill(ctx) }); err != nil {
+		return err
+	}
+	var periods []figures
+	defer func() { printComparison(out, periods, o.period) }()
+	printHeader(out)
+	for began := time.Now(); time.Since(began)+o.period/2 < o.total; {
+		var f figures
+		if err := cmp.Or(s.steady(ctx, &f), s.node.gauges(ctx, &f), s.bursts(ctx, &f), w.await(ctx)); err != nil {
+			return err
+		}
+		for _, c := range s.node.callers {
+			f[retries] += float64(c.retries)
+			c.retries = 0
+		}
+		periods = append(periods, f)
+		printLine(out, time.Since(began).Round(time.Second).String(), f)
+	}
+	return nil
+}
+
+// steady sends the mixed load. On a machine that cannot keep up it still ends in time, and the rate shows the shortfall.
+func (s *soak) steady(ctx context.Context, f *figures) error {
+	length, gap := s.period-2*s.burst, time.Second/time.Duration(s.rate)
+	var latencies [callers][]time.Duration
+	var t tally
+	began := time.Now()
+	err := t.measure(s.node, func(c *caller) error {
+		for due := time.Duration(c.id) * gap; due < length && time.Since(began) < length; due += callers * gap {
+			time.Sleep(due - time.Since(began))
+			if err := c.mixed(ctx); err != nil {
+				return err
+			}
+			latencies[c.id] = append(latencies[c.id], time.Since(began)-due)
+			t.requests.Add(1)
+		}
+		return nil
+	})
+	if all := slices.Sorted(slices.Values(slices.Concat(latencies[:]...))); len(all) > 0 {
+		f[p99] = 1000 * all[len(all)*99/100].Seconds()
+	}
+	f[rate], f[cpu] = t.rate(), t.microsEach()
+	return err
+}
+
+func (s *soak) bursts(ctx context.Context, f *figures) error {
+	var node, bare tally
+	turn := func(t *tally, at *server) error {
+		end := time.Now().Add(s.burst / burstTurns)
+		return t.measure(at, func(c *caller) error {
+			for more := true; more; more = time.Now().Before(end) {
+				if err := cmp.Or(c.put(ctx, c.draw()), c.get(ctx, c.draw())); err != nil {
+					return err
+				}
+				t.requests.Add(2)
+			}
+			return nil
+		})
+	}
+	for range burstTurns {
+		if err := cmp.Or(turn(&bare, s.bare), turn(&node, s.node)); err != nil {
+			return err
+		}
+	}
+	f[peak], f[peakRatio], f[cpuRatio] = node.rate(), node.rate()/bare.rate(), node.microsEach()/bare.microsEach()
+	return nil
+}
+
+// tally adds up windows of load on one server.
+type tally struct {
+	requests     atomic.Int64
+	elapsed, cpu time.Duration
+}
+
+func (t *tally) measure(s *server, do func(*caller) error) error {
+	began := time.Now()
+	before, errBefore := phase.CPUTime(s.cmd.Process.Pid)
+	err := s.each(do)
+	after, errAfter := phase.CPUTime(s.cmd.Process.Pid)
+	t.elapsed, t.cpu = t.elapsed+time.Since(began), t.cpu+after-before
+	return cmp.Or(err, errBefore, errAfter)
+}
+
+func (t *tally) rate() float64 { return float64(t.requests.Load()) / t.elapsed.Seconds() }
+
+func (t *tally) microsEach() float64 {
+	return 1e6 * t.cpu.Seconds() / float64(max(t.requests.Load(), 1))
+}

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/scribe-ledger/scribe/bench/phase"
+)
+
+// The columns of the report.
+const (
+	rate = iota // requests a second of the steady part
+	cpu         // the node's microseconds for each
+	p99
+	peak      // requests a second of the burst
+	peakRatio // that, divided by the bare handler's
+	cpuRatio  // the node's CPU time a request of the burst, divided by the bare handler's
+	heap
+	anonymous
+	goroutines
+	files
+	retries
+	columns
+)
+
+// figures are those of one period.
+type figures [columns]float64
+
+func printHeader(out io.Writer) {
+	printCells(out, "time", [columns]string{"requests/s", "CPU µs", "p99 ms", "peak/s", "peak/bare", "CPU/bare", "live MiB", "anon MiB",
+		"goroutines", "files", "retries"})
+}
+
+func printCells(out io.Writer, label string, cells [columns]string) {
+	line := fmt.Sprintf("%-12s", label)
+	for _, cell := range cells {
+		line += fmt.Sprintf("%11s", cell)
+	}
+	fmt.Fprintln(out, line)
+}
+
+func printLine(out io.Writer, label string, f figures) {
+	var cells [columns]string
+	for i, v := range f {
+		switch {
+		case math.IsNaN(v), math.IsInf(v, 0):
+			cells[i] = "–"
+		case v >= 100:
+			cells[i] = phase.Number(math.Round(v))
+		default:
+			cells[i] = phase.Number(v)
+		}
+	}
+	printCells(out, label, cells)
+}
+
+// printComparison sets the medians of the last ten periods against those of the first ten; in a short run, of its halves.
+func printComparison(out io.Writer, periods []figures, period time.Duration) {
+	n := min(10, len(periods)/2)
+	if n == 0 {
+		return
+	}
+	first, last := medians(periods[:n]), medians(periods[len(periods)-n:])
+	var ratio figures
+	for i := range ratio {
+		ratio[i] = last[i] / first[i]
+	}
+	fmt.Fprintf(out, "\nmedians over %v\n", time.Duration(n)*period)
+	printHeader(out)
+	printLine(out, "first", first)
+	printLine(out, "last", last)
+	printLine(out, "last/first", ratio)
+}
+
+func medians(periods []figures) (out figures) {
+	for i := range out {
+		var v []float64
+		for _, f := range periods {
+			v = append(v, f[i])
+		}
+		slices.Sort(v)
+		out[i] = (v[(len(v)-1)/2] + v[len(v)/2]) / 2
+	}
+	return out
+}

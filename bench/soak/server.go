@@ -1,0 +1,116 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/bench/phase"
+)
+
+// server is a process under load.
+type server struct {
+	addr    string
+	cmd     *exec.Cmd
+	exited  chan struct{}
+	fail    func(error)  // ends the run
+	liveMiB atomic.Int64 // the heap that the last garbage collection left
+	callers [callers]*caller
+}
+
+// start runs a program on a free port of loopback, until it answers at the path ready. Its end is reported to fail.
+func start(ctx context.Context, fail func(error), program, ready string, args ...string) (*server, error) {
+	l, err := net.Listen("tcp4", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	l.Close()
+	s := &server{addr: l.Addr().String(), exited: make(chan struct{}), fail: fail}
+	s.cmd = exec.Command(program, append(args, "--listen", s.addr)...)
+	s.cmd.Env = append(os.Environ(), "GODEBUG=gctrace=1")
+	stderr, err := s.cmd.StderrPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := s.cmd.Start(); err != nil {
+		return nil, err
+	}
+	go func() {
+		defer close(s.exited)
+		s.readLog(stderr)
+		s.cmd.Wait()
+		fail(fmt.Errorf("%s has ended: %v", program, s.cmd.ProcessState))
+	}()
+	if _, err := s.fetch(ctx, ready); err != nil {
+		s.stop()
+		return nil, err
+	}
+	return s, nil
+}
+
+// readLog takes the live heap from the collector's trace, and passes all other lines on.
+func (s *server) readLog(r io.Reader) {
+	trace := regexp.MustCompile(`\d+->\d+->(\d+) MB`)
+	for lines := bufio.NewScanner(r); lines.Scan(); {
+		if m := trace.FindStringSubmatch(lines.Text()); m != nil {
+			live, _ := strconv.ParseInt(m[1], 10, 64)
+			s.liveMiB.Store(live)
+		} else {
+			fmt.Fprintln(os.Stderr, lines.Text())
+		}
+	}
+}
+
+// stop kills the process, whose data is of no more use.
+func (s *server) stop() {
+	s.cmd.Process.Kill()
+	<-s.exited
+}
+
+// each runs all callers at once. The first error ends the run.
+func (s *server) each(do func(*caller) error) error {
+	return phase.Together(callers, callers, func(i int) error {
+		err := do(s.callers[i])
+		if err != nil {
+			s.fail(err)
+		}
+		return err
+	})
+}
+
+func (s *server) fetch(ctx context.Context, path string) ([]byte, error) {
+	c := conn{addr: s.addr}
+	defer c.close()
+	return c.do(ctx, request{method: "GET", target: path, status: http.StatusOK})
+}
+
+// gauges reads what must stay flat.
+func (s *server) gauges(ctx context.Context, f *figures) error {
+	metrics, err := s.fetch(ctx, "/metrics/prometheus")
+	if err != nil {
+		return err
+	}
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
+	if err != nil {
+		return err
+	}
+	text := string(metrics) + string(status)
+	for column, name := range map[int]string{goroutines: "go_goroutines ", files: "process_open_fds ", anonymous: "RssAnon:"} {
+		_, rest, _ := strings.Cut(text, "\n"+name)
+		if _, err := fmt.Sscan(rest, &f[column]); err != nil {
+			return fmt.Errorf("read %q of the node: %w", name, err)
+		}
+	}
+	f[anonymous] /= 1024
+	f[heap] = float64(s.liveMiB.Load())
+	return nil
+}

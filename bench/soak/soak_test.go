@@ -1,0 +1,58 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// TestWrongAnswersFail: a server that answers everything with one wrong entry is found out by each kind of request.
+func TestWrongAnswersFail(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == "PUT" {
+			w.WriteHeader(http.StatusCreated)
+		}
+		io.WriteString(w, `{"seq":9,"key":"other","entries":[]}`)
+	}))
+	defer server.Close()
+	c := newCaller(0, 2, server.Listener.Addr().String())
+	defer c.close()
+	c.versions[0] = version{seq: 1, seed: 1}
+	ctx := t.Context()
+	for want, err := range map[string]error{"wrong receipt": c.put(ctx, 0), "not the value": c.get(ctx, 0), "want 404": c.get(ctx, 1),
+		"live versions": c.scan(ctx, 0), "/verify/": c.prove(ctx, 0)} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want an error with %q", err, want)
+		}
+	}
+}
+
+func TestOverloadIsRepeated(t *testing.T) {
+	var refused sync.Once
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		refused.Do(func() { w.WriteHeader(http.StatusServiceUnavailable) })
+	}))
+	defer server.Close()
+	c := conn{addr: server.Listener.Addr().String()}
+	defer c.close()
+	if _, err := c.do(t.Context(), request{method: "GET", target: "/", status: http.StatusOK}); err != nil || c.retries != 1 {
+		t.Fatalf("%d retries, %v", c.retries, err)
+	}
+}
+
+func TestLastTenAgainstFirstTen(t *testing.T) {
+	periods := make([]figures, 60)
+	for i := range periods {
+		periods[i][rate] = float64(i + 1)
+	}
+	var out strings.Builder
+	printComparison(&out, periods, time.Minute)
+	if !regexp.MustCompile(`first +5\.5 .*\nlast +55\.5 .*\nlast/first +10\.1 +–`).MatchString(out.String()) {
+		t.Fatal(out.String())
+	}
+}
