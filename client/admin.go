@@ -48,7 +48,7 @@ func (c *Client) json(ctx context.Context, r *call, out any) error {
 		return err
 	}
 	if err := json.Unmarshal(a.body, out); err != nil {
-		return &ProtocolError{Path: r.target, Problem: err.Error()}
+		return r.unknown(&ProtocolError{Path: r.target, Problem: err.Error()})
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"net/http"
 	"time"
@@ -37,9 +38,9 @@ type wireOp struct {
 
 func (o *BatchOp) wire() (w wireOp) {
 	w.Op, w.ContentType = o.Op, o.ContentType
-	w.Key, w.KeyB64 = splitBytes(o.Key)
+	w.Key, w.KeyB64 = shorterForm(o.Key)
 	if o.Op == OpPut {
-		w.Value, w.ValueB64 = splitBytes(string(o.Value))
+		w.Value, w.ValueB64 = shorterForm(string(o.Value))
 	}
 	switch o.If.kind {
 	case ifSeq:
@@ -50,8 +51,28 @@ func (o *BatchOp) wire() (w wireOp) {
 	return w
 }
 
+// shorterForm is splitBytes, but takes base64 also for a text that the escapes of JSON would make longer: a zero takes six bytes there.
+func shorterForm(s string) (text, b64 *string) {
+	const slack = 32 // short texts stay readable
+	escaped := len(s)
+	for _, r := range s {
+		switch {
+		case r == '"', r == '\\', r == '\n', r == '\r', r == '\t':
+			escaped++
+		case r < ' ', r == '<', r == '>', r == '&':
+			escaped += 5
+		case r == '\u2028', r == '\u2029':
+			escaped += 3
+		}
+	}
+	if escaped > base64.StdEncoding.EncodedLen(len(s))+slack {
+		return nil, new(base64.StdEncoding.EncodeToString([]byte(s)))
+	}
+	return splitBytes(s)
+}
+
 // Batch appends all ops or none. An empty idempotencyKey makes a random one. Errors as for Put; the op at fault is in
-// Error.OpIndex.
+// Error.OpIndex. A ledger takes a request of 64 MiB, in which keys and values are up to a third longer than they are here.
 func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
 	wire := make([]wireOp, len(ops))
 	for i := range ops {
@@ -62,8 +83,9 @@ func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string
 		return BatchReceipt{}, err
 	}
 	const path = "/v1/batch"
-	a, err := c.do(ctx, &call{method: http.MethodPost, target: path, body: body, limit: 1 << 20,
-		header: map[string]string{"Content-Type": "application/json"}, key: c.keyOr(idempotencyKey)})
+	r := &call{method: http.MethodPost, target: path, body: body, limit: 1 << 20,
+		header: map[string]string{"Content-Type": "application/json"}, key: c.keyOr(idempotencyKey)}
+	a, err := c.do(ctx, r)
 	if err != nil {
 		return BatchReceipt{}, err
 	}
@@ -73,11 +95,11 @@ func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string
 		Time     string  `json:"time"`
 	}
 	if err := json.Unmarshal(a.body, &w); err != nil || w.FirstSeq == nil || w.Count != uint64(len(ops)) {
-		return BatchReceipt{}, &ProtocolError{Path: path, Problem: "the receipt is not one of this batch"}
+		return BatchReceipt{}, r.unknown(&ProtocolError{Path: path, Problem: "the receipt is not one of this batch"})
 	}
 	out := BatchReceipt{FirstSeq: *w.FirstSeq, Count: w.Count}
 	if out.Time, err = parseTime(w.Time); err != nil {
-		return BatchReceipt{}, &ProtocolError{Path: path, Problem: "the receipt has no time"}
+		return BatchReceipt{}, r.unknown(&ProtocolError{Path: path, Problem: "the receipt has no time"})
 	}
 	return out, nil
 }

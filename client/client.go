@@ -45,7 +45,8 @@ type Options struct {
 	Ignored func(names string)
 	// Rounds is how often each endpoint is tried before a call gives up. Default 4; 1 does not retry.
 	Rounds int
-	// AttemptTimeout bounds one attempt, answer included. Default 1 minute. The context bounds the whole call.
+	// AttemptTimeout bounds one attempt, answer included. Default 1 minute. The context bounds the whole call. An endpoint that
+	// hangs is left sooner, if another one answers.
 	AttemptTimeout time.Duration
 	// MinBackoff is the wait after the first round; it doubles up to MaxBackoff, and half of it is random. A server's
 	// Retry-After is honoured up to MaxBackoff. Default 50 ms and 2 s.
@@ -200,5 +201,13 @@ func newKey() string {
 	return hex.EncodeToString(b[:])
 }
 
-// errTooLarge ends a call whose answer is longer than MaxResponseBytes.
-var errTooLarge = errors.New("client: the answer is longer than Options.MaxResponseBytes")
+// errTooLarge ends a call whose answer is longer than MaxResponseBytes, or than any of its kind.
+var errTooLarge = errors.New("the answer is too long")
+
+// tooLarge names the limit that an answer has passed.
+func (c *Client) tooLarge(endpoint string, limit int64) error {
+	if limit == c.opts.MaxResponseBytes {
+		return fmt.Errorf("client: %s: %w: Options.MaxResponseBytes is %d", endpoint, errTooLarge, limit)
+	}
+	return fmt.Errorf("client: %s: %w: at most %d bytes are expected for this request", endpoint, errTooLarge, limit)
+}

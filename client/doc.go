@@ -12,6 +12,12 @@
 // A [Writer] does the same for many writes with few requests, and [Client.Watch] follows the ledger across nodes that go away.
 // [Client.PutReader] and [Client.GetReader] move large values without holding them in memory.
 //
+// # Endpoints that hang
+//
+// With several endpoints, a call that has waited for a second asks its endpoint for /livez. If that takes another second, and another
+// endpoint answers, the call goes on there. A near deadline shortens both waits. A call that is only slow keeps all of its time, and
+// after one that has met its deadline the next begins at the next endpoint. A watch or a download that has begun bears 30 seconds of silence.
+//
 // # Keys
 //
 // A protected ledger takes a key with every request: Options.Key. It goes to the endpoints alone, not over plain HTTP to another
@@ -79,6 +85,6 @@
 //
 // # Ownership
 //
-// A Client starts no goroutines of its own (net/http keeps its connections' own) and is safe for concurrent use. Keys
+// No goroutine of a Client outlasts its call (net/http keeps its connections' own), and it is safe for concurrent use. Keys
 // are strings of any bytes. A caller must not change a value while a call that was given it runs.
 package client

@@ -122,7 +122,8 @@ func (c *Client) write(ctx context.Context, r *call) (Receipt, error) {
 	if err := json.Unmarshal(a.body, &w); err != nil {
 		w.Seq = nil
 	}
-	return w.receipt(r.target)
+	receipt, err := w.receipt(r.target)
+	return receipt, r.unknown(err)
 }
 
 type wireReceipt struct {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"time"
@@ -32,12 +31,14 @@ func (c *Client) Snapshot(ctx context.Context, entries uint64, have []string) (i
 
 // attemptUnread is attempt for a call whose caller reads the body. AttemptTimeout bounds the wait for the headers, and after them only
 // silence ends the request.
-func (c *Client) attemptUnread(ctx context.Context, endpoint string, r *call) (*answer, error) {
+func (c *Client) attemptUnread(ctx context.Context, endpoint string, spare []string, r *call) (*answer, error) {
 	name := cmp.Or(c.opts.Name, endpoint)
 	ctx, cancel := context.WithCancelCause(ctx)
-	silent := time.AfterFunc(c.opts.AttemptTimeout, func() { cancel(fmt.Errorf("%s has sent nothing for too long", name)) })
+	silent := time.AfterFunc(c.opts.AttemptTimeout, func() { cancel(timeoutError(name + " has sent nothing for too long")) })
 	defer silent.Stop()
+	stop := c.watchdog(ctx, endpoint, spare, cancel)
 	resp, err := c.send(ctx, endpoint, r)
+	stop()
 	if err != nil {
 		cancel(nil)
 		return nil, err

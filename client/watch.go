@@ -58,7 +58,7 @@ type watch struct {
 func (w *watch) run(ctx context.Context) error {
 	c, n := w.c, len(w.c.endpoints)
 	for at := int(c.preferred.Load()); ; at++ {
-		err := w.follow(ctx, c.endpoints[at%n])
+		err := w.follow(ctx, uint32(at%n))
 		if err == nil {
 			return nil
 		}
@@ -95,15 +95,18 @@ func (w *watch) request() *call {
 }
 
 // follow watches one node. nil says that the caller wants no more.
-func (w *watch) follow(ctx context.Context, endpoint string) error {
+func (w *watch) follow(ctx context.Context, at uint32) error {
+	endpoint := w.c.endpoints[at]
 	name := cmp.Or(w.c.opts.Name, endpoint)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	silent := time.AfterFunc(watchSilence, func() { cancel(fmt.Errorf("%s has sent nothing for %v", name, watchSilence)) })
+	silent := time.AfterFunc(watchSilence, func() { cancel(timeoutError(name + " has sent nothing for " + watchSilence.String())) })
 	defer silent.Stop()
 	r := w.request()
+	stop := w.c.watchdog(ctx, endpoint, w.c.spare(endpoint, nil), cancel)
 	resp, err := w.c.send(ctx, endpoint, r)
-	if err != nil {
+	if stop(); err != nil {
+		w.c.preferred.CompareAndSwap(at, (at+1)%uint32(len(w.c.endpoints))) // the next call begins elsewhere
 		return err
 	}
 	defer resp.Body.Close()
@@ -125,9 +128,9 @@ func (w *watch) follow(ctx context.Context, endpoint string) error {
 		w.failures = 0
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return errTooLarge
+		return w.c.tooLarge(name, w.c.opts.MaxResponseBytes)
 	}
-	return fmt.Errorf("client: watching %s: %w", name, cmp.Or(lines.Err(), io.ErrUnexpectedEOF))
+	return fmt.Errorf("client: watching %s: %w", name, cmp.Or(context.Cause(ctx), lines.Err(), io.ErrUnexpectedEOF))
 }
 
 // take takes a line: a sign of life, an entry, or the last one.

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -73,9 +72,6 @@ func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 		}
 	}
 	wire := op.wire()
-	if len(op.Value) > writerBytes && wire.Value != nil { // escapes could make it six times as long
-		wire.Value, wire.ValueB64 = nil, new(base64.StdEncoding.EncodeToString(op.Value))
-	}
 	wire.Idempotency = w.name + strconv.FormatUint(w.sent+uint64(len(w.keys)), 36)
 	if err := json.NewEncoder(&w.body).Encode(&wire); err != nil {
 		return err

@@ -1,0 +1,111 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// sluggards is a transport whose hosts are what their names begin with. "stopped" answers nothing, "stuck" only /livez, "slow" all
+// else after 8 s, "far" everything after 8 s, and "cut" stops in the middle of its answers.
+type sluggards struct{}
+
+func (sluggards) RoundTrip(r *http.Request) (*http.Response, error) {
+	const never = 1000 * time.Hour
+	kind, probe := strings.TrimRight(r.URL.Host, "12"), r.URL.Path == "/livez"
+	delays := map[string]time.Duration{"stopped": never, "far": 8 * time.Second, "stuck": never, "slow": 8 * time.Second}
+	if probe {
+		delays["stuck"], delays["slow"], delays["cut"] = 0, 0, never
+	}
+	if err := sleep(r.Context(), delays[kind]); err != nil {
+		return nil, err
+	}
+	var body io.Reader = strings.NewReader(receiptJSON)
+	if r.URL.Path == watchPath {
+		body = strings.NewReader(entryLines(0))
+	}
+	if kind == "cut" {
+		rest, w := io.Pipe()
+		context.AfterFunc(r.Context(), func() { w.CloseWithError(context.Cause(r.Context())) })
+		body = rest
+	}
+	return &http.Response{StatusCode: 200, Header: http.Header{"X-Scribe-From": {"0"}}, Body: io.NopCloser(body)}, nil
+}
+
+func among(t *testing.T, hosts string) *Client {
+	c, err := New(strings.Fields("http://"+strings.ReplaceAll(hosts, " ", " http://")), Options{HTTPClient: &http.Client{Transport: sluggards{}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestEndpointsThatHangAreLeft(t *testing.T) {
+	for name, ask := range map[string]func(*Client, context.Context) error{
+		"read": (*Client).Ping,
+		"write": func(c *Client, ctx context.Context) error {
+			_, err := c.PutReader(ctx, "a", strings.NewReader("v"), PutOptions{})
+			return err
+		},
+		"writer": func(c *Client, ctx context.Context) error {
+			w := c.NewWriter(nil)
+			return errors.Join(w.Write(ctx, BatchOp{Op: OpPut, Key: "a"}), w.Flush(ctx))
+		},
+		"download": func(c *Client, ctx context.Context) error {
+			body, err := c.Snapshot(ctx, 0, nil)
+			if err != nil {
+				return err
+			}
+			return body.Close()
+		},
+		"watch": func(c *Client, ctx context.Context) (err error) {
+			for _, err = range c.Watch(ctx, WatchOptions{}) {
+				break
+			}
+			return err
+		},
+	} {
+		for _, tc := range []struct {
+			hosts    string
+			deadline time.Duration
+			failures int // before the first success
+		}{
+			{"stopped well", 250 * time.Millisecond, 0},
+			{"stopped1 stopped2 well", time.Second, 0},
+			{"stuck well", time.Second, 1},
+			{"slow1 slow2", 9 * time.Second, 0}, // what needs most of its time gets it
+			{"far1 far2", 9 * time.Second, 0},
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				c := among(t, tc.hosts)
+				for i := range tc.failures + 1 {
+					ctx, cancel := context.WithTimeout(t.Context(), tc.deadline)
+					if err := ask(c, ctx); (err == nil) != (i == tc.failures) {
+						t.Errorf("%s %d at %s: %v", name, i, tc.hosts, err)
+					}
+					cancel()
+				}
+			})
+		}
+	}
+}
+
+func TestHangWithoutDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, hosts := range []string{"stopped well", "cut well"} {
+			c, began := among(t, hosts), time.Now()
+			if err := errors.Join(c.Ping(t.Context()), c.Ping(t.Context())); err != nil || time.Since(began) != 2*time.Second {
+				t.Errorf("%s: %v after %v", hosts, err, time.Since(began))
+			}
+		}
+		err := among(t, "stopped").Ping(t.Context())
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "within 1m0s") {
+			t.Error(err)
+		}
+	})
+}
