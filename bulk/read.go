@@ -49,8 +49,12 @@ func (m *importer) readSource(ctx context.Context, name string, each func(datase
 	switch info, err := f.Stat(); {
 	case err != nil:
 		return err
-	case !info.IsDir():
+	case info.Mode().IsRegular():
 		return dataset.Read(f, name, o, each)
+	case !info.IsDir():
+		in := interruptible(ctx, f)
+		defer in.Close()
+		return dataset.Read(in, name, o, each)
 	case o.Key != nil || o.Format != "":
 		return errors.New("the files of a folder are taken whole, with --prefix and their paths as keys; " +
 			"to read their rows with --key or --format, name the files")

@@ -5,18 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/archive"
 	"github.com/scribe-ledger/scribe/buildinfo"
 	"github.com/scribe-ledger/scribe/certs"
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -81,11 +78,14 @@ func (a *app) run(ctx context.Context, args []string) int {
 	}
 	var usage *usageError
 	text := oneLine(err.Error())
+	if ctx.Err() != nil { // only a signal ends it
+		text, a.began = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted"), true
+	}
 	if !a.began || errors.As(err, &usage) {
 		fmt.Fprintf(a.stderr, "scribe: %s; see %s --help\n", text, cmd.CommandPath())
 		return exitUsage
 	}
-	fmt.Fprintf(a.stderr, "scribe: %s: %s%s\n", cmd.Name(), text, advice(err, a.writes))
+	fmt.Fprintf(a.stderr, "scribe: %s: %s%s\n", cmd.Name(), text, a.advice(err))
 	var status *statusError
 	if errors.As(err, &status) {
 		return status.code
@@ -204,45 +204,4 @@ func (a *app) client(o client.Options) (*client.Client, error) {
 		return nil, &usageError{err.Error()}
 	}
 	return c, nil
-}
-
-// advice is what to do about a failure, as far as that is known; writes says that something was to be written.
-func advice(err error, writes bool) string {
-	var unknown *client.OutcomeUnknownError
-	var dial *net.OpError
-	if text := tlsAdvice(err); text != "" {
-		return text
-	}
-	switch {
-	case errors.As(err, &unknown) && unknown.IdempotencyKey == "":
-		return ""
-	case errors.As(err, &unknown):
-		return "; repeat it with --idempotency-key " + unknown.IdempotencyKey
-	case errors.Is(err, archive.ErrNothingPublished):
-		return "; name another bucket, or have scribe tier publish what is sealed"
-	case errors.Is(err, objstore.ErrNoBucket):
-		return "; name another bucket"
-	case errors.As(err, new(*vfs.CorruptError)):
-		return "; scribe fsck says what is damaged, and what to do"
-	case errors.As(err, &dial) && dial.Op == "dial":
-		return "; is the node running? name another with --endpoint or " + endpointEnv
-	case client.IsCode(err, client.CodeUnauthenticated):
-		return "; give a key that is valid with --key-from, " + keyEnv + " or scribe login"
-	case client.IsCode(err, client.CodePreconditionFailed):
-		return "; read the newest version and decide again"
-	case client.IsCode(err, client.CodeVersionNotFound):
-		return "; scribe history lists the versions"
-	case client.IsCode(err, client.CodeOverloaded, client.CodeNoLeader, client.CodeNotReady, client.CodeRateLimited):
-		if writes {
-			return "; nothing was written, try again"
-		}
-		return "; try again, or see scribe status"
-	case client.IsCode(err, client.CodeColdUnavailable):
-		return "; scribe tier status says how the object store is"
-	case client.IsCode(err, client.CodeNoColdTier):
-		return "; set tier.backend and start the node again"
-	case client.IsCode(err, client.CodeCorrupt):
-		return "; the node's storage is damaged, see its log"
-	}
-	return ""
 }

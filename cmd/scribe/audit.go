@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/audit"
-	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/witness"
 )
 
@@ -108,9 +106,6 @@ func (a *app) runAudit(ctx context.Context, o *auditing) error {
 			return err
 		}
 	}
-	if o.state != "" {
-		opts.Save = func(s *audit.State) error { return writeFile(a.fs, o.state, s.Encode()) }
-	}
 	if len(opts.Keys) == 0 && (state == nil || len(state.Keys) == 0) {
 		if opts.Keys, err = from.keys(ctx); audit.Damaged(err) != nil {
 			return a.endAudit(from.name(), "", "", audit.Damaged(err))
@@ -126,12 +121,12 @@ func (a *app) runAudit(ctx context.Context, o *auditing) error {
 			opts.Progress = func(done, total uint64) { move(int64(done), int64(total)) }
 		}
 	}
-	auditor := audit.New(state, opts)
+	auditor := a.newKeptAudit(o, state, opts)
 	if o.follow > 0 {
-		return errors.Join(a.followLedger(ctx, o, from, auditor), auditor.Close())
+		err := a.followLedger(ctx, o, from, auditor)
+		return errors.Join(err, auditor.Close())
 	}
-	known := auditor.State().Checkpoint.Note
-	r, err := auditOnce(ctx, from, auditor)
+	known, r, err := auditor.step(ctx, from)
 	end()
 	if err = errors.Join(err, auditor.Close()); err != nil {
 		return err
@@ -174,23 +169,4 @@ func auditOnce(ctx context.Context, from auditSource, auditor *audit.Auditor) (*
 		return damaged, nil
 	}
 	return r, err
-}
-
-// readAudit reads the state of an audit; nil when there is none yet.
-func (a *app) readAudit(name string) (*audit.State, error) {
-	if name == "" {
-		return nil, nil
-	}
-	b, err := vfs.ReadFile(a.fs, name, audit.MaxStateBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	s, err := audit.DecodeState(b)
-	if err != nil {
-		return nil, fmt.Errorf("state file %s: %w; restore it, or remove it to begin anew", name, err)
-	}
-	return s, nil
 }

@@ -19,7 +19,7 @@ const rest = 10
 
 // followLedger audits again and again until the context ends. What does not hold is told each time, and decides the exit status;
 // else the last audit does.
-func (a *app) followLedger(ctx context.Context, o *auditing, from auditSource, auditor *audit.Auditor) error {
+func (a *app) followLedger(ctx context.Context, o *auditing, from auditSource, auditor *keptAudit) error {
 	m := newAuditMetrics()
 	if o.metrics != "" {
 		at, end, err := m.serve(o.metrics)
@@ -35,8 +35,7 @@ func (a *app) followLedger(ctx context.Context, o *auditing, from auditSource, a
 	last := errors.New("it was stopped before the first audit had ended")
 	for {
 		began := time.Now()
-		known := auditor.State().Checkpoint.Note
-		r, err := auditOnce(ctx, from, auditor)
+		known, r, err := auditor.step(ctx, from)
 		if err != nil && ctx.Err() != nil {
 			break
 		}
@@ -48,7 +47,7 @@ func (a *app) followLedger(ctx context.Context, o *auditing, from auditSource, a
 		pause := o.follow
 		switch {
 		case err != nil:
-			fmt.Fprintf(a.stderr, "scribe: audit: %s%s\n", oneLine(err.Error()), advice(err, false))
+			fmt.Fprintf(a.stderr, "scribe: audit: %s%s\n", oneLine(err.Error()), a.advice(err))
 		case !r.Clean():
 			found += len(r.Findings)
 			pause = max(pause, rest*time.Since(began))

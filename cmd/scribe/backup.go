@@ -164,7 +164,8 @@ func backupError(err error) error {
 	case errors.Is(err, context.Canceled):
 		return errors.New("it was cut short; run it again, and it goes on")
 	case client.IsCode(err, "no_route"):
-		return errors.New("this server has no route for backups; upgrade it, or copy its cold tier with scribe tier copy")
+		return fmt.Errorf("%w; if the endpoint is right, this server has no route for backups: upgrade it, "+
+			"or copy its cold tier with scribe tier copy", err)
 	case vfs.IsCorrupt(err):
 		return &statusError{exitDamage, err.Error() + "; scribe fsck says what is damaged, and what to do"}
 	}

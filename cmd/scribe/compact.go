@@ -39,7 +39,7 @@ dropped: reads have fewer places to look in. With --full as few segments are lef
 		Args: cobra.NoArgs,
 	}
 	cmd.Flags().BoolVar(&full, "full", false, "leave as few segments as the limits allow")
-	return a.command(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
+	return a.commandWith(cmd, client.Options{AttemptTimeout: patient().AttemptTimeout}, func(ctx context.Context, c *client.Client, _ []string) error {
 		r, err := c.Compact(ctx, full)
 		if err != nil {
 			return err

@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-var errNotAsked = errors.New("nothing was changed: there is no terminal to ask on; look at the above, and repeat it with --yes")
+var errNotAsked = errors.New("nothing was changed: there is no terminal to ask on, or --json is given; look at the above, and repeat it with --yes")
 
 // confirm asks for a yes on the terminal. Everything else is a no, and so is an interrupt.
 func (a *app) confirm(question string) error {
@@ -17,17 +17,10 @@ func (a *app) confirm(question string) error {
 		return errNotAsked
 	}
 	fmt.Fprintf(a.stdout, "\n%s [y/N] ", question)
-	answers := make(chan string, 1)
-	go func() {
-		answer, _ := bufio.NewReader(a.stdin).ReadString('\n') // what cannot be read is no yes
-		answers <- strings.ToLower(strings.TrimSpace(answer))
-	}()
-	select {
-	case answer := <-answers:
-		if answer == "y" || answer == "yes" {
-			return nil
-		}
-	case <-a.interrupted:
+	// What cannot be read is no yes.
+	answer, _ := await(a.interrupted, func() (string, error) { return bufio.NewReader(a.stdin).ReadString('\n') })
+	if answer = strings.ToLower(strings.TrimSpace(answer)); answer == "y" || answer == "yes" {
+		return nil
 	}
 	return errors.New("nothing was changed")
 }

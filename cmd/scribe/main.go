@@ -19,7 +19,8 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	a := &app{
 		stdin:      os.Stdin,
 		stdout:     os.Stdout,
@@ -29,12 +30,10 @@ func main() {
 		isTerminal: func(f any) bool { file, ok := f.(*os.File); return ok && term.IsTerminal(int(file.Fd())) },
 		fs:         vfs.NewOS(),
 		lock:       vfs.NewOS().LockShared,
-		readSecret: func() ([]byte, error) { return term.ReadPassword(int(os.Stdin.Fd())) },
 	}
+	a.readSecret = a.readHidden
 	if dir, err := os.UserConfigDir(); err == nil {
 		a.loginFile = filepath.Join(dir, "scribe", "login.json")
 	}
-	code := a.run(ctx, os.Args[1:])
-	stop()
-	os.Exit(code)
+	os.Exit(supervise(signals, os.Stderr, func(ctx context.Context) int { return a.run(ctx, os.Args[1:]) }))
 }

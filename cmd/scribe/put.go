@@ -127,6 +127,10 @@ func condition(ifMatch, ifNoneMatch string) (client.Condition, error) {
 
 // value is the value that the arguments after the key stand for.
 func (a *app) value(args []string) ([]byte, error) {
+	return await(a.interrupted, func() ([]byte, error) { return a.readValue(args) })
+}
+
+func (a *app) readValue(args []string) ([]byte, error) {
 	switch {
 	case len(args) == 0 && a.isTerminal(a.stdin):
 		return nil, &usageError{"put needs a value: VALUE, @FILE, or - for standard input"}

@@ -109,13 +109,23 @@ func (a *app) namedKey() (string, error) {
 		}
 		return key, nil
 	case "-":
-		b, err := io.ReadAll(io.LimitReader(a.stdin, 4096))
+		b, err := await(a.interrupted, func() ([]byte, error) { return io.ReadAll(io.LimitReader(a.stdin, 4096)) })
+		if err == nil && !a.isTerminal(a.stdin) {
+			a.stdin = spentInput{}
+		}
 		if err == nil && strings.TrimSpace(string(b)) == "" {
 			err = errors.New("there is no key on standard input")
 		}
 		return string(b), err
 	}
-	return client.ReadKey(from)
+	return await(a.interrupted, func() (string, error) { return client.ReadKey(from) })
+}
+
+// spentInput is standard input once the key has been read from it. Its end would pass for an empty value.
+type spentInput struct{}
+
+func (spentInput) Read([]byte) (int, error) {
+	return 0, &usageError{"it has held the key, and cannot hold data too; use --key-from FILE or " + keyEnv}
 }
 
 // options adds to a client's options what it takes to get there.

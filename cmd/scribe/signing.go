@@ -85,7 +85,7 @@ After a leak, use --overlap 0s and give clients the new key yourself: whoever ha
 			return err
 		}
 		if to != "" {
-			keys, err := verifiersIn("--to", to)
+			keys, err := a.verifiersIn("--to", to)
 			if err != nil {
 				return err
 			}

@@ -63,20 +63,9 @@ func keepState(ctx context.Context, files vfs.FS, name string, c *client.Client,
 	return nil
 }
 
-// replaceState writes a note to the state file if that still says what is known, and returns what it said. It takes turns with other
-// processes by a lock file, which stays.
+// replaceState writes a note to the state file if that still says what is known, and returns what it said.
 func replaceState(ctx context.Context, files vfs.FS, name, note string, known tlog.Checkpoint) (found tlog.Checkpoint, err error) {
-	var lock io.Closer
-	for {
-		if lock, err = files.Lock(name + ".lock"); !errors.Is(err, vfs.ErrLocked) {
-			break
-		}
-		select {
-		case <-ctx.Done():
-			return found, err
-		case <-time.After(time.Duration(1+rand.IntN(20)) * time.Millisecond): // others hold it for one write
-		}
-	}
+	lock, err := lockState(ctx, files, name)
 	if err != nil {
 		return found, err
 	}
@@ -85,6 +74,21 @@ func replaceState(ctx context.Context, files vfs.FS, name, note string, known tl
 		return found, err
 	}
 	return found, writeFile(files, name, []byte(note))
+}
+
+// lockState waits until no other process uses a state file. The lock file stays.
+func lockState(ctx context.Context, files vfs.FS, name string) (io.Closer, error) {
+	for {
+		lock, err := files.Lock(name + ".lock")
+		if !errors.Is(err, vfs.ErrLocked) {
+			return lock, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, fmt.Errorf("waiting for another command that uses %s: %w", name, ctx.Err())
+		case <-time.After(time.Duration(1+rand.IntN(20)) * time.Millisecond):
+		}
+	}
 }
 
 // writeFile replaces a file in one step by one that its owner alone can read.

@@ -105,3 +105,23 @@ func TestNewerStateStays(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+// TestManyAuditsKeepOneState: of audits that run at once, one reads the new entries and the others go on behind it.
+func TestManyAuditsKeepOneState(t *testing.T) {
+	_, c := newAudited(t)
+	state := filepath.Join(t.TempDir(), "state")
+	outs := make([]string, 12)
+	var all sync.WaitGroup
+	for i := range outs {
+		all.Go(func() {
+			code, out, stderr := c.run("audit", "--state", state, "--json")
+			if outs[i] = out; code != exitOK {
+				t.Errorf("exit %d, %s", code, stderr)
+			}
+		})
+	}
+	all.Wait()
+	if n := strings.Count(strings.Join(outs, ""), `"audited_before":5`); n != len(outs)-1 {
+		t.Errorf("%d went on behind another: %s", n, outs)
+	}
+}

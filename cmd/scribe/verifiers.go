@@ -18,14 +18,14 @@ const maxKeyFileBytes = 64 << 10
 // what does not hold has an exit status of its own.
 func (a *app) trust(given []string, policyFile string) (keys []string, policy *witness.Policy, err error) {
 	for _, text := range given {
-		some, err := verifiersIn("--key", text)
+		some, err := a.verifiersIn("--key", text)
 		if err != nil {
 			return nil, nil, err
 		}
 		keys = append(keys, some...)
 	}
 	if policyFile != "" {
-		text, err := readText(policyFile, witness.MaxPolicyBytes)
+		text, err := a.awaitText(policyFile, witness.MaxPolicyBytes)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -46,14 +46,14 @@ func (a *app) trust(given []string, policyFile string) (keys []string, policy *w
 }
 
 // verifiersIn returns the keys that a flag's value holds, or those in the file that it names.
-func verifiersIn(flag, name string) ([]string, error) {
+func (a *app) verifiersIn(flag, name string) ([]string, error) {
 	if keys, err := client.ParseVerifiers(name); err == nil {
 		return keys, nil
 	}
 	if strings.Contains(name, privateKeyMark) { // and is shown to nobody
 		return nil, &usageError{flag + " takes the ledger's public key, and this is a private one"}
 	}
-	text, err := readText(name, maxKeyFileBytes)
+	text, err := a.awaitText(name, maxKeyFileBytes)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, &usageError{fmt.Sprintf("%s takes a verifier key, as scribe checkpoint --key prints it, or a file with it: %v", flag, err)}
 	}

@@ -183,7 +183,7 @@ func (a *app) verifyFile(args []string, v *verifying) error {
 	if len(keys) == 0 {
 		return &usageError{"--proof needs --key: a proof shows what the ledger with that key has signed"}
 	}
-	text, err := readText(v.file, tlog.MaxProofBytes)
+	text, err := a.awaitText(v.file, tlog.MaxProofBytes)
 	if err != nil {
 		return err
 	}
