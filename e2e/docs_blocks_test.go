@@ -73,9 +73,10 @@ func hasRunner(tests map[string]string, page, mark string) bool {
 	return false
 }
 
-// TestEveryBlockRuns: a test runs each block of commands, or the page says why none can. Commands and flags exist all the same.
+// TestEveryBlockRuns: a test runs each block of commands, or the page says why none can. What those name exists all the same.
 func TestEveryBlockRuns(t *testing.T) {
-	m, tests := readManual(t), readFiles(t, "e2e/*_test.go")
+	tests := readFiles(t, "e2e/*_test.go")
+	ours := regexp.MustCompile(`(^|[|;&(] *)(\w+=\S+ )*(\.bin/)?(scribe|scribe-node|curl)( |$)`)
 	tested, untested := 0, 0
 	for page, blocks := range shellBlocks(t) {
 		for _, b := range blocks {
@@ -87,7 +88,10 @@ func TestEveryBlockRuns(t *testing.T) {
 			default:
 				untested += len(b.lines)
 				for _, line := range b.lines {
-					if wrong := append(m.mistakes(line), toolMistakes(t, line)...); wrong != nil {
+					if ours.MatchString(line) {
+						t.Errorf("%s:%d: %s: every line of scribe, scribe-node and curl needs a test that runs it", page, b.at, line)
+					}
+					if wrong := toolMistakes(t, line); wrong != nil {
 						t.Errorf("%s:%d: %s: there is no %q", page, b.at, line, wrong)
 					}
 				}
@@ -95,37 +99,6 @@ func TestEveryBlockRuns(t *testing.T) {
 		}
 	}
 	t.Logf("%d lines run, and %d do not", tested, untested)
-}
-
-// toolMistakes names the target of make, or the packages and flags of go run and go test, that the repository does not have.
-func toolMistakes(t *testing.T, line string) (wrong []string) {
-	line, _, _ = strings.Cut(line, " #")
-	words := strings.Fields(strings.NewReplacer("github.com/scribe-ledger/scribe/", "./", "@latest", "").Replace(line))
-	if words[0] == "make" && len(words) > 1 && !strings.Contains(readFiles(t, "Makefile")["Makefile"], "\n"+words[1]+":") {
-		return words[1:2]
-	}
-	if words[0] != "go" {
-		return nil
-	}
-	dir, source := "", `"run" "bench" "benchtime" "benchmem" "count" "cpu" "timeout" "args" "v" "race"` // the flags of go itself
-	for i, word := range words {
-		flag, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
-		switch {
-		case word == "-C":
-			dir = words[i+1]
-		case word == "." || strings.HasPrefix(word, "./"):
-			files := readFiles(t, filepath.Join(dir, word, "*.go"))
-			if len(files) == 0 {
-				wrong = append(wrong, word)
-			}
-			for _, text := range files {
-				source += text
-			}
-		case word[0] == '-' && !strings.Contains(source, `"`+flag+`"`):
-			wrong = append(wrong, word)
-		}
-	}
-	return wrong
 }
 
 // TestSamplePages runs the blocks marked test:sample, page by page, on a sample ledger whose keys are sealed and published.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -42,5 +44,39 @@ func TestClusterPages(t *testing.T) {
 	}
 	if marked < 2 {
 		t.Errorf("%d pages have commands for a cluster", marked)
+	}
+}
+
+// TestFoundingPages founds one cluster by the lines of two pages. Their machines are addresses of this one here.
+func TestFoundingPages(t *testing.T) {
+	blocks, ports := shellBlocks(t), freePorts(t, 2)
+	var nodes []*scribe
+	for i, page := range []string{"README.md", "docs/operations.md", "README.md"} {
+		at := slices.IndexFunc(blocks[page], func(b shellBlock) bool { return b.test == "founding" })
+		if at < 0 || len(blocks[page][at].lines) != 1 {
+			t.Fatalf("%s has no block of one line that founds a cluster", page)
+		}
+		line := strings.Replace(blocks[page][at].lines[0], "--node-id 1 --listen 10.0.0.1", fmt.Sprintf("--node-id %d --listen 10.0.0.%[1]d", i+1), 1)
+		line = strings.NewReplacer("10.0.0.", "127.0.78.", " /", " ./",
+			":8001", strings.TrimPrefix(ports[0], "127.0.0.1"), ":9001", strings.TrimPrefix(ports[1], "127.0.0.1")).Replace(line)
+		wantLoopback(t, line)
+		// The shell drops the flags that the harness adds.
+		nodes = append(nodes, launch(t, options{cwd: t.TempDir(), env: small(), wrap: []string{"sh", "-c", "exec " + programs() + "/" + line}}))
+	}
+	for _, s := range nodes {
+		s.awaitReady()
+	}
+	if out, err := nodes[0].shell(".bin/scribe put k founded && .bin/scribe get k --endpoint " + nodes[1].addr); err != nil || !strings.HasSuffix(out, "founded") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// wantLoopback ends a test whose text, taken from a page, still has the address of another machine.
+func wantLoopback(t *testing.T, text string) {
+	t.Helper()
+	for _, addr := range regexp.MustCompile(`[\w.-]+:\d+`).FindAllString(text, -1) {
+		if !strings.HasPrefix(addr, "127.") {
+			t.Fatalf("%s is no server of this test:\n%s", addr, text)
+		}
 	}
 }
