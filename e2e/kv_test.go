@@ -209,7 +209,7 @@ func TestByteRanges(t *testing.T) {
 		s.get("/v1/kv/k", "Range", "bytes=0-9", "If-Range", `"0"`).want(206)
 		s.get("/v1/kv/k", "Range", "bytes=0-9", "If-Range", `"1"`).want(200).wantBody(value)
 		s.get("/v1/kv/k", "Range", "bytes=0-9", "If-None-Match", `"0"`).want(304)
-		s.get("/v1/kv/empty", "Range", "bytes=0-").want(416)
+		s.get("/v1/kv/empty", "Range", "bytes=0-").want(200)
 	}
 	check()
 	s.seal()

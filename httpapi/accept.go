@@ -8,6 +8,21 @@ import (
 	"strings"
 )
 
+// negotiate is prefers for an answer that depends on it.
+func (c *call) negotiate(media ...string) bool {
+	c.vary("Accept")
+	return prefers(c.r.Header, media...)
+}
+
+// vary tells caches of one more header of the request that the answer depends on.
+func (c *call) vary(name string) {
+	h := c.w.Header()
+	if before := h.Get("Vary"); before != "" {
+		name = before + ", " + name
+	}
+	h.Set("Vary", name)
+}
+
 // prefers says that the client asks in Accept (RFC 9110 §12.5.1) for one of the media types rather than for JSON, which is
 // the default: it names one, with a weight above that of JSON, or the same and before it. A wildcard that covers JSON counts
 // for it by its weight alone: it is sent by those who do not care.

@@ -145,6 +145,9 @@ func (c *call) writable(key []byte) error {
 	return c.covered(key)
 }
 
+// bounded says whether who asks sees a part of the ledger only.
+func (c *call) bounded() bool { return c.who != nil && c.who.Prefixes != nil }
+
 // readsValues says whether lists may show values to who asks.
 func (c *call) readsValues() bool { return c.who == nil || c.who.May(access.Read) }
 

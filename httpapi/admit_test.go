@@ -60,7 +60,7 @@ func TestKeysChangeDuringARead(t *testing.T) {
 			}
 			b.learn = func() { ring.revoke(t, m, "reader") }
 			ask(api, "GET "+target, "", accept, reader).problem(t, 401, codeUnauthenticated)
-			if n := api.inFlight.Load() + api.budget.held.Load() + int64(m.opened); n != 0 {
+			if n := api.inFlight.Load() + api.budget.Held() + int64(m.opened); n != 0 {
 				t.Errorf("%s leaves something open", target)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/inflight"
 	"github.com/scribe-ledger/scribe/watch"
 )
 
@@ -18,7 +19,7 @@ import (
 type API struct {
 	opt     Options
 	router  *httprouter.Router
-	budget  *budget
+	budget  *inflight.Budget
 	metrics *metrics
 	fixed   fixedHeaders
 	ids     requestIDs
@@ -35,7 +36,7 @@ type API struct {
 
 	hub              *watch.Hub
 	watches, streams *seats
-	unread           *budget // the half of budget that their clients can hold by not reading; it is taken first
+	commands         *streamCommands
 	backups          *seats
 	draining         atomic.Bool     // the server is about to shut down
 	closing          context.Context // done once the server shuts down
@@ -77,8 +78,7 @@ func newAPI(opt Options, needs map[string][]access.Need) *API {
 		opt:    opt,
 		needs:  needs,
 		router: httprouter.New(),
-		budget: newBudget(opt.MaxInflightBytes, opt.BudgetWait),
-		unread: newBudget(opt.MaxInflightBytes/2, opt.BudgetWait),
+		budget: inflight.New(opt.MaxInflightBytes, opt.BudgetWait),
 		fixed:  newFixedHeaders(),
 		ids:    newRequestIDs(),
 		short:  make(map[string]*route),
@@ -90,6 +90,7 @@ func newAPI(opt Options, needs map[string][]access.Need) *API {
 	a.callers = newCallers(opt, a.metrics)
 	a.hub = watch.NewHub(func() watch.Ledger { return opt.Backend() })
 	a.watches, a.streams = newSeats("watches", opt.MaxWatches, opt.Registerer), newSeats("streams", opt.MaxStreams, opt.Registerer)
+	a.commands = newStreamCommands(opt.Registerer)
 	a.backups = newSeats("backups", maxBackups, opt.Registerer)
 	a.closing, a.close = context.WithCancel(context.Background())
 	a.origins = newOrigins(opt.Origins)

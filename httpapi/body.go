@@ -1,22 +1,24 @@
 package httpapi
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/inflight"
 )
 
 const (
-	// bodyPiece is what must arrive within Options.BodyTimeout. The first byte of a put must do so within
+	// bodyPiece is what must arrive within Options.BodyTimeout. The first byte of a small put must do so within
 	// Options.HeaderTimeout: a small body mostly comes with the headers, and then needs no deadline of its own.
 	bodyPiece = 64 << 10
 )
 
-// readBody reads the whole body into memory of its own, which the caller may keep. The budget is charged before the
-// space is made. A body of more than most bytes gives tooLarge, without being read when it says its length.
+// readBody reads the whole body into memory of its own, which the caller may keep. The budget is charged as the body
+// arrives. A body of more than most bytes gives tooLarge, without being read when it says its length.
 func (c *call) readBody(most int, tooLarge func() error) ([]byte, error) {
 	if err := c.checkCoding(); err != nil {
 		return nil, err
@@ -28,10 +30,10 @@ func (c *call) readBody(most int, tooLarge func() error) ([]byte, error) {
 		return nil, nil
 	case n > int64(most):
 		err = tooLarge()
-	case n > 0:
-		buf, err = c.readSized(int(n))
+	case n > 0 && n <= inflight.SmallBytes:
+		buf, err = c.readSmall(int(n))
 	default:
-		buf, err = c.readUnsized(most, tooLarge)
+		buf, err = c.readPieces(most, tooLarge)
 	}
 	if err == nil {
 		return buf, c.rejudge()
@@ -50,9 +52,9 @@ func (c *call) checkCoding() error {
 	return nil
 }
 
-// readSized reads a body of n bytes.
-func (c *call) readSized(n int) ([]byte, error) {
-	if err := c.hold(int64(n)); err != nil {
+// readSmall reads a body of n bytes, which are one piece at most.
+func (c *call) readSmall(n int) ([]byte, error) {
+	if err := c.hold(n); err != nil {
 		return nil, err
 	}
 	c.took(n)
@@ -61,75 +63,72 @@ func (c *call) readSized(n int) ([]byte, error) {
 	if c.route.brief {
 		var err error
 		// A reader may say that it is at the end along with the last bytes (io.Reader).
-		if got, err = io.ReadAtLeast(c.r.Body, buf[:min(bodyPiece, n)], 1); err != nil {
+		if got, err = io.ReadAtLeast(c.r.Body, buf, 1); err != nil {
 			return nil, bodyError(err)
 		}
 		if got == n {
 			return buf, nil
 		}
 	}
-	for got < n {
-		c.extendRead()
-		m, err := io.ReadFull(c.r.Body, buf[got:min(got+bodyPiece, n)])
-		got += m
-		if err != nil {
-			return nil, bodyError(err)
-		}
+	c.extendRead()
+	if _, err := io.ReadFull(c.r.Body, buf[got:]); err != nil {
+		return nil, bodyError(err)
 	}
 	c.endRead()
 	return buf, nil
 }
 
-// readUnsized reads a chunked body into pieces that all requests share, so that one which is refused leaves no garbage. The pieces and the
-// whole are both charged while the bytes are moved over.
-func (c *call) readUnsized(most int, tooLarge func() error) ([]byte, error) {
+// readPieces reads a large or a chunked body into pieces that all requests share, so that one which is refused leaves no garbage.
+// The charge for the pieces goes over to the whole.
+func (c *call) readPieces(most int, tooLarge func() error) ([]byte, error) {
 	var pieces [][]byte
-	size, pieceEnd := 0, 0
 	defer func() {
 		for _, p := range pieces {
 			c.api.pieces.Put((*[readPiece]byte)(p[:readPiece]))
 		}
 	}()
-	if c.route.brief {
-		pieceEnd = 1 // until then the deadline of the headers holds
-	}
-	before := c.held
-	for {
-		if size == len(pieces)*readPiece {
-			if err := c.hold(readPiece); err != nil {
-				return nil, err
-			}
+	size, declared, interrupt := 0, int(c.r.ContentLength), c.interruptRead
+	var err error
+	for err == nil && size != declared && size <= most {
+		if declared > 0 || size > 0 { // a chunked body is small until it has filled a piece
+			c.held.BeginUpload(interrupt)
+		}
+		if err = c.hold(readPiece); err == nil {
 			p, _ := c.api.pieces.Get().(*[readPiece]byte) // the pool's New makes nothing else
-			pieces = append(pieces, p[:0])
-		}
-		if size >= pieceEnd {
-			c.extendRead()
-			pieceEnd = size + bodyPiece
-		}
-		last := &pieces[len(pieces)-1]
-		n, err := c.r.Body.Read((*last)[len(*last):readPiece])
-		*last, size = (*last)[:len(*last)+n], size+n
-		c.took(n)
-		switch {
-		case size > most:
-			return nil, tooLarge()
-		case err == io.EOF:
-			c.endRead()
-			if err := c.hold(int64(size)); err != nil {
-				return nil, err
-			}
-			defer c.unhold(max(0, c.held-before-int64(size)))
-			return slices.Concat(pieces...), nil
-		case err != nil:
-			return nil, bodyError(err)
+			var n int
+			n, err = c.fillPiece(p[:min(readPiece, most+1-size)])
+			pieces, size = append(pieces, p[:n]), size+n
 		}
 	}
+	switch {
+	case !c.held.EndUpload():
+		err = noRoom()
+	case size > most:
+		err = tooLarge()
+	case err == io.EOF && size < declared:
+		err = bodyError(io.ErrUnexpectedEOF)
+	case err == io.EOF || err == nil:
+		c.endRead()
+		c.held.Shrink(int64(len(pieces)*readPiece - size))
+		return bytes.Join(pieces, nil), nil
+	}
+	c.held.Release() // the client may be slow to take the refusal
+	return nil, err
 }
 
-func (c *call) unhold(n int64) {
-	n = min(n, c.held)
-	c.api.budget.release(n)
-	c.held -= n
+// fillPiece reads until p is full. The error is io.EOF at the end of the body, and else a problem.
+func (c *call) fillPiece(p []byte) (got int, err error) {
+	c.extendRead()
+	if c.held.Evicted() { // the new deadline may have undone the interruption
+		return 0, noRoom()
+	}
+	for n := 0; got < len(p) && err == nil; got += n {
+		n, err = c.r.Body.Read(p[got:])
+	}
+	if c.took(got); err != nil && err != io.EOF {
+		return got, bodyError(err)
+	}
+	return got, err
 }
 
 func bodyError(err error) *problem {

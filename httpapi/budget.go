@@ -1,49 +1,48 @@
 package httpapi
 
 import (
-	"context"
-	"sync/atomic"
+	"cmp"
+	"net/http"
 	"time"
-
-	"golang.org/x/sync/semaphore"
 )
 
-// budget bounds the bytes that all requests hold at one time. Waiters are served in order, so a large request is not
-// starved by small ones. A request may ask again while it holds some; the bounded wait is what breaks a deadlock
-// between two that do.
-type budget struct {
-	sem  *semaphore.Weighted
-	size int64
-	wait time.Duration
-	held atomic.Int64
+// midAnswerWaits is how many times Options.BudgetWait an answer waits that is under way: it cannot be refused any more, only cut off.
+const midAnswerWaits = 10
+
+func noRoom() *problem {
+	return overloaded("other requests hold the memory that this one needs (limits.max_inflight_bytes); try again")
 }
 
-func newBudget(size int64, wait time.Duration) *budget {
-	return &budget{sem: semaphore.NewWeighted(size), size: size, wait: wait}
-}
-
-// acquire takes n bytes, where had is what the request holds already, and returns how many were taken: fewer than n
-// when the request would hold more than there is in all. It returns an overloaded problem after the wait.
-func (b *budget) acquire(ctx context.Context, had, n int64) (int64, error) {
-	n = min(n, b.size-had)
-	if n <= 0 {
-		return 0, nil
+// hold takes n more bytes of the budget, to be given back when the call ends.
+func (c *call) hold(n int) error {
+	if !c.held.Grow(c.r.Context(), int64(n)) {
+		return noRoom()
 	}
-	if !b.sem.TryAcquire(n) {
-		ctx, cancel := context.WithTimeout(ctx, b.wait)
-		err := b.sem.Acquire(ctx, n)
-		cancel()
-		if err != nil {
-			return 0, overloaded("too many bytes in flight; nothing was applied")
+	return nil
+}
+
+// holdUnsent is hold for bytes that stay until the client reads them.
+func (c *call) holdUnsent(n int) error {
+	ctx := c.r.Context()
+	for waits := 1; !c.unsent.Grow(ctx, int64(n)); waits++ {
+		if c.status == 0 || waits == midAnswerWaits || cmp.Or(ctx.Err(), c.api.closing.Err()) != nil {
+			return noRoom()
 		}
 	}
-	b.held.Add(n)
-	return n, nil
+	return nil
 }
 
-func (b *budget) release(n int64) {
-	if n > 0 {
-		b.held.Add(-n)
-		b.sem.Release(n)
+// holdOut holds the answer in c.out, in the place of what was held to make it.
+func (c *call) holdOut() error {
+	defer c.held.Release()
+	if len(c.out) <= smallBytes || c.unsent.GrowIfSpare(int64(cap(c.out))) {
+		return nil
 	}
+	c.held.Release() // it may be all of the budget
+	return c.holdUnsent(cap(c.out))
+}
+
+// interruptRead ends a read of the body, from any goroutine.
+func (c *call) interruptRead() {
+	_ = http.NewResponseController(c.w).SetReadDeadline(time.Unix(1, 0))
 }

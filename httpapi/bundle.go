@@ -13,14 +13,14 @@ import (
 // readBundle reads an entry bundle, compressed if the client takes that.
 func (c *call) readBundle(t merkle.Tile) error {
 	// Records are read one after the other, and then put in order.
-	if err := c.hold(int64(t.Width) * 2 * tlog.MaxRecordBytes); err != nil {
+	if err := c.hold(t.Width * 2 * tlog.MaxRecordBytes); err != nil {
 		return err
 	}
 	var err error
 	if c.out, err = c.backend.AppendBundle(c.out[:0], t.Index, t.Width); err != nil {
 		return err
 	}
-	c.head.add("Vary", "Accept-Encoding")
+	c.vary("Accept-Encoding")
 	if !takesGzip(c.r.Header["Accept-Encoding"]) {
 		return nil
 	}

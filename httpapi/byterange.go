@@ -14,11 +14,11 @@ type byteRange struct {
 
 // pickRange reads a Range field against a value of size bytes (RFC 9110 §14.2). Anything but one well-formed range of
 // bytes is ignored, several ranges too: the whole value is a correct answer to all of them. ok is false when the range
-// lies outside the value.
+// lies outside the value. An empty value has no parts, and is sent whatever is asked for.
 func pickRange(field string, size int) (r byteRange, ok bool) {
 	whole := byteRange{length: size}
 	unit, spec, found := strings.Cut(field, "=")
-	if !found || !strings.EqualFold(unit, "bytes") {
+	if size == 0 || !found || !strings.EqualFold(unit, "bytes") {
 		return whole, true
 	}
 	first, last, found := strings.Cut(strings.Trim(spec, " \t"), "-")
@@ -30,7 +30,7 @@ func pickRange(field string, size int) (r byteRange, ok bool) {
 		switch {
 		case !valid:
 			return whole, true
-		case n == 0 || size == 0:
+		case n == 0:
 			return whole, false
 		}
 		n = min(n, size)

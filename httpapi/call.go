@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
-	"errors"
 	"log/slog"
 	"net/http"
 	"runtime/debug"
@@ -10,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/inflight"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -37,6 +36,8 @@ type call struct {
 	reviewed bool              // whether it was let in is settled
 	taker
 
+	held, unsent inflight.Claim // for the work on the request, and for what waits until the client reads it
+
 	code  string // of the problem that was answered; empty for none
 	about string // what is changed, for the audit trail
 
@@ -45,7 +46,6 @@ type call struct {
 	status int       // sent; 0 while there is nothing on the wire
 	start  time.Time // of the handling
 	last   time.Time // of the last piece sent
-	held   int64     // bytes of the budget that this call has
 	alone  bool      // a read of the state as it is here, of which no other member is asked
 	stale  bool      // such a read, or an older one still, of a ledger that is not empty,
 	seen   uint64    // which was applied up to this seq
@@ -66,6 +66,7 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 	c.w, c.r, c.route, c.rawKey = w, r, rt, rawKey
 	c.backend = a.opt.Backend()
 	c.start = time.Now()
+	c.held, c.unsent = a.budget.Claim(), a.budget.Unread()
 	c.id = a.ids.appendFor(c.id[:0], r)
 	c.head.reset()
 	c.head.set("X-Request-Id", c.id)
@@ -114,7 +115,8 @@ func (c *call) finish() {
 		}
 	}
 	a := c.api
-	a.budget.release(c.held)
+	c.held.Release()
+	c.unsent.Release()
 	c.settle()
 	c.audit()
 	a.inFlight.Add(-1)
@@ -176,6 +178,9 @@ func (c *call) logFailure(p *problem, err error) {
 // answer sends a problem. Headers that the handler had prepared for its success are dropped.
 func (c *call) answer(p *problem) {
 	c.untyped, c.code = false, p.code
+	for _, name := range directHeaders() {
+		delete(c.w.Header(), name)
+	}
 	c.head.reset()
 	c.head.set("X-Request-Id", c.id)
 	c.head.add("Content-Type", "application/problem+json")
@@ -245,13 +250,13 @@ func (c *call) contentLength(n int) {
 func (c *call) begin(status int) {
 	h := c.w.Header()
 	if err := c.review(); err != nil {
-		for _, name := range directHeaders() {
-			delete(h, name)
-		}
 		c.fail(err)
 		panic(answered{})
 	}
 	c.head.moveTo(h)
+	if h["Cache-Control"] == nil {
+		h["Cache-Control"] = c.api.fixed.noStore // else a cache may guess a lifetime (RFC 9111 §4.2.2)
+	}
 	if !c.untyped {
 		h["X-Content-Type-Options"] = c.api.fixed.nosniff
 	}
@@ -279,13 +284,6 @@ func (c *call) Write(p []byte) (int, error) {
 	return done, nil
 }
 
-// hold takes n more bytes of the budget, to be given back when the call ends.
-func (c *call) hold(n int64) error {
-	got, err := c.api.budget.acquire(c.r.Context(), c.held, n)
-	c.held += got
-	return err
-}
-
 // rawQuery returns the target's query as it was sent.
 func (c *call) rawQuery() string {
 	_, q := splitTarget(c.r)
@@ -301,70 +299,4 @@ func (c *call) readKey() ([]byte, error) {
 		err = c.covered(key)
 	}
 	return key, err
-}
-
-// barrier makes the reads that follow as fresh as the query asks.
-func (c *call) barrier(q *query) error {
-	want, err := q.consistency()
-	if err != nil {
-		return err
-	}
-	if want.stale && !want.bounded {
-		c.alone = true
-		return c.applied()
-	}
-	// No node can tell how old its state is: one that leads may have been paused, and be followed by another leader. But
-	// it can ask, and then its state is not old at all.
-	wait := c.patience()
-	defer wait.end()
-	if err := c.backend.Barrier(wait); err != nil {
-		return err
-	}
-	if want.stale {
-		return c.applied()
-	}
-	return nil
-}
-
-// applied tells how far the state is that a stale read is about to see. It is called before the read, so what is read is
-// at least that far.
-func (c *call) applied() error {
-	next := c.backend.NextSeq()
-	if next == 0 {
-		// An empty ledger, or none at all: any read of one that is not there is an error.
-		_, err := c.backend.Exists([]byte{0})
-		return err
-	}
-	c.seen, c.stale = next-1, true
-	c.head.addUint("X-Scribe-Applied", c.seen)
-	return nil
-}
-
-// undecided says that what a read finds between two keys may lack what this node answered with before it was started again.
-func (c *call) undecided(start, end []byte) error {
-	if !c.alone {
-		return nil
-	}
-	if !c.bounded() {
-		return c.backend.Undecided(start, end)
-	}
-	for _, own := range c.who.Spans(access.Span{Start: start, End: end}) {
-		if err := c.backend.Undecided(own.Start, own.End); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// missing is the answer of a read that has failed with err: that a key or a version is not there is said only if it is known.
-func (c *call) missing(key []byte, sel ledger.Selector, err error) error {
-	var notFound *ledger.NotFoundError
-	settled := (sel.Kind == ledger.BySeq || sel.Kind == ledger.AsOfSeq) && sel.Seq < c.backend.NextSeq()
-	if settled || !errors.As(err, &notFound) && !errors.Is(err, ledger.ErrVersionNotFound) {
-		return err
-	}
-	if unknown := c.undecided(key, append(bytes.Clone(key), 0)); unknown != nil {
-		return unknown
-	}
-	return err
 }

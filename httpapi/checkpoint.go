@@ -23,7 +23,7 @@ func (c *call) checkpoint() error {
 		if err := c.undecided(nil, nil); err != nil {
 			return err
 		}
-		return unsigned("the ledger has no signed checkpoint yet")
+		return unsigned("this server knows of no signed checkpoint yet")
 	}
 	c.w.Header()["Cache-Control"] = c.caching().second
 	c.sendText(state.Shown.Note)

@@ -26,7 +26,7 @@ func TestStalledReaderOnReusedConnection(t *testing.T) {
 		}
 		fmt.Fprint(conn, "GET /v1/range HTTP/1.1\r\nHost: x\r\n\r\n")
 		<-time.After(time.Minute)
-		if open, held := api.inFlight.Load(), api.budget.held.Load(); open != 0 || held != 0 {
+		if open, held := api.inFlight.Load(), api.budget.Held(); open != 0 || held != 0 {
 			t.Errorf("%d requests hold %d bytes", open, held)
 		}
 	})

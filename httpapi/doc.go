@@ -10,7 +10,7 @@
 //     end with a line that says why, and where to go on.
 //   - Bytes that failed a checksum or a hash are answered 500 corrupt, never 404. A proof that this package hands out
 //     with "verified":true was checked here, by package merkle.
-//   - Bytes in flight are bounded: request bodies, pages and large values draw on one budget (Options.MaxInflightBytes)
+//   - Bytes in flight are bounded: request bodies, pages and large values draw on one budget (package inflight) before they are in memory,
 //     and wait for it at most Options.BudgetWait; then the request is refused with 503 and was not applied.
 //   - Time is bounded by progress: each 64 KiB of a body must arrive within Options.BodyTimeout, each 256 KiB of a
 //     response must be taken within Options.WriteTimeout. There is no limit on the whole of a long stream.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/walk"
 )
 
 // history answers /v1/history/<key>. Its cursor is the seq of the last version shown, in decimal, and works as
@@ -46,6 +47,9 @@ func (c *call) history() error {
 	if err := c.barrier(&q); err != nil {
 		return err
 	}
+	if resumed && c.mayLag() && at > c.backend.NextSeq() {
+		return cursorAhead()
+	}
 	exists, err := c.backend.Exists(key)
 	if err != nil {
 		return err
@@ -53,12 +57,8 @@ func (c *call) history() error {
 	if !exists {
 		return c.missing(key, ledger.Selector{}, &ledger.NotFoundError{})
 	}
-	it, err := c.backend.History(key, before, p.values)
-	if err != nil {
-		return err
-	}
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq, 10) }
-	return c.list(it, p)
+	return c.list(&filtered{Walk: walk.History(c.backend, key, before, p.values), c: c}, p)
 }
 
 // entries answers /v1/entries. Its cursor is the seq that comes next, in decimal, and works as ?cursor= beside the
@@ -93,6 +93,9 @@ func (c *call) entries() error {
 	if err := c.barrier(&q); err != nil {
 		return err
 	}
+	if resumed && c.mayLag() && at > c.backend.NextSeq() {
+		return cursorAhead()
+	}
 	if from, err = c.skipEarly(&f, from); err != nil {
 		return err
 	}
@@ -100,12 +103,8 @@ func (c *call) entries() error {
 		if err := c.undecided(nil, nil); err != nil {
 			return err
 		}
-		return c.list(none{}, p)
-	}
-	it, err := c.feed(from, &f, p.values)
-	if err != nil {
-		return err
+		return c.emptyList(p)
 	}
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }
-	return it.list(p)
+	return c.list(c.feed(from, c.backend.NextSeq(), &f, p.values), p)
 }

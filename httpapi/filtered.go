@@ -8,6 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/filter"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/walk"
 )
 
 // maxSeen and maxSeenBytes bound the entries, and their values, that are read for one page of a list that leaves some out. A page that
@@ -81,94 +82,87 @@ func (c *call) skipEarly(f *filter.Filter, from uint64) (uint64, error) {
 	return max(from, early), err
 }
 
-// feed walks the entries from a seq on that a filter wants, and that whoever asks may see.
-func (c *call) feed(from uint64, f *filter.Filter, values bool) (*filtered, error) {
-	values = values || len(f.Fields) > 0
-	late := values && (c.bounded() || len(f.Prefix) > 0 || f.Op == tlog.OpDelete) // the values of other keys are not read
-	all, err := c.backend.Entries(from, !values || late)
-	if err != nil {
-		return nil, err
-	}
-	return &filtered{Iterator: all, c: c, filter: f, inOrder: true, loads: late}, nil
+// feed walks the entries in [from, end) that a filter wants, and that whoever asks may see.
+func (c *call) feed(from, end uint64, f *filter.Filter, values bool) *filtered {
+	return &filtered{Walk: walk.Entries(c.backend, from, end, !values && len(f.Fields) == 0), c: c, filter: f, inOrder: true}
 }
 
-// filtered leaves out of a walk what a filter does not want, and what whoever asks may not see.
+// filtered leaves out of a walk what a filter does not want, and what whoever asks may not see. It charges the values that it loads.
 type filtered struct {
-	ledger.Iterator
+	*walk.Walk
 	c       *call
-	filter  *filter.Filter
-	inOrder bool // of seqs, and so of times
-	loads   bool // the walk is without values, and those of wanted entries are read one by one
-	most    int  // entries to look at, within maxSeenBytes; 0 for no bound on either
-	limit   int  // wanted entries behind which nothing is looked at; 0 for no limit
+	filter  *filter.Filter // nil: nothing is left out
+	inOrder bool           // of seqs, and so of times
+	most    int            // entries to look at, within maxSeenBytes; 0 for no bound on either
 
 	seen, bytes int
-	found       int
-	lastKey     []byte // of the last entry that was looked at
-	lastSeq     uint64
-	cut         bool // the walk has ended at its bound
-	entry       ledger.Entry
+	cut         bool // the walk has stopped at its bound; Entry is the last one that was looked at
+	charged     int  // for the value of the current entry
 	err         error
 }
 
-// list answers with the walk's entries. The work for a page is bounded.
-func (f *filtered) list(p page) error {
-	if f.filter.All() && !f.c.bounded() {
-		return f.c.list(f.Iterator, p)
-	}
-	f.c.head.add("X-Scribe-Filtered", "1")
-	if p.ndjson {
-		f.limit = p.limit // no cursor says whether there is more
-	} else {
-		f.most, p.filtered = maxSeen, f
-	}
-	return f.c.list(f, p)
-}
-
-// Next implements ledger.Iterator.
+// Next moves to the next entry that is wanted.
 func (f *filtered) Next() bool {
-	for f.err == nil && (f.limit == 0 || f.found < f.limit) {
-		if f.cut = f.most > 0 && (f.seen == f.most || f.bytes >= maxSeenBytes); f.cut || !f.Iterator.Next() {
+	for f.err == nil {
+		f.unload()
+		if f.cut = f.most > 0 && (f.seen == f.most || f.bytes >= maxSeenBytes); f.cut || !f.Walk.Next() {
 			return false
 		}
-		f.entry = *f.Iterator.Entry()
-		e := &f.entry
-		if f.inOrder && f.filter.Past(&e.Record) {
+		if f.seen++; f.seen%1024 == 0 {
+			f.Pause()                                        // a long search sends nothing
+			if f.err = f.c.r.Context().Err(); f.err != nil { // a client that leaves ends the walk
+				return false
+			}
+		}
+		if f.filter == nil {
+			return true
+		}
+		if f.inOrder && f.filter.Past(&f.Entry().Record) {
 			return false
 		}
-		wanted, err := f.wants(e)
-		if f.seen++; err == nil && f.seen%1024 == 0 {
-			err = f.c.r.Context().Err() // a client that leaves ends the walk
-		}
-		if f.err = err; err != nil {
-			return false
-		}
-		f.lastKey, f.lastSeq, f.bytes = append(f.lastKey[:0], e.Key...), e.Seq, f.bytes+len(e.Value)
-		if wanted {
-			f.found++
+		if f.wants(f.Entry()) {
 			return true
 		}
 	}
 	return false
 }
 
-// wants judges an entry, and gives it its value where that is needed.
-func (f *filtered) wants(e *ledger.Entry) (bool, error) {
+// wants judges an entry, and loads its value where that is needed.
+func (f *filtered) wants(e *ledger.Entry) bool {
 	if !f.filter.Record(&e.Record) || f.c.bounded() && (e.Op == tlog.OpSegment || !f.c.who.Covers(e.Key)) {
-		return false, nil
+		return false
 	}
-	if f.loads && e.Op == tlog.OpPut {
-		whole, err := f.c.backend.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq})
-		if err != nil {
-			return false, err
-		}
-		e.Value = whole.Value
+	if len(f.filter.Fields) == 0 {
+		return true
 	}
-	return f.filter.Value(e.Value), nil
+	f.err, f.bytes = f.Load(), f.bytes+int(e.ValueSize)
+	return f.err == nil && f.filter.Value(e.Value)
 }
 
-// Entry implements ledger.Iterator.
-func (f *filtered) Entry() *ledger.Entry { return &f.entry }
+// Load gives the current entry its value, once the budget has room for it.
+func (f *filtered) Load() error {
+	if size := int(f.Entry().ValueSize); size > smallBytes && f.charged == 0 {
+		f.unload() // of a memtable, which may be flushed during the wait
+		f.Pause()
+		if err := f.c.holdUnsent(size); err != nil {
+			return err
+		}
+		f.charged = size
+	}
+	return f.Walk.Load()
+}
 
-// Err implements ledger.Iterator.
-func (f *filtered) Err() error { return cmp.Or(f.err, f.Iterator.Err()) }
+// unload gives up the value of the current entry.
+func (f *filtered) unload() {
+	f.c.unsent.Shrink(int64(f.charged))
+	f.Entry().Value, f.charged = nil, 0
+}
+
+// Err is what has ended the walk early.
+func (f *filtered) Err() error { return cmp.Or(f.err, f.Walk.Err()) }
+
+// Close ends the walk.
+func (f *filtered) Close() {
+	f.unload()
+	f.Walk.Close()
+}

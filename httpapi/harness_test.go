@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/httpserver"
+	"github.com/scribe-ledger/scribe/inflight"
 )
 
 // rig is an API over a model behind a real server.
@@ -118,7 +119,7 @@ func (r *rig) eventually(what string, holds func() bool) {
 func (r *rig) idle() {
 	r.t.Helper()
 	r.eventually("all handlers end", func() bool { return r.api.inFlight.Load() == 0 })
-	if held := r.api.budget.held.Load(); held != 0 && !r.taken {
+	if held := r.api.budget.Held(); held != 0 && !r.taken {
 		r.t.Errorf("%d bytes of the budget are still held", held)
 	}
 }
@@ -253,4 +254,14 @@ func keysOf(entries []entryJSON) string {
 		keys = append(keys, e.key())
 	}
 	return strings.Join(keys, " ")
+}
+
+// claim takes n bytes of the budget.
+func claim(t *testing.T, api *API, n int64) *inflight.Claim {
+	t.Helper()
+	c := api.budget.Claim()
+	if !c.Grow(t.Context(), n) {
+		t.Fatalf("no room for %d bytes", n)
+	}
+	return &c
 }

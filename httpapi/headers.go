@@ -129,7 +129,7 @@ type fixedHeaders struct {
 	sandbox []string // Content-Security-Policy of stored values
 	noCache []string // Cache-Control of stored values
 	ranges  []string // Accept-Ranges
-	noStore []string // Cache-Control of what may be there in a moment
+	noStore []string // Cache-Control of all that has no other
 	// of what everybody may see, and of what was shown to one who has a key
 	open, protected caching
 

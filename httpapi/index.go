@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
+	"strings"
 )
 
 // indexPage is the page of /, for a person who opened the address in a browser. It holds no script and loads nothing.
@@ -15,30 +17,24 @@ code,pre{font:14px/1.5 ui-monospace,monospace}pre{background:#8881;padding:.8rem
 curl http://HOST/v1/kv/greeting
 curl http://HOST/verify/greeting</pre>
 <ul>
-<li><a href="/health">/health</a>, <a href="/cluster/status">/cluster/status</a>, <a href="/metrics">/metrics</a>
-<li><a href="/v1/range">/v1/range</a>: keys and values in key order
-<li><a href="/v1/entries">/v1/entries</a>: the ledger in the order it was written
-<li><a href="/v1/manifest">/v1/manifest</a>, <a href="/v1/segments">/v1/segments</a>: what is sealed
-<li><a href="/v1/openapi.yaml">/v1/openapi.yaml</a>: all routes
+<li><a href="./health">/health</a>, <a href="./cluster/status">/cluster/status</a>, <a href="./metrics">/metrics</a>
+<li><a href="./v1/range">/v1/range</a>: keys and values in key order
+<li><a href="./v1/entries">/v1/entries</a>: the ledger in the order it was written
+<li><a href="./v1/manifest">/v1/manifest</a>, <a href="./v1/segments">/v1/segments</a>: what is sealed
+<li><a href="./v1/openapi.yaml">/v1/openapi.yaml</a>: all routes
 </ul></body></html>
 `
 
 // index answers /: what this is and where things are.
 func (c *call) index() error {
-	if prefers(c.r.Header, "text/html") {
+	prefix := pathPrefix(c.r.Header)
+	if c.negotiate("text/html") {
 		c.head.add("Content-Type", "text/html; charset=utf-8")
 		c.head.add("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
-		c.send(http.StatusOK, []byte(indexPage))
+		c.send(http.StatusOK, []byte(strings.ReplaceAll(indexPage, `href=".`, `href="`+cmp.Or(prefix, "."))))
 		return nil
 	}
-	s := c.backend.Status()
-	return c.sendValueJSON(http.StatusOK, struct {
-		Name      string            `json:"name"`
-		Version   string            `json:"version,omitempty"`
-		NodeID    uint64            `json:"node_id"`
-		ClusterID string            `json:"cluster_id"`
-		Routes    map[string]string `json:"routes"`
-	}{"Scribe Ledger", c.api.opt.Version, s.NodeID, s.ClusterID, map[string]string{
+	routes := map[string]string{
 		"kv":          "/v1/kv/{key}",
 		"history":     "/v1/history/{key}",
 		"range":       "/v1/range",
@@ -64,5 +60,31 @@ func (c *call) index() error {
 		"cluster":     "/cluster/status",
 		"health":      "/health",
 		"metrics":     "/metrics",
-	}})
+	}
+	for name, path := range routes {
+		routes[name] = prefix + path
+	}
+	s := c.backend.Status()
+	return c.sendValueJSON(http.StatusOK, struct {
+		Name      string            `json:"name"`
+		Version   string            `json:"version,omitempty"`
+		NodeID    uint64            `json:"node_id"`
+		ClusterID string            `json:"cluster_id"`
+		Routes    map[string]string `json:"routes"`
+	}{"Scribe Ledger", c.api.opt.Version, s.NodeID, s.ClusterID, routes})
+}
+
+// pathPrefix returns the path below which a proxy shows this server, by X-Forwarded-Prefix. Anything but a plain path is ignored, so
+// that no link leads to another host.
+func pathPrefix(h http.Header) string {
+	lines := h["X-Forwarded-Prefix"]
+	if len(lines) != 1 {
+		return ""
+	}
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~%/"
+	prefix := strings.TrimRight(lines[0], "/")
+	if !strings.HasPrefix(prefix, "/") || strings.Contains(prefix, "//") || strings.Trim(prefix, plain) != "" {
+		return ""
+	}
+	return prefix
 }

@@ -61,15 +61,14 @@ func (c *call) getKV() error {
 	return c.sendValue(e, part)
 }
 
-// sendValue sends a version's value, or the part of it that was asked for. A large one that Peek left out is never in
-// memory as a whole.
+// sendValue sends a version's value, or the part of it that was asked for. A large one is never held as a whole.
 func (c *call) sendValue(e *ledger.Entry, part byteRange) error {
-	left := e.Value == nil && part.length > 0
-	if left && c.r.Method != http.MethodHead {
+	large := e.Value == nil && part.length > 0 || len(e.Value) > wholeBytes
+	if large && c.r.Method != http.MethodHead {
 		return c.stream(e, part)
 	}
 	if c.r.Method != http.MethodHead && part.length > smallBytes {
-		if err := c.hold(int64(part.length)); err != nil {
+		if err := c.hold(part.length); err != nil {
 			return err
 		}
 	}
@@ -102,7 +101,7 @@ func (c *call) versionHeaders(e *ledger.Entry) {
 	c.head.addETag(e.Seq)
 	c.head.addUint("X-Scribe-Seq", e.Seq)
 	c.head.addTime("X-Scribe-Time", e.Time)
-	c.head.addDate("Last-Modified", e.Time)
+	c.head.addDate("Last-Modified", min(e.Time, c.start.UnixMicro())) // never later than Date (RFC 9110 §8.8.2.1)
 	// Without this a cache may guess a lifetime from Last-Modified, and answer reads that we promised to be current.
 	c.w.Header()["Cache-Control"] = c.api.fixed.noCache
 }
@@ -141,7 +140,7 @@ func (c *call) putKV() error {
 		return err
 	}
 	c.receiptHeaders(&rc)
-	c.head.buf = append(c.head.buf, "/v1/kv/"...)
+	c.head.buf = append(append(c.head.buf, pathPrefix(c.r.Header)...), "/v1/kv/"...)
 	c.head.buf = appendEscapedKey(c.head.buf, op.Key)
 	c.head.buf = append(c.head.buf, "?seq="...)
 	c.head.addUint("Location", rc.FirstSeq)

@@ -294,7 +294,6 @@ func TestRange(t *testing.T) {
 		}
 		p.has(t, "Etag", `"0"`, "Content-Length", fmt.Sprint(len(c.body)))
 	}
-	r.get("/v1/kv/empty", "Range: bytes=0-").wants(t, 416).has(t, "Content-Range", "bytes */0")
 	r.do("HEAD", "/v1/kv/a", "", "Range: bytes=2-4").wants(t, 200).has(t, "Content-Length", "10")
 	r.get("/v1/kv/a", "Range: bytes=2-4", `If-Range: "0"`).wants(t, 206)
 	r.get("/v1/kv/a", "Range: bytes=2-4", `If-Range: W/"0"`).wants(t, 200)

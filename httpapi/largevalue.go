@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/walk"
 )
 
 const (
@@ -12,6 +13,8 @@ const (
 	readPiece = 64 << 10
 	// readBytes is what a streamed value holds of the budget: the piece, and the block of the segment that it is from.
 	readBytes = readPiece + 256<<10
+	// wholeBytes is the largest value that is sent from the memory of its memtable.
+	wholeBytes = 1 << 20
 )
 
 // stream sends a part of a large value piece by piece, each verified before it goes. Damage in the first piece is answered
@@ -21,10 +24,8 @@ func (c *call) stream(e *ledger.Entry, part byteRange) error {
 	if err := c.hold(readBytes); err != nil {
 		return err
 	}
-	value, err := c.backend.OpenValue(e.Seq)
-	if err != nil {
-		return err
-	}
+	value := walk.ValueOf(c.backend, e)
+	status := c.valueHead(e, part) // the last use of e, which may keep the whole value
 	defer value.Close()
 	buf, _ := c.api.pieces.Get().(*[readPiece]byte) // the pool's New makes nothing else
 	defer c.api.pieces.Put(buf)
@@ -38,13 +39,14 @@ func (c *call) stream(e *ledger.Entry, part byteRange) error {
 			return err
 		}
 		if first {
-			c.begin(c.valueHead(e, part))
+			c.begin(status)
 		}
-		if _, err := c.Write(piece); err != nil {
+		if err := c.sendPiece(piece); err != nil {
 			return nil // there is nobody left to tell
 		}
 		at += int64(len(piece))
 	}
+	c.extendWrite() // for what net/http sends at the end
 	return nil
 }
 

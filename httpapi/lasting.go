@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"sync/atomic"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/quota"
 )
 
@@ -50,7 +52,6 @@ func overloaded(detail string) *problem {
 // beginLasting sends the headers at once, and keeps proxies from holding back what follows.
 func (c *call) beginLasting(media string) error {
 	c.head.add("Content-Type", media)
-	c.head.add("Cache-Control", "no-store")
 	c.head.add("X-Accel-Buffering", "no")
 	c.begin(http.StatusOK)
 	return c.flush()
@@ -96,6 +97,8 @@ func (c *call) appendEnd(dst []byte, err error, resume uint64) []byte {
 	p := problemOf(err, c.route.writes, false)
 	if c.api.closing.Err() == nil {
 		c.logFailure(p, err)
+	} else if errors.Is(err, ledger.ErrClosed) {
+		p.detail = "the node is shutting down"
 	}
 	dst = appendFailure(dst, p)
 	return fmt.Appendf(dst[:len(dst)-len("}\n")], `,"resume":%d}`+"\n", resume)

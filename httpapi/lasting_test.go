@@ -40,7 +40,7 @@ func TestStalledClientsLeaveRoom(t *testing.T) {
 				answer := httptest.NewRecorder()
 				api.ServeHTTP(answer, httptest.NewRequest("PUT", "/v1/kv/b", strings.NewReader(strings.Repeat("x", 1<<20))))
 				clients.Wait()
-				if held := api.budget.held.Load() + api.unread.held.Load(); answer.Code != 201 || held != 0 {
+				if held := api.budget.Held(); answer.Code != 201 || held != 0 {
 					t.Errorf("%d bytes are still held; the put got %s", held, answer.Body)
 				}
 			})
@@ -52,15 +52,15 @@ func TestStalledClientsLeaveRoom(t *testing.T) {
 func TestResultsThatWereSentHoldNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := New(Options{Backend: Always(newModel())})
-		all, _ := api.budget.acquire(t.Context(), 0, api.budget.size)
-		q := results{budget: api.budget, unread: api.unread}
+		all := claim(t, api, api.opt.MaxInflightBytes)
+		q := results{claim: new(api.budget.Unread())}
 		added := make(chan error)
 		go func() { added <- q.add(t.Context(), []result{{failure: make([]byte, 2*smallBytes)}}) }()
 		synctest.Wait()
 		q.next()
-		api.budget.release(all)
-		if err := <-added; err != nil || api.budget.held.Load() != 0 || q.queue != nil {
-			t.Errorf("%d bytes are held for %#v: %v", api.budget.held.Load(), q.queue, err)
+		all.Release()
+		if err := <-added; err != nil || api.budget.Held() != 0 || q.queue != nil {
+			t.Errorf("%d bytes are held for %#v: %v", api.budget.Held(), q.queue, err)
 		}
 	})
 }
@@ -89,8 +89,8 @@ func TestPanicEndsOnlyItsStream(t *testing.T) {
 	for _, body := range []io.Reader{strings.NewReader(putLine("a", "")), &panicsOnce{}} {
 		answer := httptest.NewRecorder()
 		api.ServeHTTP(answer, streamOf(body))
-		if got := answer.Body.String(); !strings.Contains(got, "outcome_unknown") || !strings.Contains(got, `"resume":0`) || api.budget.held.Load() != 0 {
-			t.Errorf("%d bytes are held behind %s", api.budget.held.Load(), got)
+		if got := answer.Body.String(); !strings.Contains(got, "outcome_unknown") || !strings.Contains(got, `"resume":0`) || api.budget.Held() != 0 {
+			t.Errorf("%d bytes are held behind %s", api.budget.Held(), got)
 		}
 	}
 }

@@ -26,8 +26,7 @@ func (c *call) provable(q *query, start, end []byte, pinned uint64) (size uint64
 			return 0, err
 		}
 		if pinned > n {
-			return 0, &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
-				detail: "this node has not applied all entries that the cursor is as of"}
+			return 0, cursorAhead()
 		}
 		return 0, badRequest("as_of is at most the ledger's size, which is " + strconv.FormatUint(n, 10))
 	}
@@ -51,6 +50,9 @@ func unproven(err error) error {
 	return err
 }
 
+// segmentProofBytes is about what a segment adds to a proof of a newest version: three records with their paths, and the text of these.
+const segmentProofBytes = 8 << 10
+
 // latestProof answers /v1/proof/latest/<key>.
 func (c *call) latestProof() error {
 	key, err := c.readKey()
@@ -72,6 +74,9 @@ func (c *call) latestProof() error {
 	if err != nil {
 		return err
 	}
+	if err := c.hold(len(c.backend.Manifest().Segments) * segmentProofBytes); err != nil {
+		return err
+	}
 	p, err := c.backend.ProveLatest(key, c.cover)
 	if err == nil && p.AsOf < size {
 		err = merkle.ErrRange
@@ -80,10 +85,8 @@ func (c *call) latestProof() error {
 		return unproven(err)
 	}
 	c.out = appendLatest(c.out[:0], key, p)
-	if len(c.out) > smallBytes { // where a ledger has many segments
-		if err := c.hold(int64(len(c.out))); err != nil {
-			return err
-		}
+	if err := c.holdOut(); err != nil {
+		return err
 	}
 	c.sendJSON(http.StatusOK, c.out)
 	return nil

@@ -178,26 +178,24 @@ func TestBudgetRefuses(t *testing.T) {
 	})
 	r.model.put("big", strings.Repeat("x", smallBytes+1))
 	r.taken = true
-	taken, err := r.api.budget.acquire(context.Background(), 0, 901)
-	if err != nil || taken != 901 {
-		t.Fatal(taken, err)
-	}
+	taken := claim(t, r.api, 901)
 	r.put("/v1/kv/a", strings.Repeat("x", 99)).wants(t, 201)
 	r.put("/v1/kv/a", strings.Repeat("x", 100)).problem(t, 503, codeOverloaded)
 	r.put("/v1/kv/a", "1\r\nx\r\n0\r\n\r\n", "Transfer-Encoding: chunked").problem(t, 503, codeOverloaded)
 	r.get("/v1/kv/big").problem(t, 503, codeOverloaded)
 	r.get("/v1/kv/big", "Range: bytes=0-9").problem(t, 503, codeOverloaded) // the whole value is read for it
-	r.get("/v1/range").problem(t, 503, codeOverloaded)
+	cursor := *r.get("/v1/range").list(t).Next                              // the page ends before what does not fit
+	r.get("/v1/range?cursor="+cursor).problem(t, 503, codeOverloaded)
 	r.get("/v1/range?keys_only=1").wants(t, 200)
 	r.get("/v1/entries", "Accept: application/x-ndjson").problem(t, 503, codeOverloaded)
 	if n := r.model.NextSeq(); n != 2 {
 		t.Errorf("%d entries", n)
 	}
 	r.idle()
-	if held := r.api.budget.held.Load(); held != taken {
-		t.Errorf("%d bytes are held, %d by the test", held, taken)
+	if held := r.api.budget.Held(); held != 901 {
+		t.Errorf("%d bytes are held, 901 by the test", held)
 	}
-	r.api.budget.release(taken)
+	taken.Release()
 	r.taken = false
 	// A request larger than the whole budget takes all of it.
 	r.get("/v1/kv/big").wants(t, 200)
@@ -213,14 +211,11 @@ func TestBudgetWaits(t *testing.T) {
 		o.MaxInflightBytes = 1000
 		o.BudgetWait = 10 * time.Second
 	})
-	taken, err := r.api.budget.acquire(context.Background(), 0, 1000)
-	if err != nil {
-		t.Fatal(err)
-	}
+	taken := claim(t, r.api, 1000)
 	done := make(chan reply)
 	go func() { done <- r.put("/v1/kv/a", "x") }()
 	r.eventually("the request waits", func() bool { return r.api.inFlight.Load() > 0 })
-	r.api.budget.release(taken)
+	taken.Release()
 	(<-done).wants(t, 201)
 }
 

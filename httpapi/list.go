@@ -1,23 +1,9 @@
 package httpapi
 
 import (
-	"encoding/base64"
 	"net/http"
-	"unicode/utf8"
 
-	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/tlog"
-)
-
-const (
-	// streamPiece is what an NDJSON stream gathers before it writes.
-	streamPiece = 64 << 10
-	// valuePiece is how much of a value is encoded at a time; a multiple of 3, so that base64 pieces join.
-	valuePiece = 48 << 10
-	// entryOverhead is about what an entry takes in JSON beside its key and value.
-	entryOverhead = 320
-	// holdStep is how a page draws on the budget as it grows.
-	holdStep = 256 << 10
+	"github.com/scribe-ledger/scribe/walk"
 )
 
 // page is what a list route asks of list.
@@ -27,14 +13,12 @@ type page struct {
 	ndjson bool
 	// next makes the cursor of the page that begins behind the entry with this key and seq.
 	next func(lastKey []byte, lastSeq uint64) string
-	// filtered is the walk, if it may reach its bound before the page is full.
-	filtered *filtered
 }
 
 // pageOf reads what all lists have in common. keysParam is the flag that leaves values out, or "" where the flag
 // "values" asks for them instead.
 func (c *call) pageOf(q *query, keysParam string) (page, error) {
-	p := page{ndjson: prefers(c.r.Header, mediaNDJSON)}
+	p := page{ndjson: c.negotiate(mediaNDJSON)}
 	var err error
 	if p.limit, err = q.limit(); err != nil {
 		return p, err
@@ -55,173 +39,87 @@ func (c *call) pageOf(q *query, keysParam string) (page, error) {
 	return p, err
 }
 
-// list answers with the iterator's entries and closes it. A JSON page is made whole before its first byte goes out, so
+// list answers with the walk's entries and closes it. A JSON page is made whole before its first byte goes out, so
 // that damage met on the way is a 500; only an entry that fills a page by itself is streamed. NDJSON goes out in
 // pieces, whatever its length, and is cut off by an error.
-func (c *call) list(it ledger.Iterator, p page) error {
+func (c *call) list(it *filtered, p page) error {
 	defer it.Close()
-	w := listWriter{c: c, ndjson: p.ndjson, spillAt: c.api.opt.MaxPageBytes + smallBytes, buf: c.out[:0]}
-	if p.ndjson {
-		w.spillAt = streamPiece
-		if c.r.Method == http.MethodHead {
-			return w.spill() // the headers; the body would be walked for nothing
+	if it.filter != nil && (!it.filter.All() || c.bounded()) {
+		c.head.add("X-Scribe-Filtered", "1")
+		if !p.ndjson {
+			it.most = maxSeen
 		}
 	} else {
-		w.buf = append(w.buf, `{"entries":[`...)
+		it.filter = nil
 	}
-	more := false
+	w := listWriter{c: c, from: it, ndjson: p.ndjson, values: p.values, room: smallBytes, buf: c.out[:0]}
+	var err error
+	switch {
+	case !p.ndjson:
+		err = w.addPage(&p)
+	case c.r.Method == http.MethodHead:
+		err = w.spill() // the headers; the body would be walked for nothing
+	default:
+		err = w.addLines(p.limit)
+	}
+	if err != nil {
+		return err
+	}
+	it.Close()
+	return w.close()
+}
+
+// emptyList answers that there is nothing to list, unless there is no ledger to ask.
+func (c *call) emptyList(p page) error {
+	if c.backend.NextSeq() == 0 {
+		if err := c.present(); err != nil {
+			return err
+		}
+	}
+	return c.list(&filtered{Walk: walk.Entries(c.backend, 0, 0, true), c: c}, p)
+}
+
+// addLines adds up to limit entries, or all for 0. No cursor says whether there are more, so none is looked for.
+func (w *listWriter) addLines(limit int) error {
+	for n := 0; (limit == 0 || n < limit) && w.from.Next(); n++ {
+		if err := w.add("", "\n"); err != nil {
+			return err
+		}
+	}
+	return w.from.Err()
+}
+
+// addPage adds a JSON page. It ends before its limit when it is long, or when memory is scarce.
+func (w *listWriter) addPage(p *page) error {
+	c, it := w.c, w.from
+	w.buf = append(w.buf, `{"entries":[`...)
 	var lastSeq uint64
-	for n := 0; ; n++ {
-		if !it.Next() {
-			break
-		}
+	var comma, next string
+	for n := 0; it.Next(); n++ {
 		e := it.Entry()
-		if p.limit > 0 && n == p.limit || !p.ndjson && n > 0 && w.full(e, p.values) {
-			more = true
+		if n == p.limit || w.sent || !w.makeRoom(encodedLen(e, p.values)) && n > 0 {
+			next = p.next(c.key, lastSeq)
 			break
 		}
-		if err := w.add(e, p.values, n); err != nil {
+		if err := w.add(comma, ""); err != nil {
 			return err
 		}
 		// The entry is gone with the next step, so what the cursor needs of it is kept.
-		c.key, lastSeq = append(c.key[:0], e.Key...), e.Seq
-		if n%1024 == 0 && c.r.Context().Err() != nil {
-			return c.r.Context().Err()
-		}
+		c.key, lastSeq, comma = append(c.key[:0], e.Key...), e.Seq, ","
 	}
-	if err := it.Err(); err != nil {
-		return err
+	if it.cut {
+		next = p.next(it.Entry().Key, it.Entry().Seq)
 	}
-	next := ""
-	if more {
-		next = p.next(c.key, lastSeq)
-	} else if f := p.filtered; f != nil && f.cut {
-		next = p.next(f.lastKey, f.lastSeq)
+	w.buf = append(w.buf, ']')
+	if next != "" {
+		w.buf = appendString(append(w.buf, `,"next":`...), next)
 	}
-	return w.close(next)
+	w.buf = append(w.buf, "}\n"...)
+	return it.Err()
 }
 
-// listWriter encodes entries into a buffer, and sends the buffer when it is longer than spillAt.
-type listWriter struct {
-	c       *call
-	buf     []byte
-	ndjson  bool
-	spillAt int
-	paid    int  // bytes of buf that the budget was charged for
-	sent    bool // the headers are out
-}
-
-// full says that a page is long enough without e.
-func (w *listWriter) full(e *ledger.Entry, values bool) bool {
-	return len(w.buf)+encodedLen(e, values) > w.c.api.opt.MaxPageBytes
-}
-
-func encodedLen(e *ledger.Entry, values bool) int {
-	n := entryOverhead + len(e.Key) + len(e.ContentType)
-	if values {
-		n += base64.StdEncoding.EncodedLen(len(e.Value))
-	}
-	return n
-}
-
-// add encodes one entry.
-func (w *listWriter) add(e *ledger.Entry, values bool, n int) error {
-	need := min(len(w.buf)+encodedLen(e, values), w.spillAt)
-	if need > smallBytes && need > w.paid {
-		step := (need - w.paid + holdStep - 1) / holdStep * holdStep
-		if err := w.c.hold(int64(step)); err != nil {
-			return err
-		}
-		w.paid += step
-	}
-	if large := int64(len(e.Value)); w.ndjson && large > smallBytes {
-		if err := w.c.hold(large); err != nil {
-			return err
-		}
-		defer w.c.unhold(large)
-	}
-	if n > 0 && !w.ndjson {
-		w.buf = append(w.buf, ',')
-	}
-	w.buf = appendEntryHead(w.buf, e)
-	if values && e.Op != tlog.OpDelete {
-		if err := w.value(e.Value); err != nil {
-			return err
-		}
-	}
-	w.buf = appendEntryTail(w.buf, e)
-	if w.ndjson {
-		w.buf = append(w.buf, '\n')
-	}
-	return w.spillIfLong()
-}
-
-// value encodes a value in pieces, so that a large one never stands whole in the buffer.
-func (w *listWriter) value(v []byte) error {
-	text := utf8.Valid(v)
-	if text {
-		w.buf = append(w.buf, `,"value":"`...)
-	} else {
-		w.buf = append(w.buf, `,"value_b64":"`...)
-	}
-	for len(v) > 0 {
-		piece := v[:min(len(v), valuePiece)]
-		if text {
-			w.buf = appendEscaped(w.buf, piece)
-		} else {
-			w.buf = base64.StdEncoding.AppendEncode(w.buf, piece)
-		}
-		v = v[len(piece):]
-		if err := w.spillIfLong(); err != nil {
-			return err
-		}
-	}
-	w.buf = append(w.buf, '"')
-	return nil
-}
-
-func (w *listWriter) spillIfLong() error {
-	if len(w.buf) <= w.spillAt {
-		return nil
-	}
-	return w.spill()
-}
-
-// spill sends the buffer, behind the headers when it is the first time.
-func (w *listWriter) spill() error {
-	if !w.sent {
-		w.sent = true
-		w.c.head.add("Content-Type", w.contentType())
-		w.c.begin(http.StatusOK)
-	}
-	w.c.extendWrite() // the walk from one piece to the next may have been long
-	_, err := w.c.Write(w.buf)
-	w.buf = w.buf[:0]
-	return err
-}
-
-// close ends the list and sends what is left of it.
-func (w *listWriter) close(next string) error {
-	if !w.ndjson {
-		w.buf = append(w.buf, ']')
-		if next != "" {
-			w.buf = append(w.buf, `,"next":`...)
-			w.buf = appendString(w.buf, next)
-		}
-		w.buf = append(w.buf, "}\n"...)
-	}
-	w.c.out = w.buf // the space goes back to the pool with the call
-	if w.sent {
-		return w.spill()
-	}
-	w.c.head.add("Content-Type", w.contentType())
-	w.c.send(http.StatusOK, w.buf)
-	return nil
-}
-
-func (w *listWriter) contentType() string {
-	if w.ndjson {
-		return mediaNDJSON
-	}
-	return "application/json"
+// cursorAhead is the answer to a cursor from a node that is further than this one.
+func cursorAhead() *problem {
+	return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
+		detail: "this node has not applied the entry that the cursor stands on; try again, or ask another node"}
 }

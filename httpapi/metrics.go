@@ -18,6 +18,7 @@ type metrics struct {
 	duration  *prometheus.Desc
 	inFlight  *prometheus.Desc
 	bytes     *prometheus.Desc
+	refused   *prometheus.Desc
 	text      http.Handler
 }
 
@@ -47,6 +48,8 @@ func newMetrics(a *API) *metrics {
 		inFlight: prometheus.NewDesc("scribe_http_requests_in_flight", "Requests being handled.", nil, nil),
 		bytes: prometheus.NewDesc("scribe_http_in_flight_bytes",
 			"Bytes of bodies, pages and large values that are held.", nil, nil),
+		refused: prometheus.NewDesc("scribe_http_in_flight_refusals_total",
+			"Waits for limits.max_inflight_bytes that ended without room, and uploads that gave way to older ones.", nil, nil),
 		text: promhttp.HandlerFor(a.opt.Gatherer, promhttp.HandlerOpts{}),
 	}
 	if a.opt.Registerer != nil {
@@ -82,6 +85,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	ch <- m.duration
 	ch <- m.inFlight
 	ch <- m.bytes
+	ch <- m.refused
 }
 
 // Collect implements prometheus.Collector.
@@ -94,7 +98,8 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 		ch <- h
 	}
 	ch <- prometheus.MustNewConstMetric(m.inFlight, prometheus.GaugeValue, float64(m.api.inFlight.Load()))
-	ch <- prometheus.MustNewConstMetric(m.bytes, prometheus.GaugeValue, float64(m.api.budget.held.Load()))
+	ch <- prometheus.MustNewConstMetric(m.bytes, prometheus.GaugeValue, float64(m.api.budget.Held()))
+	ch <- prometheus.MustNewConstMetric(m.refused, prometheus.CounterValue, float64(m.api.budget.Refused()))
 }
 
 // latencyJSON is one route class in the digest. Latencies are since the start, in milliseconds, to about 6 %.
@@ -107,7 +112,7 @@ type latencyJSON struct {
 
 // metricsDigest answers /metrics: a digest for people, and the full text for a scraper, which says so in Accept.
 func (c *call) metricsDigest() error {
-	if prefers(c.r.Header, "text/plain", "application/openmetrics-text", "application/vnd.google.protobuf") {
+	if c.negotiate("text/plain", "application/openmetrics-text", "application/vnd.google.protobuf") {
 		return c.metricsText()
 	}
 	a := c.api
@@ -133,7 +138,7 @@ func (c *call) metricsDigest() error {
 		Tier          *tierStatusJSON        `json:"tier,omitempty"`
 		Signing       *signingJSON           `json:"signing,omitempty"`
 	}{s.NodeID, s.Role, time.Since(a.metrics.started).Seconds(), s.Term, s.CommitIndex, s.AppliedIndex, s.TreeSize,
-		a.inFlight.Load(), a.budget.held.Load(), routes, tierDigest(c.backend.TierStatus()), signingOf(c.backend.SigningStatus())})
+		a.inFlight.Load(), a.budget.Held(), routes, tierDigest(c.backend.TierStatus()), signingOf(c.backend.SigningStatus())})
 }
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
@@ -141,6 +146,7 @@ func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 // metricsText answers /metrics/prometheus, in text whatever else the scraper takes.
 func (c *call) metricsText() error {
 	c.r.Header.Del("Accept") // promhttp would answer in protocol buffers
+	c.head.add("Cache-Control", "no-store")
 	c.head.moveTo(c.w.Header())
 	c.status = http.StatusOK
 	c.extendWrite()

@@ -387,6 +387,8 @@ type modelIter struct {
 	m     *model
 	list  []ledger.Entry
 	entry ledger.Entry
+	value []byte // of entry
+	lazy  bool
 	err   error
 }
 
@@ -404,11 +406,18 @@ func (it *modelIter) Next() bool {
 	it.entry = it.list[0]
 	it.entry.Key = bytes.Clone(it.entry.Key)
 	it.list = it.list[1:]
+	if it.value = it.entry.Value; it.lazy && len(it.value) > 32<<10 {
+		it.entry.Value = nil
+	}
 	return true
 }
-func (it *modelIter) Entry() *ledger.Entry { return &it.entry }
-func (it *modelIter) Err() error           { return it.err }
-func (it *modelIter) Close() error         { it.list = nil; return nil }
+
+func (it *modelIter) LeaveLarge()              { it.lazy = true }
+func (it *modelIter) Value() ([]byte, error)   { return it.value, nil }
+func (it *modelIter) Current() context.Context { return context.Background() }
+func (it *modelIter) Entry() *ledger.Entry     { return &it.entry }
+func (it *modelIter) Err() error               { return it.err }
+func (it *modelIter) Close() error             { it.list = nil; return nil }
 
 // walk makes an iterator of copies, with or without values.
 func (m *model) walk(list []ledger.Entry, values bool) ledger.Iterator {

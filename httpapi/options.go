@@ -36,8 +36,8 @@ type Options struct {
 	// ledger.MaxBatchBytes.
 	MaxBatchOps   int
 	MaxBatchBytes int
-	// MaxInflightBytes bounds bodies, pages and large values held at one time, default 256 MiB. A single request that
-	// needs more takes all of it.
+	// MaxInflightBytes bounds bodies, pages and large values held at one time, default 256 MiB. Package inflight says
+	// how they share it.
 	MaxInflightBytes int64
 	// MaxPageBytes is the size at which a JSON page of a list ends before its limit, default 8 MiB. A page always has
 	// one entry, however large.
@@ -58,7 +58,7 @@ type Options struct {
 	// Audit is told of requests that were refused, and of what operators did. It must not block.
 	Audit func(AuditEvent)
 
-	BudgetWait     time.Duration // longest wait for MaxInflightBytes, default 2 s
+	BudgetWait     time.Duration // longest wait for MaxInflightBytes, default 0.9 s
 	BodyTimeout    time.Duration // for each further 64 KiB of a request body, default 10 s
 	WriteTimeout   time.Duration // for each 256 KiB of a response, default 30 s
 	RequestTimeout time.Duration // for the commit of a write and for a read barrier, default 30 s
@@ -103,7 +103,7 @@ func (o Options) withDefaults() Options {
 	o.MaxInflightBytes = limit(o.MaxInflightBytes, 256<<20, 1<<62)
 	o.MaxPageBytes = limit(o.MaxPageBytes, 8<<20, 1<<30)
 	o.MaxHeaderBytes = limit(o.MaxHeaderBytes, 64<<10, 16<<20)
-	o.BudgetWait = limit(o.BudgetWait, 2*time.Second, time.Minute)
+	o.BudgetWait = limit(o.BudgetWait, 900*time.Millisecond, time.Minute)
 	o.BodyTimeout = limit(o.BodyTimeout, 10*time.Second, time.Hour)
 	o.WriteTimeout = limit(o.WriteTimeout, 30*time.Second, time.Hour)
 	o.RequestTimeout = limit(o.RequestTimeout, 30*time.Second, time.Hour)

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -125,6 +126,11 @@ func (c *call) conditions() ([]ledger.Condition, error) {
 			cond.Seqs = append(cond.Seqs, tag.seq)
 		}
 		conds = append(conds, cond)
+	}
+	for _, cond := range conds {
+		if len(cond.Seqs) > ledger.MaxConditionSeqs {
+			return nil, badRequest(fmt.Sprintf("If-Match and If-None-Match of a write name at most %d versions each", ledger.MaxConditionSeqs))
+		}
 	}
 	return conds, nil
 }

@@ -170,10 +170,10 @@ func classify(err error, write bool) *problem {
 				Detail: "the write was not confirmed in time; it may or may not commit"}, write)
 		}
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: err,
-			detail: "the read was not confirmed in time"}
+			detail: "the request was not finished in time"}
 	case errors.Is(err, ledger.ErrClosed):
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: err,
-			detail: "the node is shutting down"}
+			detail: "this node has stopped serving; try again, or ask another node"}
 	case errors.Is(err, ledger.ErrRebuilding):
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: err,
 			detail: "this node is being rebuilt from the other members; ask one of them"}

@@ -2,10 +2,10 @@ package httpapi
 
 import (
 	"bytes"
-	"net/http"
 
 	"github.com/scribe-ledger/scribe/access"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/walk"
 )
 
 // scan answers /v1/range.
@@ -48,6 +48,7 @@ func (c *call) scan() error {
 	if err := c.barrier(&q); err != nil {
 		return err
 	}
+	next := c.backend.NextSeq()
 	size, wanted, err := pin.resolve(c.backend)
 	if err != nil {
 		return err
@@ -58,38 +59,37 @@ func (c *call) scan() error {
 		}
 	}
 	if resumed {
+		behind := from.pinned >= next
+		if behind && pin.byTime {
+			wanted = from.pinned // this node cannot tell which entry the time stands for
+		}
 		if err := from.belongs(&position, &pin, wanted); err != nil {
 			return err
 		}
-		if from.pinned >= c.backend.NextSeq() {
-			return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
-				detail: "this node has not applied the entry that the cursor is pinned at"}
+		if behind {
+			return cursorAhead()
 		}
 		position.pinned, position.clamped = from.pinned, from.clamped
-		if opts.Reverse {
-			opts.End = from.last
-		} else {
-			opts.Start = append(bytes.Clone(from.last), 0) // the least key above it
-		}
+		opts = walk.Behind(opts, from.last)
 	} else {
 		if size == 0 {
-			return c.list(none{}, p)
+			return c.emptyList(p)
 		}
 		position.pinned, position.clamped = size-1, pin.bySeq && wanted > size-1
 	}
 	if opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
-		return c.list(none{}, p)
+		return c.emptyList(p)
 	}
 	opts.AsOf = position.pinned
 	p.next = func(lastKey []byte, _ uint64) string {
 		position.last = lastKey
 		return position.encode()
 	}
-	it, err := c.scanOwn(opts)
-	if err != nil {
-		return err
+	spans := []access.Span{{Start: opts.Start, End: opts.End}}
+	if c.bounded() {
+		spans = c.who.Spans(spans[0])
 	}
-	return (&filtered{Iterator: it, c: c, filter: &f}).list(p)
+	return c.list(&filtered{Walk: walk.Scan(c.backend, opts, spans), c: c, filter: &f}, p)
 }
 
 // bounds returns the key range of a query: the keys in [start, end) that begin with prefix. A nil end is no bound.
@@ -171,11 +171,3 @@ func (k *cursor) belongs(query *cursor, p *pin, wanted uint64) error {
 	}
 	return nil
 }
-
-// none is a list with nothing in it.
-type none struct{}
-
-func (none) Next() bool           { return false }
-func (none) Entry() *ledger.Entry { return nil }
-func (none) Err() error           { return nil }
-func (none) Close() error         { return nil }

@@ -25,11 +25,11 @@ func (c *call) rangeProof() error {
 		return err
 	}
 	// A page of records, their text, and the hashes beside them.
-	page := int64(c.api.opt.MaxPageBytes)
+	page := c.api.opt.MaxPageBytes
 	if err := c.hold(page); err != nil {
 		return err
 	}
-	opts.Bytes = int(page / 3)
+	opts.Bytes = page / 3
 	p, err := c.backend.ProveRange(opts, c.cover)
 	if err == nil && p.AsOf < size {
 		err = merkle.ErrRange
@@ -46,7 +46,9 @@ func (c *call) rangeProof() error {
 		next = position.encode()
 	}
 	c.out = appendRange(c.out[:0], p, next)
-	c.unhold(max(0, page-int64(len(c.out))))
+	if err := c.holdOut(); err != nil {
+		return err
+	}
 	c.sendJSON(http.StatusOK, c.out)
 	return nil
 }

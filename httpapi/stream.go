@@ -76,7 +76,7 @@ func (c *call) prepareStream() (*streaming, error) {
 		return nil, err
 	}
 	s := &streaming{c: c, conn: http.NewResponseController(c.w), pieces: make(chan *piece, maxStreamPieces),
-		ahead: semaphore.NewWeighted(maxStreamAhead), results: results{budget: c.api.budget, unread: c.api.unread, ready: make(chan struct{}, 1)}}
+		ahead: semaphore.NewWeighted(maxStreamAhead), results: results{claim: &c.unsent, ready: make(chan struct{}, 1)}}
 	if s.stopOnError, err = q.flag("stop_on_error"); err != nil {
 		return nil, err
 	}

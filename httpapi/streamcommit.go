@@ -108,16 +108,10 @@ func (s *streaming) commitPieces(pieces []*piece) error {
 // commit writes a group and queues its results. An error ends the stream behind them.
 func (s *streaming) commit(g *group) (end error) {
 	c := s.c
-	if s.intake.Err() != nil {
-		return ledger.ErrClosed
-	}
-	if err := c.rejudge(); err != nil {
+	outcomes, err := s.writeAll(g.commands)
+	if err != nil {
 		return err
 	}
-	for _, cmd := range g.commands {
-		c.attribute(cmd)
-	}
-	outcomes := c.backend.WriteAll(c.unhurried(), g.commands)
 	done := make([]result, 0, len(g.steps))
 	for _, step := range g.steps {
 		outcome, ops := ledger.Result{Err: step.refused}, 1

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/scribe-ledger/scribe/inflight"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/payload"
 )
@@ -23,17 +24,18 @@ const (
 type piece struct {
 	ops    []payload.StreamOp
 	memory int64
-	held   int64 // of the budget
+	held   *inflight.Claim
 	end    error // why the body cannot be read further; such a piece is the last one, and empty
 }
 
 // read is the reader of a stream.
 func (s *streaming) read() {
-	body := bodyBuffer{s: s}
+	body := bodyBuffer{s: s, held: new(s.c.api.budget.Claim())}
 	err := s.guarded(body.readAll)
-	s.c.api.budget.release(body.held)
+	body.buf = nil
+	body.held.Release()
 	if err != nil {
-		s.pieces <- &piece{end: err}
+		s.pieces <- &piece{end: err, held: body.held}
 	}
 	close(s.pieces)
 	if err != nil {
@@ -66,7 +68,7 @@ func (s *streaming) extendRead(d time.Duration) {
 
 // release gives back the memory of a piece.
 func (s *streaming) release(p *piece) {
-	s.c.api.budget.release(p.held)
+	p.held.Release()
 	s.ahead.Release(min(p.memory, maxStreamAhead))
 }
 
@@ -74,9 +76,9 @@ func (s *streaming) release(p *piece) {
 type bodyBuffer struct {
 	s    *streaming
 	buf  []byte
-	held int64         // of the budget, while buf is larger than bodyPiece
-	due  int           // length of buf at which the client gets more time
-	left time.Duration // of that time; only the wait for the client counts
+	held *inflight.Claim // an upload of cap(buf), while buf is larger than bodyPiece
+	due  int             // length of buf at which the client gets more time
+	left time.Duration   // of that time; only the wait for the client counts
 }
 
 // readAll passes on all operations of the body. nil says that it has ended well.
@@ -88,6 +90,9 @@ func (b *bodyBuffer) readAll() error {
 			return err
 		}
 		readErr := b.fill()
+		if b.held.Evicted() {
+			return noRoom()
+		}
 		n, ops, malformed := s.cut.Whole(b.buf, readErr == io.EOF)
 		if err := cmp.Or(b.pass(n, ops), malformed); err != nil {
 			return err
@@ -114,6 +119,9 @@ func (b *bodyBuffer) fill() error {
 	}
 	begun := time.Now()
 	s.extendRead(b.left)
+	if b.held.Evicted() { // the new deadline may have undone the interruption
+		return noRoom()
+	}
 	n, err := s.c.r.Body.Read(b.buf[have:min(cap(b.buf), have+bodyPiece)])
 	s.c.endRead() // in HTTP/2 the deadline would end the body while the reader waits for the committer, or for the caller's rate
 	b.buf, b.left = b.buf[:have+n], b.left-time.Since(begun)
@@ -132,38 +140,40 @@ func (b *bodyBuffer) makeRoom() error {
 			detail: fmt.Sprintf("an operation of a stream takes at most %d bytes", api.opt.MaxBatchBytes)}
 	}
 	size := min(2*cap(b.buf), api.opt.MaxBatchBytes)
-	got, err := b.hold(int64(size) - b.held)
-	if err == nil {
-		b.buf, b.held = append(make([]byte, 0, size), b.buf...), b.held+got
+	b.held.BeginUpload(b.s.c.interruptRead)
+	if !b.held.Grow(b.s.intake, int64(size)-b.charged()) {
+		return noRoom()
 	}
-	return err
+	b.buf = append(make([]byte, 0, size), b.buf...)
+	return nil
 }
 
-func (b *bodyBuffer) hold(n int64) (int64, error) {
-	got, err := b.s.c.api.budget.acquire(b.s.intake, b.held, n)
-	if err != nil {
-		return 0, overloaded("too many bytes in flight")
+// charged is what the buffer has of the budget. Seats bound those that have not grown.
+func (b *bodyBuffer) charged() int64 {
+	if cap(b.buf) <= bodyPiece {
+		return 0
 	}
-	return got, nil
+	return int64(cap(b.buf))
 }
 
 // pass gives the committer the first n bytes, which have at most so many operations. It waits while the committer is behind.
-func (b *bodyBuffer) pass(n, ops int) (err error) {
+func (b *bodyBuffer) pass(n, ops int) error {
 	if n == 0 {
 		return nil
 	}
 	s := b.s
-	p := &piece{memory: int64(n + ops*streamOpBytes)}
+	p := &piece{memory: int64(n + ops*streamOpBytes), held: b.held}
 	if s.ahead.Acquire(s.intake, min(p.memory, maxStreamAhead)) != nil {
 		return ledger.ErrClosed
 	}
-	if p.held, err = b.hold(p.memory - b.held); err != nil {
+	if !p.held.Grow(s.intake, p.memory-b.charged()) || !p.held.EndUpload() {
 		s.release(p)
-		return err
+		return noRoom()
 	}
+	b.held = new(s.c.api.budget.Claim())
 	whole, rest := b.buf[:n], b.buf[n:]
 	if cap(b.buf) > bodyPiece { // a large buffer goes with its operation
-		b.buf, p.held, b.held = make([]byte, 0, bodyPiece), p.held+b.held, 0
+		b.buf = make([]byte, 0, bodyPiece)
 	} else {
 		whole = bytes.Clone(whole)
 	}

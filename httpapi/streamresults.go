@@ -1,9 +1,10 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"sync"
+
+	"github.com/scribe-ledger/scribe/inflight"
 )
 
 const (
@@ -27,14 +28,14 @@ func (r *result) memory() int64 { return int64(cap(r.failure)) + resultBytes }
 
 // results are those of a stream that are not sent yet. The committer adds them, and the handler takes them.
 type results struct {
-	budget, unread *budget
-	ready          chan struct{} // capacity 1; gets a value when there is something to take
+	claim *inflight.Claim
+	ready chan struct{} // capacity 1; gets a value when there is something to take
 
 	mu       sync.Mutex
 	queue    []result
 	weight   int
 	memory   int64
-	held     int64 // of both budgets
+	held     int64 // of the claim
 	finished bool
 	end      error // why the stream ends before its body; nil when it does not
 }
@@ -50,17 +51,17 @@ func (q *results) add(ctx context.Context, more []result) error {
 		}
 		q.queue, q.memory = append(q.queue, r), q.memory+r.memory()
 	}
-	full, held, owed := q.weight > maxWaitingResults, q.held, q.memory-q.held-smallBytes
+	full, owed := q.weight > maxWaitingResults, max(0, q.memory-q.held-smallBytes)
 	q.mu.Unlock()
 	q.wake()
-	share, noShare := q.unread.acquire(ctx, held, owed)
-	got, err := q.budget.acquire(ctx, held, share)
-	q.unread.release(share - got)
+	granted := q.claim.Grow(ctx, owed)
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.held += got
+	if granted {
+		q.held += owed
+	}
 	q.keep(q.memory) // the client may have read meanwhile
-	if full || cmp.Or(noShare, err) != nil && q.memory-q.held > smallBytes {
+	if full || !granted && q.memory-q.held > smallBytes {
 		return overloaded("there is no room for more results that wait to be read; read them while you send")
 	}
 	return nil
@@ -68,8 +69,7 @@ func (q *results) add(ctx context.Context, more []result) error {
 
 // keep gives back what is held beyond n bytes. The caller holds mu, or nobody adds or takes any more.
 func (q *results) keep(n int64) {
-	q.budget.release(q.held - n)
-	q.unread.release(q.held - n)
+	q.claim.Shrink(q.held - n)
 	q.held = min(q.held, n)
 }
 

@@ -10,8 +10,6 @@ import (
 // tile answers /tile/…: the tiles of C2SP tlog-tiles, and the entries that go with them, for every size up to that of the newest signed
 // checkpoint. What was served once is the same for good.
 func (c *call) tile() error {
-	// A tile that is missing now may be there in a moment, and caches keep a 404, too.
-	c.w.Header()["Cache-Control"] = c.api.fixed.noStore
 	t, err := merkle.ParseTilePath("tile/" + c.rawKey)
 	if err != nil {
 		return noRoute()
@@ -31,12 +29,15 @@ func (c *call) tile() error {
 		if err := c.undecided(nil, nil); err != nil {
 			return err
 		}
-		return unsigned("no signed checkpoint has this tile yet")
+		return unsigned("this server knows of no signed checkpoint that has this tile")
 	}
 	if t.Level == merkle.EntryBundle {
 		err = c.readBundle(t)
 	} else {
 		err = c.readHashes(t)
+	}
+	if err == nil {
+		err = c.holdOut()
 	}
 	if err != nil {
 		return err

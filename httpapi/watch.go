@@ -13,11 +13,10 @@ import (
 	"github.com/scribe-ledger/scribe/watch"
 )
 
-// watching is a watch under way. It holds nothing of the ledger while it waits for its client, unless an entry is larger than a piece.
+// watching is a watch under way. Its walk is paused while it waits for its client, and it has none while it waits for entries.
 type watching struct {
 	c      *call
 	filter filter.Filter
-	values bool
 	sse    bool // Server-Sent Events; else NDJSON
 	out    listWriter
 	unsent bool // something is in out, or in the buffers of net/http
@@ -63,9 +62,9 @@ func (c *call) prepareWatch() (*watching, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &watching{c: c, sse: !prefers(c.r.Header, mediaNDJSON)}
+	w := &watching{c: c, sse: !c.negotiate(mediaNDJSON)}
 	// A piece that is not full yet has room for one more small entry. Such pieces do not draw on the budget: seats bound them.
-	w.out = listWriter{c: c, ndjson: true, sent: true, spillAt: 2 * watchPiece, paid: 2 * watchPiece}
+	w.out = listWriter{c: c, ndjson: true, sent: true, room: 2 * watchPiece}
 	if w.filter, err = c.feedFilterOf(&q); err != nil {
 		return nil, err
 	}
@@ -76,7 +75,7 @@ func (c *call) prepareWatch() (*watching, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.values = !keysOnly && c.readsValues()
+	w.out.values = !keysOnly && c.readsValues()
 	from, given, err := c.watchFrom(&q)
 	if err != nil {
 		return nil, err
@@ -140,8 +139,13 @@ func (w *watching) follow() error {
 
 // sendSpan sends the wanted entries of a span, all but its last piece.
 func (w *watching) sendSpan(s watch.Span) error {
+	w.out.from = w.c.feed(s.First, s.End, &w.filter, w.out.values)
+	defer func() {
+		w.out.from.Close()
+		w.out.from = nil
+	}()
 	for w.next = s.First; w.next < s.End; {
-		err := w.gather(s.End)
+		err := w.gather()
 		if len(w.out.buf) >= watchPiece || w.next < s.End {
 			err = cmp.Or(w.send(), err)
 		}

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"errors"
 	"strconv"
 	"time"
 
@@ -14,58 +13,40 @@ const (
 	watchSeen  = 1024
 )
 
-// gather encodes the next piece of the entries below end.
-func (w *watching) gather(end uint64) error {
-	it, err := w.c.feed(w.next, &w.filter, w.values)
-	if err != nil {
+// gather encodes the next piece of the walk.
+func (w *watching) gather() error {
+	if err := w.c.rejudge(); err != nil { // by keys that are as new as the entries, which were applied before the walk began
 		return err
 	}
-	defer it.Close()
-	if err := w.c.rejudge(); err != nil { // by keys that are as new as the entries
-		return err
-	}
-	it.most = int(min(end-w.next, watchSeen))
+	it := w.out.from
+	it.seen, it.bytes, it.most = 0, 0, watchSeen
 	for size := len(w.out.buf); it.Next(); {
 		e := it.Entry()
 		if err := w.add(e); err != nil {
 			return err
 		}
 		w.next = e.Seq + 1
-		if size += encodedLen(e, w.values); size >= watchPiece {
+		if size += encodedLen(e, w.out.values); size >= watchPiece {
 			break
 		}
 	}
-	switch {
-	case it.Err() != nil:
-		return it.Err()
-	case it.seen == 0: // the hub reads a ledger that has taken the place of this one
-		return ledger.ErrRebuilding
+	if it.Err() == nil {
+		w.next = it.Entry().Seq + 1
 	}
-	w.next = it.lastSeq + 1
-	return nil
+	return it.Err()
 }
 
 func (w *watching) add(e *ledger.Entry) error {
-	if !w.values {
-		e.Value = nil // so that it is not charged
-	}
-	if len(e.Value) > smallBytes {
-		share, err := w.c.api.unread.acquire(w.c.r.Context(), 0, int64(len(e.Value)))
-		if err != nil {
-			return overloaded("too many bytes wait for the clients of watches and streams")
+	if w.out.values { // before the event begins, so that the watch can still say why it ends
+		if err := w.out.from.Load(); err != nil {
+			return err
 		}
-		defer w.c.api.unread.release(share)
 	}
-	before := len(w.out.buf)
 	if w.sse {
 		w.out.buf = strconv.AppendUint(append(w.out.buf, "id: "...), e.Seq, 10)
 	}
 	w.frame("\nevent: entry\ndata: ")
-	switch err := w.out.add(e, w.values, 0); {
-	case errors.As(err, new(*problem)): // the budget has no room for its value
-		w.out.buf = w.out.buf[:before]
-		return err
-	case err != nil:
+	if w.out.add("", "\n") != nil {
 		return errGone
 	}
 	w.frame("\n")

@@ -148,7 +148,7 @@ func (l *Ledger) replaceState(a *derivedState) error {
 	l.access.Store(a.access)
 	l.signing.Store(a.signing)
 	l.tree.Store(a.tree)
-	l.current.Store(a.view)
+	l.makeCurrent(a.view)
 	l.published.Store(state.TreeSize)
 	l.swapMu.Unlock()
 	l.applier.restart(state, a.view.active, a.window)

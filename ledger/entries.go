@@ -14,12 +14,11 @@ func (l *Ledger) Entries(from uint64, keysOnly bool) (Iterator, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &entriesIterator{ledger: l, view: v, next: from, end: end, keysOnly: keysOnly}, nil
+	return &entriesIterator{iterator: iterator{ledger: l, view: v, lazy: keysOnly}, next: from, end: end, keysOnly: keysOnly}, nil
 }
 
 type entriesIterator struct {
-	ledger   *Ledger
-	view     *view
+	iterator
 	next     uint64 // seq of the entry to come
 	end      uint64
 	keysOnly bool
@@ -27,8 +26,6 @@ type entriesIterator struct {
 	own    Entry             // of a memtable
 	from   *sstable.ScanIter // of the segment being walked
 	inside *table
-	entry  *Entry
-	err    error
 }
 
 // Next moves one entry on.
@@ -36,9 +33,8 @@ func (it *entriesIterator) Next() bool {
 	for it.err == nil && it.view != nil && it.next < it.end {
 		if it.from != nil && it.next <= it.inside.last {
 			if it.from.Next() {
-				it.entry = it.from.Entry()
 				it.next++
-				return true
+				return it.show(it.from.Entry(), it.from)
 			}
 			if it.err = it.from.Err(); it.err == nil {
 				it.err = ErrVersionNotFound // cannot happen: sstable.Open checks that a segment has all of its seqs
@@ -49,7 +45,7 @@ func (it *entriesIterator) Next() bool {
 			it.inside = t
 			// The walk jumps from block to block. Those of a large file would fill the cache, and be gone before they are met again.
 			large := !t.cold() && int64(t.Info().Bytes) > cmp.Or(it.ledger.opts.BlockCacheBytes, sstable.DefaultCacheBytes)/8
-			it.from = t.BySeq(sstable.ScanOptions{From: it.next, KeysOnly: it.keysOnly, Leaves: true, Reuse: large})
+			it.from = t.BySeq(sstable.ScanOptions{From: it.next, KeysOnly: it.keysOnly, LeaveLarge: true, Leaves: true, Reuse: large})
 			continue
 		}
 		it.from = nil
@@ -65,19 +61,4 @@ func (it *entriesIterator) Next() bool {
 	it.ledger.damage.report(it.err)
 	it.entry = nil
 	return false
-}
-
-// Entry is the entry the iterator stands on.
-func (it *entriesIterator) Entry() *Entry { return it.entry }
-
-// Err is what ended the walk early.
-func (it *entriesIterator) Err() error { return it.err }
-
-// Close lets the segments go. It may be called more than once.
-func (it *entriesIterator) Close() error {
-	if it.view != nil {
-		it.view.release()
-		it.view, it.entry = nil, nil
-	}
-	return it.err
 }

@@ -188,7 +188,7 @@ func (f *flusher) install(v *view, s *sealed) error {
 	f.l.swap(func(v *view) {
 		v.state = state
 		v.tables = append(v.tables[:len(v.tables):len(v.tables)], t)
-		v.sealed = v.sealed[: len(v.sealed)-1 : len(v.sealed)-1]
+		v.sealed = append([]*sealed(nil), v.sealed[:len(v.sealed)-1]...) // the old array would keep the memtable
 	})
 	t.release() // the builder's reference; each view has its own
 	f.l.progress.setInstalled(state.TreeSize)

@@ -13,7 +13,7 @@ func (l *Ledger) History(key []byte, before uint64, values bool) (Iterator, erro
 	if err != nil {
 		return nil, err
 	}
-	it := &historyIterator{ledger: l, view: v, key: key, before: min(before, next), values: values}
+	it := &historyIterator{iterator: iterator{ledger: l, view: v, lazy: !values}, key: key, before: min(before, next), values: values}
 	it.mems = append(it.mems, it.view.active)
 	for _, s := range it.view.sealed {
 		it.mems = append(it.mems, s.mem)
@@ -24,8 +24,7 @@ func (l *Ledger) History(key []byte, before uint64, values bool) (Iterator, erro
 
 // historyIterator goes through the parts of the ledger from the newest to the oldest.
 type historyIterator struct {
-	ledger *Ledger
-	view   *view
+	iterator
 	key    []byte
 	before uint64 // versions from it on were shown
 	values bool
@@ -36,8 +35,6 @@ type historyIterator struct {
 	own    Entry                // of a memtable
 	tables []*table             // that are left, newest last
 	from   *sstable.VersionIter // of the segment being walked
-	entry  *Entry
-	err    error
 }
 
 // Next moves to the next older version.
@@ -58,7 +55,7 @@ func (it *historyIterator) Next() bool {
 				if it.entry.Leaf, it.err = it.from.Leaf(); it.err != nil {
 					break
 				}
-				return true
+				return it.show(it.entry, it.from)
 			}
 			it.err = it.from.Err()
 			it.from = nil
@@ -68,6 +65,7 @@ func (it *historyIterator) Next() bool {
 			it.tables = it.tables[:last]
 			if t.first < it.before {
 				it.from = t.Versions(it.key, it.before-1, !it.values)
+				it.from.LeaveLarge = true
 			}
 		default:
 			it.entry = nil
@@ -94,19 +92,4 @@ func (it *historyIterator) nextInMemory() bool {
 	it.ref = m.Older(it.ref)
 	it.entry, it.before = &it.own, it.own.Seq
 	return true
-}
-
-// Entry is the version the iterator stands on. Without values its Value may be nil.
-func (it *historyIterator) Entry() *Entry { return it.entry }
-
-// Err is what ended the walk early.
-func (it *historyIterator) Err() error { return it.err }
-
-// Close lets the segments go. It may be called more than once.
-func (it *historyIterator) Close() error {
-	if it.view != nil {
-		it.view.release()
-		it.view, it.entry = nil, nil
-	}
-	return it.err
 }

@@ -9,6 +9,7 @@ import (
 // keySource walks the keys of one memtable or segment in the scan's direction. It shows each key by its newest version at or
 // before the scan's seq, tombstones included. An entry is valid until the next move.
 type keySource interface {
+	valueSource
 	Next() bool
 	Seek(key []byte) bool
 	Entry() *Entry
@@ -40,21 +41,23 @@ func (s *memtableSource) loaded(ok bool) bool {
 
 func (s *memtableSource) Entry() *Entry { return &s.entry }
 
+func (s *memtableSource) Value() ([]byte, error) { return s.entry.Value, nil }
+
 func (s *memtableSource) Err() error { return nil }
 
 func (s *memtableSource) Close() error { return nil }
 
 // tableSource is a segment as a keySource.
 type tableSource struct {
-	it      *sstable.Iter
+	*sstable.Iter
 	reverse bool
 	started bool
 }
 
 func newTableSource(t *table, o ScanOptions) *tableSource {
 	t.countRead()
-	return &tableSource{reverse: o.Reverse, it: t.Iter(sstable.IterOptions{Lower: o.Start, Upper: o.End,
-		KeysOnly: o.KeysOnly, Newest: true, AsOf: o.AsOf, Leaves: o.Leaves, Reuse: true})}
+	return &tableSource{reverse: o.Reverse, Iter: t.Iter(sstable.IterOptions{Lower: o.Start, Upper: o.End,
+		KeysOnly: o.KeysOnly, LeaveLarge: true, Newest: true, AsOf: o.AsOf, Leaves: o.Leaves, Reuse: true})}
 }
 
 func (s *tableSource) Next() bool {
@@ -62,29 +65,23 @@ func (s *tableSource) Next() bool {
 	s.started = true
 	switch {
 	case started && s.reverse:
-		return s.it.Prev()
+		return s.Prev()
 	case started:
-		return s.it.Next()
+		return s.Iter.Next()
 	case s.reverse:
-		return s.it.Last()
+		return s.Last()
 	default:
-		return s.it.First()
+		return s.First()
 	}
 }
 
 func (s *tableSource) Seek(key []byte) bool {
 	s.started = true
 	if s.reverse {
-		return s.it.SeekLT(key)
+		return s.SeekLT(key)
 	}
-	return s.it.SeekGE(key)
+	return s.SeekGE(key)
 }
-
-func (s *tableSource) Entry() *Entry { return s.it.Entry() }
-
-func (s *tableSource) Err() error { return s.it.Err() }
-
-func (s *tableSource) Close() error { return s.it.Close() }
 
 // load fills e with an entry of a memtable. Its slices alias the memtable.
 func load(m *memtable.Table, r memtable.Ref, e *Entry) { e.Value, e.Leaf = m.Load(r, &e.Record) }

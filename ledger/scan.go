@@ -18,15 +18,6 @@ type ScanOptions struct {
 	AsOf uint64
 }
 
-// Iterator walks entries. Use: for it.Next() { it.Entry() }; if err := it.Err() …; always Close. The entry and its
-// slices are valid until the next call of Next or Close.
-type Iterator interface {
-	Next() bool
-	Entry() *Entry
-	Err() error
-	Close() error
-}
-
 // Scan walks the newest live version of each key in the bounds, as of opts.AsOf. What is committed later does not show.
 // The iterator keeps its segments open until it is closed, and holds a bounded part of them in memory.
 func (l *Ledger) Scan(opts ScanOptions) (Iterator, error) {
@@ -44,7 +35,7 @@ func (l *Ledger) Keys(opts ScanOptions) (*KeyIterator, error) {
 	if err != nil {
 		return nil, err
 	}
-	it := &KeyIterator{ledger: l, view: v, reverse: opts.Reverse, best: none, rival: none}
+	it := &KeyIterator{iterator: iterator{ledger: l, view: v, lazy: opts.KeysOnly}, reverse: opts.Reverse, best: none, rival: none}
 	opts = opts.within()
 	if next == 0 || opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
 		return it, nil
@@ -84,8 +75,7 @@ const none = -1
 // KeyIterator merges the sources of a scan. It knows which source comes first and which one would be next, so that a walk
 // through one source takes one comparison a key.
 type KeyIterator struct {
-	ledger  *Ledger
-	view    *view
+	iterator
 	reverse bool
 	sources []keySource // newest part of the ledger first
 	heads   []*Entry    // the entry each stands on; nil when it is at its end
@@ -93,8 +83,6 @@ type KeyIterator struct {
 	rival   int         // the source whose head comes first among the others
 	tied    bool        // the rival stands on the best one's key
 	begun   bool
-	entry   *Entry
-	err     error
 }
 
 func (it *KeyIterator) add(s keySource) {
@@ -134,9 +122,8 @@ func (it *KeyIterator) Seek(key []byte) bool {
 // live stands on the first live key from the best head on.
 func (it *KeyIterator) live() bool {
 	for it.err == nil && it.best != none {
-		it.entry = it.heads[it.best]
-		if it.entry.Op == tlog.OpPut {
-			return true
+		if e := it.heads[it.best]; e.Op == tlog.OpPut {
+			return it.show(e, it.sources[it.best])
 		}
 		it.advance()
 	}
@@ -205,12 +192,6 @@ func (it *KeyIterator) setHead(i int, ok bool) {
 	}
 }
 
-// Entry is the version the iterator stands on.
-func (it *KeyIterator) Entry() *Entry { return it.entry }
-
-// Err is what ended the scan early.
-func (it *KeyIterator) Err() error { return it.err }
-
 // Close lets the segments go. It may be called more than once.
 func (it *KeyIterator) Close() error {
 	if it.view == nil {
@@ -221,7 +202,6 @@ func (it *KeyIterator) Close() error {
 			it.err = err
 		}
 	}
-	it.view.release()
-	it.view, it.entry, it.heads, it.sources = nil, nil, nil, nil
-	return it.err
+	it.heads, it.sources = nil, nil
+	return it.iterator.Close()
 }

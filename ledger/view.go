@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 
@@ -20,6 +21,9 @@ type view struct {
 	refs   atomic.Int64 // one for being current, one per reader
 
 	records *recordSeqs // shared by the views of one state
+
+	current  context.Context // done once another view has taken its place
+	replaced context.CancelFunc
 }
 
 // get returns the newest version of key with seq <= maxSeq, tombstones included; nil when there is none. With peek it leaves
@@ -210,6 +214,14 @@ func (s *views) swap(edit func(*view)) {
 		t.refs.Add(1)
 	}
 	next.refs.Store(1)
-	s.current.Store(next)
+	s.makeCurrent(next)
 	old.release()
+}
+
+// makeCurrent makes v the current view.
+func (s *views) makeCurrent(v *view) {
+	v.current, v.replaced = context.WithCancel(context.Background())
+	if old := s.current.Swap(v); old != nil {
+		old.replaced()
+	}
 }

@@ -27,6 +27,7 @@ const (
 	MaxValueBytesLimit  = command.MaxValueBytesLimit
 	MaxContentTypeBytes = command.MaxContentTypeBytes
 	MaxPrincipalBytes   = command.MaxPrincipalBytes
+	MaxConditionSeqs    = command.MaxConditionSeqs
 	MaxBatchOps         = command.MaxBatchOps
 	MaxBatchBytes       = command.MaxBatchBytes
 	MaxIdempotencyBytes = command.MaxIdempotencyBytes

@@ -77,6 +77,13 @@ func (it *iterator) Err() error {
 	return err
 }
 
+// Value implements ledger.Iterator.
+func (it *iterator) Value() ([]byte, error) {
+	value, err := it.Iterator.Value()
+	it.archive.outdated(it.edition, err)
+	return value, err
+}
+
 // iterate is read of what begins a list.
 func iterate(a *Archive, begin func(*edition) (ledger.Iterator, error)) (ledger.Iterator, error) {
 	return read(a, func(e *edition) (ledger.Iterator, error) {
@@ -183,6 +190,9 @@ func (a *Archive) Consistency(from, to uint64) (fromRoot, toRoot merkle.Hash, pr
 
 // Manifest is what is published.
 func (a *Archive) Manifest() ledger.ManifestInfo { return a.current.Load().ledger.Manifest() }
+
+// Archived marks a backend that knows only what its ledger has published.
+func (a *Archive) Archived() {}
 
 // Barrier has nothing to wait for: reads are as of the publication that is served.
 func (a *Archive) Barrier(context.Context) error { return nil }

@@ -11,6 +11,8 @@ import (
 type IterOptions struct {
 	Lower, Upper []byte // [Lower, Upper); empty Lower is the first key, nil Upper is no bound
 	KeysOnly     bool   // leave values out (see Iter.Value); blocks of large values are not read then
+	// LeaveLarge leaves out the values that have blocks of their own, until Iter.Value asks. A source still reads them ahead.
+	LeaveLarge bool
 	// Newest walks one version of each key: the newest with Seq <= AsOf. Keys without one are passed over.
 	Newest bool
 	AsOf   uint64 // only with Newest
@@ -134,7 +136,7 @@ func (it *Iter) above() bool { return len(it.opts.Lower) == 0 || it.at.compareKe
 // show fills the entry from the cursor.
 func (it *Iter) show() bool {
 	c := &it.at
-	err := c.t.entry(&it.entry, c.b, c.i, it.opts.KeysOnly, &it.keys)
+	err := c.t.entry(&it.entry, c.b, c.i, it.opts.KeysOnly || it.opts.LeaveLarge && c.b.isLarge(c.i), &it.keys)
 	if err == nil && it.opts.Leaves {
 		it.entry.Leaf, err = it.leaves.read(c.t, c.ordinal(), c.fill)
 	}

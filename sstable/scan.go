@@ -9,6 +9,8 @@ import (
 // VersionIter walks the versions of one key, newest first. Use: for it.Next() { it.Entry() }; it.Err(). It is for one
 // goroutine.
 type VersionIter struct {
+	LeaveLarge bool // as in IterOptions
+
 	at       cursor
 	key      []byte
 	maxSeq   uint64
@@ -39,7 +41,7 @@ func (it *VersionIter) Next() bool {
 		it.at.b = nil
 		return false
 	}
-	if err := it.at.t.entry(&it.entry, it.at.b, it.at.i, it.keysOnly, &it.keys); err != nil {
+	if err := it.at.t.entry(&it.entry, it.at.b, it.at.i, it.keysOnly || it.LeaveLarge && it.at.b.isLarge(it.at.i), &it.keys); err != nil {
 		it.at.err, it.at.b = err, nil
 		return false
 	}
@@ -48,6 +50,9 @@ func (it *VersionIter) Next() bool {
 
 // Entry is where the iterator stands. The struct is reused by the next move; its slices stay valid.
 func (it *VersionIter) Entry() *Entry { return &it.entry }
+
+// Value reads the value of the current entry.
+func (it *VersionIter) Value() ([]byte, error) { return it.at.t.value(it.at.b, it.at.i) }
 
 // Leaf reads the leaf hash of the current entry.
 func (it *VersionIter) Leaf() (merkle.Hash, error) {
@@ -95,7 +100,7 @@ type ScanIter struct {
 // BySeq walks the entries in ledger order, from the seq opts.From on. Entries near each other in the ledger lie far
 // apart in a segment: without a cache that holds much of it, every entry costs a block.
 func (t *Table) BySeq(opts ScanOptions) *ScanIter {
-	return &ScanIter{t: t, opts: opts, bySeq: true, next: max(opts.From, t.props.FirstSeq) - t.props.FirstSeq}
+	return &ScanIter{t: t, opts: opts, bySeq: true, keys: keyArena{again: opts.Reuse}, next: max(opts.From, t.props.FirstSeq) - t.props.FirstSeq}
 }
 
 // ByOrdinal walks the entries in segment order, from the ordinal opts.From on: what a merge of segments reads.
@@ -194,6 +199,9 @@ func (it *ScanIter) move(ordinal uint64, fill bool) error {
 	it.first, it.end = at.p.ordinals(at.i)
 	return nil
 }
+
+// Value reads the value of the current entry.
+func (it *ScanIter) Value() ([]byte, error) { return it.t.value(it.b, it.i) }
 
 // OpenValue returns a handle on the value of the entry it stands on, which LeaveLarge may have left out.
 func (it *ScanIter) OpenValue() (*Value, error) { return it.t.openValue(it.b, it.i) }

@@ -101,7 +101,7 @@ func segments() []Mutation {
 			Tests: []string{"./sim", "./ledger"}},
 		{Bug: 53, Name: "memtable-kept", What: "a memtable stays in the view beside its segment",
 			Edits: []Edit{{File: "ledger/flusher.go", In: "func (f *flusher) install(",
-				Old: "v.sealed[: len(v.sealed)-1 : len(v.sealed)-1]", New: "v.sealed[:len(v.sealed):len(v.sealed)]"}},
+				Old: "v.sealed[:len(v.sealed)-1]", New: "v.sealed"}},
 			Tests: []string{"./ledger", "./sim"}, Hangs: true},
 	}
 	out = append(out, merges()...)

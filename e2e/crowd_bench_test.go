@@ -1,0 +1,99 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// crowd is clients that are slow, or gone, and keep their connections until the benchmark ends.
+type crowd struct {
+	s       *scribe
+	clients sync.WaitGroup
+	dropped atomic.Int64 // of those that made progress
+}
+
+// join sends the beginning of a request. With a step, the client then takes that four times a second.
+func (c *crowd) join(request string, step func(net.Conn) error) {
+	conn, ctx := c.s.dial(), c.s.t.Context()
+	conn.SetDeadline(time.Time{})
+	context.AfterFunc(ctx, func() { conn.Close() })
+	if _, err := io.WriteString(conn, request); err != nil {
+		c.s.t.Fatal(err)
+	}
+	if step != nil {
+		c.clients.Go(func() {
+			for step(conn) == nil {
+				<-time.After(time.Second / 4)
+			}
+			c.dropped.Add(1)
+		})
+	}
+}
+
+// honestP99 is the median of some turns of 1,000 writes a second, in milliseconds.
+func honestP99(s *scribe) float64 {
+	var p99 []float64
+	for range turns {
+		_, took := s.pacedPuts(1000)
+		p99 = append(p99, 1e3*quantile(took, 0.99).Seconds())
+	}
+	slices.Sort(p99)
+	return p99[turns/2]
+}
+
+// BenchmarkEverythingAtOnce is what 20 slow streams, 40 clients that stop reading, 40 uploads that trickle and 500 idle connections cost
+// honest clients, and the memory of a node in a container of 1 GiB.
+func BenchmarkEverythingAtOnce(b *testing.B) {
+	g := newCgroup(b, 1<<30)
+	s := g.start(options{env: []string{"SCRIBE_TIER_BACKEND=none"}})
+	c := &crowd{s: s}
+	b.Cleanup(c.clients.Wait)
+	mebibyte := strings.Repeat("x", 1<<20)
+	get := func(target string) string { return "GET " + target + " HTTP/1.1\r\nHost: x\r\n" }
+	s.put("big", strings.Repeat(mebibyte, 32))
+	before := honestP99(s)
+
+	for stream := range 20 { // each begins in a memtable of its own
+		for i := range 56 {
+			s.put(fmt.Sprintf("fill/%02d/%02d", stream, i), mebibyte)
+		}
+		c.join(get("/v1/range?prefix=fill/")+"Accept: application/x-ndjson\r\n\r\n", func(conn net.Conn) error {
+			_, err := io.CopyN(io.Discard, conn, 64<<10)
+			return err
+		})
+		s.seal()
+	}
+	s.compact()
+	unread := []string{"/v1/kv/big", "/v1/range?prefix=big", "/v1/range?prefix=fill/", "/v1/watch?from=0"}
+	for i := range 40 {
+		c.join(get("/livez")+"\r\n"+get(unread[i%len(unread)])+"\r\n", nil)
+		c.join(fmt.Sprintf("%sContent-Length: %d\r\n\r\n", rudePut, 32<<20), func(conn net.Conn) error {
+			_, err := io.WriteString(conn, mebibyte[:16<<10])
+			return err
+		})
+	}
+	for range 500 {
+		c.join(get("/livez")+"\r\n", nil)
+	}
+	during := honestP99(s)
+	s.put("honest", mebibyte)
+	s.readsBack(map[string]string{"honest": mebibyte})
+	s.list("/v1/range")
+
+	b.ReportMetric(before, "p99-ms-before")
+	b.ReportMetric(during, "p99-ms-during")
+	b.ReportMetric(float64(c.dropped.Load()), "slow-dropped")
+	b.ReportMetric(s.metric("scribe_http_in_flight_bytes")/(1<<20), "MiB-in-flight")
+	b.ReportMetric(float64(s.rss("VmHWM"))/(1<<20), "MiB-peak")
+	if kills := g.oomKills(); kills > 0 {
+		b.Errorf("%d processes were killed for memory", kills)
+	}
+}

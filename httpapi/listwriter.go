@@ -1,0 +1,143 @@
+package httpapi
+
+import (
+	"encoding/base64"
+	"net/http"
+	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+const (
+	// streamPiece is what a stream gathers of its answer before it writes.
+	streamPiece = 64 << 10
+	// valuePiece is how much of a value is encoded at a time; a multiple of 3, so that base64 pieces join.
+	valuePiece = 12 << 10
+	// entryOverhead is about what an entry takes in JSON beside its key and value.
+	entryOverhead = 320
+	// holdStep is how a page draws on the budget as it grows.
+	holdStep = 256 << 10
+)
+
+// listWriter encodes the entries of a walk into a buffer, and sends the buffer when it has no more room.
+type listWriter struct {
+	c      *call
+	from   *filtered // nil between the walks of a watch
+	buf    []byte
+	room   int // for buf; the budget is charged for what is above smallBytes
+	ndjson bool
+	values bool
+	whole  bool // the current entry was found to fit into its page
+	sent   bool // the headers are out
+}
+
+// makeRoom says whether a JSON page can grow by n bytes, and charges them.
+func (w *listWriter) makeRoom(n int) bool {
+	w.whole = len(w.buf)+n <= w.c.api.opt.MaxPageBytes && w.grow(len(w.buf)+n)
+	return w.whole
+}
+
+// grow makes room for a buffer of so many bytes. Only the first step is waited for.
+func (w *listWriter) grow(size int) bool {
+	if size <= w.room {
+		return true
+	}
+	step := (size - w.room + holdStep - 1) / holdStep * holdStep
+	ok := w.c.unsent.GrowIfSpare(int64(step)) || size <= smallBytes+holdStep && w.c.holdUnsent(step) == nil
+	if ok {
+		w.room += step
+	}
+	return ok
+}
+
+func encodedLen(e *ledger.Entry, values bool) int {
+	n := entryOverhead + len(e.Key) + len(e.ContentType)
+	if values {
+		n += base64.StdEncoding.EncodedLen(int(e.ValueSize))
+	}
+	return n
+}
+
+// add encodes the current entry between two texts.
+func (w *listWriter) add(before, behind string) error {
+	e := w.from.Entry()
+	w.buf = appendEntryHead(append(w.buf, before...), e)
+	if w.values && e.Op != tlog.OpDelete {
+		if err := w.from.Load(); err != nil {
+			return err
+		}
+		if err := w.value(e.Value); err != nil {
+			return err
+		}
+	}
+	w.from.unload()
+	w.buf = append(appendEntryTail(w.buf, e), behind...)
+	return w.spillIfLong()
+}
+
+// value encodes a value in pieces, so that a large one never stands whole in the buffer.
+func (w *listWriter) value(v []byte) error {
+	text := utf8.Valid(v)
+	if text {
+		w.buf = append(w.buf, `,"value":"`...)
+	} else {
+		w.buf = append(w.buf, `,"value_b64":"`...)
+	}
+	for len(v) > 0 {
+		piece := v[:min(len(v), valuePiece)]
+		if text {
+			w.buf = appendEscaped(w.buf, piece)
+		} else {
+			w.buf = base64.StdEncoding.AppendEncode(w.buf, piece)
+		}
+		v = v[len(piece):]
+		if err := w.spillIfLong(); err != nil {
+			return err
+		}
+	}
+	w.buf = append(w.buf, '"')
+	return nil
+}
+
+func (w *listWriter) spillIfLong() error {
+	// Escapes make an entry longer than was reckoned.
+	if n := len(w.buf); n <= w.room || w.whole && n <= w.c.api.opt.MaxPageBytes+smallBytes && w.grow(n) {
+		return nil
+	}
+	return w.spill()
+}
+
+// spill sends the buffer, behind the headers when it is the first time.
+func (w *listWriter) spill() error {
+	if !w.sent {
+		w.sent, w.whole = true, false
+		w.c.head.add("Content-Type", w.contentType())
+		w.c.begin(http.StatusOK)
+	}
+	if w.from != nil {
+		w.from.Pause()
+	}
+	err := w.c.sendPiece(w.buf)
+	w.buf = w.buf[:0]
+	return err
+}
+
+// close sends what is left of the list.
+func (w *listWriter) close() error {
+	w.c.out = w.buf // the space goes back to the pool with the call
+	if w.sent {
+		defer w.c.extendWrite() // for what net/http sends at the end
+		return w.spill()
+	}
+	w.c.head.add("Content-Type", w.contentType())
+	w.c.send(http.StatusOK, w.buf)
+	return nil
+}
+
+func (w *listWriter) contentType() string {
+	if w.ndjson {
+		return mediaNDJSON
+	}
+	return "application/json"
+}

@@ -1,0 +1,83 @@
+package inflight
+
+import (
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+const mib = 1 << 20
+
+func TestShares(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(16*mib, time.Second)
+		for _, kind := range []struct {
+			claim      func() Claim
+			each, upTo int64
+		}{{b.Unread, mib, 7 * mib}, {b.Claim, mib, 15 * mib}, {b.Claim, SmallBytes, 16*mib - mib/4}, {b.Claim, tinyBytes, 16 * mib}} {
+			for c := kind.claim(); c.Grow(t.Context(), kind.each); {
+				c = kind.claim()
+			}
+			if b.Held() != kind.upTo {
+				t.Errorf("claims of %d bytes fill the budget to %d, not %d", kind.each, b.Held(), kind.upTo)
+			}
+		}
+		if b.Refused() != 4 {
+			t.Errorf("%d refusals", b.Refused())
+		}
+	})
+}
+
+// TestUploadWaitsForACommit: nobody is evicted for room that comes back by itself.
+func TestUploadWaitsForACommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(16*mib, time.Second)
+		whole, older, newer := b.Claim(), b.Claim(), b.Claim()
+		whole.Grow(t.Context(), 14*mib)
+		older.BeginUpload(t.Fail)
+		newer.BeginUpload(t.Fail)
+		time.AfterFunc(time.Second/2, whole.Release)
+		if !newer.Grow(t.Context(), mib) || !older.Grow(t.Context(), mib) {
+			t.Error("no room")
+		}
+	})
+}
+
+// TestAllComesBack: whatever claims do side by side, the budget is never overdrawn, and is empty in the end.
+func TestAllComesBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(mib, time.Second)
+		var requests sync.WaitGroup
+		for i := range uint64(16) {
+			requests.Go(func() {
+				r := rand.New(rand.NewPCG(i, 0))
+				for range 200 {
+					c := b.Claim()
+					switch r.IntN(3) {
+					case 0:
+						c = b.Unread()
+					case 1:
+						c.BeginUpload(func() {})
+					}
+					for range 3 {
+						if n := int64(1) << r.IntN(22); c.Grow(t.Context(), n) {
+							<-time.After(time.Duration(r.IntN(3)) * time.Second / 4)
+							c.Shrink(r.Int64N(n))
+						}
+						if b.Held() > mib {
+							t.Errorf("%d bytes are held", b.Held())
+						}
+					}
+					c.EndUpload()
+					c.Release()
+				}
+			})
+		}
+		requests.Wait()
+		if b.Held() != 0 || b.large != 0 || b.unread != 0 || len(b.uploads)+len(b.waiters) != 0 {
+			t.Errorf("%+v", b)
+		}
+	})
+}
