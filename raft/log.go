@@ -43,15 +43,7 @@ type handout struct {
 	cost uint64
 }
 
-func cost(e Entry) uint64 { return uint64(len(e.Data)) + entryOverhead }
-
-func costOf(entries []Entry) uint64 {
-	var n uint64
-	for _, e := range entries {
-		n += cost(e)
-	}
-	return n
-}
+func costOf(entries []Entry) uint64 { return dataBytes(entries) + uint64(len(entries))*entryOverhead }
 
 // newLog checks what was found on disk and takes it over; all of it is durable.
 func newLog(reader LogReader, hs HardState, snap Snapshot) (*raftLog, error) {
@@ -163,6 +155,17 @@ func (l *raftLog) agree(floor, hi, t uint64) (uint64, error) {
 func (l *raftLog) append(entries ...Entry) {
 	l.tail = append(l.tail, entries...)
 	l.bytes += costOf(entries)
+}
+
+// appendCommands adds an entry for each command; first follows the last entry. The entries are filled in place.
+func (l *raftLog) appendCommands(first Position, cmds [][]byte) {
+	n := len(l.tail)
+	l.tail = slices.Grow(l.tail, len(cmds))[:n+len(cmds)]
+	for i, cmd := range cmds {
+		e := &l.tail[n+i]
+		e.Index, e.Term, e.Kind, e.Data = first.Index+uint64(i), first.Term, EntryNormal, cmd
+	}
+	l.bytes += costOf(l.tail[n:])
 }
 
 // truncate drops the entries from index i on; i is above commit. The caller cuts the writes under way likewise.
@@ -309,7 +312,7 @@ func (l *raftLog) drop(i uint64) {
 	clear(gone)
 	if l.head >= len(l.tail)-l.head {
 		n := copy(l.tail, l.live())
-		clear(l.tail[n:])
+		clear(l.live()) // what lies between the copy and head is zeroed already
 		l.tail, l.head = l.tail[:n], 0
 	}
 }

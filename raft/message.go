@@ -112,7 +112,8 @@ func (m Message) validate() error {
 		return refused("%s from node %d: %d entries after %d", m.Kind, m.From, len(m.Entries), m.Index)
 	}
 	prev := max(m.LogTerm, 1)
-	for i, e := range m.Entries {
+	for i := range m.Entries {
+		e := &m.Entries[i]
 		if e.Index != m.Index+1+uint64(i) || e.Term < prev || e.Term > m.Term {
 			return refused("%s from node %d: entry %d of term %d is out of order", m.Kind, m.From, e.Index, e.Term)
 		}

@@ -37,8 +37,6 @@ func (c *Core) Propose(cmds [][]byte) (Position, error) {
 	if first.Index+uint64(len(cmds)) > MaxIndex {
 		return Position{}, ErrOverloaded
 	}
-	for i, cmd := range cmds {
-		c.log.append(Entry{Index: first.Index + uint64(i), Term: c.term, Kind: EntryNormal, Data: cmd})
-	}
+	c.log.appendCommands(first, cmds)
 	return first, nil
 }

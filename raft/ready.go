@@ -158,13 +158,13 @@ func (c *Core) Ready() (Ready, error) {
 	}
 	if s := c.softState(); s != c.handedSoft {
 		c.handedSoft = s
-		rd.SoftState = &s
+		rd.SoftState = new(s) // &s would allocate in every Ready
 	}
 	rd.Entries = c.log.takeUnwritten()
 	// Commit rides along and never causes a write of its own: it would cost a sync for a hint.
 	if hs := c.hardState(); c.hardChanged() || rd.Install != nil || (len(rd.Entries) > 0 && hs != c.handedHard) {
 		c.handedHard = hs
-		rd.HardState = &hs
+		rd.HardState = new(hs)
 	}
 	if rd.HardState != nil || len(rd.Entries) > 0 {
 		w := write{number: rd.Number, hard: c.handedHard, last: c.log.written, installs: rd.Install != nil}
