@@ -370,7 +370,7 @@ func TestFetchAll(t *testing.T) {
 	if got := content(t, r.l); !maps.Equal(got, want) {
 		t.Fatal("what came back is not what went")
 	}
-	if got := len(r.l.pinsOf()); got != 0 {
+	if got := len(r.l.files.Pins()); got != 0 {
 		t.Fatalf("%d files are pinned", got)
 	}
 	c.feed(r.l)

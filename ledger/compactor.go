@@ -201,7 +201,7 @@ func (c *compactor) nextMerge() (span manifest.Range, inputs []*table, err error
 	}
 	for _, span := range spans {
 		inputs := v.covering(span)
-		if len(inputs) < 2 || c.isBuilt(span) || c.l.files.pinned(tlog.SegmentID(span.FirstSeq, span.LastSeq)) {
+		if len(inputs) < 2 || c.isBuilt(span) || c.l.files.Pinned(tlog.SegmentID(span.FirstSeq, span.LastSeq)) {
 			continue
 		}
 		for _, t := range inputs {

@@ -215,7 +215,7 @@ func TestCompactFinished(t *testing.T) {
 		t.Fatal(err)
 	}
 	// A staging that has found one of use keeps it.
-	c.follower.l.files.pin(firstInput)
+	c.follower.l.files.Pin(firstInput)
 	for it.Next() {
 	}
 	if err := it.Close(); err != nil {
@@ -227,7 +227,7 @@ func TestCompactFinished(t *testing.T) {
 	if n := len(c.follower.segmentFiles(t)); n != 2 {
 		t.Errorf("%d files when one is pinned", n)
 	}
-	c.follower.l.files.unpin(firstInput)
+	c.follower.l.files.Unpin(firstInput)
 	if err := compactAll(c.follower.l); err != nil {
 		t.Fatal(err)
 	}

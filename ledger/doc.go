@@ -50,7 +50,7 @@
 //  2. Ledger.manifestMu: the manifest on disk, and which files the segments directory has
 //  3. views.swapMu: which view is the current one
 //  4. progress.mu: what was built, recorded and installed
-//  5. fileUse.mu: which files are in use
+//  5. the lock of fileuse.Table: which files are in use
 //
 // Every other lock guards a few fields for the length of a function that takes no further lock.
 //

@@ -37,7 +37,7 @@ func (s *Staging) locate(p *stagedPart) error {
 	id := tlog.SegmentID(p.want.FirstSeq, p.want.LastSeq)
 	if p.pin == "" { // first, since the file of a merged segment may be removed at any time
 		p.pin = id
-		s.l.files.pin(id)
+		s.l.files.Pin(id)
 	}
 	if !s.opts.Doubt[id] {
 		if p.table = s.l.borrow(p.want); p.table != nil {

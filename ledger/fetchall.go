@@ -77,8 +77,8 @@ func (f *fetchAll) fetch(ctx context.Context, c coldTable) error {
 		return err
 	}
 	id := infoOf(c.Segment).ID
-	f.l.files.pin(id)
-	defer f.l.files.unpin(id)
+	f.l.files.Pin(id)
+	defer f.l.files.Unpin(id)
 	come := func(n int) { f.add(func(p *FetchProgress) { p.BytesDone += uint64(n) }) }
 	whole, name, err := f.l.segments.fetchWhole(ctx, c.Segment, c.table.file, come)
 	if err == nil {

@@ -72,7 +72,7 @@ func (s *segments) fetchWhole(ctx context.Context, g manifest.Segment, meta vfs.
 // isFetching says whether an incoming file is of an object that Fetch is downloading at this moment.
 func (s *segments) isFetching(name string) bool {
 	id, ok := strings.CutSuffix(name, objectPart)
-	return ok && len(id) > 17 && s.files.pinned(id[:len(id)-17])
+	return ok && len(id) > 17 && s.files.Pinned(id[:len(id)-17])
 }
 
 // fetchPiece appends the next n bytes of an object to its incoming file.

@@ -8,17 +8,6 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// pinsOf returns how often each file is pinned.
-func (l *Ledger) pinsOf() map[string]int {
-	l.files.mu.Lock()
-	defer l.files.mu.Unlock()
-	out := make(map[string]int)
-	for id, n := range l.files.pins {
-		out[id] = n
-	}
-	return out
-}
-
 // TestStagingsPinOnce: each staging pins what it has looked at once, and lets go of it once, when it is closed; what
 // another one has found of use stays pinned.
 func TestStagingsPinOnce(t *testing.T) {
@@ -41,7 +30,7 @@ func TestStagingsPinOnce(t *testing.T) {
 	segments := len(r.l.Manifest().Segments)
 	expect := func(when string, each int) {
 		t.Helper()
-		got := r.l.pinsOf()
+		got := r.l.files.Pins()
 		if each > 0 && len(got) != segments || each == 0 && len(got) != 0 {
 			t.Fatalf("%s: pinned are %v", when, got)
 		}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/fileuse"
 	"github.com/scribe-ledger/scribe/partition"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -40,7 +41,7 @@ type Ledger struct {
 	pace      partition.Pace
 
 	dir      *directory
-	files    *fileUse
+	files    *fileuse.Table
 	damage   *damageReports
 	segments *segments
 	// manifestMu is held while the manifest, and with it the files of segments, are replaced.
@@ -82,7 +83,7 @@ func newLedger(opts Options) *Ledger {
 	l.flusher = flusher{l: l, worker: l.newFlusher()}
 	l.compactor.l, l.compactor.worker = l, l.newCompactor()
 	l.dir = &directory{fs: opts.FS, path: opts.Dir, cluster: opts.ClusterID, logger: opts.Logger}
-	l.files = newFileUse(l.compactor.poke)
+	l.files = fileuse.New(l.compactor.poke)
 	l.damage = &damageReports{dir: l.dir, file: opts.Damaged, object: opts.ObjectDamaged}
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, damage: l.damage, cache: l.cache, closing: l.closing,
 		partition: &l.partition}

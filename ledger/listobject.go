@@ -88,7 +88,7 @@ func (m *mover) switchTable(old, now *table, from string) error {
 	id := tlog.SegmentID(old.first, old.last)
 	i := slices.Index(v.tables, old)
 	if i < 0 { // merged meanwhile, or another state was installed
-		m.l.files.markObsolete(id)
+		m.l.files.MarkObsolete(id)
 		return fmt.Errorf("%w any more: %s", ErrNoSegment, id)
 	}
 	tier, g := manifest.Cold, v.state.Segments[i]

@@ -152,7 +152,7 @@ func (c *compactor) stillWanted(span manifest.Range, inputs []*table) bool {
 	}
 	defer v.release()
 	now := v.covering(span)
-	if len(now) != len(inputs) || c.l.files.pinned(tlog.SegmentID(span.FirstSeq, span.LastSeq)) {
+	if len(now) != len(inputs) || c.l.files.Pinned(tlog.SegmentID(span.FirstSeq, span.LastSeq)) {
 		return false
 	}
 	for i, t := range now {

@@ -53,9 +53,9 @@ func (l *Ledger) ListObject(id string) error {
 // done at the end.
 func (m *mover) begin(id string) (done func()) {
 	m.mu.Lock()
-	m.l.files.pin(id)
+	m.l.files.Pin(id)
 	return func() {
-		m.l.files.unpin(id)
+		m.l.files.Unpin(id)
 		m.mu.Unlock()
 	}
 }

@@ -48,10 +48,10 @@ func (s *segments) openAs(name string, info sstable.Info, expect *sstable.Info) 
 
 // openHeld opens the file that a table will read. The file is held until the table's last reference is released.
 func (s *segments) openHeld(t *table, name string) (vfs.File, error) {
-	s.files.hold(s.fileOf(t))
+	s.files.Hold(s.fileOf(t))
 	f, err := s.opts.FS.Open(name)
 	if err != nil {
-		s.files.release(s.fileOf(t))
+		s.files.Release(s.fileOf(t))
 	}
 	return f, err
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,43 +37,27 @@ func (c *compactor) removeObsolete() (worked bool, err error) {
 // renameObsolete takes their names from the obsolete files that are not in use. This is quick, and so it is done while no other
 // state can be installed and nobody can begin to use a file. The removal itself may take long.
 func (c *compactor) renameObsolete() (worked bool, err error) {
-	u := c.l.files
-	u.mu.Lock()
-	waiting := len(u.obsolete)
-	u.mu.Unlock()
-	if waiting == 0 {
+	if !c.l.files.HasObsolete() {
 		return false, nil
 	}
 	c.l.manifestMu.Lock()
 	defer c.l.manifestMu.Unlock()
-	needed := c.neededFiles()
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	var kept []string
-	for _, id := range u.obsolete {
-		keep := u.pins[id] > 0
-		for _, name := range [...]string{c.l.dir.segmentFile(id), c.l.dir.metaFile(id)} {
-			if u.pins[id] > 0 || needed[name] { // another state has brought it back, or it was evicted, or fetched
-				continue
-			}
-			if u.held[name] > 0 {
-				keep = true
-				continue
-			}
-			renamed := name + removedSuffix
-			switch rerr := c.l.opts.FS.Rename(name, renamed); {
-			case rerr == nil:
-				c.renamed = append(c.renamed, renamed)
-				worked = true
-			case !errors.Is(rerr, fs.ErrNotExist):
-				keep, err = true, errors.Join(err, rerr)
-			}
-		}
-		if keep {
-			kept = append(kept, id)
-		}
+	needed := c.neededFiles() // another state may have brought a segment back, or it was evicted, or fetched
+	unneeded := func(id string) []string {
+		return slices.DeleteFunc([]string{c.l.dir.segmentFile(id), c.l.dir.metaFile(id)}, func(name string) bool { return needed[name] })
 	}
-	u.obsolete = kept
+	c.l.files.Collect(unneeded, func(name string) (gone bool) {
+		renamed := name + removedSuffix
+		switch rerr := c.l.opts.FS.Rename(name, renamed); {
+		case rerr == nil:
+			c.renamed = append(c.renamed, renamed)
+			worked = true
+		case !errors.Is(rerr, fs.ErrNotExist):
+			err = errors.Join(err, rerr)
+			return false
+		}
+		return true
+	})
 	return worked, err
 }
 
@@ -106,7 +91,7 @@ func (c *compactor) markOvertaken(span manifest.Range) {
 			first == span.FirstSeq && last == span.LastSeq {
 			continue
 		}
-		c.l.files.markObsolete(id)
+		c.l.files.MarkObsolete(id)
 	}
 }
 

@@ -41,14 +41,10 @@ func TestRemovalHoldsUpNobody(t *testing.T) {
 		} else {
 			l.manifestMu.Unlock()
 		}
-		if !l.files.mu.TryLock() {
-			t.Errorf("%v holds up who looks for files", op)
-		} else {
-			l.files.mu.Unlock()
-		}
+		l.files.Pinned(id) // never returns if the removal holds up those who look for files
 		return vfs.Decision{}
 	}))
-	l.files.markObsolete(id)
+	l.files.MarkObsolete(id)
 	for worked := true; worked; {
 		if worked, err = l.compactor.removeObsolete(); err != nil {
 			t.Fatal(err)
@@ -66,7 +62,7 @@ func TestRemovalAfterCrash(t *testing.T) {
 	if err := vfs.WriteFileAtomic(r.mem, r.l.dir.segmentDir(), id+segmentSuffix, []byte("merged")); err != nil {
 		t.Fatal(err)
 	}
-	r.l.files.markObsolete(id)
+	r.l.files.MarkObsolete(id)
 	if worked, err := r.l.compactor.removeObsolete(); !worked || err != nil {
 		t.Fatalf("%v, %v", worked, err)
 	}
@@ -207,7 +203,7 @@ func TestRemovalIsNoDamageAfterPowerCut(t *testing.T) {
 			}
 		}
 	})))
-	r.l.files.markObsolete(id)
+	r.l.files.MarkObsolete(id)
 	for worked := true; worked; {
 		if worked, err = r.l.compactor.removeObsolete(); err != nil {
 			t.Fatal(err)
@@ -237,7 +233,7 @@ func TestRemovalGoesPastWhatFails(t *testing.T) {
 				return vfs.Decision{}
 			}))
 			for _, id := range names {
-				l.files.markObsolete(id)
+				l.files.MarkObsolete(id)
 			}
 			for i := range 2 {
 				c.segment(i, true)

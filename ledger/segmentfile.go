@@ -72,10 +72,10 @@ func (l *Ledger) OpenSegment(part SegmentPart) (*SegmentFile, error) {
 
 func (l *Ledger) openSegmentFile(part SegmentPart) (*SegmentFile, error) {
 	name := l.dir.segmentFile(part.ID())
-	l.files.hold(name)
+	l.files.Hold(name)
 	f, err := l.opts.FS.Open(name)
 	if err != nil {
-		l.files.release(name)
+		l.files.Release(name)
 	}
 	if errors.Is(err, fs.ErrNotExist) { // evicted, or another state was installed since
 		return nil, fmt.Errorf("%w: %s", ErrNoSegment, part.ID())
@@ -85,7 +85,7 @@ func (l *Ledger) openSegmentFile(part SegmentPart) (*SegmentFile, error) {
 		l.damage.report(err)
 		return nil, err
 	}
-	return &SegmentFile{File: f, Bytes: part.Bytes, release: func() { l.files.release(name) }, damaged: l.damage.report}, nil
+	return &SegmentFile{File: f, Bytes: part.Bytes, release: func() { l.files.Release(name) }, damaged: l.damage.report}, nil
 }
 
 // ReadEvicted fills p with the bytes from off on of a segment that this ledger has evicted, for a member that copies it and

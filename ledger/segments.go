@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/scribe-ledger/scribe/fileuse"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/partition"
@@ -18,7 +19,7 @@ import (
 type segments struct {
 	opts      *Options
 	dir       *directory
-	files     *fileUse
+	files     *fileuse.Table
 	damage    *damageReports
 	cache     *sstable.BlockCache
 	closing   context.Context // ends with Interrupt, at the latest when the ledger is closed

@@ -196,7 +196,7 @@ func (s *Staging) Close() {
 			p.object.close()
 		}
 		if p.pin != "" {
-			s.l.files.unpin(p.pin)
+			s.l.files.Unpin(p.pin)
 		}
 	}
 	if s.ready != nil {

@@ -86,12 +86,12 @@ func (t *table) readTree(tail uint64) (err error) {
 // view by one without t before it gives manifestMu back.
 func (t *table) markObsolete() {
 	t.obsolete.Store(true)
-	t.owner.files.markObsolete(tlog.SegmentID(t.first, t.last))
+	t.owner.files.MarkObsolete(tlog.SegmentID(t.first, t.last))
 }
 
 func (t *table) release() {
 	if t.refs.Add(-1) == 0 && t.file != nil {
 		t.file.Close()
-		t.owner.files.release(t.owner.fileOf(t))
+		t.owner.files.Release(t.owner.fileOf(t))
 	}
 }

@@ -54,7 +54,7 @@ func objectStore() []Mutation {
 			Tests: []string{"./archive", "./tier", "./node"}},
 		{Bug: 59, Name: "gone-while-copied", What: "a file goes piece by piece while it is uploaded, or copied",
 			Edits: []Edit{{File: "ledger/segmentfile.go", In: "func (l *Ledger) openSegmentFile(",
-				Old: "l.files.hold(name)", New: ""},
+				Old: "l.files.Hold(name)", New: ""},
 				{File: "ledger/segmentfile.go", In: "func (f *SegmentFile) Close(", Old: "f.once.Do(f.release)\n", New: "\n"}},
 			Tests: []string{"./ledger"}, Unseen: "its files are too small to go in pieces"},
 		{Bug: 59, Name: "merged-goes-at-once", What: "the object of a segment goes as soon as its merge is published",
