@@ -117,8 +117,8 @@ func (s *Store) deleteOne(ctx context.Context, key, version string) error {
 	return err
 }
 
-// lockSkew is how far the clock of a server may be behind this one's: S3 refuses requests that are further off. A retention
-// that has ended by this clock may have kept the object by the server's, or have ended between the two requests.
+// lockSkew is how long ago a retention may have ended and still have kept an object: it may end between the two requests, and the
+// servers of one store have clocks of their own.
 const lockSkew = 15 * time.Minute
 
 // isLocked says of an object that the server did not delete whether its retention or a legal hold has kept it. Not to know
@@ -128,7 +128,7 @@ func (s *Store) isLocked(ctx context.Context, key, version string) bool {
 	if err != nil {
 		return false
 	}
-	return aws.ToTime(out.ObjectLockRetainUntilDate).After(s.opts.Now().Add(-lockSkew)) ||
+	return aws.ToTime(out.ObjectLockRetainUntilDate).After(s.storeTime(dateOf(out.ResultMetadata)).Add(-lockSkew)) ||
 		out.ObjectLockLegalHoldStatus == types.ObjectLockLegalHoldStatusOn
 }
 

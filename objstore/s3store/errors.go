@@ -52,7 +52,8 @@ func (s *Store) classify(ctx context.Context, op, key string, err error) error {
 		}
 		return e
 	}
-	e.RetryAfter = retryAfter(answer.Response.Header, s.opts.Now())
+	date, _ := http.ParseTime(answer.Response.Header.Get("Date"))
+	e.RetryAfter = retryAfter(answer.Response.Header, s.storeTime(date))
 	var api smithy.APIError
 	code := ""
 	if errors.As(err, &api) {

@@ -65,7 +65,10 @@ func (u *upload) begin(ctx context.Context) error {
 		ChecksumType: types.ChecksumTypeComposite, Metadata: s.metadata(u.body, u.opts),
 		ServerSideEncryption: types.ServerSideEncryption(s.opts.Encryption), SSEKMSKeyId: s.kmsKey(),
 	}
-	in.StorageClass, in.ObjectLockMode, in.ObjectLockRetainUntilDate = s.sealing(u.opts)
+	var err error
+	if in.StorageClass, in.ObjectLockMode, in.ObjectLockRetainUntilDate, err = s.sealing(ctx, u.key, u.opts); err != nil {
+		return err
+	}
 	rctx, cancel := s.request(ctx, 0)
 	defer cancel()
 	out, err := s.client.CreateMultipartUpload(rctx, in)

@@ -90,7 +90,10 @@ func (s *Store) putOne(ctx context.Context, op, key string, body objstore.Body, 
 		Metadata:             s.metadata(body, opts),
 		ServerSideEncryption: types.ServerSideEncryption(s.opts.Encryption), SSEKMSKeyId: s.kmsKey(),
 	}
-	in.StorageClass, in.ObjectLockMode, in.ObjectLockRetainUntilDate = s.sealing(opts)
+	var err error
+	if in.StorageClass, in.ObjectLockMode, in.ObjectLockRetainUntilDate, err = s.sealing(ctx, key, opts); err != nil {
+		return objstore.Object{}, err
+	}
 	condition(in)
 	rctx, cancel := s.request(ctx, body.Size)
 	defer cancel()
@@ -119,14 +122,16 @@ func (s *Store) metadata(body objstore.Body, opts objstore.PutOptions) map[strin
 }
 
 // sealing is the storage class of an object, and the lock that keeps it until a date. They are zero for the bucket's defaults.
-func (s *Store) sealing(opts objstore.PutOptions) (class types.StorageClass, mode types.ObjectLockMode, until *time.Time) {
+func (s *Store) sealing(ctx context.Context, key string, opts objstore.PutOptions,
+) (class types.StorageClass, mode types.ObjectLockMode, until *time.Time, err error) {
 	if !opts.Sealed {
-		return "", "", nil
+		return "", "", nil, nil
 	}
 	if mode = s.opts.lockMode(); mode != "" {
-		until = aws.Time(s.opts.Now().Add(s.opts.Retention))
+		until = new(time.Time)
+		*until, err = s.lockedUntil(ctx, key)
 	}
-	return types.StorageClass(s.opts.StorageClass), mode, until
+	return types.StorageClass(s.opts.StorageClass), mode, until, err
 }
 
 func (s *Store) kmsKey() *string {

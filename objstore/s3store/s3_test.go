@@ -186,8 +186,8 @@ func TestPreflight(t *testing.T) {
 	}
 }
 
-// TestLockByTheServersClock: what the server's retention keeps is locked though the retention has just ended by the clock of
-// the node, which may be ahead of the server's; long behind the end a refusal has another reason.
+// TestLockByTheServersClock: what the server's retention keeps is locked though the retention has just ended by the Date of
+// its next answer; long behind the end a refusal has another reason.
 func TestLockByTheServersClock(t *testing.T) {
 	opts := options()
 	opts.Bucket, opts.LockMode, opts.Retention = server.LockedBucket, "governance", time.Hour
@@ -196,7 +196,7 @@ func TestLockByTheServersClock(t *testing.T) {
 		t.Fatal(err)
 	}
 	for ahead, locked := range map[time.Duration]bool{0: true, 61 * time.Minute: true, 2 * time.Hour: false} {
-		opts.Now = func() time.Time { return time.Now().Add(ahead) }
+		opts.Transport = datedAhead(ahead)
 		if err := open(t, opts).Delete(t.Context(), "k"); err == nil || errors.Is(err, objstore.ErrLocked) != locked {
 			t.Errorf("%v ahead: %v; locked %v", ahead, err, locked)
 		}
