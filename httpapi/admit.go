@@ -59,7 +59,7 @@ func (c *call) judge(keys *access.Table) (*access.Principal, error) {
 	if keys == nil {
 		return nil, lacking(&access.Principal{}, needs)
 	}
-	who, err := authenticate(keys, c.r, time.Now())
+	who, err := authenticate(keys, c.r, c.timeOfDay())
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func (c *call) operator() bool {
 	if err != nil || keys == nil {
 		return err == nil
 	}
-	who, err := authenticate(keys, c.r, c.start)
+	who, err := authenticate(keys, c.r, c.timeOfDay())
 	return err == nil && who.May(access.Operate)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/clock"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -45,6 +46,8 @@ type Backend interface {
 	// *member.TierError, *tier.Error, *member.Unavailable.
 	Tier(ctx context.Context, evict bool) (member.TierResult, error)
 	TierStatus() member.TierStatus
+	// Clock says what time it is by this node, the cluster and the ledger. It never blocks.
+	Clock() clock.Report
 	// SigningStatus is what this node knows of the ledger's signatures, without an Origin while there is no key. It never blocks.
 	SigningStatus() member.SigningStatus
 	// Scrub reads and checks every copy that this node has, or reads in the store, and repairs what it can.

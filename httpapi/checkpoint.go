@@ -3,7 +3,6 @@ package httpapi
 import (
 	"errors"
 	"net/http"
-	"time"
 
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -44,7 +43,7 @@ func (c *call) checkpointKey() error {
 	if state == nil {
 		state = c.signing()
 	}
-	keys := state.Verifiers(time.Now().UnixMicro())
+	keys := state.Verifiers(c.timeOfDay().UnixMicro())
 	if keys == nil {
 		return unsigned("the ledger has no key to sign with yet")
 	}

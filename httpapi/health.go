@@ -24,11 +24,19 @@ type healthJSON struct {
 
 	Tier    *tierHealthJSON `json:"tier,omitempty"`
 	Signing *signingJSON    `json:"signing,omitempty"`
+	Clock   *clockJSON      `json:"clock,omitempty"`
 	Damaged []damageJSON    `json:"damaged,omitempty"`
 
 	Open        string           `json:"open,omitempty"`
 	Certificate *certificateJSON `json:"certificate,omitempty"`         // that clients are shown
 	Cluster     *certificateJSON `json:"cluster_certificate,omitempty"` // that other members are shown
+}
+
+// clockJSON is there while clocks and the ledger's time disagree.
+type clockJSON struct {
+	Problem     string  `json:"problem"`
+	Offset      float64 `json:"offset_seconds"`
+	LedgerAhead float64 `json:"ledger_ahead_seconds"`
 }
 
 // certificateJSON is a certificate of this node.
@@ -82,7 +90,8 @@ func (c *call) health() error {
 	s := c.backend.Status()
 	status, body := healthOf(s)
 	access, signing := c.api.opt.Access(), c.backend.SigningStatus()
-	for _, problem := range []string{access.Audit, signing.Warning} {
+	now := c.backend.Clock()
+	for _, problem := range []string{access.Audit, signing.Warning, now.Warning()} {
 		if problem != "" && body.Status == "ok" {
 			body.Status, body.Detail = "degraded", problem
 		}
@@ -97,6 +106,9 @@ func (c *call) health() error {
 		body.Damaged = append(body.Damaged, damageJSON(d))
 	}
 	body.Tier, body.Signing = tierHealthOf(c.backend.TierStatus()), signingOf(signing)
+	if problem := now.Warning(); problem != "" {
+		body.Clock = &clockJSON{problem, now.Offset().Seconds(), now.LedgerAhead().Seconds()}
+	}
 	body.Open = access.Open
 	body.Certificate, body.Cluster = certificateOf(access.Client), certificateOf(access.Cluster)
 	return c.sendValueJSON(status, body)

@@ -73,7 +73,7 @@ func (c *call) addKey() error {
 		if held := keys.Key(k.Name); held != nil && sameKey(held, &k) {
 			return access.Change{}, errHolds
 		}
-		return keys.Add(k, asked.reserved, c.start)
+		return keys.Add(k, asked.reserved, c.timeOfDay())
 	})
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func (c *call) rotateKey() error {
 	if err != nil {
 		return err
 	}
-	until := c.start.Add(asked.overlap).UTC().Truncate(time.Second)
+	until := c.timeOfDay().Add(asked.overlap).UTC().Truncate(time.Second)
 	var k access.Key
 	err = c.changeKeys(func(keys *access.Table) (access.Change, error) {
 		held := keys.Key(name)
@@ -106,7 +106,7 @@ func (c *call) rotateKey() error {
 		if lasts(held, hash) {
 			return access.Change{}, errHolds
 		}
-		return keys.Rotate(name, hash, until, c.start)
+		return keys.Rotate(name, hash, until, c.timeOfDay())
 	})
 	if err != nil {
 		return err

@@ -32,6 +32,13 @@ func (c *call) getKV() error {
 	if err := c.barrier(&q); err != nil {
 		return err
 	}
+	if sel.Kind == ledger.AsOfTime {
+		if newest, err := c.meansNewest(sel.Time); err != nil {
+			return err
+		} else if newest {
+			sel = ledger.Selector{}
+		}
+	}
 	e, err := c.backend.Peek(key, sel)
 	if err != nil {
 		return c.missing(key, sel, err)

@@ -49,6 +49,11 @@ func (c *call) scan() error {
 		return err
 	}
 	next := c.backend.NextSeq()
+	if pin.byTime {
+		if pin.newest, err = c.meansNewest(pin.micros); err != nil {
+			return err
+		}
+	}
 	size, wanted, err := pin.resolve(c.backend)
 	if err != nil {
 		return err
@@ -75,7 +80,7 @@ func (c *call) scan() error {
 		if size == 0 {
 			return c.emptyList(p)
 		}
-		position.pinned, position.clamped = size-1, pin.bySeq && wanted > size-1
+		position.pinned, position.clamped = size-1, pin.newest || pin.bySeq && wanted > size-1
 	}
 	if opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
 		return c.emptyList(p)
@@ -119,6 +124,7 @@ type pin struct {
 	bySeq, byTime bool
 	seq           uint64
 	micros        int64
+	newest        bool // the time means the present (meansNewest)
 }
 
 func (q *query) pin() (pin, error) {
@@ -146,7 +152,7 @@ func (p *pin) resolve(r Reader) (size, wanted uint64, err error) {
 			size = p.seq + 1
 		}
 		return size, p.seq, nil
-	case p.byTime:
+	case p.byTime && !p.newest:
 		n, err := r.SeqAtTime(p.micros)
 		size = min(size, n)
 		return size, size - min(size, 1), err
@@ -163,7 +169,7 @@ func (k *cursor) belongs(query *cursor, p *pin, wanted uint64) error {
 		ok = ok && wanted > k.pinned
 	case p.bySeq:
 		ok = ok && wanted == k.pinned
-	case p.byTime:
+	case p.byTime && !k.clamped:
 		ok = ok && wanted >= k.pinned
 	}
 	if !ok {

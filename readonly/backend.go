@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/clock"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -214,6 +215,11 @@ func (a *Archive) Status() member.Status {
 
 // SigningStatus is empty: a reader shows what others have signed.
 func (a *Archive) SigningStatus() member.SigningStatus { return member.SigningStatus{} }
+
+// Clock compares this machine's clock with the newest entry of the archive.
+func (a *Archive) Clock() clock.Report {
+	return clock.Alone(a.opts.Now(), time.UnixMicro(a.current.Load().State.LastTime))
+}
 
 // TierStatus says where the archive is. All of it is in the store.
 func (a *Archive) TierStatus() member.TierStatus {

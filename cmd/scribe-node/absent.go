@@ -3,8 +3,10 @@ package main
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/clock"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
@@ -43,6 +45,8 @@ func (a *absent) Status() member.Status {
 }
 
 func (a *absent) TierStatus() member.TierStatus { return member.TierStatus{} }
+
+func (a *absent) Clock() clock.Report { return clock.Alone(time.Now(), time.Time{}) }
 
 func (a *absent) SigningStatus() member.SigningStatus { return member.SigningStatus{} }
 
