@@ -96,3 +96,25 @@ func TestAgesAreBoundedAndNeverTooHigh(t *testing.T) {
 		}
 	}
 }
+
+func TestLeapIsDoubtedUntilAnswersCome(t *testing.T) {
+	s, now := surveyed(0, 0), at(time.Second, day)
+	s.Observe(at(0, 0))
+	if !s.Observe(now) || s.Settled(now, time.Time{}) || !s.Settled(at(time.Second+Patience, day), time.Time{}) {
+		t.Error("the wait does not begin, or does not end")
+	}
+	if s.Answer(1, now.Elapsed, now.Wall, now); !s.Settled(now, time.Time{}) {
+		t.Error("a majority does not settle it")
+	}
+}
+
+func TestInheritedAges(t *testing.T) {
+	var a Ages
+	a.Inherit(1)
+	a.Note(1, 0)
+	for written, want := range map[time.Duration]time.Duration{-day: 23 * time.Hour, 0: -time.Hour, day: 0} {
+		if got := a.Overdue(0, at(0, written).Wall, time.Hour, at(0, 0)); got != want {
+			t.Errorf("written at %v: overdue by %v", written, got)
+		}
+	}
+}

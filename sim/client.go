@@ -158,6 +158,7 @@ func (c *client) try() {
 		a.asked = r.node.BeginBarrier(deadline)
 	} else {
 		a.asked = r.node.Begin(w.history.command(a), deadline)
+		r.observed.writes = append(r.observed.writes, timedWrite{attempt: a, deadline: deadline})
 	}
 	c.open = a
 	r.pending = append(r.pending, a)

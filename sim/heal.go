@@ -30,6 +30,7 @@ func (w *World) heal() {
 	w.widen()
 	for _, r := range w.nodes {
 		r.disk.empty()
+		r.wall = wallClock{}
 		r.disk.fail = fault{}
 		w.at(0, evStart, r, 0)
 	}
@@ -50,6 +51,7 @@ func (w *World) heal() {
 	if w.answers() && w.await(deadline+healTime, "converge", w.converged) && w.await(w.now+healTime, "sign", w.signatures.settled) {
 		w.bear()
 		w.settleStore()
+		w.await(w.now+mergeTime, "seal by age", w.sealedByAge)
 		if w.await(w.now+mergeTime, "converge", func() bool { return w.converged() && w.merged() && w.mended() }) {
 			w.check()
 			w.signatures.recover()

@@ -84,8 +84,7 @@ func (w *World) strike(c Class) {
 	case PutBack:
 		w.admin.putBack(r)
 	case ClockJump:
-		w.fault(ClockJump)
-		r.offset += w.upTo(4*time.Second) - 2*time.Second
+		w.jump(r)
 	case Members:
 		w.admin.change()
 	case Transfer:

@@ -28,7 +28,7 @@ const (
 	Rot                    // a bit of a segment file flips at rest
 	Wipe                   // a node's disk is replaced by an empty one
 	PutBack                // a node's disk is put back from an older copy
-	ClockJump              // a node's clock jumps
+	ClockJump              // a node's wall clock is set, by seconds or by years
 	Members                // the operator adds, promotes, removes or replaces a member
 	Transfer               // the operator moves the leadership
 	BadSector              // a sector of a file cannot be read, until another file takes its place
@@ -87,6 +87,7 @@ type Plan struct {
 	SyncTime  time.Duration
 	ApplyTime time.Duration
 	Skew      float64 // clocks run faster or slower by up to this part
+	Clocks    WrongClocks
 	Store     StorePlan
 	Founding  FoundingPlan
 	Protect   KeysPlan

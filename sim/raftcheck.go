@@ -37,6 +37,7 @@ type content struct{ hash, before uint64 }
 // observed is what has been seen of one life of a node.
 type observed struct {
 	begun      bool
+	writes     []timedWrite // without an outcome
 	rebuilding bool
 	applied    uint64
 	term       uint64

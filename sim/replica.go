@@ -43,9 +43,10 @@ type replica struct {
 	parted      time.Duration // until then it does not reach the object store
 	rate        float64       // of its clock
 	offset      time.Duration // of its clock
-	bulk        int           // bulk frames under way from it
-	pending     []*attempt    // what clients wait for here
-	observed    observed      // what the checks saw of this life
+	wall        wallClock
+	bulk        int        // bulk frames under way from it
+	pending     []*attempt // what clients wait for here
+	observed    observed   // what the checks saw of this life
 }
 
 // addReplica makes a machine for a node with this id, on an empty disk. It reuses one that is out of use.
@@ -79,7 +80,7 @@ func (w *World) replica(id uint64) *replica {
 	return nil
 }
 
-// clock is the time that the node's machine shows.
+// clock is the machine's monotonic clock.
 func (r *replica) clock() time.Time {
 	return time.Unix(0, int64(epoch+r.offset+time.Duration(float64(r.w.now)*r.rate)))
 }
@@ -88,7 +89,7 @@ func (r *replica) options() node.Options {
 	p := &r.w.plan
 	o := node.Options{
 		FS: r.disk.fs(), Dir: dataDir, NodeID: r.id, RaftAddr: address(r.id, "raft"), HTTPAddr: address(r.id, "http"),
-		Network: &r.port, Manual: true, ElectionTicks: p.Election, Seed: r.w.rand.Uint64() | 1, Now: r.clock, Join: r.join,
+		Network: &r.port, Manual: true, ElectionTicks: p.Election, Seed: r.w.rand.Uint64() | 1, Now: r.clock, Wall: r.wallTime, Join: r.join,
 		WAL: wal.Options{FileBytes: p.LogBytes, SpareFiles: 1},
 		Ledger: ledger.Options{SealBytes: p.SealBytes, SealAge: 20 * time.Second, BlockBytes: 4 << 10,
 			BlockCacheBytes: 256 << 10, Compression: segfile.S2, CompactFanIn: p.FanIn},
@@ -229,6 +230,7 @@ func (r *replica) step(kind eventKind) {
 			r.soon(evPersist)
 			r.soon(evApply)
 		}
+		r.excuseClock()
 	case evPersist:
 		if r.logWaits {
 			return
@@ -278,6 +280,9 @@ func (r *replica) step(kind eventKind) {
 	if err != nil {
 		r.ended(err)
 		return
+	}
+	if kind == evTick {
+		r.checkClocks()
 	}
 	if r.disk.installs && kind == evApply {
 		r.disk.installs = false

@@ -45,6 +45,7 @@ func (w *World) pass() {
 	for _, r := range w.nodes {
 		r.offset += storeJump
 	}
+	w.clocks.passed += storeJump
 	w.tell("%v pass", storeJump)
 	until := w.now + storeRest
 	w.run(func() bool { return w.now >= until })

@@ -32,6 +32,7 @@ type World struct {
 	admin      operator
 	keys       keyholder
 	signatures signatures
+	clocks     clocks
 	history    history
 	raft       raftCheck
 	bucket     *bucket // nil: there is no object store
@@ -69,6 +70,7 @@ func Run(cfg Config) (Result, error) {
 	drawFounding(rand.New(rand.NewPCG(cfg.Seed, 0xf0d1e5)), &w.plan)
 	drawLinks(rand.New(rand.NewPCG(cfg.Seed, 0x11a4e5)), &w.plan)
 	drawBad(rand.New(rand.NewPCG(cfg.Seed, 0xbad1)), &w.plan)
+	drawClocks(rand.New(rand.NewPCG(cfg.Seed, 0xc10c5)), &w.plan)
 	drawKeys(rand.New(rand.NewPCG(cfg.Seed, 0x4e75)), &w.plan)
 	w.plan.Private = rand.New(rand.NewPCG(cfg.Seed, 0x516e5)).IntN(2) == 0
 	if cfg.Alter != nil {
@@ -102,6 +104,7 @@ func (w *World) begin() {
 		r.founder = true
 		w.at(w.upTo(max(100*time.Millisecond, w.plan.Founding.Starts)), evStart, r, 0)
 	}
+	w.beginClocks()
 	w.beginFounding()
 	w.beginClients()
 	w.beginNemesis()

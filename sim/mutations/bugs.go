@@ -102,5 +102,16 @@ func Bugs() []Bug {
 		{Number: 86, What: "what was true of fewer entries, shown as true now"},
 		{Number: 87, What: "a checker that accepts what it does not understand, or has not checked"},
 		{Number: 88, What: "a checkpoint that contradicts one which was signed before, or a signature that is given up too soon"},
+		{Number: 89, What: "a write that nobody answers"},
+		{Number: 90, What: "a deadline by the time of day"},
+		{Number: 91, What: "one wrong clock that leads the ledger's time away"},
+		{Number: 92, What: "a leader that trusts its clock before it has compared it"},
+		{Number: 93, What: "a clock that is plainly wrong, or long unheard of, and counts"},
+		{Number: 94, What: "an age measured by the times of entries"},
+		{Number: 95, What: "an age that begins anew with each start"},
+		{Number: 96, What: "the present, hidden by a ledger whose time is ahead"},
+		{Number: 97, What: "a wrong clock that nobody is told of"},
+		{Number: 98, What: "a key that ends by one member's clock"},
+		{Number: 99, What: "a lock that ends by the clock of who has set it"},
 	}
 }

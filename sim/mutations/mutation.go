@@ -75,5 +75,6 @@ func (m *Mutation) Files(read func(file string) (string, error)) (map[string]str
 // All is the catalogue, by bug.
 func All() []Mutation {
 	return slices.Concat(elections(), replication(), members(), snapshots(), reads(), clients(), bounds(), mappedLog(),
-		proofs(), segments(), objectStore(), restarts(), foundings(), levels(), recoveries(), narrowLinks(), coldTier(), badPieces(), clientKeys(), witnesses(), signatures())
+		proofs(), segments(), objectStore(), restarts(), foundings(), levels(), recoveries(), narrowLinks(), coldTier(), badPieces(), clientKeys(), witnesses(), signatures(),
+		clocks())
 }
