@@ -70,6 +70,10 @@ prism: ## the contract test through Prism, a proxy that validates against openap
 	npm install --prefix $(BIN)/prism --ignore-scripts --no-audit --no-fund @stoplight/prism-cli@5.14.2
 	$(GO) test ./e2e -run '^TestContract$$' -count 1 -v -prism $(abspath $(BIN))/prism/node_modules/.bin/prism
 
+.PHONY: proxies
+proxies: ## the configurations of docs/proxies.md in rolling restarts under load (needs nginx and haproxy)
+	PATH="$$PATH:/usr/sbin" $(GO) test ./e2e -tags proxies -run '^TestProxies' -count 1 -v
+
 .PHONY: judges
 judges: build ## Tessera, torchwood, litewitness and sumdb check real clusters; JUDGES takes flags of go test
 	$(JUDGES_GO) build -C judges -o ../$(BIN)/judges/ tool
@@ -101,7 +105,7 @@ format:
 
 .PHONY: vet
 vet:
-	$(GO) vet ./...
+	$(GO) vet -tags proxies ./...
 	$(GO) vet -C bench/cold ./...
 
 .PHONY: portable

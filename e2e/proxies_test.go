@@ -1,0 +1,187 @@
+//go:build proxies
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// TestProxiesPassAll: what a client can do at a node, it can do through the proxies of docs/proxies.md.
+func TestProxiesPassAll(t *testing.T) {
+	c := formCluster(t, clusterOptions{})
+	try := func(name, program, config, path string) {
+		t.Run(name, func(t *testing.T) {
+			d := desk{c.behind(t, program, config, path), t.TempDir()}
+			for _, key := range []string{".", "..", "a//b", "a/../b", "a b+%2F?#", strings.Repeat("é", 2048)} {
+				d.says(fmt.Sprintf("k='%s'; scribe put \"$k\" %[2]s; scribe verify \"$k\" --value %[2]s; scribe history \"$k\"", key, name))
+			}
+			if at := d.do("PUT", "/v1/kv/k", nil).want(201).header.Get("Location"); !strings.Contains(at, path+"/v1/kv/k?seq=") {
+				t.Errorf("Location: %s", at)
+			}
+			for _, key := range []string{"%00", "..%2F..%2F..%2F..%2Fk"} {
+				d.do("PUT", "/v1/kv/"+key, nil).want(map[string]int{"nginx": 400, "haproxy": 201}[program])
+			}
+			d.says("head -c 3000000 /dev/urandom > large; scribe put large @large; scribe get large | cmp - large")
+			d.says("timeout 9 scribe watch k --from 0 --limit 1; scribe backup ./backup")
+			d.orders(5000)
+			d.says(importOrders+" --prefix "+name, "5000 added")
+		})
+	}
+	for _, program := range []string{"nginx", "haproxy"} {
+		root, prefixed := proxyConfigs(t, program)
+		try(program, program, root, "")
+		try(program+"-prefix", program, prefixed, "/ledger")
+		if program == "haproxy" {
+			try("haproxy-h2", program, strings.Replace(root, "default-server", "default-server proto h2", 1), "")
+		}
+	}
+}
+
+// proxiedLoad is clients that send each write once, to a key of its own: PUTs and batches in turn.
+type proxiedLoad struct {
+	name, program string
+	proxy         *scribe
+	tuned, keyed  bool // by the page's settings; with Idempotency-Key
+
+	sent     atomic.Int64
+	statuses sync.Map // by key; 0 for no answer
+}
+
+func (l *proxiedLoad) write(web *http.Client) {
+	n := l.sent.Add(1)
+	key := fmt.Sprint(l.name, "/", n)
+	method, path, headers := "PUT", "/v1/kv/"+key, []string{"Content-Type", "application/json"}
+	if n%2 == 0 {
+		method, path = "POST", "/v1/batch"
+	}
+	if l.keyed {
+		headers = append(headers, "Idempotency-Key", key)
+	}
+	status := 0
+	if a, err := l.proxy.try(web, method, path, fmt.Appendf(nil, `{"ops":[{"op":"put","key":%q,"value":"v"}]}`, key), headers...); err == nil {
+		status = a.status
+	}
+	l.statuses.Store(key, status)
+}
+
+// judge holds the answers against how often the ledger has each key.
+func (l *proxiedLoad) judge(t *testing.T, versions map[string]int, graceful bool) {
+	failed, lost, doubled := map[int]int{}, 0, 0
+	for key, status := range l.statuses.Range {
+		n := versions[key.(string)]
+		if status != http.StatusCreated {
+			failed[status.(int)]++
+		} else if n == 0 {
+			lost++
+		}
+		doubled += max(n-1, 0)
+	}
+	report := t.Logf
+	if lost > 0 || doubled > 0 && (l.keyed || l.program == "haproxy") || graceful && l.tuned && len(failed)+doubled > 0 {
+		report = t.Errorf
+	}
+	report("%-25s %6d writes, %d acknowledged and lost, %d doubled, failed by status: %v", l.name, l.sent.Load(), lost, doubled, failed)
+}
+
+// TestProxiesRollingRestart restarts each node twice, while clients write through all proxies.
+func TestProxiesRollingRestart(t *testing.T) {
+	t.Run("SIGTERM", func(t *testing.T) { restartBehindProxies(t, true) })
+	t.Run("SIGKILL", func(t *testing.T) { restartBehindProxies(t, false) })
+}
+
+func restartBehindProxies(t *testing.T, graceful bool) {
+	c := formCluster(t, clusterOptions{env: []string{"SCRIBE_HTTP_DRAIN_TIME=1s"}})
+	var loads []*proxiedLoad
+	for _, program := range []string{"nginx", "haproxy"} {
+		page, _ := proxyConfigs(t, program)
+		for _, setup := range [][2]string{{"page", page}, {"defaults", withDefaults(page)}} {
+			proxy := c.behind(t, program, setup[1], "")
+			for _, kind := range []string{"key", "no-key"} {
+				loads = append(loads, &proxiedLoad{name: program + "/" + setup[0] + "/" + kind, program: program, proxy: proxy,
+					tuned: setup[0] == "page", keyed: kind == "key"})
+			}
+		}
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var clients sync.WaitGroup
+	for _, l := range slices.Repeat(loads, 4) {
+		clients.Go(func() {
+			web := &http.Client{Transport: &http.Transport{}, Timeout: patience}
+			defer web.CloseIdleConnections()
+			for pace := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-pace {
+				l.write(web)
+			}
+		})
+	}
+	for _, p := range slices.Repeat(c.nodes, 2) {
+		goal := loads[0].sent.Load() + 200
+		eventually(t, func() string {
+			if loads[0].sent.Load() < goal {
+				return "the writes stand still"
+			}
+			return ""
+		})
+		if graceful {
+			p.stop()
+		} else {
+			p.kill()
+		}
+		p.start()
+		c.awaitReady(p)
+	}
+	stop()
+	clients.Wait()
+	versions := map[string]int{}
+	for _, e := range c.nodes[0].replay() {
+		versions[e.key(t)]++
+	}
+	for _, l := range loads {
+		l.judge(t, versions, graceful)
+	}
+}
+
+// TestProxiesRepeat: the connection to the node breaks after a PUT was applied, and before its answer.
+func TestProxiesRepeat(t *testing.T) {
+	s := start(t, options{})
+	relay := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.addr})
+	var seen sync.Map
+	lossy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, again := seen.LoadOrStore(r.URL.Path, true); !again && r.Method == "PUT" {
+			relay.ServeHTTP(httptest.NewRecorder(), r)
+			panic(http.ErrAbortHandler)
+		}
+		relay.ServeHTTP(w, r)
+	}))
+	defer lossy.Close()
+	for i, tc := range []struct {
+		program          string
+		headers          []string
+		status, versions int
+	}{{"nginx", nil, 201, 2}, {"nginx", []string{"Idempotency-Key", "once"}, 201, 1}, {"haproxy", nil, 502, 1}} {
+		config, _ := proxyConfigs(t, tc.program)
+		if tc.program == "nginx" {
+			config = withDefaults(config)
+		}
+		config = regexp.MustCompile(`10\.0\.0\.\d:8001`).ReplaceAllString(config, lossy.Listener.Addr().String())
+		a, err := new(cluster).behind(t, tc.program, config, "").try(quick, "PUT", fmt.Sprint("/v1/kv/", i), []byte("v"), tc.headers...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n := len(s.list(fmt.Sprint("/v1/history/", i)).Entries); n != tc.versions || a.status != tc.status {
+			t.Errorf("%+v: status %d and %d versions", tc, a.status, n)
+		}
+	}
+}
