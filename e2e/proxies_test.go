@@ -35,6 +35,7 @@ func TestProxiesPassAll(t *testing.T) {
 			}
 			d.says("head -c 3000000 /dev/urandom > large; scribe put large @large; scribe get large | cmp - large")
 			d.says("timeout 9 scribe watch k --from 0 --limit 1; scribe backup ./backup")
+			d.says("curl -s $SCRIBE_ENDPOINT/", `"`+path+`/v1/range"`)
 			d.orders(5000)
 			d.says(importOrders+" --prefix "+name, "5000 added")
 		})
