@@ -32,6 +32,9 @@ func tuneCollector(c config.Config, getenv func(string) string) (stop func()) {
 		for {
 			select {
 			case <-tick.C:
+				if getenv("GOGC") == "" {
+					collectSmallHeap()
+				}
 				leaveRoom(least)
 			case <-stopped:
 				return

@@ -1,0 +1,18 @@
+package main
+
+import (
+	"runtime"
+	"runtime/debug"
+	"testing"
+	"weak"
+)
+
+func TestGarbageOfASmallHeapIsCollected(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	runtime.GC()
+	runtime.GC() // pools are empty behind the second one
+	garbage := weak.Make(new([2 * spareGarbageBytes]byte))
+	if collectSmallHeap(); garbage.Value() != nil {
+		t.Error("the garbage stays")
+	}
+}
