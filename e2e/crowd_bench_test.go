@@ -85,8 +85,8 @@ func BenchmarkEverythingAtOnce(b *testing.B) {
 	}
 	during := honestP99(s)
 	s.put("honest", mebibyte)
-	s.readsBack(map[string]string{"honest": mebibyte})
-	s.list("/v1/range")
+	s.get("/v1/kv/honest").want(200).wantBody(mebibyte)
+	s.list("/v1/range?prefix=big")
 
 	b.ReportMetric(before, "p99-ms-before")
 	b.ReportMetric(during, "p99-ms-during")

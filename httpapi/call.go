@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"errors"
 	"log/slog"
 	"net/http"
 	"runtime/debug"
@@ -157,6 +158,9 @@ func (c *call) logger() *slog.Logger {
 
 // fail answers an error, or cuts the connection when an answer is already under way.
 func (c *call) fail(err error) {
+	if errors.Is(err, errGone) { // no failure of the node
+		panic(http.ErrAbortHandler)
+	}
 	p := problemOf(err, c.route.writes, c.route.batch)
 	c.logFailure(p, err)
 	if c.status != 0 {

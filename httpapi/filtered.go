@@ -96,8 +96,10 @@ type filtered struct {
 	most    int            // entries to look at, within maxSeenBytes; 0 for no bound on either
 
 	seen, bytes int
-	cut         bool // the walk has stopped at its bound; Entry is the last one that was looked at
-	charged     int  // for the value of the current entry
+	cut         bool        // the walk has stopped at its bound; Entry is the last one that was looked at
+	charged     int         // for the value of the current entry
+	piecewise   *walk.Value // that value, where there was no room for all of it
+	text        bool        // piecewise is UTF-8
 	err         error
 }
 
@@ -137,25 +139,6 @@ func (f *filtered) wants(e *ledger.Entry) bool {
 	}
 	f.err, f.bytes = f.Load(), f.bytes+int(e.ValueSize)
 	return f.err == nil && f.filter.Value(e.Value)
-}
-
-// Load gives the current entry its value, once the budget has room for it.
-func (f *filtered) Load() error {
-	if size := int(f.Entry().ValueSize); size > smallBytes && f.charged == 0 {
-		f.unload() // of a memtable, which may be flushed during the wait
-		f.Pause()
-		if err := f.c.holdUnsent(size); err != nil {
-			return err
-		}
-		f.charged = size
-	}
-	return f.Walk.Load()
-}
-
-// unload gives up the value of the current entry.
-func (f *filtered) unload() {
-	f.c.unsent.Shrink(int64(f.charged))
-	f.Entry().Value, f.charged = nil, 0
 }
 
 // Err is what has ended the walk early.

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"encoding/base64"
 	"net/http"
-	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -12,8 +11,6 @@ import (
 const (
 	// streamPiece is what a stream gathers of its answer before it writes.
 	streamPiece = 64 << 10
-	// valuePiece is how much of a value is encoded at a time; a multiple of 3, so that base64 pieces join.
-	valuePiece = 12 << 10
 	// entryOverhead is about what an entry takes in JSON beside its key and value.
 	entryOverhead = 320
 	// holdStep is how a page draws on the budget as it grows.
@@ -64,40 +61,13 @@ func (w *listWriter) add(before, behind string) error {
 	e := w.from.Entry()
 	w.buf = appendEntryHead(append(w.buf, before...), e)
 	if w.values && e.Op != tlog.OpDelete {
-		if err := w.from.Load(); err != nil {
-			return err
-		}
-		if err := w.value(e.Value); err != nil {
+		if err := w.addValue(); err != nil {
 			return err
 		}
 	}
 	w.from.unload()
 	w.buf = append(appendEntryTail(w.buf, e), behind...)
 	return w.spillIfLong()
-}
-
-// value encodes a value in pieces, so that a large one never stands whole in the buffer.
-func (w *listWriter) value(v []byte) error {
-	text := utf8.Valid(v)
-	if text {
-		w.buf = append(w.buf, `,"value":"`...)
-	} else {
-		w.buf = append(w.buf, `,"value_b64":"`...)
-	}
-	for len(v) > 0 {
-		piece := v[:min(len(v), valuePiece)]
-		if text {
-			w.buf = appendEscaped(w.buf, piece)
-		} else {
-			w.buf = base64.StdEncoding.AppendEncode(w.buf, piece)
-		}
-		v = v[len(piece):]
-		if err := w.spillIfLong(); err != nil {
-			return err
-		}
-	}
-	w.buf = append(w.buf, '"')
-	return nil
 }
 
 func (w *listWriter) spillIfLong() error {
@@ -119,8 +89,10 @@ func (w *listWriter) spill() error {
 		w.from.Pause()
 	}
 	err := w.c.sendPiece(w.buf)
-	w.buf = w.buf[:0]
-	return err
+	if w.buf = w.buf[:0]; err != nil {
+		return errGone
+	}
+	return nil
 }
 
 // close sends what is left of the list.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -121,6 +122,32 @@ func TestValuesAreChargedBeforeTheyAreLoaded(t *testing.T) {
 			if n := allocated(func() { got = p.answer(p.begin("GET /v1/"+target, 0)) }); n >= size || !strings.Contains(got.body, codeOverloaded) {
 				t.Errorf("%s allocates %d bytes for %.200s", target, n, got.body)
 			}
+		}
+	})
+}
+
+// TestListsOfLargeValuesShareTheBudget: values that have no room are sent piece by piece, as the same bytes, beside clients that read
+// nothing. That these are given up is no error of the node.
+func TestListsOfLargeValuesShareTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, text := newModel(), strings.Repeat("é€😀\nx", 150_000)
+		for _, value := range []string{text, text + "\xe2\x82", "\xff" + text} {
+			m.put("a", value)
+		}
+		var log bytes.Buffer
+		roomy := newPiped(t, Options{Backend: Always(m)})
+		tight := newPiped(t, Options{Backend: Always(m), MaxInflightBytes: 4 << 20, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		for range 3 {
+			tight.begin("GET /v1/entries", 0, asLines)
+		}
+		for target, accept := range map[string]string{"GET /v1/entries": asLines, "GET /v1/entries?limit=1": "Accept: */*"} {
+			if got := tight.answer(tight.begin(target, 0, accept)); got.body != roomy.answer(roomy.begin(target, 0, accept)).body {
+				t.Errorf("%s: %.300s", target, got.body)
+			}
+		}
+		<-time.After(time.Minute)
+		if synctest.Wait(); log.Len() > 0 || m.opened != 0 {
+			t.Errorf("%d values are open; the log has %s", m.opened, &log)
 		}
 	})
 }

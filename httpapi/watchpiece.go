@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"errors"
 	"strconv"
 	"time"
 
@@ -38,7 +39,7 @@ func (w *watching) gather() error {
 
 func (w *watching) add(e *ledger.Entry) error {
 	if w.out.values { // before the event begins, so that the watch can still say why it ends
-		if err := w.out.from.Load(); err != nil {
+		if err := w.out.from.prepareValue(); err != nil {
 			return err
 		}
 	}
@@ -46,8 +47,11 @@ func (w *watching) add(e *ledger.Entry) error {
 		w.out.buf = strconv.AppendUint(append(w.out.buf, "id: "...), e.Seq, 10)
 	}
 	w.frame("\nevent: entry\ndata: ")
-	if w.out.add("", "\n") != nil {
-		return errGone
+	if err := w.out.add("", "\n"); err != nil {
+		if !errors.Is(err, errGone) {
+			w.c.fail(err) // within an event nothing can be said: the connection is cut
+		}
+		return err
 	}
 	w.frame("\n")
 	w.unsent = true

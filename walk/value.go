@@ -2,6 +2,7 @@ package walk
 
 import (
 	"bytes"
+	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -11,12 +12,13 @@ type Value struct {
 	ledger Ledger
 	key    []byte // nil once the value is known to be in a segment
 	seq    uint64
+	size   int64
 	stored ledger.Value
 }
 
-// ValueOf returns the value of an entry that Peek has found.
+// ValueOf returns the value of an entry that Peek or a walk has found.
 func ValueOf(l Ledger, e *ledger.Entry) *Value {
-	v := &Value{ledger: l, seq: e.Seq}
+	v := &Value{ledger: l, seq: e.Seq, size: int64(e.ValueSize)}
 	if e.Value != nil {
 		v.key = bytes.Clone(e.Key)
 	}
@@ -43,6 +45,38 @@ func (v *Value) ReadAt(p []byte, off int64) (int, error) {
 		v.stored = stored
 	}
 	return v.stored.ReadAt(p, off)
+}
+
+// Pieces gives visit all of the value, n bytes at a time. A piece is valid until visit returns.
+func (v *Value) Pieces(n int, visit func([]byte) error) error {
+	buf := make([]byte, n)
+	for at := int64(0); at < v.size; at += int64(n) {
+		piece := buf[:min(int64(n), v.size-at)]
+		if got, err := v.ReadAt(piece, at); got < len(piece) {
+			return err
+		}
+		if err := visit(piece); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// IsUTF8 says whether the value is text. It reads all of it in any case, and so finds damage.
+func (v *Value) IsUTF8() (bool, error) {
+	valid := true
+	var rest []byte // from the beginning of the last character on, which may go on in the next piece
+	err := v.Pieces(32<<10, func(p []byte) error {
+		rest = append(rest, p...)
+		last := len(rest) - 1
+		for last > max(0, len(rest)-utf8.UTFMax) && !utf8.RuneStart(rest[last]) {
+			last--
+		}
+		valid = valid && utf8.Valid(rest[:last])
+		rest = append(rest[:0], rest[last:]...)
+		return nil
+	})
+	return valid && utf8.Valid(rest), err
 }
 
 // Close lets the segment go.
