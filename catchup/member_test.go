@@ -30,6 +30,7 @@ type copyMember struct {
 	s   *Copier
 	log [][]byte
 
+	hook        vfs.Hook // of its disk, from the next start on
 	rebuild     bool
 	rate        int64
 	stagedCount int // snapshots that were complete
@@ -41,7 +42,7 @@ func (m *copyMember) open() {
 	t.Helper()
 	now := func() time.Time { return m.net.now }
 	var err error
-	m.l, err = ledger.Open(ledger.Options{FS: m.mem, Dir: "data", ClusterID: copyCluster, SealAge: -1, Manual: true,
+	m.l, err = ledger.Open(ledger.Options{FS: vfs.NewInject(m.mem, m.hook), Dir: "data", ClusterID: copyCluster, SealAge: -1, Manual: true,
 		BlockBytes: 300, BlockCacheBytes: 1, Now: now, Rebuild: m.rebuild, Damaged: func(err error) {
 			if m.s != nil {
 				var corrupt *vfs.CorruptError

@@ -110,6 +110,10 @@ func (s *server) step() (worked bool) {
 		return false
 	}
 	payload, bytes, err := s.answer(r.frame, now)
+	if vfs.IsNoDescriptor(err) {
+		s.pop() // a refusal would mean that this member lacks the segment; the other side asks again
+		return true
+	}
 	if vfs.IsCorrupt(err) {
 		// This member's file is damaged, too. It sends no refusal, which would mean that it does not have the segment. Without an
 		// answer the other side asks other members, or this one again, which may have repaired its file by then.

@@ -1,6 +1,7 @@
 package catchup
 
 import (
+	"syscall"
 	"testing"
 	"time"
 
@@ -77,4 +78,29 @@ func TestBulkQueuesAreBounded(t *testing.T) {
 	if of > maxServeQueueOfPeer {
 		t.Errorf("%d requests of one peer wait", of)
 	}
+}
+
+// TestNoDescriptorIsNoRefusal: a member that cannot open its file does not say that it has none, which would end a repair for good.
+func TestNoDescriptorIsNoRefusal(t *testing.T) {
+	c := newCopyNet(t, 2)
+	victim, giver := c.members[0], c.members[1]
+	failures := 0
+	giver.hook = func(op vfs.Op) (d vfs.Decision) {
+		if op.Kind.Opens() && failures > 0 {
+			failures--
+			d.Err = syscall.EMFILE
+		}
+		return d
+	}
+	giver.restart(vfs.CrashOptions{Keep: vfs.KeepAll})
+	c.segment(6_000, c.members...)
+	failures = 20
+	id := victim.l.Manifest().Segments[0].ID
+	victim.damageFile(id)
+	victim.s.Repair(id, "damaged by the test")
+	c.run(func() bool { return victim.failed != nil || !victim.s.AwaitsRepair(id) })
+	if victim.failed != nil || failures > 0 {
+		t.Fatalf("the repair has ended with %v, and %d opens are yet to fail", victim.failed, failures)
+	}
+	c.checkSame(victim, giver)
 }

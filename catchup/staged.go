@@ -12,7 +12,7 @@ func (s *Copier) finish() error {
 	if s.current.repair {
 		return s.finishRepair()
 	}
-	if err := s.staging.Prepare(); vfs.IsNoSpace(err) {
+	if err := s.staging.Prepare(); vfs.IsShortage(err) {
 		return err
 	} else if err != nil {
 		s.opts.Logger.Warn("the snapshot does not fit together; it is asked for anew", "error", err)

@@ -63,6 +63,9 @@ func (s *segments) fetchWhole(ctx context.Context, g manifest.Segment, meta vfs.
 	} else {
 		t, err = s.openVerified(name, g)
 	}
+	if vfs.IsNoDescriptor(err) {
+		return nil, "", err
+	}
 	if err != nil { // what came is not the segment: it comes anew
 		return nil, "", errors.Join(&ColdError{Segment: id, Object: g.Object.Name, Err: err}, f.restart())
 	}

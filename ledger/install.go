@@ -27,12 +27,14 @@ func (l *Ledger) Install(s *Staging) error {
 	state := s.ready.view.state
 	note := Installation{Index: state.AppliedIndex, Term: state.AppliedTerm, Rebuilt: l.absent.Load(),
 		Manifest: xxhash.Sum64(s.encoded)}
-	if err := note.write(l.opts.FS, l.opts.Dir); vfs.IsNoSpace(err) {
+	dir := l.waitingDirectory()
+	if err := note.write(dir.fs, l.opts.Dir); vfs.IsNoSpace(err) {
 		return fmt.Errorf("%w: %w", ErrNoRoom, err)
 	} else if err != nil {
 		return fmt.Errorf("ledger: install snapshot at %d: %w", note.Index, err)
 	}
-	if err := l.dir.replaceSegments(state, note.Rebuilt); err != nil {
+	if err := dir.replaceSegments(state, note.Rebuilt); err != nil {
+		l.absent.Store(true) // the old state has lost files: no flush or merge may write its manifest again
 		return fmt.Errorf("ledger: install snapshot at %d: %w", note.Index, err)
 	}
 	a := s.ready
@@ -46,6 +48,11 @@ func (l *Ledger) Install(s *Staging) error {
 		"segments", len(state.Segments))
 	l.notify()
 	return nil
+}
+
+// waitingDirectory is the directory for work that is not tried again: its opens wait for a file descriptor.
+func (l *Ledger) waitingDirectory() *directory {
+	return &directory{fs: vfs.RetryOpens(l.dir.fs, l.opts.AwaitDescriptor), path: l.dir.path, cluster: l.dir.cluster, logger: l.dir.logger}
 }
 
 // finishInstall finishes an installation that was decided and then interrupted.

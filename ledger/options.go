@@ -20,6 +20,7 @@ type Options struct {
 	ClusterID string // of the data; a manifest of another cluster is refused
 
 	Origin          string              // first line of checkpoints; default "scribe/" + ClusterID
+	AwaitDescriptor vfs.Wait            // has an installation wait for file descriptors; default: it fails
 	SealBytes       int64               // memtable bytes at which a seal is wanted; default 64 MiB
 	SealAge         time.Duration       // of the oldest put or delete at which a seal is wanted; default 5 min, negative never
 	MaxSealed       int                 // sealed memtables waiting for their flush before writes are refused; default 4

@@ -67,7 +67,7 @@ func (l *Ledger) waitFor(ctx context.Context, by *worker, done func() bool) erro
 func isPermanent(err error) bool {
 	var corrupt *vfs.CorruptError
 	var diverged *DivergedError
-	return vfs.IsNoSpace(err) || errors.As(err, &corrupt) || errors.As(err, &diverged)
+	return vfs.IsShortage(err) || errors.As(err, &corrupt) || errors.As(err, &diverged)
 }
 
 // sealed is a memtable on its way into a segment, with the state as of its seal. All of it is set when it is made and never

@@ -80,7 +80,7 @@ func (c *compactor) neededFiles() map[string]bool {
 // markOvertaken marks the files of smaller merges obsolete that were built before a restart, when a merge over the same
 // entries is installed.
 func (c *compactor) markOvertaken(span manifest.Range) {
-	names, err := c.l.opts.FS.List(c.l.dir.segmentDir())
+	names, err := c.l.waitingDirectory().fs.List(c.l.dir.segmentDir())
 	if err != nil {
 		return // the next Open removes them
 	}
@@ -106,6 +106,9 @@ const (
 // first: until then a power cut may bring back the file's earlier name, and the file under it must be complete.
 func (d *directory) removeFile(name string, rest func(time.Duration) error) error {
 	f, err := d.fs.OpenRW(name)
+	if vfs.IsNoDescriptor(err) {
+		return d.fs.Remove(name) // all at once, which needs no descriptor
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -91,7 +91,7 @@ func openOrCreate(fsys vfs.FS, name string) (vfs.File, error) {
 func (n *Node) recallCommitted(cluster raft.ClusterID) (uint64, error) {
 	known := n.log.HardState().Commit
 	name := path.Join(n.opts.Dir, committedName)
-	b, err := vfs.ReadFile(n.opts.FS, name, committedBytes)
+	b, err := vfs.ReadFile(n.waitingFS(), name, committedBytes)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, vfs.ErrTooLarge) {
 		return known, nil
 	}

@@ -47,6 +47,7 @@ func (n *Node) look() {
 	}
 	s.written.Store(0)
 	s.lookedAt, s.looked = now, true
+	n.noteDescriptors(n.probeDescriptors())
 	free, need, more, err := n.measure()
 	if err == nil && free < need+more && n.giveBack() {
 		free, need, more, err = n.measure()

@@ -46,6 +46,9 @@ func (n *Node) admitSpace(size, count int) *member.Unavailable {
 	if fault := n.shortFault(); fault != "" {
 		return &member.Unavailable{Reason: member.DiskFull, Detail: fault}
 	}
+	if refusal := n.admitDescriptors(size, count); refusal != nil {
+		return refusal
+	}
 	return n.admitBytes(size, count)
 }
 
@@ -75,7 +78,7 @@ const yieldTimeouts = 10
 func (n *Node) yield() {
 	st := n.status.Load()
 	if st.Role != raft.Leader || st.Members.SoleVoter(st.ID) || n.ticks < n.yieldAt ||
-		(!n.space.short.Load() && !n.diskFull.Load() && n.spaceFault() == "") {
+		(!n.space.short.Load() && !n.diskFull.Load() && !n.descriptors.short.Load() && n.spaceFault() == "") {
 		return
 	}
 	to := n.roomiest(st)
@@ -84,7 +87,11 @@ func (n *Node) yield() {
 	}
 	n.yieldAt = n.ticks + uint64(yieldTimeouts*n.opts.ElectionMaxTicks)
 	if err := n.core.Transfer(to); err == nil {
-		n.opts.Logger.Warn("this node's disk is full; leadership goes to another one", "node_id", to)
+		why := "this node's disk is full"
+		if n.descriptors.short.Load() {
+			why = "this node has too many open files"
+		}
+		n.opts.Logger.Warn(why+"; leadership goes to another one", "node_id", to)
 	}
 }
 
@@ -98,6 +105,9 @@ func (n *Node) spaceFault() string {
 	}
 	if st := n.status.Load(); st.Leader != 0 && st.Role != raft.Leader {
 		return "" // the leader takes them
+	}
+	if n.descriptors.short.Load() && n.logNeeds(smallWriteBytes, 1) > n.log.Rest() {
+		return n.descriptorFault()
 	}
 	if n.diskFull.Load() && !n.logHolds(smallWriteBytes, 1) {
 		return "the disk is full: the log could not get space when it last tried"
@@ -113,7 +123,7 @@ func (n *Node) prepare() bool {
 	}
 	err := n.spaceFor(n.log.FileBytes())
 	if err == nil {
-		if err = n.log.Prepare(); err != nil && !vfs.IsNoSpace(err) {
+		if err = n.log.Prepare(); err != nil && !vfs.IsShortage(err) {
 			// The log says by Err whether this is final; Append meets it again.
 			n.opts.Logger.Warn("the next log file could not be prepared; it is tried again", "error", err)
 			return false
@@ -125,6 +135,10 @@ func (n *Node) prepare() bool {
 
 // setDiskFull notes what came of the last try to get space for the log.
 func (n *Node) setDiskFull(err error) {
+	if vfs.IsNoDescriptor(err) { // nothing is known of the space
+		n.noteDescriptors(err)
+		return
+	}
 	if was := n.diskFull.Swap(err != nil); was == (err != nil) {
 		return
 	}

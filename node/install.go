@@ -24,13 +24,15 @@ import (
 
 // installSnapshot makes the staged content the state of this node. For the apply loop.
 func (n *Node) installSnapshot(snap raft.Snapshot) error {
-	if err := n.mark(snap.Members.Level); err != nil {
+	if err := n.withDescriptors(func() error { return n.mark(snap.Members.Level) }); vfs.IsNoSpace(err) {
+		return fmt.Errorf("%w: %w", ledger.ErrNoRoom, err)
+	} else if err != nil {
 		return err
 	}
 	if err := n.copier.Install(snap); err != nil || !n.ledger.Access().Protected() {
 		return err
 	}
-	return n.markKeys()
+	return n.withDescriptors(n.markKeys)
 }
 
 // applySnapshot is what the apply loop does with a snapshot.
@@ -70,7 +72,7 @@ func (n *Node) persistInstall(w *write) error {
 	}
 	switch err := n.beginLog(*w.install, hs, w.keepsLog); {
 	case err == nil:
-	case vfs.IsNoSpace(err) && n.log.Err() == nil:
+	case vfs.IsShortage(err) && n.log.Err() == nil:
 		n.writer.blocked = true // as for entries
 		n.setDiskFull(err)
 		return ErrBlocked

@@ -73,7 +73,7 @@ func (n *Node) nextLevel(members raft.Membership) uint16 {
 
 // markNext marks the directory for the level that the raft loop wants. For the keeper.
 func (n *Node) markNext() {
-	if err := n.mark(uint16(n.marks.next.Load())); err != nil && !vfs.IsNoSpace(err) {
+	if err := n.mark(uint16(n.marks.next.Load())); err != nil && !vfs.IsShortage(err) {
 		n.fail(err)
 	}
 }

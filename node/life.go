@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // Open starts a node on a data directory, making it what Options say when the directory is new. It returns once the
@@ -29,6 +30,7 @@ func Open(opts Options) (_ *Node, err error) {
 	n.network.Store(&opts.Network)
 	n.writer.poke = make(chan struct{}, 1)
 	n.applier.poke = make(chan struct{}, 1)
+	n.opts.FS = vfs.RetrySyncs(opts.FS, n.awaitDescriptor)
 	if err := opts.FS.MkdirAll(opts.Dir); err != nil {
 		return nil, fmt.Errorf("make data directory: %w", err)
 	}
@@ -40,6 +42,7 @@ func Open(opts Options) (_ *Node, err error) {
 	}
 	n.keyring.opened = opts.Now() // which may be long after the process has begun
 	n.keyring.ticked = n.keyring.opened
+	n.descriptors.waits.Store(true)
 	if !opts.Manual {
 		n.start()
 	}

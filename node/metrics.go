@@ -64,6 +64,12 @@ func newMetrics(n *Node) *metrics {
 			}
 			return 0
 		})
+	gauge("scribe_node_out_of_descriptors", "1 while the node cannot open files because too many are open.", func() float64 {
+		if n.descriptors.short.Load() {
+			return 1
+		}
+		return 0
+	})
 	gauge("scribe_node_disk_free_bytes", "Bytes free on the data directory's file system, as of about a second ago.",
 		func() float64 { return float64(n.space.free.Load()) })
 	gauge("scribe_node_disk_reserve_bytes", "Bytes that must be free for clients' writes to be taken.",

@@ -108,6 +108,7 @@ type view struct {
 	restoring   atomic.Bool   // there is no state and no core yet: they come from the other members
 	rebuildFrom atomic.Uint64 // the least index that another member's state must be as of to be of use, once this one's is not
 
+	descriptors   descriptors
 	diskFull      atomic.Bool   // the log could not get space when it last tried
 	unpersist     atomic.Int64  // bytes of commands that the log writer has not made durable yet
 	proposedBytes atomic.Int64  // bytes of commands that the core has not handed out yet

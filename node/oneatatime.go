@@ -31,6 +31,8 @@ func unfinished(so string, err error) error {
 	switch {
 	case vfs.IsNoSpace(err):
 		reason = member.DiskFull
+	case vfs.IsNoDescriptor(err):
+		return &member.Unavailable{Reason: member.Overloaded, Detail: so + ": " + noDescriptors}
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		reason = member.OutcomeUnknown
 	}

@@ -44,6 +44,7 @@ func (n *Node) open() error {
 	n.standing.id = *id
 	n.recovered.Store(id.Recovered)
 	lo := opts.Ledger
+	lo.AwaitDescriptor = n.awaitDescriptor
 	lo.FS, lo.Dir, lo.ClusterID, lo.Origin = opts.FS, opts.Dir, id.LedgerID(), id.Origin
 	lo.Now, lo.Logger, lo.Registerer = opts.Now, opts.Logger, opts.Registerer
 	lo.TimeOfDay, lo.Overdue = n.timeOfDay, n.overdue

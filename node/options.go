@@ -46,6 +46,8 @@ type Options struct {
 	// Manual starts no goroutines: the owner calls Tick, Turn, PersistStep and the other steps, and Begin in place of
 	// Write. All calls then come from one goroutine.
 	Manual bool
+	// AwaitDescriptor replaces the pause of a step that waits for a file descriptor, for an owner with a clock of its own.
+	AwaitDescriptor vfs.Wait
 	// Seed of everything random: election timeouts, ids. 0 draws it at random. Two lives of one node get different ones.
 	Seed uint64
 

@@ -137,6 +137,8 @@ func (n *Node) admit() (wait bool, refusal *member.Unavailable) {
 	case full && vfs.IsNoSpace(cause):
 		return false, &member.Unavailable{Reason: member.DiskFull,
 			Detail: "the disk is full: segments cannot be written; free space and retry"}
+	case full && vfs.IsNoDescriptor(cause):
+		return false, &member.Unavailable{Reason: member.Overloaded, Detail: n.descriptorFault()}
 	case full && cause != nil:
 		return false, &member.Unavailable{Reason: member.Overloaded, Detail: "segments cannot be written: " + cause.Error()}
 	}

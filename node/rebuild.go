@@ -56,8 +56,8 @@ func (n *Node) WantsRebuild() bool {
 	if errors.Is(n.Err(), ErrPutBack) {
 		return true
 	}
-	reason, _, err := n.readRebuild()
-	return err == nil && reason != "" && n.Err() != nil
+	note, err := n.opts.FS.Stat(path.Join(n.opts.Dir, identity.RebuildName)) // which needs no file descriptor
+	return err == nil && note.Size > 0 && n.Err() != nil
 }
 
 // noteRebuild makes durable that the state must be rebuilt. False: there is nobody to rebuild it from.
@@ -72,7 +72,7 @@ func (n *Node) noteRebuild(reason error) (noted bool, err error) {
 	if least := n.rebuildFrom.Load(); least > 0 {
 		text += "\n" + rebuildFrom + strconv.FormatUint(least, 10)
 	}
-	return true, vfs.WriteFileAtomic(n.opts.FS, n.opts.Dir, identity.RebuildName, []byte(text+"\n"))
+	return true, vfs.WriteFileAtomic(n.waitingFS(), n.opts.Dir, identity.RebuildName, []byte(text+"\n"))
 }
 
 // rebuildFrom begins the second line of a note, which says how far a state must be to be of use.
@@ -182,7 +182,7 @@ func (n *Node) goOnRestored() (done bool, err error) {
 		return false, nil
 	}
 	if err = n.installSnapshot(snap); err == nil {
-		err = n.settleInstallation()
+		err = n.withDescriptors(n.settleInstallation)
 	}
 	if err == nil {
 		err = n.checkReplay()

@@ -72,6 +72,9 @@ func (n *Node) writesFault() string {
 
 // warning says what is tried again and again while nothing is refused for it yet.
 func (n *Node) warning() string {
+	if n.descriptors.short.Load() {
+		return n.descriptorFault()
+	}
 	if _, err := n.ledger.Installed(); err != nil {
 		return "segments cannot be written, so the log grows; it is tried again: " + err.Error()
 	}

@@ -132,7 +132,7 @@ func (n *Node) pause(d time.Duration) bool {
 }
 
 // PersistStep is the step of the log writer: it makes what has queued up durable with one sync, and then sends the
-// messages that promise it. ErrBlocked says that there is no space for it now.
+// messages that promise it. ErrBlocked says that there is no space, or no file descriptor, for it now.
 func (n *Node) PersistStep() (worked bool, err error) {
 	if err := n.Err(); err != nil {
 		return false, err
@@ -187,7 +187,7 @@ func (n *Node) persist(w *write) error {
 	switch {
 	case err == nil:
 		n.metrics.commitSeconds.Observe(n.opts.Now().Sub(began).Seconds())
-	case vfs.IsNoSpace(err) && n.log.Err() == nil:
+	case vfs.IsShortage(err) && n.log.Err() == nil:
 		// Nothing of it was written. It is in the core's log, so it waits here for space.
 		n.writer.blocked = true
 		n.setDiskFull(err)

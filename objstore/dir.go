@@ -67,7 +67,7 @@ func (d *Dir) Name() string { return "dir:" + d.root }
 
 func (d *Dir) path(key string) string { return path.Join(d.root, key) }
 
-// failed translates an error of the file system. A full disk is a temporary failure: space can be made.
+// failed translates an error of the file system. A want of space or of file descriptors is a temporary failure.
 func (d *Dir) failed(op, key string, err error) error {
 	var known *Error
 	switch {
@@ -80,7 +80,7 @@ func (d *Dir) failed(op, key string, err error) error {
 	case errors.Is(err, fs.ErrPermission):
 		err = fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	return &Error{Op: op, Key: key, Temporary: vfs.IsNoSpace(err), Err: err}
+	return &Error{Op: op, Key: key, Temporary: vfs.IsShortage(err), Err: err}
 }
 
 // open opens the file of an object and reads its trailer.

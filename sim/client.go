@@ -252,6 +252,9 @@ func (c *client) answered(a *attempt, receipt ledger.Receipt, err error) {
 	case errors.As(err, &refused):
 		if refused.Reason == member.DiskFull {
 			w.stats.NoSpace++
+			if w.plan.Rate[NoFiles] > 0 && w.plan.Rate[FullDisk] == 0 {
+				w.violated("node %d tells of a full disk, and none ever was: %w", a.at.id, err)
+			}
 		}
 		c.settle(a, attemptRefused)
 	case errors.As(err, &damaged) && a.at.rotten, a.at.disk.bad.blamed(err), w.bucket.excuses(err):

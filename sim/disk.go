@@ -10,12 +10,13 @@ import (
 
 // disk is the disk of a machine.
 type disk struct {
-	w    *World
-	r    *replica
-	mem  *vfs.Mem
-	fail fault    // what is to happen to a call
-	left *vfs.Mem // set when the power was cut in the middle of a step: what that left
-	bad  sector   // what the disk does not give
+	w        *World
+	r        *replica
+	mem      *vfs.Mem
+	fail     fault    // what is to happen to a call
+	left     *vfs.Mem // set when the power was cut in the middle of a step: what that left
+	bad      sector   // what the disk does not give
+	shortage shortage // of file descriptors
 	// installs is set when a snapshot begins to take the place of the state.
 	installs bool
 }
@@ -49,6 +50,9 @@ func (d *disk) hook(op vfs.Op) vfs.Decision {
 	}
 	if op.Kind == vfs.OpRename && op.NewName == "data/INSTALL" {
 		d.installs = true
+	}
+	if op.Kind.Opens() && d.refusesOpen() {
+		return vfs.Decision{Err: d.shortage.err}
 	}
 	if d.bad.hit(op) {
 		return vfs.Decision{Err: syscall.EIO}

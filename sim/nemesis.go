@@ -75,6 +75,8 @@ func (w *World) strike(c Class) {
 		w.tell("the disk of node %d is full", r.id)
 		r.disk.fill()
 		w.later(w.about(2*time.Second), func() { r.disk.empty() })
+	case NoFiles:
+		r.disk.exhaust()
 	case Rot:
 		w.rotSomewhere(r)
 	case BadSector:

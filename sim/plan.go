@@ -32,6 +32,7 @@ const (
 	Members                // the operator adds, promotes, removes or replaces a member
 	Transfer               // the operator moves the leadership
 	BadSector              // a sector of a file cannot be read, until another file takes its place
+	NoFiles                // a process has no file descriptors left for a while, or one now and then
 
 	// Those of the object store.
 	Tiering         // the operator asks a node for a round of tiering
@@ -57,7 +58,8 @@ const struckByNemesis = StoreSpoils
 func (c Class) String() string {
 	return [...]string{"lost", "duplicated", "reordered", "delayed", "cut off", "slow syncs", "late applies", "partitions",
 		"slow links", "pauses", "crashes", "restarts", "disk errors", "full disks", "bits rotted", "wipes", "copies put back", "clock jumps",
-		"member changes", "transfers", "bad sectors", "rounds of tiering", "outages of the store", "nodes parted from the store", "objects rotted",
+		"member changes", "transfers", "bad sectors", "shortages of descriptors",
+		"rounds of tiering", "outages of the store", "nodes parted from the store", "objects rotted",
 		"bad objects", "objects spoiled", "requests overloaded", "stalled", "unanswered", "slow", "cut", "flipped", "forbidden"}[min(c, classes-1)]
 }
 

@@ -95,6 +95,7 @@ func (r *replica) options() node.Options {
 			BlockCacheBytes: 256 << 10, Compression: segfile.S2, CompactFanIn: p.FanIn},
 		KeepLogBytes: p.KeepLog, KeepLogAge: 20 * time.Second, DiskReserveBytes: p.Reserve,
 	}
+	o.AwaitDescriptor = r.disk.awaitDescriptor
 	o.Signing = keptKeys(r.disk.fs())
 	if r.w.tracing() {
 		o.Logger = r.logger()
@@ -168,7 +169,7 @@ func (r *replica) refused(err error) {
 	if w.tracing() {
 		w.trace("node %d cannot start: %v", r.id, err)
 	}
-	if vfs.IsNoSpace(err) || errors.Is(err, vfs.ErrInjected) || w.bucket.excuses(err) || r.disk.bad.blamed(err) {
+	if vfs.IsShortage(err) || errors.Is(err, vfs.ErrInjected) || w.bucket.excuses(err) || r.disk.bad.blamed(err) {
 		w.at(time.Second+w.upTo(time.Second), evStart, r, 0)
 		return
 	}
@@ -324,6 +325,10 @@ func (r *replica) ended(err error) {
 		r.putBack = false
 		r.end()
 		w.at(w.upTo(time.Second), evStart, r, 0)
+		return
+	}
+	if vfs.IsNoDescriptor(err) {
+		w.violated("node %d has failed for want of a file descriptor: %w", r.id, err)
 		return
 	}
 	full := r.observed.rebuilding && vfs.IsNoSpace(err) // there is nothing to go on with until there is space

@@ -71,6 +71,7 @@ func Run(cfg Config) (Result, error) {
 	drawLinks(rand.New(rand.NewPCG(cfg.Seed, 0x11a4e5)), &w.plan)
 	drawBad(rand.New(rand.NewPCG(cfg.Seed, 0xbad1)), &w.plan)
 	drawClocks(rand.New(rand.NewPCG(cfg.Seed, 0xc10c5)), &w.plan)
+	drawDescriptors(rand.New(rand.NewPCG(cfg.Seed, 0xf11e5)), &w.plan)
 	drawKeys(rand.New(rand.NewPCG(cfg.Seed, 0x4e75)), &w.plan)
 	w.plan.Private = rand.New(rand.NewPCG(cfg.Seed, 0x516e5)).IntN(2) == 0
 	if cfg.Alter != nil {

@@ -48,7 +48,7 @@ func (t *Transport) take(conn net.Conn) {
 		_ = conn.Close()
 		return
 	}
-	if len(t.conns) >= t.o.MaxConnections && !t.makeRoom() {
+	if (len(t.conns) >= t.o.MaxConnections || t.ungreeted() >= t.o.MaxStrangers) && !t.makeRoom() {
 		_ = conn.Close()
 		t.metrics.refuse(refuse(refusedFull, "too many connections"))
 		if t.strangers.allow("full") {
@@ -60,6 +60,16 @@ func (t *Transport) take(conn net.Conn) {
 	in := &inbound{t: t, conn: conn, number: t.accepted, done: make(chan struct{})}
 	t.conns[in] = struct{}{}
 	t.wg.Go(in.run)
+}
+
+// ungreeted counts the connections that have not said hello. The caller holds t.mu.
+func (t *Transport) ungreeted() (n int) {
+	for in := range t.conns {
+		if !in.greeted {
+			n++
+		}
+	}
+	return n
 }
 
 // makeRoom ends the oldest connection that has not said hello: a member does that within moments, so a flood of silent

@@ -91,6 +91,8 @@ type Options struct {
 	// MaxConnections bounds the connections accepted. Beyond it, the one that has been silent longest before its hello
 	// gives way. Default 256.
 	MaxConnections int
+	// MaxStrangers bounds those among them that have not said hello, in the same way. Default MaxConnections.
+	MaxStrangers int
 
 	// Logger takes who came, went and was refused. Default: nothing is written.
 	Logger *slog.Logger
@@ -102,7 +104,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.ID == 0 || o.Cluster == (raft.ClusterID{}) || o.Listener == nil {
 		return o, errors.New("transport: Options need ID, Cluster and Listener")
 	}
-	for _, v := range []int{o.MaxFrameBytes, o.QueueFrames, o.QueueBytes, o.MaxConnections} {
+	for _, v := range []int{o.MaxFrameBytes, o.QueueFrames, o.QueueBytes, o.MaxConnections, o.MaxStrangers} {
 		if v < 0 {
 			return o, errors.New("transport: a bound in Options is negative")
 		}
@@ -121,6 +123,7 @@ func (o Options) withDefaults() (Options, error) {
 	setInt(&o.QueueFrames, 8192)
 	setInt(&o.QueueBytes, 64<<20)
 	setInt(&o.MaxConnections, 256)
+	setInt(&o.MaxStrangers, o.MaxConnections)
 	setTime(&o.BackoffMin, 20*time.Millisecond)
 	setTime(&o.BackoffMax, 500*time.Millisecond)
 	setTime(&o.DialTimeout, time.Second)

@@ -328,6 +328,22 @@ func TestFloodOfSilentConnections(t *testing.T) {
 	}
 }
 
+// TestStrangersHaveTheirOwnBound: silent connections take few file descriptors, and members do not count among them.
+func TestStrangersHaveTheirOwnBound(t *testing.T) {
+	n := start(t, 1, func(o *Options) { o.MaxStrangers, o.HandshakeTimeout = 2, time.Hour })
+	for id := uint64(2); id < 5; id++ {
+		join(t, n, id, Messages)
+	}
+	var silent []rawPeer
+	for range 10 {
+		silent = append(silent, rawPeer{Conn: dialRaw(t, n.Addr().String())})
+	}
+	for _, p := range silent[:8] {
+		p.awaitEnd(t)
+	}
+	eventually(t, "three members and two strangers are left", func() bool { return n.inbound() == 5 })
+}
+
 // TestSlowHello: a connection that never finishes its hello is ended, though it sends a byte now and then.
 func TestSlowHello(t *testing.T) {
 	reg := prometheus.NewRegistry()

@@ -21,6 +21,15 @@ func IsNoSpace(err error) bool {
 		errors.Is(err, ErrReserved)
 }
 
+// IsNoDescriptor says whether err means that the process or the system has no file descriptor left. Nothing was opened, so nothing was
+// read, written or synced: the call may be repeated, a SyncDir too.
+func IsNoDescriptor(err error) bool {
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+}
+
+// IsShortage says whether err is a want of space or of file descriptors. Both are waited out.
+func IsShortage(err error) bool { return IsNoSpace(err) || IsNoDescriptor(err) }
+
 // IsNotDir says whether err means that the path leads through a file as though it were a directory.
 func IsNotDir(err error) bool { return errors.Is(err, syscall.ENOTDIR) }
 

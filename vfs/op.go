@@ -82,6 +82,15 @@ func (k OpKind) Mutates() bool {
 	return false
 }
 
+// Opens says whether the operation needs a file descriptor.
+func (k OpKind) Opens() bool {
+	switch k {
+	case OpCreate, OpOpen, OpOpenRW, OpMkdirAll, OpList, OpSyncDir, OpLock:
+		return true
+	}
+	return false
+}
+
 // Op is one operation about to be done.
 type Op struct {
 	N       int64 // how many came before it

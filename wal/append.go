@@ -16,7 +16,7 @@ const keepBuffer = 4 << 20 // a larger batch buffer is not kept for the next bat
 // one write, or a few when there is large data, which is not copied. All of it is durable when nil is returned. An entry
 // at or below LastIndex voids the entries from its index on.
 //
-// ErrOrder refuses a batch and changes nothing. So does an error for which vfs.IsNoSpace holds and errors.Is
+// ErrOrder refuses a batch and changes nothing. So does an error for which vfs.IsShortage holds and errors.Is
 // ErrPoisoned does not: no new file could be made. After any other error the log is poisoned and it is unknown whether
 // the batch will be found by the next Open; it will be found whole or not at all.
 func (l *Log) Append(hs *raft.HardState, entries []raft.Entry) error {
@@ -144,7 +144,7 @@ type restart struct {
 // this node voted and where the file before ends, is durable before the file gets its name, and the name before
 // anything is appended; so a log file whose header does not verify is damaged, never unfinished.
 //
-// The caller holds appendMu. An error poisons the log, except that no space is left before the file has its name.
+// The caller holds appendMu. An error poisons the log, except a want of space or of descriptors before the file has its name.
 func (l *Log) roll(need int64, anew *restart) (*logFile, error) {
 	size := max(l.opts.FileBytes, roundBlock(headerSize+need))
 	sp, recycled := l.spares.take(size)
@@ -156,7 +156,7 @@ func (l *Log) roll(need int64, anew *restart) (*logFile, error) {
 		sp, file, err = l.makeSpare(size, false)
 	}
 	if err != nil {
-		return nil, l.poisonUnlessFull(err)
+		return nil, l.poisonUnlessShortage(err)
 	}
 	f := &logFile{path: sp.path, file: file, hdr: l.nextHeader(sp.size, anew)}
 	f.refs.Store(1)
@@ -169,7 +169,7 @@ func (l *Log) roll(need int64, anew *restart) (*logFile, error) {
 		if rerr := l.opts.FS.Remove(sp.path); rerr != nil {
 			l.opts.Logger.Warn("spare log file stays behind", "file", sp.path, "error", rerr)
 		}
-		return nil, l.poisonUnlessFull(fmt.Errorf("wal: begin log file %s: %w", sp.path, err))
+		return nil, l.poisonUnlessShortage(fmt.Errorf("wal: begin log file %s: %w", sp.path, err))
 	}
 	name := path.Join(l.opts.Dir, logName(f.hdr.id))
 	err = file.Sync()
@@ -202,8 +202,8 @@ func (l *Log) roll(need int64, anew *restart) (*logFile, error) {
 	return f, nil
 }
 
-func (l *Log) poisonUnlessFull(err error) error {
-	if vfs.IsNoSpace(err) && !errors.Is(err, ErrPoisoned) {
+func (l *Log) poisonUnlessShortage(err error) error {
+	if vfs.IsShortage(err) && !errors.Is(err, ErrPoisoned) {
 		return err
 	}
 	return l.poison(err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"syscall"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/vfs"
@@ -209,4 +210,32 @@ func TestFullDisk(t *testing.T) {
 			want.trimmed = want.last()
 		}
 	})
+}
+
+// TestNoDescriptorPoisonsNothing: an append whose next file cannot be opened changes nothing, and loses no spare.
+func TestNoDescriptorPoisonsNothing(t *testing.T) {
+	for spares := range 2 {
+		var shortage error
+		l := open(t, vfs.NewInject(vfs.NewMem(), func(op vfs.Op) (d vfs.Decision) {
+			if op.Kind.Opens() {
+				d.Err = shortage
+			}
+			return d
+		}), ByPwrite)
+		if spares > 0 {
+			if err := l.Prepare(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		shortage = syscall.ENFILE
+		var err error
+		for err == nil {
+			err = l.Append(nil, run(l.LastIndex()+1, 1, 1, 500))
+		}
+		if !vfs.IsNoDescriptor(err) || l.Err() != nil || l.Spares() != spares {
+			t.Fatalf("%v, and %d of %d spares are left", err, l.Spares(), spares)
+		}
+		shortage = nil
+		mustAppend(t, l, nil, run(l.LastIndex()+1, 1, 1, 500))
+	}
 }

@@ -30,7 +30,7 @@ func (m AppendMethod) String() string {
 
 // Options say how a log is kept. Zero fields stand for the defaults.
 type Options struct {
-	// FS holds the files. Required.
+	// FS holds the files. Required. A log that is to outlast a want of file descriptors needs one of vfs.RetrySyncs.
 	FS vfs.FS
 	// Dir is the directory of the log, which holds nothing else; it is made when missing. Required.
 	Dir string

@@ -156,6 +156,10 @@ func (l *Log) makeSpare(size int64, paced bool) (spare, vfs.File, error) {
 // openSpare opens a spare and makes sure of its blocks again: a crash may have come before they were reserved.
 func (l *Log) openSpare(sp spare) (vfs.File, error) {
 	f, err := l.opts.FS.OpenRW(sp.path)
+	if vfs.IsNoDescriptor(err) { // the spare is as good as before
+		l.spares.reserve(math.MaxInt)
+		l.spares.put(sp)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("wal: open spare: %w", err)
 	}

@@ -113,5 +113,8 @@ func Bugs() []Bug {
 		{Number: 97, What: "a wrong clock that nobody is told of"},
 		{Number: 98, What: "a key that ends by one member's clock"},
 		{Number: 99, What: "a lock that ends by the clock of who has set it"},
+		{Number: 100, What: "a failed open taken for a failed sync"},
+		{Number: 101, What: "a failed open taken for a full disk, or for a file that is gone"},
+		{Number: 102, What: "more taken in than there are file descriptors for"},
 	}
 }
