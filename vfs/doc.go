@@ -10,7 +10,8 @@
 //   - Durability is explicit. Data is durable after File.Sync or Mapping.Sync returned nil, a name after SyncDir of its
 //     directory returned nil. Mem takes everything else away when asked to; it is harsher than ext4, which often keeps
 //     more than it promised.
-//   - Space is explicit. After Preallocate returned nil, a store into a mapping of that range cannot meet a full disk.
+//   - Space is explicit. After Preallocate returned nil, a store into a mapping of that range cannot meet a full disk,
+//     unless the file system copies on write (DisableCopyOnWrite).
 //   - Mapping.Sync makes bytes durable, not the file's size. A file that grew needs File.Sync once before it is mapped.
 //
 // What callers must not do: retry a failed Sync and trust the second answer (the kernel may have dropped the pages);

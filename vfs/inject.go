@@ -132,6 +132,9 @@ func (x *Inject) SyncDir(dir string) error {
 	return x.do(Op{Kind: OpSyncDir, Name: dir}, func() error { return x.inner.SyncDir(dir) })
 }
 
+// DisableCopyOnWrite implements FS. It cannot fail, so no hook sees it.
+func (x *Inject) DisableCopyOnWrite(name string) bool { return x.inner.DisableCopyOnWrite(name) }
+
 // Space implements FS.
 func (x *Inject) Space(dir string) (Space, error) {
 	return get(x, Op{Kind: OpSpace, Name: dir}, func() (Space, error) { return x.inner.Space(dir) })

@@ -75,3 +75,6 @@ func (m *Mem) reap(n *memNode) {
 }
 
 func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit }
+
+// DisableCopyOnWrite implements FS. A Mem always overwrites in place.
+func (*Mem) DisableCopyOnWrite(string) bool { return true }

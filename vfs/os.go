@@ -144,6 +144,12 @@ func (OS) SyncDir(dir string) error {
 	return nil
 }
 
+// DisableCopyOnWrite implements FS.
+func (OS) DisableCopyOnWrite(name string) bool { return disableCopyOnWrite(name) }
+
+// SyncReachesDisk is false for a directory whose syncs are known to leave data in the drive's cache.
+func (OS) SyncReachesDisk(dir string) bool { return syncReachesDisk(dir) }
+
 // Space implements FS.
 func (OS) Space(dir string) (Space, error) {
 	var s Space

@@ -47,3 +47,38 @@ func statfsSpace(st *unix.Statfs_t) Space {
 	}
 	return Space{Free: st.Bavail * uint64(unit), Total: st.Blocks * uint64(unit)}
 }
+
+func syncReachesDisk(string) bool { return true }
+
+const (
+	noCOWFlag = 0x00800000 // FS_NOCOW_FL, which chattr +C sets
+	zfsMagic  = 0x2fc12fc1
+)
+
+func disableCopyOnWrite(name string) bool {
+	var st unix.Statfs_t
+	if unix.Statfs(name, &st) != nil {
+		return true
+	}
+	switch uint32(st.Type) {
+	case unix.BTRFS_SUPER_MAGIC:
+		return setNoCOW(name)
+	case zfsMagic, unix.BCACHEFS_SUPER_MAGIC:
+		return false
+	}
+	return true
+}
+
+// setNoCOW reads the flag back, because btrfs ignores it without an error for a file that has data.
+func setNoCOW(name string) bool {
+	fd, err := unix.Open(name, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(fd)
+	flags, err := unix.IoctlGetUint32(fd, unix.FS_IOC_GETFLAGS)
+	if err == nil && flags&noCOWFlag == 0 && unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, int(flags|noCOWFlag)) == nil {
+		flags, err = unix.IoctlGetUint32(fd, unix.FS_IOC_GETFLAGS)
+	}
+	return err == nil && flags&noCOWFlag != 0
+}

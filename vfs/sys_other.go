@@ -6,8 +6,6 @@ import "golang.org/x/sys/unix"
 
 // These stand in where the Linux calls are missing, so that the tree builds and tests run on a developer's machine.
 
-func fdatasync(fd int) error { return unix.Fsync(fd) }
-
 // fallocate is unsupported, so Preallocate writes zeros.
 func fallocate(int, int64) error { return unix.EOPNOTSUPP }
 

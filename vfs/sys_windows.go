@@ -87,3 +87,7 @@ func lockFile(fd int, exclusive bool) error {
 	}
 	return err
 }
+
+func syncReachesDisk(string) bool { return true }
+
+func disableCopyOnWrite(string) bool { return true }

@@ -32,6 +32,9 @@ type FS interface {
 	SyncDir(dir string) error
 	// Lock takes an exclusive lock on the file name, making it if need be. ErrLocked when another holder has it.
 	Lock(name string) (io.Closer, error)
+	// DisableCopyOnWrite asks that a file, or those that are made in a directory from now on, be overwritten in place. False says that
+	// it is known not to be: a write into a preallocated range may then meet a full disk.
+	DisableCopyOnWrite(name string) bool
 	// Space returns how much of dir's file system is free, and how large it is.
 	Space(dir string) (Space, error)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"runtime"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -139,7 +140,10 @@ func (f *logFile) writeBatch(m AppendMethod, buf []byte, pieces []apart, off int
 // sync makes [off, off+n) durable, in ByPwrite's case the whole file.
 func (f *logFile) sync(m AppendMethod, off, n int64) error {
 	if m == ByStores {
-		return f.mapping.Sync(off, n)
+		// On macOS msync leaves the bytes in the drive's cache, which the sync of the file empties.
+		if err := f.mapping.Sync(off, n); err != nil || runtime.GOOS != "darwin" {
+			return err
+		}
 	}
 	return f.file.Sync()
 }

@@ -27,6 +27,7 @@ type Log struct {
 	metrics *metrics
 	spares  pool
 	owner   Owner // set by Open
+	inPlace bool  // new files are overwritten in place; set by Open
 
 	prepareMu sync.Mutex // one Prepare at a time
 	appendMu  sync.Mutex // held through Append, Reset and Close; owns buf, marks

@@ -67,6 +67,10 @@ func (l *Log) recover() error {
 	if err := fs.MkdirAll(dir); err != nil {
 		return fmt.Errorf("wal: make %s: %w", dir, err)
 	}
+	if l.inPlace = fs.DisableCopyOnWrite(dir); !l.inPlace {
+		l.opts.Logger.Warn("this file system copies on write, so the log's space is not reserved: if something else fills the disk, "+
+			"the node ends; give it a volume of its own, or use ext4 or XFS", "dir", dir)
+	}
 	// Names that an earlier process changed and did not sync must not change back once they are believed.
 	if err := fs.SyncDir(dir); err != nil {
 		return fmt.Errorf("wal: sync %s: %w", dir, err)

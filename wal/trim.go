@@ -99,7 +99,8 @@ func (l *Log) drop(n int) error {
 
 // retire renames a log file that is no longer part of the log to a spare, or removes it. The spare is not yet ready.
 func (l *Log) retire(name string, size int64) (sp spare, kept bool, err error) {
-	if size != l.opts.FileBytes || !l.spares.reserve(l.opts.SpareFiles) {
+	copies := l.inPlace && !l.opts.FS.DisableCopyOnWrite(name) // it is older than the directory's flag
+	if size != l.opts.FileBytes || copies || !l.spares.reserve(l.opts.SpareFiles) {
 		if err := l.opts.FS.Remove(name); err != nil {
 			return sp, false, fmt.Errorf("wal: remove log file: %w", err)
 		}

@@ -60,7 +60,7 @@ func mappedLog() []Mutation {
 			Edits: []Edit{{File: "vfs/sys_unix.go", In: "func msync(", Old: "unix.MS_SYNC", New: "unix.MS_ASYNC"}},
 			Tests: []string{"./vfs"}},
 		{Bug: 35, Name: "stores-unsynced", What: "batches that are stored into the map are not synced",
-			Edits: []Edit{{File: "wal/file.go", In: "func (f *logFile) sync(", Old: "return f.mapping.Sync(off, n)", New: "return nil"}},
+			Edits: []Edit{{File: "wal/file.go", In: "func (f *logFile) sync(", Old: "f.mapping.Sync(off, n)", New: "error(nil)"}},
 			Tests: []string{"./wal", "./sim"}},
 		{Bug: 36, Name: "unaligned-msync", What: "msync is asked for a range that begins inside a page",
 			Edits: []Edit{{File: "vfs/osmap.go", In: "func widen(", Old: "lo = off - off%page", New: "lo = off"}},

@@ -1,0 +1,32 @@
+package vfs
+
+import "golang.org/x/sys/unix"
+
+// fdatasync empties the drive's cache too, which fsync(2) does not on macOS. A network file system may have only the latter.
+func fdatasync(fd int) error {
+	if supported, err := fullSync(fd); supported {
+		return err
+	}
+	return unix.Fsync(fd)
+}
+
+func fullSync(fd int) (supported bool, err error) {
+	_, err = unix.FcntlInt(uintptr(fd), unix.F_FULLFSYNC, 0)
+	return err != unix.ENOTSUP && err != unix.ENOTTY && err != unix.EINVAL, err
+}
+
+func syncReachesDisk(dir string) bool {
+	fd, err := unix.Open(dir, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return true
+	}
+	defer unix.Close(fd)
+	supported, _ := fullSync(fd)
+	return supported
+}
+
+// disableCopyOnWrite has nothing to set: APFS has no such flag.
+func disableCopyOnWrite(name string) bool {
+	var st unix.Statfs_t
+	return unix.Statfs(name, &st) != nil || unix.ByteSliceToString(st.Fstypename[:]) != "apfs"
+}

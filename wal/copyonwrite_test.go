@@ -1,0 +1,45 @@
+package wal
+
+import (
+	"bytes"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// copyingFS says for the log's directory, and for its files, whether they are overwritten in place.
+type copyingFS struct {
+	vfs.FS
+	dir, files bool
+}
+
+func (c copyingFS) DisableCopyOnWrite(name string) bool {
+	if name == "wal" {
+		return c.dir
+	}
+	return c.files
+}
+
+func TestCopyOnWrite(t *testing.T) {
+	for name, c := range map[string]struct{ dir, files, warns, recycles bool }{
+		"in place":                   {dir: true, files: true, recycles: true},
+		"files from before the flag": {dir: true},
+		"no such flag":               {warns: true, recycles: true},
+	} {
+		var said bytes.Buffer
+		l, err := Open(Options{FS: copyingFS{vfs.NewMem(), c.dir, c.files}, Dir: "wal", FileBytes: 4096,
+			Logger: slog.New(slog.NewTextHandler(&said, nil))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer l.Close()
+		for i := range uint64(10) {
+			mustAppend(t, l, nil, run(i+1, 1, 1, 1000))
+		}
+		if err := l.Trim(10); err != nil || l.Spares() > 0 != c.recycles || strings.Contains(said.String(), "copies on write") != c.warns {
+			t.Errorf("%s: %v, %d spares, and it says %q", name, err, l.Spares(), &said)
+		}
+	}
+}
