@@ -102,3 +102,21 @@ func (l *Ledger) Backlog() (full bool, cause error) {
 	}
 	return true, l.flusher.lastError()
 }
+
+// Overfull says whether applying should wait: the memtables pass MemtableBytes, and the flusher can drop the oldest one without a
+// further entry of the log, or has yet to build it. A flusher that fails is not waited for, so that reads go on.
+func (l *Ledger) Overfull() bool {
+	sealed := l.peek().sealed
+	if l.opts.MemtableBytes == 0 || len(sealed) == 0 || l.memoryBytes() <= l.opts.MemtableBytes {
+		return false
+	}
+	l.progress.mu.Lock()
+	defer l.progress.mu.Unlock()
+	oldest := sealed[len(sealed)-1]
+	return l.flusher.err == nil && (oldest.built == nil || oldest.recorded != nil)
+}
+
+// OverdueSeal says whether the active memtable has outgrown its share of MemtableBytes, because the leader seals later than this member would.
+func (l *Ledger) OverdueSeal() bool {
+	return l.opts.MemtableBytes > 0 && l.peek().active.Bytes() >= 2*l.opts.SealBytes
+}

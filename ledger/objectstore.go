@@ -94,7 +94,8 @@ func (t *table) openCold(name string, g manifest.Segment) error {
 	}
 	expect := infoOf(g)
 	expect.Bytes = g.Object.Bytes
-	t.Table, err = sstable.Open(coldSource{forwardingSource{src}, t}, sstable.Options{Cache: t.owner.cache, Expect: &expect})
+	t.Table, err = sstable.Open(coldSource{forwardingSource{src}, t}, sstable.Options{Cache: t.owner.cache,
+		ResidentBytes: t.owner.opts.ResidentBytes, Expect: &expect})
 	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) { // only the meta tail was read
 		return &vfs.CorruptError{File: name, Offset: max(0, corrupt.Offset-int64(g.Object.MetaOffset)),
 			Reason: "in the meta tail: " + corrupt.Reason}

@@ -68,7 +68,8 @@ func (t *table) open(name string, info sstable.Info, expect *sstable.Info) error
 		return &vfs.CorruptError{File: name, Offset: size, Reason: fmt.Sprintf(
 			"the file has %d bytes, the manifest says %d; restore it from a peer or a backup", size, info.Bytes)}
 	}
-	t.Table, err = sstable.Open(src, sstable.Options{Cache: t.owner.cache, Expect: expect})
+	t.Table, err = sstable.Open(src, sstable.Options{Cache: t.owner.cache,
+		ResidentBytes: t.owner.opts.ResidentBytes, Expect: expect})
 	if err == nil && t.Info().ID != info.ID {
 		err = &vfs.CorruptError{File: name, Reason: fmt.Sprintf("this is segment %s, not %s", t.Info().ID, info.ID)}
 	}

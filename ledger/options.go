@@ -20,6 +20,8 @@ type Options struct {
 	ClusterID string // of the data; a manifest of another cluster is refused
 
 	Origin          string              // first line of checkpoints; default "scribe/" + ClusterID
+	MemtableBytes   int64               // of all memtables, whatever size the leader seals them at (Overfull, OverdueSeal); default no bound
+	ResidentBytes   int64               // of index and filters that each segment keeps in memory; default that of package sstable
 	AwaitDescriptor vfs.Wait            // has an installation wait for file descriptors; default: it fails
 	SealBytes       int64               // memtable bytes at which a seal is wanted; default 64 MiB
 	SealAge         time.Duration       // of the oldest put or delete at which a seal is wanted; default 5 min, negative never

@@ -23,6 +23,8 @@ type applier struct {
 
 	commands []ledger.Committed // room for those of a run; the apply loop's
 	results  []ledger.Result    // theirs; the apply loop's
+
+	seal *proposal // the last one that askForSeal began; owned by the apply loop
 }
 
 // batch is what the apply loop is to do next: install a snapshot, if there is one, and then apply entries.
@@ -109,6 +111,8 @@ func (n *Node) runApplier() {
 		for worked := true; worked; {
 			var err error
 			switch worked, err = n.ApplyStep(); {
+			case errors.Is(err, errOverfull):
+				worked = n.pause(flushRetry)
 			case errors.Is(err, ErrBlocked):
 				worked = n.pause(spaceRetry)
 			case err != nil:
@@ -122,6 +126,10 @@ func (n *Node) runApplier() {
 func (n *Node) ApplyStep() (worked bool, err error) {
 	if err := n.Err(); err != nil {
 		return false, err
+	}
+	n.askForSeal()
+	if n.ledger.Overfull() {
+		return false, errOverfull
 	}
 	b, ok := n.applier.pop()
 	if !ok {

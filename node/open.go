@@ -109,6 +109,7 @@ func (n *Node) openCore() error {
 		return err
 	}
 	n.core, err = raft.New(raft.Config{ID: n.opts.NodeID, ClusterID: cluster, Instance: n.Instance(),
+		MaxUncommittedBytes: n.opts.MaxPendingBytes, MaxApplyingBytes: n.opts.MaxPendingBytes,
 		ElectionTicks: n.opts.ElectionTicks, ElectionMaxTicks: n.opts.ElectionMaxTicks, Seed: n.draw.Uint64()},
 		hard, raft.Snapshot{Index: index, Term: term, Members: members}, n.log)
 	if err != nil {

@@ -70,6 +70,8 @@ type Options struct {
 	MaxQueueBytes int64 // bytes of those writes; default 256 MiB
 	MaxInbox      int   // messages and requests of peers that wait here; default 8192
 	MaxInboxBytes int64 // their bytes; default 256 MiB
+	// MaxPendingBytes bounds what is proposed and not committed, and what is committed and not applied. Default 64 MiB each.
+	MaxPendingBytes uint64
 
 	// KeepLogBytes and KeepLogAge bound the flushed part of the log that is kept for members that lag. Default 256 MiB and
 	// 10 min; negative keeps none.
