@@ -60,6 +60,13 @@ func URL(url string, t config.Tier, opts Options) (objstore.Store, error) {
 	return Store(t, opts)
 }
 
+// RenewCredentials gives a store that this package has opened the credentials of a configuration, if it has any use for them.
+func RenewCredentials(s objstore.Store, t config.Tier) {
+	if s, ok := s.(*s3store.Store); ok {
+		s.SetCredentials(t.S3.AccessKeyID, t.S3.SecretAccessKey.Reveal(), "")
+	}
+}
+
 // Close ends a store that this package has opened, or nil.
 func Close(s objstore.Store) error {
 	if c, ok := s.(io.Closer); ok {

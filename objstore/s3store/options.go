@@ -52,11 +52,10 @@ type Options struct {
 }
 
 const (
-	minPartBytes   = 5 << 20 // what S3 asks of all parts but the last
-	maxPartBytes   = 64 << 20
-	maxParts       = 10_000
-	maxParallel    = 64
-	maxPrefixBytes = 256
+	minPartBytes = 5 << 20 // what S3 asks of all parts but the last
+	maxPartBytes = 64 << 20
+	maxParts     = 10_000
+	maxParallel  = 64
 )
 
 // filled returns the options with defaults, or what is wrong with them.
@@ -70,16 +69,10 @@ func (o Options) filled() (Options, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Prefix != "" {
-		if err := objstore.CheckKey(o.Prefix); err != nil {
-			return o, err
-		}
+	if err := cmp.Or(objstore.CheckBucket(o.Bucket), objstore.CheckRootPrefix(o.Prefix)); err != nil {
+		return o, err
 	}
 	switch {
-	case o.Bucket == "" || strings.ContainsAny(o.Bucket, "/ ?#"):
-		return o, bad("the bucket is %q", o.Bucket)
-	case len(o.Prefix) > maxPrefixBytes:
-		return o, bad("the prefix has %d bytes, at most %d are allowed", len(o.Prefix), maxPrefixBytes)
 	case (o.AccessKeyID == "") != (o.SecretAccessKey == ""):
 		return o, bad("an access key id and its secret are given together or not at all")
 	case o.PartBytes < minPartBytes || o.PartBytes > maxPartBytes:

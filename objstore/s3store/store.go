@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -20,11 +21,12 @@ import (
 
 // Store is an object store over S3. All methods are safe for concurrent use.
 type Store struct {
-	opts   Options
-	client *s3.Client
-	prefix string                              // of all keys: empty, or with a slash at its end
-	slots  *semaphore.Weighted                 // one for each body or part under way
-	idle   interface{ CloseIdleConnections() } // nil when the transport is the caller's
+	opts    Options
+	client  *s3.Client
+	signing atomic.Pointer[aws.CredentialsCache] // replaced by SetCredentials
+	prefix  string                               // of all keys: empty, or with a slash at its end
+	slots   *semaphore.Weighted                  // one for each body or part under way
+	idle    interface{ CloseIdleConnections() }  // nil when the transport is the caller's
 }
 
 var (
@@ -48,10 +50,11 @@ func New(opts Options) (*Store, error) {
 		t := transport(opts.Timeout)
 		round, s.idle = t, t
 	}
+	s.SetCredentials(opts.AccessKeyID, opts.SecretAccessKey, opts.SessionToken)
 	o := s3.Options{
 		Region:                     opts.Region,
 		UsePathStyle:               opts.PathStyle,
-		Credentials:                aws.NewCredentialsCache(credentials{opts.provider()}),
+		Credentials:                aws.CredentialsProviderFunc(s.retrieve),
 		HTTPClient:                 &http.Client{Transport: round, CheckRedirect: noRedirects},
 		Retryer:                    aws.NopRetryer{},
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenSupported,
@@ -65,6 +68,16 @@ func New(opts Options) (*Store, error) {
 	}
 	s.client = s3.New(o)
 	return s, nil
+}
+
+// SetCredentials has later requests signed with these. With empty ones the SDK's chain is read anew.
+func (s *Store) SetCredentials(id, secret, token string) {
+	o := Options{Region: s.opts.Region, AccessKeyID: id, SecretAccessKey: secret, SessionToken: token}
+	s.signing.Store(aws.NewCredentialsCache(credentials{o.provider()}))
+}
+
+func (s *Store) retrieve(ctx context.Context) (aws.Credentials, error) {
+	return s.signing.Load().Retrieve(ctx)
 }
 
 // noRedirects: a redirect names the region a bucket is in. Following it would send the request, signed, elsewhere.
