@@ -23,6 +23,7 @@ var floors = map[string]struct {
 	"dataset":   {0, nil},
 	"inflight":  {0, nil},
 	"fileuse":   {0, nil},
+	"memlimit":  {0, nil},
 	"merkle":    {0, nil},
 	"metricset": {0, nil},
 	"quota":     {0, nil},
@@ -57,7 +58,7 @@ var floors = map[string]struct {
 	"witness": {3, []string{"merkle", "metricset", "sign"}},
 
 	"ledger":    {4, []string{"fileuse", "access", "command", "idempotency", "partition", "sign", "memtable", "sstable", "segfile", "tlog", "manifest", "merkle", "vfs", "metricset", "ratelimit"}},
-	"config":    {4, []string{"sign"}},
+	"config":    {4, []string{"memlimit", "objstore", "sign"}},
 	"payload":   {4, []string{"command", "tlog"}},
 	"transport": {4, []string{"raft"}},
 	"catchup":   {5, []string{"member", "raft", "ledger", "manifest", "merkle", "metricset", "ratelimit", "vfs", "wire"}},

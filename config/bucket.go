@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/objstore"
 )
 
 // At returns the settings of the store that a bucket URL names: s3://bucket/prefix, dir:/path, or the path of a folder.
@@ -56,6 +58,27 @@ func (t Tier) Place() string {
 		return "dir:" + path.Clean(t.Dir)
 	}
 	return t.Backend
+}
+
+// checkPlace holds bucket and prefix to the store's own rules, whether keys or a URL have given them.
+func (l *loader) checkPlace() error {
+	t := &l.c.Tier
+	if t.Backend != "s3" {
+		return nil
+	}
+	key, err := "tier.s3.bucket", objstore.CheckBucket(t.S3.Bucket)
+	if err == nil {
+		key, err = "tier.s3.prefix", objstore.CheckRootPrefix(t.S3.Prefix)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case l.c.Archive.Bucket != "":
+		key = "archive.bucket"
+	case l.c.Archive.RestoreFrom != "":
+		key = "archive.restore_from"
+	}
+	return l.blame(err.Error(), key)
 }
 
 // bucketValue is a bucket URL, or empty.

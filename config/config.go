@@ -25,6 +25,8 @@ type Config struct {
 	Witness Witness
 	HTTP    HTTP
 
+	// Memory is what the process may use. Defaults are scaled to it.
+	Memory Memory
 	// Mode is what the command line asks for. For ShowHelp and ShowVersion nothing else was read or validated.
 	Mode Mode
 	// File is the path of the TOML file that was read; empty for none. SIGHUP reads it again.
@@ -158,6 +160,7 @@ type Limits struct {
 	MaxBatchOps      int
 	MaxInflightBytes int64 // values of requests in flight, taken together
 	MaxHeaderBytes   int64
+	MemoryBytes      int64 // of the process, as it was set; 0 has it found out. Config.Memory has the result
 	MaxConnections   int
 
 	Caller  Rates // of each key, and of each address that sends requests without one

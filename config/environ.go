@@ -2,6 +2,7 @@ package config
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -12,6 +13,22 @@ const configEnv = "SCRIBE_CONFIG"
 func clientEnv() []string {
 	return []string{"SCRIBE_ENDPOINT", "SCRIBE_CA_FILE", "SCRIBE_CERT_FILE", "SCRIBE_KEY_FILE", "SCRIBE_KEY", "SCRIBE_KEY_FROM",
 		"SCRIBE_CONTEXT", "SCRIBE_DETAILED_EXIT_CODES"}
+}
+
+// serviceLink matches the names that Kubernetes makes of a Service called scribe or scribe-something, but for NAME_PORT. It is read only.
+var serviceLink = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_[A-Z_]+)?)$`)
+
+// isServiceLink says whether Kubernetes or a Docker link has set a variable. SCRIBE_PORT=8001 is none: somebody means the node by it.
+func isServiceLink(name string, vars map[string]string) bool {
+	for port, text := range vars {
+		service, isPort := strings.CutSuffix(port, "_PORT")
+		scheme, _, _ := strings.Cut(text, "://")
+		if isPort && slices.Contains([]string{"tcp", "udp", "sctp"}, scheme) &&
+			(name == port || name == service+"_NAME" || strings.HasPrefix(name, service+"_ENV_")) {
+			return true
+		}
+	}
+	return serviceLink.MatchString(name)
 }
 
 // parseEnviron picks the SCRIBE_ variables out of environ and refuses those that do not exist. A variable set to the
@@ -34,7 +51,7 @@ func (l *loader) parseEnviron(environ []string) (map[string]string, error) {
 		vars[name] = text
 	}
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
-		if !slices.Contains(known, name) {
+		if !slices.Contains(known, name) && !isServiceLink(name, vars) {
 			return nil, &Error{Source: "environment", Key: name,
 				Problem: "there is no such variable; the nearest is " + nearest(name, known)}
 		}

@@ -156,6 +156,8 @@ func limitFields(c *Limits) []field {
 			help: "connections of clients, as far as the limit of open files allows; beyond it idle ones are closed, else new ones get 503"},
 		{key: "limits.max_header_bytes", to: sizeValue{&c.MaxHeaderBytes, 16 << 10, 1 << 20},
 			help: "request line and headers; the longest key takes 12 KiB percent-encoded"},
+		{key: "limits.memory_bytes", to: sizeValue{&c.MemoryBytes, 0, unbounded},
+			help: "memory that the node plans with: below 2 GiB the defaults of sizes shrink; 0 is the limit of its cgroup, or the machine's"},
 		{key: "limits.requests_per_second", to: countValue{&c.Caller.RequestsPerSecond, 0, 1_000_000_000},
 			help: "requests of each key, and of each address that sends them without one; 0 is no limit"},
 		{key: "limits.bytes_per_second", to: sizeValue{&c.Caller.BytesPerSecond, 0, unbounded},

@@ -10,7 +10,7 @@ import (
 )
 
 // Load reads args (without the program's name) and environ (as os.Environ gives it), and with readFile the file they
-// name, if any, and the files that hold credentials. Every error is an *Error.
+// name, if any, and the files that hold credentials or tell the limit of memory. Every error is an *Error.
 //
 // --help and --version beat everything: Load then returns at once with that Mode.
 func Load(args, environ []string, readFile func(name string) ([]byte, error)) (Config, error) {
@@ -55,6 +55,7 @@ func Load(args, environ []string, readFile func(name string) ([]byte, error)) (C
 	if err := l.applyFlags(flags); err != nil {
 		return Config{}, err
 	}
+	l.fitMemory()
 	given := l.texts()
 	if err := l.readCredentials(); err != nil {
 		return Config{}, err
@@ -87,6 +88,7 @@ type loader struct {
 	fields []field
 	byKey  map[string]*field
 	source map[string]origin // by key; absent for defaults
+	scaled []string          // keys whose defaults were lowered to fit the memory
 
 	home     string // what ~ stands for
 	readFile func(name string) ([]byte, error)

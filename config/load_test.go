@@ -178,7 +178,7 @@ func TestEveryFieldIsInTheTable(t *testing.T) {
 			t.Errorf("%s has no help", f.key)
 		}
 	}
-	if leaves := countLeaves(reflect.TypeOf(c)) - 4; leaves != count { // but Mode, File, Settings and GoOnThere
+	if leaves := countLeaves(reflect.TypeOf(c)) - 6; leaves != count { // but Mode, File, Settings, GoOnThere and the two of Memory
 		t.Fatalf("Config has %d settings, the table %d", leaves, count)
 	}
 }

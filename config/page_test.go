@@ -65,10 +65,13 @@ Flags beat the environment, the environment beats the file, the file beats the d
 - An unknown key, variable or flag, or a value that cannot work, stops the start with exit status 2 and one line that
   names the source, the key and what would be right:
   'scribe.toml:5: limits.max_keybytes: there is no such key; the nearest is limits.max_key_bytes'.
-- 'scribe-node --check-config' checks all of it without starting. 'scribe-node config print' shows every value and where it
+- 'scribe-node --check-config' checks all of it, and the files and paths that it names, without starting. It tries no port and
+  no other machine. 'scribe-node config print' shows every value and where it
   comes from, as TOML. Secrets are never printed.
 - 'SCRIBE_ENDPOINT', 'SCRIBE_CA_FILE', 'SCRIBE_CERT_FILE', 'SCRIBE_KEY_FILE', 'SCRIBE_KEY', 'SCRIBE_KEY_FROM', 'SCRIBE_CONTEXT' and
-  'SCRIBE_DETAILED_EXIT_CODES' belong to the 'scribe' command; a node leaves them alone.
+  'SCRIBE_DETAILED_EXIT_CODES' belong to the 'scribe' command; a node leaves them alone. So it does with what Kubernetes or a
+  Docker link makes of a service named 'scribe' or 'scribe-…': 'SCRIBE_PORT=tcp://…', 'SCRIBE_SERVICE_HOST' and their kin.
+- With less than 2 GiB of memory, [some defaults are smaller](machines.md#memory) than the tables below say.
 
 <!-- test:scribe -->
 '''console

@@ -3,6 +3,7 @@ package config
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -37,6 +38,8 @@ func (l *loader) settings(given []string) []Setting {
 			s.Origin = "read from " + f.key + "_file"
 		case s.Value != given[i]:
 			s.Origin = "follows from other settings"
+		case slices.Contains(l.scaled, f.key):
+			s.Origin = "scaled to " + l.c.Memory.String()
 		case set && o.name == f.key:
 			s.Origin = o.source
 		case set:

@@ -9,7 +9,7 @@ import (
 // validate checks what no single value shows: the combinations that cannot work.
 func (l *loader) validate() error {
 	for _, check := range []func() error{l.checkCluster, l.checkAddrs, l.checkTLS, l.checkAccess, l.checkLimits, l.checkRaft, l.checkArchive,
-		l.checkTier, l.checkWitness} {
+		l.checkTier, l.checkPlace, l.checkWitness} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -126,12 +126,17 @@ func (l *loader) checkLimits() error {
 	return nil
 }
 
+// maxElectionBeats is the bound of package raft.
+const maxElectionBeats = 1 << 20
+
 func (l *loader) checkRaft() error {
 	r := &l.c.Raft
 	switch {
 	case r.ElectionMin < 2*r.Heartbeat:
 		return l.blame("an election may start after two missed heartbeats at the earliest: election_min must be at "+
 			"least "+formatDuration(2*r.Heartbeat), "raft.election_min", "raft.heartbeat")
+	case r.ElectionMin > maxElectionBeats*r.Heartbeat || r.ElectionMax > 2*maxElectionBeats*r.Heartbeat:
+		return l.blame("is too short for such election timeouts: they may last about a million heartbeats", "raft.heartbeat")
 	case r.ElectionMax <= r.ElectionMin:
 		return l.blame("timeouts are drawn between the two: election_max must be more than "+
 			formatDuration(r.ElectionMin), "raft.election_max", "raft.election_min")

@@ -52,8 +52,11 @@ func (a *addresses) close() {
 }
 
 // relistenRaft takes the raft port again after the transport has closed it.
-func (a *addresses) relistenRaft() (err error) {
-	a.raft, err = net.Listen("tcp", a.raft.Addr().String())
+func (a *addresses) relistenRaft() error {
+	l, err := net.Listen("tcp", a.raft.Addr().String())
+	if err == nil {
+		a.raft = l
+	}
 	return err
 }
 

@@ -99,8 +99,7 @@ func checkJoined(of config.Config, cluster string) error {
 func newJoiner(c config.Config, a *addresses, logger *slog.Logger) (*joiner, error) {
 	endpoint := joinEndpoint(c)
 	if at := hostOf(endpoint); at == a.tellHTTP || at == a.http.Addr().String() {
-		return nil, &config.Error{Source: "configuration", Key: "cluster.join",
-			Problem: "names this node itself; name a member of the cluster to join"}
+		return nil, joinsItself()
 	}
 	if ownOnly(a.tellRaft) && !ownOnly(hostOf(endpoint)) {
 		logger.Warn("the members are told a raft address that only this machine reaches; if they are elsewhere, set network.raft_addr "+

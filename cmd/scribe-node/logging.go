@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/DeRuina/timberjack"
 
@@ -16,7 +17,7 @@ import (
 type logging struct {
 	*slog.Logger
 	level *slog.LevelVar
-	file  io.Closer
+	file  *logFile
 }
 
 // newLogging returns a *config.Error for a log file that cannot be written: later it would fail line by line, unseen.
@@ -25,17 +26,12 @@ func newLogging(c config.Log, stderr io.Writer) (*logging, error) {
 	l.level.Set(c.SlogLevel())
 	out := stderr
 	if c.File != "" {
-		if err := tryFile(c.File); err != nil {
+		l.file = &logFile{settings: c}
+		if err := l.file.open(); err != nil {
 			return nil, &config.Error{Source: "configuration", Key: "log.file",
 				Problem: fmt.Sprintf("cannot be written: %v; name a file that can, or leave it empty for standard error", err)}
 		}
-		compression := "none"
-		if c.Compress {
-			compression = "gzip"
-		}
-		rotating := &timberjack.Logger{Filename: c.File, MaxSize: c.MaxSizeMB, MaxAge: c.MaxAgeDays,
-			MaxBackups: c.MaxBackups, Compression: compression}
-		out, l.file = rotating, rotating
+		out = l.file
 	}
 	opts := &slog.HandlerOptions{Level: l.level}
 	if c.Format == "json" {
@@ -57,20 +53,52 @@ func tryFile(name string) error {
 	return f.Close()
 }
 
-// reload takes the log level from the configuration again. A configuration that is wrong by now changes nothing.
-func (l *logging) reload(was config.Config) {
-	c, err := config.Load(os.Args[1:], os.Environ(), os.ReadFile)
-	if err != nil {
-		l.Error("reload: the configuration is wrong, so nothing was changed", "error", err)
+// reopen goes on in a new file when another program has renamed the old one.
+func (l *logging) reopen() {
+	if l.file == nil {
 		return
 	}
-	l.level.Set(c.Log.SlogLevel())
-	l.Info("reloaded", "log_level", c.Log.Level, "was", was.Log.Level)
+	if err := l.file.open(); err != nil {
+		l.Error("log.file cannot be opened again, so the one before it goes on", "error", err)
+	}
 }
 
 func (l *logging) Close() error {
 	if l.file == nil {
 		return nil
 	}
-	return l.file.Close()
+	return l.file.out.Close()
+}
+
+// logFile is a file that rotates itself, and can be opened anew. One goroutine opens and closes it; all may write.
+type logFile struct {
+	settings config.Log
+
+	mu  sync.Mutex // held while out is written to or replaced
+	out *timberjack.Logger
+}
+
+// open begins with the file that has the name now.
+func (f *logFile) open() error {
+	c := f.settings
+	if err := tryFile(c.File); err != nil {
+		return err
+	}
+	next := &timberjack.Logger{Filename: c.File, MaxSize: c.MaxSizeMB, MaxAge: c.MaxAgeDays, MaxBackups: c.MaxBackups, Compression: "none"}
+	if c.Compress {
+		next.Compression = "gzip"
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.out != nil {
+		_ = f.out.Close() // each line was written when it came
+	}
+	f.out = next
+	return nil
+}
+
+func (f *logFile) Write(line []byte) (int, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.out.Write(line)
 }

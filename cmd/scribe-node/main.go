@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/scribe-ledger/scribe/buildinfo"
 	"github.com/scribe-ledger/scribe/config"
@@ -44,13 +46,18 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 		}
 		return 0
 	case config.CheckConfig:
-		if err := checkFiles(c); err != nil {
+		if err := checkConfig(c); err != nil {
 			fmt.Fprintln(stderr, "scribe-node:", err)
 			return exitConfiguration
+		}
+		if warning := c.MemoryWarning(); warning != "" {
+			fmt.Fprintln(stderr, "scribe-node: warning:", warning)
 		}
 		fmt.Fprintln(stdout, "configuration is good")
 		return 0
 	}
+	// A collector of the log that has gone costs lines, and not the process.
+	signal.Ignore(syscall.SIGPIPE)
 	run := serve
 	if c.Archive.ReadOnly {
 		run = serveArchive

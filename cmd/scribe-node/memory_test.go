@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -15,20 +16,24 @@ func TestCollectorHasRoom(t *testing.T) {
 	big := 4 * least
 	before := debug.SetMemoryLimit(least)
 	t.Cleanup(func() { debug.SetMemoryLimit(before) })
-	leaveRoom(least)
+	leaveRoom(least, math.MaxInt64)
 	if got := debug.SetMemoryLimit(-1); got != least {
 		t.Errorf("with little that is live the limit is %d MiB, not %d", got>>20, least>>20)
 	}
 	live := make([]byte, big)
 	runtime.GC()
-	leaveRoom(least)
+	leaveRoom(least, math.MaxInt64)
 	if got := debug.SetMemoryLimit(-1); got < big/4*5 || got > big/4*5+least {
 		t.Errorf("with %d MiB that are live the limit is %d MiB", big>>20, got>>20)
+	}
+	leaveRoom(least, big)
+	if got := debug.SetMemoryLimit(-1); got != big {
+		t.Errorf("under a ceiling of %d MiB the limit is %d MiB", big>>20, got>>20)
 	}
 	runtime.KeepAlive(live)
 	live = nil
 	runtime.GC()
-	leaveRoom(least)
+	leaveRoom(least, math.MaxInt64)
 	if got := debug.SetMemoryLimit(-1); got != least {
 		t.Errorf("once it is gone the limit is %d MiB, not %d", got>>20, least>>20)
 	}

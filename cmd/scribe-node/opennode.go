@@ -1,9 +1,11 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,12 +15,44 @@ import (
 	"github.com/scribe-ledger/scribe/node"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/transport"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // openNode is a node with the transport that connects it to the others.
 type openNode struct {
 	*node.Node
 	transport *transport.Transport
+}
+
+// openNode opens a node of the process. One that follows another takes the raft port anew, and waits out a want of file descriptors.
+func (p *process) openNode(o node.Options, first bool) (n *openNode, err error) {
+	for {
+		if !first {
+			err = p.addrs.relistenRaft()
+		}
+		if err == nil {
+			if n, err = openConnected(o, p.addrs.raft, p.access.members, p.logs.Logger, p.registry); err != nil {
+				err = explain(p.config, err)
+			}
+		}
+		if first || !vfs.IsNoDescriptor(err) {
+			return n, err
+		}
+		p.logs.Error("the node cannot be opened now; it is tried again", "error", err)
+		p.slot.empty(&absent{why: err.Error(), failed: true})
+		if err := p.during(func(ctx context.Context) error { return pause(ctx, time.Second) }); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// maxStrangers bounds the connections to the raft port that have not said hello: a sixteenth of the file descriptors.
+func maxStrangers() int {
+	var files syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {
+		return 0
+	}
+	return int(min(max(files.Cur/16, 16), 256))
 }
 
 // openConnected opens the node first: only its data knows its cluster and instance, which the transport tells its peers. The
@@ -48,6 +82,7 @@ func newTransport(n *node.Node, o node.Options, listener net.Listener, members *
 	}
 	opts := transport.Options{ID: o.NodeID, Cluster: cluster, Instance: n.Instance(), Level: identity.Level,
 		Listener: listener, Advertise: o.RaftAddr, Admit: n.Admit, Refused: n.Refused, Broken: n.Broken, Moving: n.Moving,
+		MaxStrangers: maxStrangers(), QueueBytes: int(o.MaxPendingBytes),
 		Logger: logger, Registerer: reg}
 	if members != nil {
 		opts.Dial, opts.Secure, opts.VerifyPeer = members.Dial, members.Secure, members.Verify

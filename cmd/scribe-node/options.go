@@ -37,6 +37,7 @@ func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry pr
 		OfflineGrace:           c.Access.OfflineGrace,
 		Logger:                 logger, Registerer: registry,
 	}
+	fitNode(&opts, c.Memory)
 	opts.ElectionTicks, opts.ElectionMaxTicks = electionTicks(c.Raft)
 	for _, p := range c.Cluster.Founders() {
 		opts.Initial = append(opts.Initial, node.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
@@ -103,6 +104,8 @@ func explain(c config.Config, err error) error {
 		return err
 	case errors.As(err, &corrupt):
 		return fmt.Errorf("refusing to start on damaged data: %w", err)
+	case vfs.IsNoDescriptor(err):
+		return fmt.Errorf("cannot open data directory %s: %w; raise the limit (ulimit -n, LimitNOFILE, fs.file-max)", c.Node.DataDir, err)
 	case vfs.IsNoSpace(err):
 		return fmt.Errorf("the disk of data directory %s is full: %w; free space and start again", c.Node.DataDir, err)
 	}

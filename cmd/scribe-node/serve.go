@@ -62,6 +62,7 @@ func serve(c config.Config, stderr io.Writer) error {
 	}
 	p.registry.MustRegister(buildMetric(), collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	p.sayMemory()
 	defer tuneCollector(c, os.Getenv)()
 	// From here on no signal ends the process by itself; one that comes before the node is open waits in the channel.
 	signals := make(chan os.Signal, 4)
@@ -150,8 +151,8 @@ func (p *process) run(join *joiner) error {
 		if !first {
 			opts.Signing.Keys = p.rereadKeys(opts.Signing.Keys)
 		}
-		if p.node, err = openConnected(opts, p.addrs.raft, p.access.members, p.logs.Logger, p.registry); err != nil {
-			return explain(p.config, err)
+		if p.node, err = p.openNode(opts, first); err != nil {
+			return err
 		}
 		p.witnesses.attend(p.node.Ledger())
 		if first && opts.Restore != nil && p.config.Archive.RestoreFetch {
@@ -160,6 +161,7 @@ func (p *process) run(join *joiner) error {
 			}
 		}
 		if first {
+			p.warnOfWeakSync()
 			if err := p.rememberStore(); err != nil {
 				p.logs.Warn("a start that names no object store will not find this one", "error", err)
 			}
@@ -237,11 +239,7 @@ func (p *process) takeOut(why error, wait time.Duration) error {
 	if err := m.close(); err != nil {
 		p.logs.Warn("closing what failed", "error", err)
 	}
-	err := p.during(func(ctx context.Context) error { return pause(ctx, wait) })
-	if err != nil {
-		return err
-	}
-	return p.addrs.relistenRaft()
+	return p.during(func(ctx context.Context) error { return pause(ctx, wait) })
 }
 
 // during does work that may take long, while signals are heard. A signal that ends the process ends the work first.
@@ -270,7 +268,7 @@ func (p *process) during(work func(context.Context) error) error {
 // signalled handles a signal: a reload, or errStop.
 func (p *process) signalled(s os.Signal) error {
 	if s == syscall.SIGHUP {
-		p.logs.reload(p.config)
+		p.reloadSettings()
 		if p.access.server != nil {
 			p.access.server.Reload()
 		}

@@ -48,7 +48,8 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 			logger.Warn("what is read of the object store is not kept on disk", "error", err)
 		}
 	}
-	t.ranges = objstore.NewRanges(store, objstore.RangesOptions{Deadline: c.Tier.ReadTimeout, Cache: t.cache, Registerer: registry})
+	t.ranges = objstore.NewRanges(store, objstore.RangesOptions{Deadline: c.Tier.ReadTimeout, Cache: t.cache, Registerer: registry,
+		AheadBytes: c.Memory.Scale(objstore.ReadAheadBytes)})
 	return t, nil
 }
 

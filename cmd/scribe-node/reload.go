@@ -1,0 +1,24 @@
+package main
+
+import (
+	"os"
+
+	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/objstore/open"
+)
+
+// reloadSettings opens the log file anew, and takes the log level and the object store's credentials from the configuration again.
+// A configuration that is wrong by now changes neither.
+func (p *process) reloadSettings() {
+	p.logs.reopen()
+	c, err := config.Load(os.Args[1:], os.Environ(), os.ReadFile)
+	if err != nil {
+		p.logs.Error("reload: the configuration is wrong, so no setting was changed", "error", err)
+		return
+	}
+	p.logs.level.Set(c.Log.SlogLevel())
+	if p.tier != nil {
+		open.RenewCredentials(p.tier.store, c.Tier)
+	}
+	p.logs.Info("reloaded", "log_level", c.Log.Level, "was", p.config.Log.Level)
+}

@@ -1,0 +1,66 @@
+package e2e
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+)
+
+func TestMovedLogFileIsOpenedAnew(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "log")
+	s := start(t, options{env: []string{"SCRIBE_LOG_FILE=" + file}})
+	if err := os.Rename(file, file+".1"); err != nil {
+		t.Fatal(err)
+	}
+	s.signal(syscall.SIGHUP)
+	eventually(t, func() string {
+		if text, _ := os.ReadFile(file); !strings.Contains(string(text), "msg=reloaded") {
+			return "no new file tells of the reload"
+		}
+		return ""
+	})
+}
+
+// TestLogCollectorGoes: the reader of standard error ends behind the line with the address.
+func TestLogCollectorGoes(t *testing.T) {
+	const collector = `mkfifo "$0"; { sed '/  API  /q' <"$0"; echo the collector has gone; } & exec "$@" 2>"$0"`
+	s := start(t, options{wrap: []string{"sh", "-c", collector, filepath.Join(t.TempDir(), "pipe")}})
+	s.awaitLine("the collector has gone")
+	s.put("a", "1")
+	s.seal() // which logs
+	s.put("a", "2")
+}
+
+func TestStoreCredentialsAreReloaded(t *testing.T) {
+	var signed atomic.Value
+	store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		signed.Store(r.Header.Get("Authorization"))
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	defer store.Close()
+	file := filepath.Join(t.TempDir(), "id")
+	var s *scribe
+	for _, id := range []string{"first", "second"} {
+		if err := os.WriteFile(file, []byte(id), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if s == nil {
+			s = launch(t, options{args: []string{"--read-only", "--bucket", "s3://bucket"}, env: []string{"SCRIBE_ARCHIVE_REFRESH=1s",
+				"SCRIBE_TIER_S3_ENDPOINT=" + store.URL, "SCRIBE_TIER_S3_PATH_STYLE=1", "SCRIBE_TIER_S3_ACCESS_KEY_ID_FILE=" + file,
+				"SCRIBE_TIER_S3_SECRET_ACCESS_KEY=secret"}})
+		} else {
+			s.signal(syscall.SIGHUP)
+		}
+		eventually(t, func() string {
+			if by, _ := signed.Load().(string); !strings.Contains(by, "Credential="+id+"/") {
+				return "no request is signed by " + id
+			}
+			return ""
+		})
+	}
+}
