@@ -34,6 +34,9 @@ func TestDefaultsFitTheMemory(t *testing.T) {
 		if w := got.MemoryWarning(); sizes != c.want || !strings.Contains(w, c.warning) || (w == "") != (c.warning == "") {
 			t.Errorf("%+v: %v, %q", c, sizes, w)
 		}
+		if got.Memory.Small() && int64(got.Limits.MaxConnections) != 4*got.Memory.Bytes>>20 {
+			t.Errorf("%+v: %d connections", c, got.Limits.MaxConnections)
+		}
 		origin := fmt.Sprintf("# scaled to %dMiB of memory (/c/memory.max)", c.mib)
 		if strings.Contains(fmt.Sprint(got.Settings), origin) != (c.mib < 2048) {
 			t.Errorf("%+v is printed as %v", c, got.Settings)

@@ -12,6 +12,8 @@ const (
 	minMemory  = 256 << 20
 	// baseMemory is what a node takes whatever its settings: program, stacks, buffers, idempotency keys.
 	baseMemory = 64 << 20
+	// memoryPerConnection leaves most of the memory to others: a connection takes some ten KiB for its stack and buffers.
+	memoryPerConnection = 256 << 10
 )
 
 // Memory is how much the process may use.
@@ -57,6 +59,10 @@ func (l *loader) fitMemory() {
 	lower("limits.max_batch_bytes", &limits.MaxBatchBytes, largest)
 	lower("limits.max_inflight_bytes", &limits.MaxInflightBytes,
 		max(scale(Default().Limits.MaxInflightBytes), limits.MaxValueBytes, limits.MaxBatchBytes))
+	if connections := int64(limits.MaxConnections); c.Memory.Small() {
+		lower("limits.max_connections", &connections, max(c.Memory.Bytes/memoryPerConnection, 1))
+		limits.MaxConnections = int(connections)
+	}
 }
 
 // MemoryWarning says why the node may be killed under load; empty when its settings fit its memory.
