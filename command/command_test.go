@@ -183,7 +183,7 @@ func TestEncodeWriteRefuses(t *testing.T) {
 			put(func(op *Op) { op.Conditions = []Condition{{Kind: IfMatch}, {Kind: IfMatch}, {Kind: IfMatch}} })},
 		"condition kind": {put(func(op *Op) { op.Conditions = []Condition{{Kind: IfNoneMatch}} }),
 			put(func(op *Op) { op.Conditions = []Condition{{Kind: 3}} })},
-		"condition seqs": {seqs(MaxConditionSeqs), seqs(maxConditionSeqs + 1)},
+		"condition seqs": {seqs(MaxConditionSeqs), seqs(MaxConditionSeqs + 1)},
 	} {
 		data, err := EncodeWrite(&c.good)
 		if err != nil {
