@@ -67,7 +67,10 @@ func (c *Client) send(ctx context.Context, endpoint string, r *call) (*http.Resp
 	}
 	resp, err := c.opts.HTTPClient.Do(req)
 	if err != nil && sent.cut(ctx) {
-		err = &unsentError{c.whyCut(ctx, endpoint, err)}
+		err = c.whyCut(ctx, endpoint, err)
+		if r.target != streamPath || !sent.headers.Load() { // a node applies the lines of a stream as they arrive
+			err = &unsentError{err}
+		}
 	}
 	if err != nil {
 		return nil, withCause(ctx, endpoint, fmt.Errorf("client: %w", err))

@@ -4,8 +4,11 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"net/http"
+	"slices"
 	"time"
+	"unicode/utf8"
 )
 
 // BatchOp is one write of a batch: OpPut or OpDelete.
@@ -36,11 +39,16 @@ type wireOp struct {
 	Idempotency string  `json:"idempotency_key,omitempty"` // in a stream
 }
 
-func (o *BatchOp) wire() (w wireOp) {
+// byteForm chooses between text and base64 for a key or a value.
+type byteForm func(string) (text, b64 *string)
+
+func (o *BatchOp) wire() wireOp { return o.wireAs(shorterForm) }
+
+func (o *BatchOp) wireAs(form byteForm) (w wireOp) {
 	w.Op, w.ContentType = o.Op, o.ContentType
-	w.Key, w.KeyB64 = shorterForm(o.Key)
+	w.Key, w.KeyB64 = form(o.Key)
 	if o.Op == OpPut {
-		w.Value, w.ValueB64 = shorterForm(string(o.Value))
+		w.Value, w.ValueB64 = form(string(o.Value))
 	}
 	switch o.If.kind {
 	case ifSeq:
@@ -74,9 +82,28 @@ func shorterForm(s string) (text, b64 *string) {
 // Batch appends all ops or none. An empty idempotencyKey makes a random one. Errors as for Put; the op at fault is in
 // Error.OpIndex. A ledger takes a request of 64 MiB, in which keys and values are up to a third longer than they are here.
 func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
+	receipt, err := c.batch(ctx, ops, idempotencyKey, shorterForm)
+	if !IsCode(err, CodeIdempotencyMismatch) || !slices.ContainsFunc(ops, isShortened) {
+		return receipt, err
+	}
+	// A ledger knows a batch by its bytes, and an older version of this package may have sent this one with every text as text.
+	receipt, again := c.batch(ctx, ops, idempotencyKey, splitBytes)
+	if e, ok := errors.AsType[*Error](again); ok && e.Status == http.StatusRequestEntityTooLarge {
+		return receipt, err
+	}
+	return receipt, again
+}
+
+// isShortened says that a text of the op is sent as base64.
+func isShortened(o BatchOp) bool {
+	w := o.wire()
+	return w.KeyB64 != nil && utf8.ValidString(o.Key) || w.ValueB64 != nil && utf8.Valid(o.Value)
+}
+
+func (c *Client) batch(ctx context.Context, ops []BatchOp, idempotencyKey string, form byteForm) (BatchReceipt, error) {
 	wire := make([]wireOp, len(ops))
 	for i := range ops {
-		wire[i] = ops[i].wire()
+		wire[i] = ops[i].wireAs(form)
 	}
 	body, err := json.Marshal(map[string]any{"ops": wire})
 	if err != nil {

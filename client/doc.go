@@ -7,7 +7,7 @@
 // lost connection, 429, 502, 503 or 504, on the next endpoint, with a bounded and jittered wait between rounds. A
 // write whose fate stays unknown after the last attempt ends in *OutcomeUnknownError, which holds the key to try
 // again with; every other error of a write says that nothing was appended. Errors of the server are *Error with the
-// code of the contract.
+// code of the contract. A proxy that repeats requests can hide an attempt that was applied (docs/proxies.md).
 //
 // A [Writer] does the same for many writes with few requests, and [Client.Watch] follows the ledger across nodes that go away.
 // [Client.PutReader] and [Client.GetReader] move large values without holding them in memory.
@@ -17,6 +17,7 @@
 // With several endpoints, a call that has waited for a second asks its endpoint for /livez. If that takes another second, and another
 // endpoint answers, the call goes on there. A near deadline shortens both waits. A call that is only slow keeps all of its time, and
 // after one that has met its deadline the next begins at the next endpoint. A watch or a download that has begun bears 30 seconds of silence.
+// A call that no other endpoint serves returns in its last round to one that it has left, if that answers again.
 //
 // # Keys
 //

@@ -47,7 +47,7 @@ func (p *progress) watch(ctx context.Context) context.Context {
 	})
 }
 
-// cut says of a request that has failed that it was not written to its end. The server lacks a part of it then, and does nothing.
+// cut says of a request that has failed that it was not written to its end. The server lacks a part of it then.
 // When ctx has ended, net/http may still be writing, so nothing is known.
 func (p *progress) cut(ctx context.Context) bool {
 	return p.watched.Load() && ctx.Err() == nil && (p.broken.Load() || !p.headers.Load())

@@ -32,10 +32,7 @@ func (c *Client) watchdog(ctx context.Context, endpoint string, spare []string, 
 	if len(spare) == 0 {
 		return func() {}
 	}
-	interval := probeInterval
-	if end, ok := ctx.Deadline(); ok { // most of the time is left for the others
-		interval = min(interval, time.Until(end)/time.Duration(4*(len(spare)+1)))
-	}
+	interval := probeTime(ctx, len(spare))
 	ctx, end := context.WithCancel(ctx)
 	done := make(chan struct{})
 	timer := time.AfterFunc(interval, func() {
@@ -55,6 +52,14 @@ func (c *Client) watchdog(ctx context.Context, endpoint string, spare []string, 
 			<-done
 		}
 	}
+}
+
+// probeTime is probeInterval, or less before a near deadline: most of the time is left for the spare endpoints.
+func probeTime(ctx context.Context, spare int) time.Duration {
+	if end, ok := ctx.Deadline(); ok {
+		return min(probeInterval, time.Until(end)/time.Duration(4*(spare+1)))
+	}
+	return probeInterval
 }
 
 // probe asks whether a node is there. All calls that wait for one endpoint share one request.

@@ -50,7 +50,7 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 	strangers := uint32(0) // endpoints of this round with which no TLS connection comes about
 	rounds := uint32(c.opts.Rounds)
 	var limited time.Duration // waits that a rate limit has asked for
-	var hanging []string      // endpoints that this call asks no more; never all of them
+	var hanging []string      // endpoints that this call has left; never all of them
 	var err, said error
 	for attempt := uint32(0); attempt < rounds*n; attempt++ {
 		at := (start + attempt) % n
@@ -74,11 +74,16 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 			}
 		}
 		endpoint := c.endpoints[at]
+		spare := c.spare(endpoint, hanging)
 		if slices.Contains(hanging, endpoint) {
-			continue
+			// The last round asks it again if it is back, and stays with it: no other endpoint has served the call.
+			if attempt/n < rounds-1 || c.probe(ctx, endpoint, probeTime(ctx, len(spare))) != nil {
+				continue
+			}
+			spare = nil
 		}
 		var a *answer
-		a, err = c.attempt(ctx, endpoint, c.spare(endpoint, hanging), r)
+		a, err = c.attempt(ctx, endpoint, spare, r)
 		if err == nil {
 			c.preferred.Store(at)
 			return a, nil
