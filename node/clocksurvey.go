@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/clock"
+	"github.com/scribe-ledger/scribe/raft"
 )
 
 const (
@@ -50,11 +51,22 @@ func (n *Node) surveyClocks() {
 		}
 	}
 	s.SetPeers(peers)
-	s.Observe(now)
+	n.doubtClock(now)
 	s.Ask(now, n.soft.Leader != 0, func(id uint64) bool {
 		return n.net().SendRequest(id, clockMessage{life: n.forwards.life, asked: now.Elapsed}.encode())
 	})
 	n.judgeClocks(now)
+}
+
+// doubtClock begins the wait for the other members' clocks if this node's has leapt, or it has begun to lead, and says so.
+func (n *Node) doubtClock(now clock.Reading) bool {
+	k, known := &n.time, n.core.SoftState()
+	elected := known.Role == raft.Leader && known.Term != k.led
+	if elected {
+		k.led = known.Term
+		k.survey.Doubt(now)
+	}
+	return k.survey.Observe(now) || elected
 }
 
 func (n *Node) judgeClocks(now clock.Reading) {
@@ -82,9 +94,7 @@ func (n *Node) takeClock(from uint64, payload []byte) error {
 // entryTime is the time for what this node proposes now, in microseconds; false while it waits for the other members' clocks.
 func (n *Node) entryTime() (micros int64, ok bool) {
 	k, now := &n.time, n.reading()
-	if term := n.core.SoftState().Term; k.survey.Observe(now) || term != k.led {
-		k.led = term
-		k.survey.Doubt(now)
+	if n.doubtClock(now) {
 		n.surveyClocks()
 	}
 	micros = max(0, k.verdict.Load().Time(now).UnixMicro()) // no replica applies a time before the epoch

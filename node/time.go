@@ -25,7 +25,7 @@ type timekeeper struct {
 	survey clock.Survey
 	ticked instant       // of the last tick
 	noted  uint64        // the size that ages has
-	led    uint64        // the last term in which this node had something to propose
+	led    uint64        // the last term in which this node has led
 	logged clock.Trouble // what the log has said last
 	quiet  instant       // until when the log says no more of it
 }

@@ -181,3 +181,17 @@ func TestAgesOutlastRestarts(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstWriteLongAfterAnElectionWaitsForNoClock(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	c.lost = isClockPacket // as members of an older version do
+	if err := c.changed(c.leader().BeginTransfer(c.follower().opts.NodeID, time.Time{})); err != nil {
+		t.Fatal(err)
+	}
+	c.tick(20)
+	p := c.leader().Begin(put("key", ""), time.Time{})
+	c.settle()
+	if _, err, done := p.Outcome(); !done || err != nil {
+		t.Errorf("answered is %t: %v", done, err)
+	}
+}
