@@ -95,6 +95,7 @@ func (l *loop) next() bool {
 			return true
 		}
 		if !waits {
+			s.seats.expect(l.conn)
 			l.reading.in(min(restTime, s.general.ReadTimeout/8))
 		}
 		if !l.read() {
@@ -126,6 +127,7 @@ func (l *loop) answer() (goesOn bool) {
 func (l *loop) handOver() {
 	_ = l.stream.SetDeadline(time.Time{})
 	s, rest := l.server, &replay{l.stream, l.unread}
+	s.seats.expect(l.conn)
 	switch {
 	case l.request.TLS != nil:
 		s.handOver(secureReplay{rest, l.request.TLS}, s.general)

@@ -14,6 +14,9 @@ import (
 // leastIdle is how long a connection must have been without a request before it is closed. Until then one is likely on its way.
 const leastIdle = 100 * time.Millisecond
 
+// lastCall is how long a shutdown waits for a first request, which may follow a handshake, or for the rest of a head.
+const lastCall = 500 * time.Millisecond
+
 // SeatsFor returns the largest Options.MaxConns with which the connections take no more than so many file descriptors.
 func SeatsFor(descriptors int) int { return max(1, (descriptors-1)/9*8) }
 
@@ -26,7 +29,7 @@ type seats struct {
 
 	mu     sync.Mutex
 	lobby  queue // without a seat: waiting for one, or being refused
-	silent queue // before their first whole request
+	silent queue // before their first request, or while one arrives
 	idle   queue // between two requests
 	busy   queue
 }
@@ -77,7 +80,7 @@ func (s *seats) enter(raw net.Conn) *conn {
 func (s *seats) take(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c.in == nil || s.silent.len+s.idle.len+s.busy.len >= s.most && !s.evict(s.victim()) {
+	if c.in == nil || s.silent.len+s.idle.len+s.busy.len >= s.most && !s.evict(s.victim(), leastIdle) {
 		return false
 	}
 	s.move(c, &s.silent)
@@ -95,8 +98,8 @@ func (s *seats) victim() *conn {
 }
 
 // evict closes a connection without a request, if there is one and it has been so for long enough.
-func (s *seats) evict(c *conn) bool {
-	if c == nil || time.Since(s.start)-c.since < leastIdle {
+func (s *seats) evict(c *conn, least time.Duration) bool {
+	if c == nil || time.Since(s.start)-c.since < least {
 		return false
 	}
 	s.close(c)
@@ -108,14 +111,14 @@ func (s *seats) evict(c *conn) bool {
 func (s *seats) evictOne() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.evict(s.victim())
+	s.evict(s.victim(), leastIdle)
 }
 
-// evictAll closes all connections that could be closed to make room.
+// evictAll closes all connections of which a shutdown expects no request any more.
 func (s *seats) evictAll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.evict(s.silent.first) || s.evict(s.idle.first) {
+	for s.evict(s.silent.first, lastCall) || s.evict(s.idle.first, leastIdle) {
 	}
 }
 
@@ -132,6 +135,15 @@ func (s *seats) closeAll() {
 func (s *seats) close(c *conn) {
 	_ = c.Conn.Close()
 	s.move(c, nil)
+}
+
+// expect notes that a request has begun to arrive. Its connection counts as a new one, however long it was idle.
+func (s *seats) expect(c *conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.in == &s.idle || c.in == &s.silent {
+		s.move(c, &s.silent)
+	}
 }
 
 // begin notes that a connection has a request. It returns false if the connection was closed before.

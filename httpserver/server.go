@@ -28,6 +28,8 @@ type Options struct {
 	Full http.Handler
 	// Common says which raw paths the loop may serve. It has no default.
 	Common func(path string) bool
+	// StopListening is asked before the listener is closed, and says false while connections wait to be accepted. Default true.
+	StopListening func(net.Listener) bool
 	// Failed is told why a connection came to nothing. Anyone can cause a call. Default nothing.
 	Failed func(reason string)
 	// Registerer takes the metrics. Default none.
@@ -43,7 +45,7 @@ type Server struct {
 	seats     *seats
 
 	draining atomic.Bool
-	open     context.Context // done once nothing is accepted any more
+	open     context.Context // done once the port is to close
 	shut     context.CancelFunc
 	alive    context.Context // of the loop's requests; done once the server is closed
 	end      context.CancelFunc
@@ -78,17 +80,23 @@ func (s *Server) Serve(l net.Listener) error {
 	s.accepting.Lock()
 	defer s.accepting.Unlock()
 	defer l.Close()
-	defer context.AfterFunc(s.open, func() { _ = l.Close() })()
+	listening, closed := context.WithCancel(s.alive)
+	defer closed()
+	defer context.AfterFunc(s.open, func() {
+		s.closeListener(listening, l)
+		closed()
+	})()
 	for _, g := range []general{s.general, s.cleartext} {
 		g.handed.addr = l.Addr()
 		go func() { _ = g.Serve(g.handed) }() // until it is shut down
 	}
-	for s.seats.awaitLobby(s.open) {
+	for s.seats.awaitLobby(listening) {
 		raw, err := l.Accept()
 		switch {
 		case err == nil:
 			go s.serve(s.seats.enter(raw))
 		case s.open.Err() != nil:
+			pause(listening, time.Millisecond)
 		case errors.Is(err, net.ErrClosed):
 			return err
 		default: // such as a lack of descriptors, which passes
@@ -98,6 +106,18 @@ func (s *Server) Serve(l net.Listener) error {
 		}
 	}
 	return http.ErrServerClosed
+}
+
+// backlogTime is how long the port stays open for connections that wait in the kernel. Their clients may have sent requests already.
+const backlogTime = time.Second
+
+// closeListener closes l once no connection waits to be accepted, or ctx has ended.
+func (s *Server) closeListener(ctx context.Context, l net.Listener) {
+	ctx, cancel := context.WithTimeout(ctx, backlogTime)
+	defer cancel()
+	for s.opt.StopListening != nil && !s.opt.StopListening(l) && pause(ctx, time.Millisecond) {
+	}
+	_ = l.Close()
 }
 
 // refusalTime is how long a connection that is refused has for learning why.
@@ -127,7 +147,7 @@ func (s *Server) serve(c *conn) {
 	newLoop(s, c, stream, state).run()
 }
 
-// Drain makes every answer that begins from now on the last one of its connection. Idle connections stay open, and new ones are
+// Drain makes every request that begins from now on the last one of its connection. Idle connections stay open, and new ones are
 // accepted, so that no request is lost that is on its way.
 func (s *Server) Drain() { s.draining.Store(true) }
 
@@ -158,8 +178,8 @@ func (s *Server) evictUntil(ctx context.Context, done func() bool) bool {
 
 // Close closes the port and all connections at once.
 func (s *Server) Close() error {
-	s.closePort()
 	s.end()
+	s.closePort()
 	s.seats.closeAll()
 	return errors.Join(s.general.Close(), s.cleartext.Close())
 }

@@ -19,6 +19,10 @@ import (
 // ask sends a GET, and returns the status of the answer, with "close" behind it if it is the last one, or else "closed".
 func ask(c net.Conn, target string) string {
 	_, _ = io.WriteString(c, head("GET "+target))
+	return answerOn(c)
+}
+
+func answerOn(c net.Conn) string {
 	r, err := http.ReadResponse(bufio.NewReader(c), nil)
 	switch {
 	case err != nil:

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/httpserver"
@@ -14,12 +16,33 @@ import (
 
 // serveHTTP has requests answered until the server is shut down. p.served tells when that has ended.
 func (p *process) serveHTTP(l net.Listener) {
-	opt := httpserver.Options{MaxConns: p.maxConnections(), Failed: refusals(p.logs.Logger, nil).note}
+	opt := httpserver.Options{MaxConns: p.maxConnections(), StopListening: stopListening, Failed: refusals(p.logs.Logger, nil).note}
 	if server := p.access.server; server != nil {
 		opt.TLS, opt.Failed = server.Config(), refusals(p.logs.Logger, server.String).note
 	}
 	p.server = httpapi.New(p.apiOptions()).Port(opt)
 	go func() { p.served <- p.server.Serve(l) }()
+}
+
+// stopListening has the kernel refuse new connections, unless some wait to be accepted: it would reset those. The listener's Close
+// alone would leave the port open until a goroutine in Accept has woken.
+func stopListening(l net.Listener) bool {
+	socket, ok := l.(syscall.Conn)
+	if !ok {
+		return true
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return true
+	}
+	backlog := false
+	_ = raw.Control(func(fd uintptr) { // a listener that is closed has no backlog
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
+		if backlog = n > 0 || err != nil; !backlog {
+			_ = unix.Shutdown(int(fd), unix.SHUT_RD) // not every system has that for listeners
+		}
+	})
+	return !backlog
 }
 
 // maxConnections is limits.max_connections, or less where the process may not open so many files.
