@@ -16,7 +16,7 @@ func TestShares(t *testing.T) {
 		for _, kind := range []struct {
 			claim      func() Claim
 			each, upTo int64
-		}{{b.Unread, mib, 7 * mib}, {b.Claim, mib, 15 * mib}, {b.Claim, SmallBytes, 16*mib - mib/4}, {b.Claim, tinyBytes, 16 * mib}} {
+		}{{b.Unread, mib, 7 * mib}, {b.Claim, mib / 8, 15 * mib}, {b.Claim, SmallBytes, 16*mib - mib/4}, {b.Claim, tinyBytes, 16 * mib}} {
 			for c := kind.claim(); c.Grow(t.Context(), kind.each); {
 				c = kind.claim()
 			}
@@ -41,6 +41,22 @@ func TestUploadWaitsForACommit(t *testing.T) {
 		time.AfterFunc(time.Second/2, whole.Release)
 		if !newer.Grow(t.Context(), mib) || !older.Grow(t.Context(), mib) {
 			t.Error("no room")
+		}
+	})
+}
+
+// TestNewestUploadIsEvicted: and no other one, where its room is enough.
+func TestNewestUploadIsEvicted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(16*mib, time.Second)
+		oldest, middle, newest := b.Claim(), b.Claim(), b.Claim()
+		oldest.BeginUpload(t.Fail)
+		middle.BeginUpload(t.Fail)
+		newest.BeginUpload(func() { go newest.Release() })
+		for i, c := range []*Claim{&oldest, &middle, &newest, &oldest} {
+			if !c.Grow(t.Context(), 5*mib) {
+				t.Errorf("no room at step %d", i)
+			}
 		}
 	})
 }

@@ -116,5 +116,10 @@ func Bugs() []Bug {
 		{Number: 100, What: "a failed open taken for a failed sync"},
 		{Number: 101, What: "a failed open taken for a full disk, or for a file that is gone"},
 		{Number: 102, What: "more taken in than there are file descriptors for"},
+		{Number: 103, What: "more connections than the cap allows"},
+		{Number: 104, What: "the wrong connection closed to make room"},
+		{Number: 105, What: "a request lost in an orderly shutdown"},
+		{Number: 106, What: "a request that the fast loop reads otherwise than net/http"},
+		{Number: 107, What: "slow clients that keep the others from memory"},
 	}
 }
