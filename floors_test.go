@@ -29,11 +29,12 @@ var floors = map[string]struct {
 	"quota":     {0, nil},
 	"ratelimit": {0, nil},
 	"raft":      {0, nil},
+	"socket":    {0, nil},
 	"vfs":       {0, nil},
 	"wire":      {0, nil},
 
 	"access":      {1, []string{"wire"}},
-	"httpserver":  {1, []string{"metricset"}},
+	"httpserver":  {1, []string{"socket", "metricset"}},
 	"idempotency": {1, []string{"merkle", "wire"}},
 	"wal":         {1, []string{"raft", "vfs", "metricset"}},
 	"founding":    {1, []string{"raft", "vfs"}},
@@ -60,7 +61,7 @@ var floors = map[string]struct {
 	"ledger":    {4, []string{"fileuse", "access", "command", "idempotency", "partition", "sign", "memtable", "sstable", "segfile", "tlog", "manifest", "merkle", "vfs", "metricset", "ratelimit"}},
 	"config":    {4, []string{"memlimit", "objstore", "sign"}},
 	"payload":   {4, []string{"command", "tlog"}},
-	"transport": {4, []string{"raft"}},
+	"transport": {4, []string{"socket", "raft"}},
 	"catchup":   {5, []string{"member", "raft", "ledger", "manifest", "merkle", "metricset", "ratelimit", "vfs", "wire"}},
 	"tier":      {5, []string{"archive", "ledger", "manifest", "member", "merkle", "metricset", "objstore", "raft", "ratelimit", "segfile", "sstable", "tlog", "vfs", "wire"}},
 	"walk":      {5, []string{"access", "ledger"}},
@@ -133,11 +134,11 @@ func TestImportsGoDown(t *testing.T) {
 	}
 }
 
-// TestOnlyVFSTouchesFiles: the packages that hold data make no file system calls of their own.
+// TestOnlyVFSTouchesFiles: the packages that hold data make no file system calls of their own. Those of socket are on connections.
 func TestOnlyVFSTouchesFiles(t *testing.T) {
 	for _, name := range goFiles(t) {
 		pkg := filepath.ToSlash(filepath.Dir(name))
-		if f, ok := floors[pkg]; !ok || f.floor > 5 || pkg == "vfs" || strings.HasSuffix(name, "_test.go") {
+		if f, ok := floors[pkg]; !ok || f.floor > 5 || pkg == "vfs" || pkg == "socket" || strings.HasSuffix(name, "_test.go") {
 			continue
 		}
 		for _, imp := range imports(t, name) {

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/metricset"
+	"github.com/scribe-ledger/scribe/socket"
 )
 
 // Options configure a Server. Zero values mean the defaults named here.
@@ -94,7 +95,7 @@ func (s *Server) Serve(l net.Listener) error {
 		raw, err := l.Accept()
 		switch {
 		case err == nil:
-			go s.serve(s.seats.enter(raw))
+			go s.serve(s.seats.enter(socket.Direct(raw)))
 		case s.open.Err() != nil:
 			pause(listening, time.Millisecond)
 		case errors.Is(err, net.ErrClosed):

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"net"
 	"time"
+
+	"github.com/scribe-ledger/scribe/socket"
 )
 
 // accept takes connections until the listener is closed.
@@ -14,7 +16,7 @@ func (t *Transport) accept() {
 		conn, err := t.o.Listener.Accept()
 		if err == nil {
 			pause = 0
-			t.take(conn)
+			t.take(socket.Direct(conn))
 			continue
 		}
 		if t.ctx.Err() != nil {

@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"time"
+
+	"github.com/scribe-ledger/scribe/socket"
 )
 
 // link is a connection that we dialled, after its hello was accepted.
@@ -35,11 +37,11 @@ func (t *Transport) dial(ctx context.Context, s *stream, addr string) (*link, er
 		return nil, fmt.Errorf("dial: %w", err)
 	}
 	setNoDelay(raw)
-	conn := raw
+	conn := socket.Direct(raw)
 	if tc, ok := conn.(*tls.Conn); ok {
 		raw = tc.NetConn()
 	} else if t.o.TLS != nil {
-		conn = tls.Client(raw, t.clientTLS(addr))
+		conn = tls.Client(conn, t.clientTLS(addr))
 	}
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	l, err := t.greet(ctx, conn, s)
@@ -132,7 +134,7 @@ func (t *Transport) clientTLS(addr string) *tls.Config {
 
 // setNoDelay sees to it that small frames leave at once. Connections that are not TCP have no such thing.
 func setNoDelay(conn net.Conn) {
-	if tcp, ok := conn.(*net.TCPConn); ok {
+	if tcp, ok := conn.(interface{ SetNoDelay(bool) error }); ok {
 		_ = tcp.SetNoDelay(true) // it is the default; if it fails, the connection has failed, and shows it soon
 	}
 }

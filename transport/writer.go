@@ -70,8 +70,7 @@ func (w *writer) write(p []byte) error {
 				return err
 			}
 		}
-		piece := nextPiece(&rest)
-		n, err := piece.WriteTo(w.conn)
+		n, err := w.send(nextPiece(&rest))
 		w.bytes.Add(uint64(n))
 		if err != nil {
 			return err
@@ -81,6 +80,15 @@ func (w *writer) write(p []byte) error {
 		w.buf = nil
 	}
 	return nil
+}
+
+// send writes a piece with one system call. Package socket makes that of a single buffer cheaper.
+func (w *writer) send(piece net.Buffers) (int64, error) {
+	if len(piece) != 1 {
+		return piece.WriteTo(w.conn)
+	}
+	n, err := w.conn.Write(piece[0])
+	return int64(n), err
 }
 
 // nextPiece cuts the first pieceBytes, or what there is, from the buffers.
