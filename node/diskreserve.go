@@ -33,9 +33,13 @@ type space struct {
 
 // due says whether the figures are too old to go by.
 func (s *space) due(now time.Time) bool {
+	return !s.looked || now.Sub(s.lookedAt) >= spaceLook || now.Before(s.lookedAt) || s.outgrown()
+}
+
+// outgrown says whether the log has taken so much since the last look that another is due.
+func (s *space) outgrown() bool {
 	margin := (s.free.Load() - s.reserve.Load()) / 4
-	return !s.looked || now.Sub(s.lookedAt) >= spaceLook || now.Before(s.lookedAt) ||
-		s.written.Load() >= min(max(margin, minLookBytes), maxLookBytes)
+	return s.written.Load() >= min(max(margin, minLookBytes), maxLookBytes)
 }
 
 // look asks the file system for its free space, when that is due, and notes whether this node is short of it. A file

@@ -6,7 +6,8 @@ import "time"
 const upkeepRetry = time.Second
 
 // runKeeper is the keeper: it makes the next log file ready ahead of need and drops those that the ledger has put into
-// segments, so that the log writer waits for neither. It also watches the disk's free space. Writes and ticks wake it.
+// segments, so that the log writer waits for neither. It also watches the disk's free space. Ticks wake it,
+// and writes that have used up a log file or much space.
 func (n *Node) runKeeper() {
 	defer n.goroutines.Done()
 	// The first log file serves the start; making the second one would only compete for the disk.

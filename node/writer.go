@@ -161,7 +161,9 @@ func (n *Node) PersistStep() (worked bool, err error) {
 	n.unpersist.Add(-clientBytes(w.current.entries))
 	n.space.written.Add(w.current.bytes)
 	n.report(w.current.number, 0, nil)
-	wake(n.upkeep)
+	if n.space.outgrown() || !n.log.Prepared() { // all else can wait for the next tick
+		wake(n.upkeep)
+	}
 	w.current = write{}
 	return true, nil
 }
