@@ -28,8 +28,8 @@ func (c *call) admit() error {
 	if keys == nil && c.route.operates && !c.route.mends && !c.api.heard(c.backend) {
 		// A node that has just started may not know yet that the ledger is protected. Writes are judged once more when they are
 		// applied, and reads before they are answered, but what an operator has done is done.
-		wait := c.patience()
-		defer wait.end()
+		wait, cancel := c.patience()
+		defer cancel()
 		if err := c.backend.Barrier(wait); err != nil {
 			return err
 		}

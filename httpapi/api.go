@@ -24,9 +24,9 @@ type API struct {
 	fixed   fixedHeaders
 	ids     requestIDs
 
-	// short serves the root short form of keys, and other everything that has no route; both by method, with "" for
+	// keyed serves keys, and other everything that has no route; both by method, with "" for
 	// the methods that are not named. Read only once New is done.
-	short map[string]*route
+	keyed map[string]*route
 	other map[string]*route
 
 	needs     map[string][]access.Need // routeNeeds
@@ -81,7 +81,7 @@ func newAPI(opt Options, needs map[string][]access.Need) *API {
 		budget: inflight.New(opt.MaxInflightBytes, opt.BudgetWait),
 		fixed:  newFixedHeaders(),
 		ids:    newRequestIDs(),
-		short:  make(map[string]*route),
+		keyed:  make(map[string]*route),
 		other:  make(map[string]*route),
 	}
 	a.calls.New = func() any { return &call{api: a} }
@@ -118,7 +118,7 @@ func (a *API) routes() {
 		{class: classKVDelete, method: http.MethodDelete, handler: (*call).deleteKV, writes: true},
 	} {
 		a.add("/v1/kv/*key", rt)
-		a.short[rt.method] = rt
+		a.keyed[rt.method] = rt
 	}
 	get("/v1/history/*key", classHistory, (*call).history)
 	get("/v1/range", classRange, (*call).scan)
@@ -206,21 +206,29 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.serve(a.preflight, path, w, r)
 		return
 	}
-	if handle, params, _ := a.router.Lookup(r.Method, path); handle != nil {
-		handle(w, r, params)
-		return
-	}
-	if key, ok := shortForm(path); ok {
-		if rt := a.short[r.Method]; rt != nil {
+	if key, ok := keyOf(path); ok { // before the router, which allocates
+		if rt := a.keyed[r.Method]; rt != nil {
 			a.serve(rt, key, w, r)
 			return
 		}
+	}
+	if handle, params, _ := a.router.Lookup(r.Method, path); handle != nil {
+		handle(w, r, params)
+		return
 	}
 	rt := a.other[r.Method]
 	if rt == nil {
 		rt = a.other[""]
 	}
 	a.serve(rt, path, w, r)
+}
+
+// keyOf returns the raw key of a path that names one, in either form.
+func keyOf(path string) (rawKey string, ok bool) {
+	if rawKey, ok = strings.CutPrefix(path, "/v1/kv/"); ok {
+		return rawKey, true
+	}
+	return shortForm(path)
 }
 
 // shortForm returns the raw key of a path with a single segment that is no reserved word, in either spelling: a word
@@ -261,7 +269,7 @@ func (a *API) allowed(path string) string {
 	_, short := shortForm(path)
 	var methods []string
 	for _, method := range knownMethods() {
-		if handle, _, _ := a.router.Lookup(method, path); handle != nil || short && a.short[method] != nil {
+		if handle, _, _ := a.router.Lookup(method, path); handle != nil || short && a.keyed[method] != nil {
 			methods = append(methods, method)
 		}
 	}

@@ -33,8 +33,8 @@ func (c *call) checkpoint() error {
 func (c *call) checkpointKey() error {
 	// A member that lags may have old keys, or none yet. One that has some and no leader shows what it knows.
 	if known := c.backend.Signing() != nil; !known || c.backend.Status().Leader != 0 {
-		wait := c.patience()
-		defer wait.end()
+		wait, cancel := c.patience()
+		defer cancel()
 		if err := c.backend.Barrier(wait); err != nil && !known {
 			return err
 		}
@@ -61,8 +61,8 @@ func (c *call) signing() *sign.State {
 	if state := c.backend.Signing(); c.alone || state != nil && state.Shown.Note != "" {
 		return state
 	}
-	wait := c.patience()
-	defer wait.end()
+	wait, cancel := c.patience()
+	defer cancel()
 	_, _ = c.backend.Covering(wait, 0) // the state tells what came of it
 	return c.backend.Signing()
 }

@@ -66,7 +66,7 @@ func (c *call) covering(seq uint64) (sign.Signed, error) {
 	if state := c.backend.Signing(); state != nil && state.Shown.Size > seq {
 		return state.Shown, nil
 	}
-	wait := c.patience()
-	defer wait.end()
+	wait, cancel := c.patience()
+	defer cancel()
 	return c.backend.Covering(wait, seq+1)
 }

@@ -20,9 +20,7 @@ func (c *call) barrier(q *query) error {
 	}
 	// No node can tell how old its state is: one that leads may have been paused, and be followed by another leader. But
 	// it can ask, and then its state is not old at all.
-	wait := c.patience()
-	defer wait.end()
-	if err := c.backend.Barrier(wait); err != nil {
+	if err := c.backend.Barrier(c.unhurried()); err != nil {
 		return err
 	}
 	if want.stale {

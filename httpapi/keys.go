@@ -156,8 +156,8 @@ var errHolds = errors.New("the keys are as they were asked to be")
 
 // changeKeys changes the ledger's keys, if by the newest of them whoever asks may do so.
 func (c *call) changeKeys(change func(*access.Table) (access.Change, error)) error {
-	wait := c.patience()
-	defer wait.end()
+	wait, cancel := c.patience()
+	defer cancel()
 	err := c.backend.ChangeKeys(wait, c.principal(), func(keys *access.Table) (access.Change, error) {
 		if _, err := c.judge(keys); err != nil {
 			return access.Change{}, err

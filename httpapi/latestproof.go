@@ -36,8 +36,8 @@ func (c *call) provable(q *query, start, end []byte, pinned uint64) (size uint64
 	if c.alone && size == 0 {
 		return 0, nil
 	}
-	wait := c.patience()
-	defer wait.end()
+	wait, cancel := c.patience()
+	defer cancel()
 	return size, c.backend.Provable(wait, start, end, size)
 }
 

@@ -40,8 +40,8 @@ func (c *call) rotateSigningKey() error {
 	if err != nil {
 		return err
 	}
-	wait := c.patience()
-	defer wait.end()
+	wait, cancel := c.patience()
+	defer cancel()
 	done, err := c.backend.ReplaceKey(wait, c.principal(), r)
 	if err != nil {
 		return signingProblem(err)

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -11,9 +10,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/scribe-ledger/scribe/member"
 )
 
 // A connection that net/http closes behind an unread body lingers for half a second, on a goroutine of net/http's.
@@ -319,21 +321,23 @@ func TestKeepAliveAfterErrors(t *testing.T) {
 	}
 }
 
-func TestPatience(t *testing.T) {
-	parent, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	p := &patience{Context: parent, limit: time.Millisecond, call: &call{w: httptest.NewRecorder()}}
-	<-p.Done()
-	if !errors.Is(p.Err(), context.DeadlineExceeded) {
-		t.Error(p.Err())
-	}
-	if _, ok := p.Deadline(); !ok {
-		t.Error("no deadline")
-	}
-	p.end()
-	unused := &patience{Context: parent, limit: time.Hour}
-	unused.end()
-	if unused.Err() != nil || unused.timed != nil {
-		t.Error("an ended wait made a timer")
-	}
+// unconfirmed is a node whose reads wait until their deadline.
+type unconfirmed struct{ *model }
+
+func (unconfirmed) Barrier(ctx context.Context) error {
+	_ = outlast(ctx)
+	return &member.Unavailable{Reason: member.NotReady, Detail: "the read could not be confirmed in time"}
+}
+
+// TestBarriersHaveADeadline: that of a read, and the one before what an operator asks for.
+func TestBarriersHaveADeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := New(Options{Backend: Always(unconfirmed{newModel()}), RequestTimeout: 7 * time.Second})
+		for method, target := range map[string]string{"GET": "/v1/kv/a", "POST": "/v1/admin/seal"} {
+			w, began := httptest.NewRecorder(), time.Now()
+			if a.ServeHTTP(w, httptest.NewRequest(method, target, nil)); w.Code != 503 || time.Since(began) != 7*time.Second {
+				t.Errorf("%s: %d after %v", target, w.Code, time.Since(began))
+			}
+		}
+	})
 }

@@ -149,8 +149,8 @@ func (c *call) change(what string, m member.JoinRequest, do func(context.Context
 	if id != 0 {
 		c.about = "node " + strconv.FormatUint(id, 10)
 	}
-	wait := c.patience()
-	defer wait.end()
+	wait, cancel := c.patience()
+	defer cancel()
 	if err := c.record(wait, what, m); err != nil {
 		return err
 	}

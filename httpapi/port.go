@@ -3,7 +3,6 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/httpserver"
 )
@@ -30,11 +29,8 @@ func (p Port) Drain() {
 }
 
 func namesKey(path string) bool {
-	if strings.HasPrefix(path, "/v1/kv/") {
-		return true
-	}
-	_, short := shortForm(path)
-	return short
+	_, ok := keyOf(path)
+	return ok
 }
 
 // full answers on a connection for which there is no room. Probes and operators still learn how the node is.
