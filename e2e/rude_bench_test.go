@@ -42,27 +42,31 @@ func (r *rudeness) send(s *scribe) {
 	}
 }
 
-// BenchmarkRudeClients is what 500 slow connections, and each other rudeness once a second, cost 1,000 writes a second and the node's memory.
-// That is held against a second node, which gets the same writes and nothing else.
+// beRude opens 500 slow connections, and sends each other rudeness once a second. It returns what waits for the end of that.
+func (s *scribe) beRude() (wait func()) {
+	var rude sync.WaitGroup
+	for range 500 {
+		rude.Go(func() { slowBody.send(s) })
+	}
+	for _, r := range rudenesses {
+		rude.Go(func() {
+			for range 3 {
+				second := time.After(time.Second)
+				r.send(s)
+				<-second
+			}
+		})
+	}
+	return rude.Wait
+}
+
+// BenchmarkRudeClients is what they cost 1,000 writes a second and the node's memory. That is held against a second node on the same
+// processors, which gets the same writes and nothing else, while the first one has the rude clients.
 func BenchmarkRudeClients(b *testing.B) {
-	s := start(b, options{env: []string{"SCRIBE_HTTP_BODY_TIMEOUT=3s"}})
-	compareTurns(b, s, 1000, func() func() {
-		var rude sync.WaitGroup
-		for range 500 {
-			rude.Go(func() { slowBody.send(s) })
-		}
-		for _, r := range rudenesses {
-			rude.Go(func() {
-				for range 3 {
-					second := time.After(time.Second)
-					r.send(s)
-					<-second
-				}
-			})
-		}
-		return rude.Wait
+	s, calm := start(b, options{env: []string{"SCRIBE_HTTP_BODY_TIMEOUT=3s"}}), start(b, options{})
+	b.Run("neighbour", func(b *testing.B) { compareTurns(b, calm, 1000, s.beRude) })
+	b.Run("same", func(b *testing.B) {
+		compareTurns(b, s, 1000, s.beRude)
+		b.ReportMetric(float64(s.rss("VmHWM")-calm.rss("VmHWM"))/(1<<20), "MiB-more")
 	})
-	calm := start(b, options{})
-	calm.pacedPuts(2 * turns * 1000)
-	b.ReportMetric(float64(s.rss("VmHWM")-calm.rss("VmHWM"))/(1<<20), "MiB-more")
 }

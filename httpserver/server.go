@@ -76,6 +76,10 @@ func New(server *http.Server, opt Options) *Server {
 	return s
 }
 
+// maxUnsent bounds what the kernel keeps for a client that reads slowly. By itself it takes megabytes, which count against a container's
+// memory, and which a handler makes in bursts that hold up other requests.
+const maxUnsent = 128 << 10
+
 // Serve accepts connections until Shutdown or Close is called, and then returns http.ErrServerClosed. It closes l.
 func (s *Server) Serve(l net.Listener) error {
 	s.accepting.Lock()
@@ -95,6 +99,7 @@ func (s *Server) Serve(l net.Listener) error {
 		raw, err := l.Accept()
 		switch {
 		case err == nil:
+			socket.LimitUnsent(raw, maxUnsent)
 			go s.serve(s.seats.enter(socket.Direct(raw)))
 		case s.open.Err() != nil:
 			pause(listening, time.Millisecond)

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// pair returns both ends of a connection, the first one with little room for what it sends.
+// pair returns both ends of a connection.
 func pair(t *testing.T) (near, far *net.TCPConn) {
 	t.Helper()
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -28,7 +28,6 @@ func pair(t *testing.T) (near, far *net.TCPConn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { near.Close(); far.Close() })
-	_ = near.SetWriteBuffer(16 << 10)
 	return near, far
 }
 
@@ -38,6 +37,7 @@ func TestAllBytesArrive(t *testing.T) {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(sent)
 	for _, size := range []int{100, 60_000, 200_000} {
 		near, far := pair(t)
+		_ = near.SetWriteBuffer(16 << 10)
 		go func() {
 			c := Direct(near)
 			defer c.Close()
