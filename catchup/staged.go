@@ -83,6 +83,13 @@ func (s *Copier) Claim() {
 	s.mu.Unlock()
 }
 
+// StagedProtected says whether the staged snapshot is that of a protected ledger. For the caller of Install.
+func (s *Copier) StagedProtected() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.staged != nil && s.staged.Protected()
+}
+
 // Install makes a staged snapshot the state of the ledger. The apply loop calls it.
 func (s *Copier) Install(snap raft.Snapshot) error {
 	s.mu.Lock()

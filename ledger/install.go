@@ -50,6 +50,9 @@ func (l *Ledger) Install(s *Staging) error {
 	return nil
 }
 
+// Protected says whether a prepared staging holds keys of clients.
+func (s *Staging) Protected() bool { return s.ready != nil && s.ready.access.Protected() }
+
 // waitingDirectory is the directory for work that is not tried again: its opens wait for a file descriptor.
 func (l *Ledger) waitingDirectory() *directory {
 	return &directory{fs: vfs.RetryOpens(l.dir.fs, l.opts.AwaitDescriptor), path: l.dir.path, cluster: l.dir.cluster, logger: l.dir.logger}

@@ -154,7 +154,7 @@ func (s *Staging) missing(part SegmentPart) *stagedPart {
 	return nil
 }
 
-// Prepare derives the state, once nothing is missing, and writes its manifest. Only Install or Close may follow. After an
+// Prepare derives the state, once nothing is missing, and writes its manifest. Only Protected, Install or Close may follow. After an
 // error of vfs.IsShortage it may be called again; any other error says that the state is inconsistent.
 func (s *Staging) Prepare() error {
 	if s.next < len(s.parts) || len(s.Missing()) > 0 || s.ready != nil {

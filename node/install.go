@@ -24,15 +24,20 @@ import (
 
 // installSnapshot makes the staged content the state of this node. For the apply loop.
 func (n *Node) installSnapshot(snap raft.Snapshot) error {
-	if err := n.withDescriptors(func() error { return n.mark(snap.Members.Level) }); vfs.IsNoSpace(err) {
+	if err := n.withDescriptors(func() error { return n.markSnapshot(snap) }); vfs.IsNoSpace(err) {
 		return fmt.Errorf("%w: %w", ledger.ErrNoRoom, err)
 	} else if err != nil {
 		return err
 	}
-	if err := n.copier.Install(snap); err != nil || !n.ledger.Access().Protected() {
+	return n.copier.Install(snap)
+}
+
+// markSnapshot marks the directory for the level and the keys that the staged snapshot brings.
+func (n *Node) markSnapshot(snap raft.Snapshot) error {
+	if err := n.mark(snap.Members.Level); err != nil || !n.copier.StagedProtected() {
 		return err
 	}
-	return n.withDescriptors(n.markKeys)
+	return n.markKeys()
 }
 
 // applySnapshot is what the apply loop does with a snapshot.
