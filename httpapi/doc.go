@@ -15,10 +15,10 @@
 //   - Time is bounded by progress: each 64 KiB of a body must arrive within Options.BodyTimeout, each 256 KiB of a
 //     response must be taken within Options.WriteTimeout. There is no limit on the whole of a long stream.
 //
-// net/http's goroutines run the handlers. A stream has two more, which its handler joins, and watches share one (package watch).
+// The server's goroutines run the handlers. A stream has two more, which its handler joins, and watches share one (package watch).
 // A call and its buffers belong to the goroutine of
 // its request and go back to a pool when the handler returns.
 //
 // The caller must not put a ServeMux or any path-cleaning middleware before the handler, and must serve it with the
-// server that API.Server returns, or one with the same limits on headers.
+// server that API.Port or API.Server returns, or one with the same limits on headers.
 package httpapi
