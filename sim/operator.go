@@ -195,9 +195,22 @@ func (o *operator) addMember(id uint64, learner bool) {
 	}
 	if !learner {
 		o.plan(task{name: "wait until it votes", do: func() bool {
+			o.stopNameless(id)
 			m, ok := w.members().Get(id)
 			return !ok || !m.Role.Learns()
 		}})
+	}
+}
+
+// stopNameless stops a machine that was removed before the cluster had recorded its instance, once the faults are over. Nobody can
+// refuse it, so connections to the address that it shares with its successor may stay with it (docs/operations.md).
+func (o *operator) stopNameless(id uint64) {
+	w := o.w
+	for _, r := range w.nodes {
+		if !w.faults && r.id == id && r.old && r.node != nil && w.members().HasLeft(id, 0) && !w.members().HasLeft(id, r.node.Instance()) {
+			w.tell("the old machine of node %d is stopped", id)
+			r.end()
+		}
 	}
 }
 
