@@ -13,8 +13,6 @@ func sized(s string) string { return string(binary.AppendUvarint(nil, uint64(len
 
 func binaryPut(key, value string) string { return "\x01" + sized(key) + sized(value) }
 
-func binaryDelete(key string) string { return "\x02" + sized(key) + sized("") }
-
 func (r *rig) batch(body string, headers ...string) reply {
 	r.t.Helper()
 	return r.do("POST", "/v1/batch", body, append(headers, "Content-Type: application/json")...)
