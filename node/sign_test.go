@@ -26,7 +26,7 @@ func TestSignedAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	signed, err := n.Covering(ctx, 2)
+	signed, err := n.Covering(ctx, 3)
 	if err != nil || signed.Size != 3 || len(stored) != 1 {
 		t.Fatalf("%+v, %v, keys %v", signed, err, stored)
 	}
