@@ -20,6 +20,7 @@ type damagedObject struct {
 	locked        bool      // the store's retention kept this node from deleting the object, or a trial upload
 	trialAt       time.Time // of the last trial upload that succeeded (scrubtrial.go)
 	retryAt       time.Time // when the repair is tried again; zero: when the object is next read
+	recheckAt     time.Time // when a member that does not lead reads it next
 }
 
 // updateDamaged changes the repair state of an object, which thereby counts as damaged.
@@ -28,10 +29,35 @@ func (s *Scrubber) updateDamaged(r manifest.Recorded, edit func(*damagedObject))
 	defer s.mu.Unlock()
 	b := s.damagedObjects[objectID(r)]
 	if b == nil || b.recorded != r {
-		b = &damagedObject{recorded: r}
+		b = &damagedObject{recorded: r, recheckAt: s.host.Now().Add(recheckPause)}
 		s.damagedObjects[objectID(r)] = b
 	}
 	edit(b)
+}
+
+// recheckPause is how seldom a member that does not lead reads an object again that it could not repair.
+const recheckPause = 6 * time.Hour
+
+// recheckStep reads such an object, if one is due. No pass of this member does, so it would never learn that the leader or an operator
+// has repaired the object, and would keep the segment's file for good.
+func (s *Scrubber) recheckStep(now time.Time) bool {
+	if s.ReadsObjects() {
+		return false
+	}
+	s.mu.Lock()
+	id := firstDue(s.damagedObjects, func(b *damagedObject) bool { return !b.fileRequested && b.retryAt.IsZero() && !now.Before(b.recheckAt) })
+	due := s.damagedObjects[id]
+	if due != nil {
+		due.recheckAt = now.Add(recheckPause)
+	}
+	s.mu.Unlock()
+	if due == nil {
+		return false
+	}
+	if damage, err := s.readObject(s.ctx, due.recorded.Object, s.pace); damage == nil && err == nil || !s.isRecorded(due.recorded) {
+		s.MarkGood(id)
+	}
+	return true
 }
 
 // MarkGood records that a segment's object is good, or is no longer recorded. Any goroutine may call it.

@@ -56,7 +56,7 @@ func (s *Scrubber) Step() (worked bool) {
 	if wait > 0 {
 		return false
 	}
-	return s.repairStep(now) || s.suspectStep(now) ||
+	return s.repairStep(now) || s.suspectStep(now) || s.recheckStep(now) ||
 		s.runsPasses() && (s.unreadableStep(now) || s.fileStep(now) || s.objectStep(now))
 }
 

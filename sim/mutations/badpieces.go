@@ -92,6 +92,9 @@ func removals() []Mutation {
 // fullDisks are those of space that is kept while it is needed: 80.
 func fullDisks() []Mutation {
 	return []Mutation{
+		{Bug: 72, Name: "damaged-for-good", What: "a follower keeps the file of an object that has been repaired, and fills its disk",
+			Edits: []Edit{{File: "tier/scrubschedule.go", In: "func (s *Scrubber) Step(", Old: " s.recheckStep(now) ||", New: ""}},
+			Tests: []string{"./node"}},
 		{Bug: 80, Name: "refuses-beside-spares", What: "writes are refused for want of space that spare log files take",
 			Edits: []Edit{{File: "node/diskreserve.go", In: "func (n *Node) look(",
 				Old: "free < need+more && n.giveBack()", New: "free < 0 && n.giveBack()"}},
