@@ -18,21 +18,6 @@ type conn struct {
 	prev, next *conn
 }
 
-func (c *conn) Read(b []byte) (int, error)  { return keepPolling(c.Conn.Read(b)) }
-func (c *conn) Write(b []byte) (int, error) { return keepPolling(c.Conn.Write(b)) }
-
-// bulkBytes is the size of a read or write from which on milliseconds of work may follow.
-const bulkBytes = 16 << 10
-
-// keepPolling has other connections heard while this one moves bulk. The thread that polled the network runs the goroutine that it has
-// found, and for up to 10 ms the runtime has no other take its place, though processors are idle. A new goroutine wakes one.
-func keepPolling(n int, err error) (int, error) {
-	if n >= bulkBytes {
-		go func() {}()
-	}
-	return n, err
-}
-
 func (c *conn) Close() error {
 	err := c.Conn.Close()
 	c.seats.leave(c)
