@@ -33,6 +33,7 @@ type Member struct {
 	NodeID     uint64 `json:"node_id"`
 	RaftAddr   string `json:"raft_addr"`
 	HTTPAddr   string `json:"http_addr"` // empty until the member has told the leader
+	Region     string `json:"region,omitempty"`
 	Role       string `json:"role"`
 	Voter      bool   `json:"voter"`
 	Healthy    bool   `json:"healthy"`

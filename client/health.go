@@ -12,6 +12,7 @@ type Health struct {
 	NodeID uint64 `json:"node_id"`
 	Role   string `json:"role"`
 	Leader uint64 `json:"leader"` // 0 when unknown
+	Region string `json:"region,omitempty"`
 	Detail string `json:"detail,omitempty"`
 	Open   string `json:"open,omitempty"` // ports that are not protected as they should be
 }

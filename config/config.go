@@ -50,6 +50,7 @@ const (
 type Node struct {
 	ID      uint64 // at least 1
 	DataDir string
+	Region  string // in lower case; empty for none
 }
 
 // Network says where the node listens. Addresses are host:port; an empty host is every interface, port 0 any free port.

@@ -46,6 +46,8 @@ func identityFields(c *Config) []field {
 		{key: "node.data_dir", short: "SCRIBE_DATA_DIR", flag: "data-dir",
 			to:   textValue{&c.Node.DataDir, true, "the path of a directory"},
 			help: "directory of the log, the segments and the manifest"},
+		{key: "node.region", flag: "region", to: regionValue{&c.Node.Region},
+			help: "where this node stands, such as eu-west; members of one region are near each other"},
 		{key: "network.listen_addr", short: "SCRIBE_LISTEN_ADDR", flag: "listen",
 			to: addrValue{&c.Network.ListenAddr}, help: "address the HTTP API listens on"},
 		{key: "network.raft_addr", short: "SCRIBE_RAFT_ADDR", flag: "raft-listen",

@@ -69,8 +69,7 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 	c.start = time.Now()
 	c.held, c.unsent = a.budget.Claim(), a.budget.Unread()
 	c.id = a.ids.appendFor(c.id[:0], r)
-	c.head.reset()
-	c.head.set("X-Request-Id", c.id)
+	c.resetHead()
 	a.origins.mark(w.Header(), r.Header)
 	a.inFlight.Add(1)
 	defer c.finish()
@@ -91,6 +90,15 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 	}
 	if err != nil {
 		c.fail(err)
+	}
+}
+
+// resetHead leaves the headers that every answer has.
+func (c *call) resetHead() {
+	c.head.reset()
+	c.head.set("X-Request-Id", c.id)
+	if region := c.api.opt.Region; region != "" {
+		c.head.add("X-Scribe-Region", region)
 	}
 }
 
@@ -185,8 +193,7 @@ func (c *call) answer(p *problem) {
 	for _, name := range directHeaders() {
 		delete(c.w.Header(), name)
 	}
-	c.head.reset()
-	c.head.set("X-Request-Id", c.id)
+	c.resetHead()
 	c.head.add("Content-Type", "application/problem+json")
 	if p.allow != "" {
 		c.head.add("Allow", p.allow)

@@ -11,6 +11,7 @@ type memberJSON struct {
 	NodeID     uint64 `json:"node_id"`
 	RaftAddr   string `json:"raft_addr"`
 	HTTPAddr   string `json:"http_addr"`
+	Region     string `json:"region,omitempty"`
 	Role       string `json:"role"`
 	Voter      bool   `json:"voter"`
 	Healthy    bool   `json:"healthy"`
@@ -24,7 +25,7 @@ type memberJSON struct {
 func membersJSON(members []member.View) []memberJSON {
 	out := make([]memberJSON, 0, len(members))
 	for _, m := range members {
-		j := memberJSON{NodeID: m.NodeID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Role: m.Role, Voter: m.Voter,
+		j := memberJSON{NodeID: m.NodeID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region, Role: m.Role, Voter: m.Voter,
 			Healthy: m.Healthy, MatchIndex: m.MatchIndex, Lag: m.Lag, Detail: m.Detail}
 		if m.LevelKnown {
 			j.Level = &m.Level

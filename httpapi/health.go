@@ -13,6 +13,7 @@ type vitalsJSON struct {
 	NodeID uint64 `json:"node_id"`
 	Role   string `json:"role"`
 	Leader uint64 `json:"leader"`
+	Region string `json:"region,omitempty"`
 }
 
 // healthJSON is the answer of /health and /readyz.
@@ -54,7 +55,7 @@ type damageJSON struct {
 
 // healthOf is what a node's status comes to.
 func healthOf(s member.Status) (status int, body healthJSON) {
-	body = healthJSON{vitalsJSON: vitalsJSON{"ok", s.NodeID, s.Role, s.Leader}, Term: s.Term, TreeSize: s.TreeSize}
+	body = healthJSON{vitalsJSON: vitalsJSON{Status: "ok", NodeID: s.NodeID, Role: s.Role, Leader: s.Leader}, Term: s.Term, TreeSize: s.TreeSize}
 	switch {
 	case s.Fault != "":
 		body.Status, body.Detail = "failed", s.Fault
@@ -89,6 +90,7 @@ func certificateOf(c Certificate) *certificateJSON {
 func (c *call) health() error {
 	s := c.backend.Status()
 	status, body := healthOf(s)
+	body.Region = c.api.opt.Region
 	access, signing := c.api.opt.Access(), c.backend.SigningStatus()
 	now := c.backend.Clock()
 	for _, problem := range []string{access.Audit, signing.Warning, now.Warning()} {

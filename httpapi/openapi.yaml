@@ -1286,6 +1286,7 @@ components:
         node_id: {type: integer, format: int64, minimum: 0}
         raft_addr: {type: string}
         http_addr: {type: string}
+        region: {type: string}
         role: {type: string}
         voter: {type: boolean}
         healthy: {type: boolean}
@@ -1363,6 +1364,7 @@ components:
       properties:
         status: {type: string, enum: [ok, degraded, not_ready, failed]}
         node_id: {type: integer, format: int64, minimum: 0}
+        region: {type: string}
         role: {type: string}
         leader: {type: integer, format: int64, minimum: 0}
         term: {type: integer, format: int64, minimum: 0}

@@ -25,6 +25,8 @@ type Options struct {
 	Gatherer   prometheus.Gatherer
 	// Version is shown at / and nowhere else.
 	Version string
+	// Region is where the node stands, for /health and X-Scribe-Region; empty for none.
+	Region string
 	// Access is what /health tells of who can reach the node; default nothing.
 	Access func() Access
 

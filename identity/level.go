@@ -8,7 +8,11 @@ package identity
 //	1  takes connections for entries, and tells its level; a directory that was recovered
 //	2  reads the keys of clients, and the commands and manifests that have them
 //	3  reads signed checkpoints and the keys that sign, and answers the members that make them
-const Level = 3
+//	4  reads the regions of members
+const Level = 4
+
+// LevelRegions is the level from which on the membership says where each member stands.
+const LevelRegions = 4
 
 // LevelSigned is the level from which on a program can have checkpoints signed, and the origin of a ledger chosen.
 const LevelSigned = 3

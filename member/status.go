@@ -30,6 +30,7 @@ type View struct {
 	NodeID     uint64
 	RaftAddr   string
 	HTTPAddr   string
+	Region     string // as the membership records it; empty for none
 	Role       string
 	Voter      bool
 	Healthy    bool

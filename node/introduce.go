@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -16,11 +17,12 @@ import (
 
 // introduction is what a node says of itself. Encoding:
 //
-//	kind u8 = 3 · instance u64 · raft address text · HTTP address text
+//	kind u8 = 3 · instance u64 · raft address text · HTTP address text · from level 4 on, unless it is empty: region text
 type introduction struct {
 	instance uint64
 	raftAddr string
 	httpAddr string
+	region   string
 }
 
 // introductions is state of the raft loop.
@@ -42,26 +44,43 @@ type introduced struct {
 func (i *introduction) encode() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{byte(requestIntroduce)}, i.instance)
 	b = appendText(b, i.raftAddr, raft.MaxAddrBytes)
-	return appendText(b, i.httpAddr, raft.MaxAddrBytes)
+	b = appendText(b, i.httpAddr, raft.MaxAddrBytes)
+	if i.region != "" {
+		b = appendText(b, i.region, raft.MaxRegionBytes)
+	}
+	return b
 }
 
 func parseIntroduction(b []byte) (i introduction, err error) {
 	r := newReader(b)
 	kind := requestKind(r.U8())
 	i = introduction{instance: r.BE64(), raftAddr: r.text(raft.MaxAddrBytes), httpAddr: r.text(raft.MaxAddrBytes)}
+	if r.Left() > 0 {
+		i.region = r.text(raft.MaxRegionBytes)
+		r.failIf(i.region == "")
+	}
 	r.failIf(kind != requestIntroduce || i.instance == 0)
 	return i, r.end(requestIntroduce)
 }
 
+// at is what a cluster of that level can record of the introduction.
+func (i introduction) at(level uint16) introduction {
+	if level < identity.LevelRegions {
+		i.region = ""
+	}
+	return i
+}
+
 func (i *introduction) describes(m raft.Member) bool {
-	return m.Instance == i.instance && m.RaftAddr == i.raftAddr && m.HTTPAddr == i.httpAddr
+	return m.Instance == i.instance && m.RaftAddr == i.raftAddr && m.HTTPAddr == i.httpAddr && m.Region == i.region
 }
 
 // introduce tells the leader who this node is, unless the membership says so already.
 func (n *Node) introduce() {
 	leader := n.core.SoftState().Leader
-	self := introduction{n.Instance(), n.opts.RaftAddr, n.opts.HTTPAddr}
-	m, ok := n.status.Load().Members.Get(n.opts.NodeID)
+	members := n.status.Load().Members
+	self := introduction{n.Instance(), n.opts.RaftAddr, n.opts.HTTPAddr, n.opts.Region}.at(members.Level)
+	m, ok := members.Get(n.opts.NodeID)
 	if ok && leader != 0 && self.describes(m) && n.ticks >= n.intro.doubted {
 		n.refused.Store(nil)
 	}
@@ -97,6 +116,7 @@ func (n *Node) takeIntroduction(from uint64, payload []byte) error {
 		return err
 	}
 	members := n.status.Load().Members
+	x = x.at(members.Level) // the sender may have seen a level that did not last
 	m, ok := members.Get(from)
 	switch {
 	case members.HasLeft(from, x.instance):
@@ -159,7 +179,7 @@ func (n *Node) introduced(members raft.Membership) raft.Membership {
 			out.Members = slices.Clone(members.Members)
 		}
 		m := &out.Members[at]
-		m.Instance, m.RaftAddr, m.HTTPAddr = x.instance, x.raftAddr, x.httpAddr
+		m.Instance, m.RaftAddr, m.HTTPAddr, m.Region = x.instance, x.raftAddr, x.httpAddr, x.region
 		return false
 	})
 	return out

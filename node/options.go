@@ -23,6 +23,7 @@ type Options struct {
 	NodeID   uint64
 	RaftAddr string // what the other members are to dial
 	HTTPAddr string // what clients are to dial
+	Region   string // where this node stands; empty for none
 
 	// What a new directory becomes: a founder of the cluster that Initial lists, a member-to-be of the cluster that Join
 	// names, or, with neither, the only founder of a new cluster. A directory that was founded by others than Initial

@@ -88,7 +88,7 @@ func (n *Node) warning() string {
 }
 
 func memberOf(m raft.Member) member.View {
-	out := member.View{NodeID: m.ID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Voter: !m.Role.Learns(), Role: "follower"}
+	out := member.View{NodeID: m.ID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region, Voter: !m.Role.Learns(), Role: "follower"}
 	if m.Role.Learns() {
 		out.Role = "learner"
 	}

@@ -58,6 +58,8 @@ const (
 	MaxDeparted = 64
 	// MaxAddrBytes bounds each address of a member.
 	MaxAddrBytes = 255
+	// MaxRegionBytes bounds the name of a region.
+	MaxRegionBytes = 63
 )
 
 // Member is one node of the cluster. After it has left, its id may be used again by a node with other data, that is
@@ -68,6 +70,7 @@ type Member struct {
 	Role     MemberRole
 	RaftAddr string // host:port that peers dial
 	HTTPAddr string // host:port that clients dial
+	Region   string // where it stands; empty when it has named none
 }
 
 // Membership is one configuration of the cluster: its members by ascending id. It is a value: whoever holds one does
@@ -115,6 +118,8 @@ func (m Membership) Validate() error {
 			return fmt.Errorf("raft: membership: node %d: unknown role %d", mb.ID, mb.Role)
 		case len(mb.RaftAddr) > MaxAddrBytes || len(mb.HTTPAddr) > MaxAddrBytes:
 			return fmt.Errorf("raft: membership: node %d: address longer than %d bytes", mb.ID, MaxAddrBytes)
+		case len(mb.Region) > MaxRegionBytes:
+			return fmt.Errorf("raft: membership: node %d: region longer than %d bytes", mb.ID, MaxRegionBytes)
 		}
 		prev = mb.ID
 		if mb.Role.incoming() {
@@ -147,6 +152,11 @@ func (m Membership) Joint() bool {
 	return slices.ContainsFunc(m.Members, func(mb Member) bool {
 		return mb.Role == IncomingVoter || mb.Role == LeavingVoter || mb.Role == DemotedVoter
 	})
+}
+
+// HasRegions says whether a member has a region.
+func (m Membership) HasRegions() bool {
+	return slices.ContainsFunc(m.Members, func(mb Member) bool { return mb.Region != "" })
 }
 
 // IsVoter says whether the node votes in one of the sets.

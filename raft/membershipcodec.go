@@ -8,8 +8,8 @@ import (
 
 // A membership, which is the Data of an EntryMembers (docs/format/raft-message.md), all numbers big-endian:
 //
-//	version = 2   1, or 3
-//	level         2, in version 3 only
+//	version       1
+//	level         2, from version 3 on
 //	members       1
 //	then each, by ascending id:
 //	  id          8
@@ -17,27 +17,38 @@ import (
 //	  role        1
 //	  raft addr   1 length, bytes
 //	  http addr   1 length, bytes
+//	  region      1 length, bytes; in version 4 only
 //	removed       1, not in version 1
 //	then each, in the order of leaving:
 //	  id          8
 //	  instance    8
 //
-// Version 3 is written where the level is not 0: then every member can read it. Version 1 is read, in the logs and manifests
-// of one-node ledgers, and no longer written.
+// The lowest version from 2 on that holds the membership is written: 3 where the level is not 0, 4 where a member has a region.
+// Version 1 is read, in the logs and manifests of one-node ledgers, and no longer written.
 const (
-	membershipVersion      = 2
-	membershipVersionLevel = 3
-	membershipVersionOld   = 1
+	membershipVersion        = 2
+	membershipVersionLevel   = 3
+	membershipVersionRegions = 4
+	membershipVersionOld     = 1
 )
 
 var errMembership = errors.New("raft: malformed membership")
 
+func (m Membership) version() byte {
+	switch {
+	case m.HasRegions():
+		return membershipVersionRegions
+	case m.Level != 0:
+		return membershipVersionLevel
+	}
+	return membershipVersion
+}
+
 // AppendMembership appends the encoding of m, which is valid, to b.
 func AppendMembership(b []byte, m Membership) []byte {
-	if m.Level == 0 {
-		b = append(b, membershipVersion)
-	} else {
-		b = binary.BigEndian.AppendUint16(append(b, membershipVersionLevel), m.Level)
+	version := m.version()
+	if b = append(b, version); version >= membershipVersionLevel {
+		b = binary.BigEndian.AppendUint16(b, m.Level)
 	}
 	b = append(b, byte(len(m.Members)))
 	for _, mb := range m.Members {
@@ -47,6 +58,9 @@ func AppendMembership(b []byte, m Membership) []byte {
 		b = append(b, mb.RaftAddr...)
 		b = append(b, byte(len(mb.HTTPAddr)))
 		b = append(b, mb.HTTPAddr...)
+		if version >= membershipVersionRegions {
+			b = append(append(b, byte(len(mb.Region))), mb.Region...)
+		}
 	}
 	b = append(b, byte(len(m.Removed)))
 	for _, d := range m.Removed {
@@ -58,15 +72,13 @@ func AppendMembership(b []byte, m Membership) []byte {
 
 // ParseMembership reads one valid membership that fills b.
 func ParseMembership(b []byte) (Membership, error) {
-	if len(b) < 2 || b[0] < membershipVersionOld || b[0] > membershipVersionLevel {
+	if len(b) < 2 || b[0] < membershipVersionOld || b[0] > membershipVersionRegions {
 		return Membership{}, fmt.Errorf("%w: bad header", errMembership)
 	}
 	version, r := b[0], fieldReader{b: b[1:]}
 	var m Membership
-	if version == membershipVersionLevel {
-		if m.Level = binary.BigEndian.Uint16(r.take(2)); m.Level == 0 {
-			return Membership{}, fmt.Errorf("%w: level 0 in version %d", errMembership, version)
-		}
+	if version >= membershipVersionLevel {
+		m.Level = binary.BigEndian.Uint16(r.take(2))
 	}
 	n := r.byte()
 	if n > MaxMembers {
@@ -79,6 +91,9 @@ func ParseMembership(b []byte) (Membership, error) {
 		}
 		mb.Role = MemberRole(r.byte())
 		mb.RaftAddr, mb.HTTPAddr = r.text(), r.text()
+		if version >= membershipVersionRegions {
+			mb.Region = r.text()
+		}
 		m.Members = append(m.Members, mb)
 	}
 	if version > membershipVersionOld {
@@ -91,6 +106,8 @@ func ParseMembership(b []byte) (Membership, error) {
 		return Membership{}, fmt.Errorf("%w: cut off", errMembership)
 	case len(r.b) > 0:
 		return Membership{}, fmt.Errorf("%w: %d bytes after the end", errMembership, len(r.b))
+	case version > m.version():
+		return Membership{}, fmt.Errorf("%w: version %d holds nothing that needs it", errMembership, version)
 	}
 	if err := m.Validate(); err != nil {
 		return Membership{}, err

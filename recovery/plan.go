@@ -83,7 +83,8 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 	if listed {
 		p.moved = []identity.MovedMember{{NodeID: id, RaftAddr: addr}}
 	}
-	next := s.Members.Alone(raft.Member{ID: id, Instance: uint64(s.Identity.Instance), RaftAddr: addr, HTTPAddr: self.HTTPAddr})
+	next := s.Members.Alone(raft.Member{ID: id, Instance: uint64(s.Identity.Instance), RaftAddr: addr, HTTPAddr: self.HTTPAddr,
+		Region: self.Region})
 	p.entry = &identity.MembersEntry{Index: s.Last + 1, Term: s.Term + 1, Members: raft.AppendMembership(nil, next)}
 	for _, m := range s.Members.Members {
 		if m.ID != id {

@@ -21,7 +21,7 @@ import (
 // nodeOptions are the configuration as the node takes it.
 func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry prometheus.Registerer) node.Options {
 	opts := node.Options{
-		FS: vfs.NewOS(), Dir: c.Node.DataDir, NodeID: c.Node.ID, RaftAddr: a.tellRaft, HTTPAddr: a.tellHTTP,
+		FS: vfs.NewOS(), Dir: c.Node.DataDir, NodeID: c.Node.ID, RaftAddr: a.tellRaft, HTTPAddr: a.tellHTTP, Region: c.Node.Region,
 		Bootstrap: c.Cluster.Bootstrap,
 		Heartbeat: c.Raft.Heartbeat,
 		WAL:       wal.Options{FileBytes: c.Storage.WALFileBytes, Method: wal.ByPwrite},
@@ -78,7 +78,7 @@ func (p *process) apiOptions() httpapi.Options {
 	c := p.config
 	opts := httpapi.Options{
 		Backend: p.slot.backend, Logger: p.logs.Logger, Registerer: p.registry, Gatherer: p.registry, Version: version(),
-		Access:      p.access.tell,
+		Access: p.access.tell, Region: c.Node.Region,
 		MaxKeyBytes: int(c.Limits.MaxKeyBytes), MaxValueBytes: int(c.Limits.MaxValueBytes),
 		MaxBatchOps: c.Limits.MaxBatchOps, MaxBatchBytes: int(c.Limits.MaxBatchBytes),
 		MaxInflightBytes: c.Limits.MaxInflightBytes, MaxHeaderBytes: int(c.Limits.MaxHeaderBytes),
