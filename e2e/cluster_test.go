@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -41,6 +42,7 @@ type peer struct {
 	id      uint64
 	raft    string // the address that the others know
 	args    []string
+	ownEnv  []string // SCRIBE_ variables of this node alone
 	lives   []*output
 	// programs is options.programs of the next life.
 	programs string
@@ -119,7 +121,7 @@ func (c *cluster) startAll() {
 // start runs the node's process and does not wait.
 func (p *peer) start(env ...string) {
 	p.c.t.Helper()
-	s := launch(p.c.t, options{dir: p.dir, programs: p.programs, args: p.args, env: append(append([]string{}, p.c.opts.env...), env...), quiet: true})
+	s := launch(p.c.t, options{dir: p.dir, programs: p.programs, args: p.args, env: slices.Concat(p.c.opts.env, p.ownEnv, env), quiet: true})
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.lives = append(p.lives, s.log)

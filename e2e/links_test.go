@@ -1,9 +1,12 @@
 package e2e
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"testing"
@@ -19,7 +22,9 @@ type links struct {
 	t       testing.TB
 	mu      sync.Mutex
 	state   map[direction]condition
-	free    map[direction]time.Time // when the next bytes may leave, where the rate is bounded
+	site    map[uint64]uint64       // for a node in a region, the first node there
+	carried map[direction]int64     // bytes, by line
+	free    map[direction]time.Time // by line: when the next bytes may leave, where the rate is bounded
 	changed chan struct{}           // closed when a state changes
 	conns   map[*wire]struct{}
 	closed  bool
@@ -33,7 +38,23 @@ type condition struct {
 	stalled bool // bytes wait, as packets do that are lost and sent again
 	cut     bool // connections end, and new ones end at once
 	delay   time.Duration
-	rate    int // bytes a second, which all connections of the direction share; 0 is no bound
+	jitter  time.Duration // up to so much more
+	loss    float64       // the share of parcels that come a round trip late, and hold up those behind them, as with TCP
+	rate    int           // bytes a second, which all connections of the line share; 0 is no bound
+}
+
+// travel draws the time that one parcel takes.
+func (c condition) travel() time.Duration {
+	took := c.delay + rand.N(c.jitter+1)
+	if rand.Float64() < c.loss {
+		took += 2 * c.delay
+	}
+	return took
+}
+
+// line is what a direction shares with all others between the same two regions. The lock is held.
+func (l *links) line(d direction) direction {
+	return direction{cmp.Or(l.site[d.from], d.from), cmp.Or(l.site[d.to], d.to)}
 }
 
 // wire is one proxied connection.
@@ -52,6 +73,7 @@ func (w *wire) end() {
 
 func newLinks(t testing.TB) *links {
 	l := &links{t: t, state: make(map[direction]condition), free: make(map[direction]time.Time),
+		site: make(map[uint64]uint64), carried: make(map[direction]int64),
 		changed: make(chan struct{}), conns: make(map[*wire]struct{})}
 	t.Cleanup(func() {
 		l.mu.Lock()
@@ -67,6 +89,21 @@ func newLinks(t testing.TB) *links {
 
 // front puts a proxy in front of a raft port, and returns the address of the proxy.
 func (l *links) front(id uint64, target string) string {
+	return l.listen(func(near net.Conn) {
+		_ = near.SetReadDeadline(time.Now().Add(patience))
+		if dialler, first, err := readDialler(near); err == nil {
+			_ = near.SetReadDeadline(time.Time{})
+			l.carry(direction{dialler, id}, target, near, first)
+		}
+	})
+}
+
+// beside returns the address at which a client that stands beside one node reaches the HTTP port of another.
+func (l *links) beside(from, to *peer) string {
+	return l.listen(func(near net.Conn) { l.carry(direction{from.id, to.id}, to.addr, near, nil) })
+}
+
+func (l *links) listen(serve func(net.Conn)) string {
 	l.t.Helper()
 	listener, err := net.Listen("tcp", freePorts(l.t, 1)[0])
 	if err != nil {
@@ -78,35 +115,35 @@ func (l *links) front(id uint64, target string) string {
 			if err != nil {
 				return
 			}
-			l.running.Go(func() { l.carry(id, target, conn) })
+			l.running.Go(func() {
+				defer conn.Close()
+				serve(conn)
+			})
 		}
 	})
 	l.t.Cleanup(func() { listener.Close() })
 	return listener.Addr().String()
 }
 
-// carry is the life of one connection.
-func (l *links) carry(id uint64, target string, near net.Conn) {
-	defer near.Close()
-	_ = near.SetReadDeadline(time.Now().Add(patience))
-	dialler, first, err := readDialler(near)
-	if err != nil {
-		return
-	}
-	_ = near.SetReadDeadline(time.Time{})
+// carry is the life of one connection. That of a node has begun with hello, that of a client with nothing.
+func (l *links) carry(d direction, target string, near net.Conn, hello []byte) {
 	// The dial goes to a process of this machine: it is answered or refused at once.
 	far, err := net.DialTimeout("tcp", target, time.Second)
 	if err != nil {
 		return
 	}
-	w := &wire{direction: direction{dialler, id}, near: near, far: far, ended: make(chan struct{})}
+	w := &wire{direction: d, near: near, far: far, ended: make(chan struct{})}
 	if !l.admit(w) {
 		w.end()
 		return
 	}
 	var pumps sync.WaitGroup
-	pumps.Go(func() { l.pump(w, far, near, first) })
+	pumps.Go(func() { l.pump(w, far, near, hello) })
 	pumps.Go(func() {
+		if hello == nil {
+			l.pump(w, near, far, nil)
+			return
+		}
 		defer w.end()
 		_, _ = io.Copy(near, far) // the signs of life; their delay would change nothing
 	})
@@ -132,27 +169,26 @@ type parcel struct {
 	due  time.Time
 }
 
-// pump carries what the dialler sends, first the bytes that were read already.
+// pump carries what one side sends, first the bytes that were read already.
 func (l *links) pump(w *wire, to, from net.Conn, first []byte) {
 	defer w.end()
-	parcels := make(chan parcel, 256) // what is on the wire; the sender has to wait when it is full
+	parcels := make(chan parcel, 256+l.of(w.direction).delay/(50*time.Microsecond)) // what is on the wire; the sender has to wait when it is full
 	l.running.Go(func() {
 		defer close(parcels) // what was sent before the end still arrives
-		buf := first
+		buf, b := first, make([]byte, 32<<10)
 		for {
 			if len(buf) > 0 {
 				select {
-				case parcels <- parcel{buf, time.Now().Add(l.of(w.direction).delay)}:
+				case parcels <- parcel{buf, time.Now().Add(l.of(w.direction).travel())}:
 				case <-w.ended:
 					return
 				}
 			}
-			b := make([]byte, 32<<10)
 			n, err := from.Read(b)
 			if err != nil {
 				return
 			}
-			buf = b[:n]
+			buf = bytes.Clone(b[:n])
 			select {
 			case <-time.After(time.Until(l.turn(w.direction, n))): // the narrowness of the wire
 			case <-w.ended:
@@ -182,6 +218,8 @@ func (l *links) turn(d direction, bytes int) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	rate := l.state[d].rate
+	d = l.line(d)
+	l.carried[d] += int64(bytes)
 	if rate == 0 {
 		return time.Time{}
 	}
