@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// runbook runs what docs/operations.md marks with a name, on a cluster whose nodes have the page's addresses: node n is
+// runbook runs what docs/runbook.md marks with a name, on a cluster whose nodes have the page's addresses: node n is
 // 10.NET.0.n there. Commands that work on a directory are run on that of each node of on.
 type runbook struct {
 	c     *cluster
@@ -24,10 +24,10 @@ type runbook struct {
 func (c *cluster) runbook(name string, net int, on ...*peer) *runbook {
 	c.t.Helper()
 	t := c.t.(*testing.T)
-	text := strings.Join(commands(t, "docs/operations.md", name), "\n")
+	text := strings.Join(commands(t, "docs/runbook.md", name), "\n")
 	lines := strings.Split(strings.ReplaceAll(text, "\\\n", ""), "\n")
 	if len(lines) < 4 {
-		t.Fatalf("docs/operations.md has %d commands of %s", len(lines), name)
+		t.Fatalf("docs/runbook.md has %d commands of %s", len(lines), name)
 	}
 	return &runbook{c: c, lines: lines, net: net, on: on}
 }
