@@ -60,6 +60,7 @@ var floors = map[string]struct {
 
 	"ledger":    {4, []string{"fileuse", "access", "command", "idempotency", "partition", "sign", "memtable", "sstable", "segfile", "tlog", "manifest", "merkle", "vfs", "metricset", "ratelimit"}},
 	"config":    {4, []string{"memlimit", "objstore", "sign"}},
+	"roster":    {4, []string{"identity", "member", "raft", "wire"}},
 	"payload":   {4, []string{"command", "tlog"}},
 	"transport": {4, []string{"socket", "raft"}},
 	"catchup":   {5, []string{"member", "raft", "ledger", "manifest", "merkle", "metricset", "ratelimit", "vfs", "wire"}},
@@ -68,7 +69,7 @@ var floors = map[string]struct {
 	"watch":     {5, []string{"ledger"}},
 	"signer":    {5, []string{"command", "ledger", "member", "merkle", "metricset", "raft", "sign", "tlog", "wire"}},
 	"recovery":  {6, []string{"command", "founding", "identity", "ledger", "manifest", "merkle", "raft", "segfile", "vfs", "wal"}},
-	"node":      {6, []string{"clock", "access", "sign", "signer", "identity", "tier", "command", "catchup", "raft", "wal", "founding", "ledger", "archive", "tlog", "merkle", "vfs", "metricset", "wire", "member"}},
+	"node":      {6, []string{"roster", "clock", "access", "sign", "signer", "identity", "tier", "command", "catchup", "raft", "wal", "founding", "ledger", "archive", "tlog", "merkle", "vfs", "metricset", "wire", "member"}},
 
 	"httpapi":            {7, []string{"clock", "httpserver", "inflight", "walk", "payload", "quota", "access", "filter", "watch", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs"}},
 	"backup":             {7, []string{"archive", "identity", "ledger", "manifest", "merkle", "node", "objstore", "segfile", "tier", "tlog", "vfs"}},
@@ -79,7 +80,7 @@ var floors = map[string]struct {
 	"fsck":               {7, []string{"access", "command", "founding", "idempotency", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs"}},
 	"readonly":           {7, []string{"clock", "access", "ledger", "archive", "objstore", "sign", "tier", "tlog", "merkle", "vfs", "metricset", "member"}},
 	"bulk":               {8, []string{"access", "client", "dataset", "tlog"}},
-	"cmd/scribe-node":    {9, []string{"clock", "httpserver", "access", "tier", "archive", "backup", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},
+	"cmd/scribe-node":    {9, []string{"roster", "clock", "httpserver", "access", "tier", "archive", "backup", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},
 	"cmd/scribe":         {9, []string{"access", "bulk", "dataset", "command", "archive", "audit", "backup", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "idempotency", "identity", "ledger", "manifest", "merkle", "raft", "readonly", "recovery", "segfile", "sign", "sstable", "objstore", "objstore/open", "tlog", "vfs", "wal", "witness"}},
 	"cmd/scribe-demo":    {9, []string{"client"}},
 	"cmd/scribe-cluster": {9, []string{"certs", "client", "config", "keyfile", "sign", "vfs"}},

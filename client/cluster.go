@@ -46,6 +46,7 @@ type Member struct {
 
 // Membership is what a change of the members answers.
 type Membership struct {
+	NodeID    uint64   `json:"node_id,omitempty"` // whom the change was about
 	ClusterID string   `json:"cluster_id,omitempty"`
 	LedgerID  string   `json:"ledger_id,omitempty"` // of the data; the cluster's, but after a restore
 	Members   []Member `json:"members"`
@@ -83,7 +84,9 @@ func (c *Client) Members(ctx context.Context) ([]Member, error) {
 
 // NewMember is a node that is to join.
 type NewMember struct {
-	NodeID   uint64 `json:"node_id"`
+	// NodeID may be 0 where Instance is set: then the leader chooses a free id, the same for the same instance, and
+	// Membership.NodeID tells it.
+	NodeID   uint64 `json:"node_id,omitempty"`
 	RaftAddr string `json:"raft_addr"`
 	HTTPAddr string `json:"http_addr"`
 	Learner  bool   `json:"learner"` // it stays without a vote; otherwise it gets one once it has caught up

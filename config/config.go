@@ -75,6 +75,7 @@ type Cluster struct {
 	JoinKeyFile   string
 	JoinKeyClear  bool   // it may be sent to another machine without TLS
 	Learner       bool   // stay a learner after joining
+	Voters        int    // up to which members that join get a vote; 0 is no bound
 	TLS           string // between members: "off", "accept" (with and without it) or "require"
 	TLSCAFile     string // CAs of the members, also of the one to join where Join is https; empty for those of the system
 	TLSCertFile   string // PEM; names the ledger and this node, unless there is a SecretFile

@@ -71,6 +71,8 @@ func identityFields(c *Config) []field {
 		{key: "cluster.join_key_in_clear", to: boolValue{&c.Cluster.JoinKeyClear},
 			help: "send the key over plain HTTP to another machine, where all on the way can read it"},
 		{key: "cluster.learner", to: boolValue{&c.Cluster.Learner}, help: "stay a learner, without a vote, after joining"},
+		{key: "cluster.voters", to: countValue{&c.Cluster.Voters, 0, 64},
+			help: "members that join get a vote until there are this many voters, and the rest stand by; 0 gives one to all"},
 		{key: "cluster.tls_ca_file", to: textValue{&c.Cluster.TLSCAFile, false, "the path of a PEM file"},
 			help: "CAs of the members' certificates, also of the one to join where cluster.join is https; empty is those of the system there"},
 		{key: "cluster.tls_cert_file", to: textValue{&c.Cluster.TLSCertFile, false, "the path of a PEM file"},

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,16 +32,16 @@ func (c *call) join() error {
 	switch {
 	case err != nil:
 		return err
-	case m.NodeID == 0:
+	case m.NodeID == 0 && m.Instance == 0:
 		return needsNodeID()
 	case !dialable(m.RaftAddr):
 		return badRequest(`"raft_addr" is where the other members reach the node: host:port, such as 10.0.0.4:9001`)
 	case m.HTTPAddr != "" && !dialable(m.HTTPAddr):
 		return badRequest(`"http_addr" is host:port, such as 10.0.0.4:8001`)
 	}
-	return c.change("join", m, func(ctx context.Context) error {
-		_, err := c.backend.Join(ctx, m)
-		return err
+	return c.change("join", m, func(ctx context.Context) (uint64, error) {
+		joined, err := c.backend.Join(ctx, m)
+		return cmp.Or(m.NodeID, joined.NodeID), err
 	})
 }
 
@@ -61,7 +62,7 @@ func (c *call) changeByID(what string, do func(context.Context, uint64) error) e
 	case m.NodeID == 0 && what != transferred:
 		return needsNodeID()
 	}
-	return c.change(what, m, func(ctx context.Context) error { return do(ctx, m.NodeID) })
+	return c.change(what, m, func(ctx context.Context) (uint64, error) { return m.NodeID, do(ctx, m.NodeID) })
 }
 
 // transferred is a change of who leads, not of the members.
@@ -144,19 +145,18 @@ func dialable(addr string) bool {
 }
 
 // change does a change and answers with the members, as this node knows them then.
-func (c *call) change(what string, m member.JoinRequest, do func(context.Context) error) error {
-	id := m.NodeID
-	if id != 0 {
-		c.about = "node " + strconv.FormatUint(id, 10)
-	}
+func (c *call) change(what string, m member.JoinRequest, do func(context.Context) (id uint64, err error)) error {
+	c.aboutNode(m.NodeID)
 	wait, cancel := c.patience()
 	defer cancel()
 	if err := c.record(wait, what, m); err != nil {
 		return err
 	}
-	if err := do(wait); err != nil {
+	id, err := do(wait)
+	if err != nil {
 		return err
 	}
+	c.aboutNode(id)
 	b := c.backend
 	if s := b.Status(); id != s.NodeID {
 		// The change is committed, but this node may not have heard of it yet. That is no reason to fail.
@@ -174,6 +174,12 @@ func (c *call) change(what string, m member.JoinRequest, do func(context.Context
 		Leader    uint64       `json:"leader"`
 		Members   []memberJSON `json:"members"`
 	}{id, s.ClusterID, s.LedgerID, s.Leader, membersJSON(s.Members)})
+}
+
+func (c *call) aboutNode(id uint64) {
+	if id != 0 {
+		c.about = "node " + strconv.FormatUint(id, 10)
+	}
 }
 
 // record puts a change of the members into the audit trail of a protected ledger. It does so before the change is made, so that none is

@@ -1328,9 +1328,9 @@ components:
         http_addr: {type: string}
     Join:
       type: object
-      required: [node_id, raft_addr]
+      required: [raft_addr]
       properties:
-        node_id: {type: integer, format: int64, minimum: 1}
+        node_id: {type: integer, format: int64, minimum: 1, description: 'May be left out where `instance` is given: the leader chooses a free id.'}
         raft_addr: {type: string}
         http_addr: {type: string}
         learner: {type: boolean}

@@ -2,7 +2,7 @@ package member
 
 // JoinRequest names the node that is to become a member.
 type JoinRequest struct {
-	NodeID uint64
+	NodeID uint64 // 0, with an Instance: the leader chooses a free one, and the same when it is asked again
 	// Instance is that of its data (JoinInfo). A join by hand has none, 0: then the id is kept for the first new directory that
 	// introduces itself.
 	Instance uint64
@@ -13,6 +13,7 @@ type JoinRequest struct {
 
 // JoinResult is what a node that joins must know.
 type JoinResult struct {
+	NodeID    uint64
 	ClusterID string
 	LedgerID  string
 	Members   []View

@@ -4,18 +4,21 @@ import (
 	"context"
 
 	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/roster"
 )
 
 // Join makes a node a member: as one that becomes a voter once it has caught up, or as a learner. It answers when that is
-// committed, on any node. A member that is there already with the same addresses is no error. Errors: *MemberError and
-// *Unavailable.
+// committed, on any node. A member that is there already with the same addresses is no error. A request with an instance and
+// without an id gets a free one. Errors: *MemberError and *Unavailable.
 func (n *Node) Join(ctx context.Context, r member.JoinRequest) (member.JoinResult, error) {
 	c := newJoin(r)
 	if err := n.change(ctx, c); err != nil {
 		return member.JoinResult{}, err
 	}
-	out := member.JoinResult{ClusterID: n.identity.ClusterID, LedgerID: n.identity.LedgerID()}
+	out := member.JoinResult{NodeID: c.IDIn(c.members), ClusterID: n.identity.ClusterID, LedgerID: n.identity.LedgerID()}
+	if out.NodeID == 0 {
+		return out, &member.ChangeError{Problem: member.Conflict, Reason: "the node has joined, and was removed again since"}
+	}
 	for _, m := range c.members.Members {
 		out.Members = append(out.Members, memberOf(m))
 	}
@@ -25,19 +28,19 @@ func (n *Node) Join(ctx context.Context, r member.JoinRequest) (member.JoinResul
 // Leave removes a member, the leader too. It answers when that is committed, on any node. Removing one that is no member
 // is no error. Errors: *MemberError and *Unavailable.
 func (n *Node) Leave(ctx context.Context, id uint64) error {
-	return n.change(ctx, newChange(changeLeave, id))
+	return n.change(ctx, newChange(roster.Leave, id))
 }
 
 // Promote makes a learner a voter, if it has caught up. It answers when that is committed, on any node. Promoting a voter
 // is no error. Errors: *MemberError and *Unavailable.
 func (n *Node) Promote(ctx context.Context, id uint64) error {
-	return n.change(ctx, newChange(changePromote, id))
+	return n.change(ctx, newChange(roster.Promote, id))
 }
 
 // Transfer makes a voter the leader; 0 picks the one that has caught up most. It answers when it leads, on any node.
 // Errors: *MemberError and *Unavailable.
 func (n *Node) Transfer(ctx context.Context, id uint64) error {
-	return n.change(ctx, newChange(changeTransfer, id))
+	return n.change(ctx, newChange(roster.Transfer, id))
 }
 
 // change hands a change to the raft loop and waits for its outcome.
@@ -63,17 +66,13 @@ func (n *Node) change(ctx context.Context, c *change) error {
 
 // beginChange hands a change to the raft loop, if it makes sense and there is room. Errors: *MemberError, *Unavailable.
 func (n *Node) beginChange(c *change) error {
-	switch {
-	case c.id == 0 && c.op != changeTransfer:
-		return &member.ChangeError{Problem: member.Invalid, Reason: "the node id is missing"}
-	case c.op == changeJoin && c.raftAddr == "":
-		return &member.ChangeError{Problem: member.Invalid, Reason: "the raft address is missing"}
-	case len(c.raftAddr) > raft.MaxAddrBytes || len(c.httpAddr) > raft.MaxAddrBytes:
-		return &member.ChangeError{Problem: member.Invalid, Reason: "an address is too long"}
-	case n.fault() != "":
+	if err := c.Validate(); err != nil {
+		return err
+	}
+	if n.fault() != "" {
 		return &member.Unavailable{Reason: member.NotReady, Detail: "this node cannot change the cluster: " + n.fault()}
 	}
-	c.keyed = n.ledger.Access().Protected()
+	c.Keyed = n.ledger.Access().Protected()
 	if !n.inbox.addChange(c) {
 		return &member.Unavailable{Reason: member.Overloaded, Detail: "too many changes of the cluster wait already"}
 	}

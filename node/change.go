@@ -7,16 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
-)
-
-// changeOp is a kind of change; it stands in requests.
-type changeOp uint8
-
-const (
-	changeJoin     changeOp = 1
-	changeLeave    changeOp = 2
-	changePromote  changeOp = 3
-	changeTransfer changeOp = 4
+	"github.com/scribe-ledger/scribe/roster"
 )
 
 const (
@@ -24,26 +15,16 @@ const (
 	maxChanges = 64
 	// maxChangeWait is how long a change that came without a deadline, or from another node, is worked at.
 	maxChangeWait = 30 * time.Second
-	// caughtUpEntries is how close to the leader's last entry a learner must be to become a voter.
-	caughtUpEntries = 64
 )
 
 // change is one change of the cluster that somebody waits for: a state that the cluster is to have.
 type change struct {
-	op       changeOp
-	id       uint64
-	instance uint64 // of a join: of the data that joins; 0 when it is not known
-	raftAddr string
-	httpAddr string
-	learner  bool
-	keyed    bool    // the node that was asked knew that the ledger is protected, and so has seen a key
+	roster.Change
 	deadline instant // 0 until the raft loop has set one
 
 	done    chan error      // capacity 1; nil when another node waits
 	members raft.Membership // the outcome of a join, before done
-	from    uint64          // who waits, and its life; 0: somebody here
-	life    uint64
-	number  uint64 // of the asking node, to tell its changes apart
+	from    uint64          // who waits; 0: somebody here
 
 	since   uint64 // tick in which it came
 	asked   uint64 // tick in which the leader is asked again, when that is another node
@@ -54,14 +35,12 @@ type change struct {
 	led     uint64 // of a transfer: the term in which it was started
 }
 
-func newChange(op changeOp, id uint64) *change {
-	return &change{op: op, id: id, done: make(chan error, 1)}
+func newChange(op roster.Op, id uint64) *change {
+	return &change{Change: roster.Change{Op: op, JoinRequest: member.JoinRequest{NodeID: id}}, done: make(chan error, 1)}
 }
 
 func newJoin(r member.JoinRequest) *change {
-	c := newChange(changeJoin, r.NodeID)
-	c.instance, c.raftAddr, c.httpAddr, c.learner = r.Instance, r.RaftAddr, r.HTTPAddr, r.Learner
-	return c
+	return &change{Change: roster.Change{Op: roster.Join, JoinRequest: r}, done: make(chan error, 1)}
 }
 
 // changes is state of the raft loop.
@@ -80,14 +59,14 @@ type endedChange struct {
 }
 
 func (e *endedChange) is(c *change) bool {
-	return e.from == c.from && e.life == c.life && e.number == c.number
+	return e.from == c.from && e.life == c.Life && e.number == c.Number
 }
 
 // takeChanges takes in what was asked for here.
 func (n *Node) takeChanges(asked []*change) {
 	for _, c := range asked {
 		n.changes.last++
-		c.number = n.changes.last
+		c.Life, c.Number = n.forwards.life, n.changes.last
 		n.addChange(c)
 	}
 }
@@ -106,11 +85,11 @@ func (n *Node) addChange(c *change) {
 
 // takeChange takes in what another node was asked for. One that is asked for again is under way already.
 func (n *Node) takeChange(from uint64, payload []byte) error {
-	life, c, err := parseChange(payload)
+	asked, err := roster.ParseChange(payload)
 	if err != nil {
 		return err
 	}
-	c.from, c.life = from, life
+	c := &change{Change: asked, from: from}
 	if n.core.SoftState().Role != raft.Leader {
 		n.endChange(c, errElsewhere)
 		return nil
@@ -118,7 +97,7 @@ func (n *Node) takeChange(from uint64, payload []byte) error {
 	if i := slices.IndexFunc(n.changes.ended, func(e endedChange) bool { return e.is(c) }); i >= 0 {
 		n.answerChange(c, n.changes.ended[i].err)
 	} else if !slices.ContainsFunc(n.changes.waiting, func(x *change) bool {
-		return x.from == from && x.life == life && x.number == c.number
+		return x.from == from && x.Life == c.Life && x.Number == c.Number
 	}) {
 		n.addChange(c)
 	}
@@ -131,7 +110,7 @@ func (n *Node) takeChanged(_ uint64, payload []byte) error {
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(n.changes.waiting, func(c *change) bool { return c.from == 0 && c.number == outcome.number })
+	i := slices.IndexFunc(n.changes.waiting, func(c *change) bool { return c.from == 0 && c.Number == outcome.number })
 	if outcome.life != n.forwards.life || i < 0 {
 		return nil
 	}
@@ -151,7 +130,7 @@ func (n *Node) endChange(c *change, err error) {
 	if c.from != 0 {
 		if !errors.Is(err, errElsewhere) {
 			old := n.changes.ended
-			n.changes.ended = append(old[max(0, len(old)-maxChanges+1):], endedChange{c.from, c.life, c.number, err})
+			n.changes.ended = append(old[max(0, len(old)-maxChanges+1):], endedChange{c.from, c.Life, c.Number, err})
 		}
 		n.answerChange(c, err)
 		return
@@ -164,7 +143,7 @@ func (n *Node) endChange(c *change, err error) {
 
 // answerChange tells another node what became of what it had asked for.
 func (n *Node) answerChange(c *change, err error) {
-	out := changed{life: c.life, number: c.number, members: n.status.Load().Members, err: err}
+	out := changed{life: c.Life, number: c.Number, members: n.status.Load().Members, err: err}
 	n.net().SendRequest(c.from, out.encode())
 }
 
@@ -234,15 +213,7 @@ func (n *Node) changeUnasked() error {
 	}
 	if target.Equal(st.Members) && n.promoteAt <= n.ticks {
 		n.promoteAt = n.ticks + 1
-		for at, m := range st.Members.Members {
-			if m.Role != raft.Joining || m.Instance == 0 {
-				continue
-			}
-			if lag, ok := lagOf(&st, m.ID); ok && lag <= caughtUpEntries {
-				target = withRole(st.Members, at, raft.Voter)
-				break
-			}
-		}
+		target = n.opts.Roster.Promoted(&st)
 	}
 	if target.Equal(st.Members) {
 		return nil

@@ -91,7 +91,7 @@ func TestPlaceKeepsItsRole(t *testing.T) {
 			t.Fatal(err)
 		}
 		c := newJoin(member.JoinRequest{NodeID: 4, Instance: 7, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4), Learner: role != raft.Learner})
-		next, err := c.joined(members, 1)
+		next, err := c.Target(&raft.Status{Members: members})
 		if m, _ := next.Get(4); err != nil || m.Role != role || m.Instance != 7 {
 			t.Errorf("%s: %+v, %v", role, m, err)
 		}

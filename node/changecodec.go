@@ -6,47 +6,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/wire"
 )
-
-// A change on its way to the leader:
-//
-//	kind u8 = 5 · life u64 and id u64 of the asking · op u8 · node u64 · learner u8 · raft address text · HTTP address text
-//	· of a join that names it: instance u64 · to a leader that understands keys: keyed u8
-//
-// What is asked for is a state of the cluster, so that asking twice does no harm. Earlier versions drop a request that names
-// an instance; so it is left out every other time that a join is asked for.
-func (c *change) encode(life uint64, level uint16) []byte {
-	b := binary.BigEndian.AppendUint64([]byte{byte(requestChange)}, life)
-	b = binary.BigEndian.AppendUint64(b, c.number)
-	b = binary.BigEndian.AppendUint64(append(b, byte(c.op)), c.id)
-	b = appendText(appendBool(b, c.learner), c.raftAddr, raft.MaxAddrBytes)
-	b = appendText(b, c.httpAddr, raft.MaxAddrBytes)
-	if c.instance != 0 && !c.plain {
-		b = binary.BigEndian.AppendUint64(b, c.instance)
-	}
-	if level >= levelKeys {
-		b = appendBool(b, c.keyed)
-	}
-	return b
-}
-
-func parseChange(b []byte) (life uint64, c *change, err error) {
-	r := newReader(b)
-	kind := requestKind(r.U8())
-	life = r.BE64()
-	c = &change{number: r.BE64(), op: changeOp(r.U8()), id: r.BE64(), learner: r.Bool(),
-		raftAddr: r.text(raft.MaxAddrBytes), httpAddr: r.text(raft.MaxAddrBytes)}
-	if c.op == changeJoin && r.Left() >= 8 {
-		c.instance = r.BE64()
-		r.failIf(c.instance == 0)
-	}
-	if r.Left() > 0 {
-		c.keyed = r.Bool()
-	}
-	r.failIf(kind != requestChange || c.op < changeJoin || c.op > changeTransfer ||
-		(c.id == 0 && c.op != changeTransfer) || (c.op == changeJoin && c.raftAddr == ""))
-	return life, c, r.end(requestChange)
-}
 
 // changed is what became of a change:
 //
@@ -80,10 +41,10 @@ func (c *changed) encode() []byte {
 		b = binary.BigEndian.AppendUint32(append(b, changeDone), uint32(len(members)))
 		return append(b, members...)
 	case errors.As(c.err, &refused):
-		return appendText(append(b, changeRefused, byte(refused.Problem)), refused.Reason, maxDetailBytes)
+		return wire.AppendText(append(b, changeRefused, byte(refused.Problem)), refused.Reason, maxDetailBytes)
 	case errors.As(c.err, &unavailable):
-		b = appendText(append(b, changeUnavailable), string(unavailable.Reason), maxReasonBytes)
-		return appendText(b, unavailable.Detail, maxDetailBytes)
+		b = wire.AppendText(append(b, changeUnavailable), string(unavailable.Reason), maxReasonBytes)
+		return wire.AppendText(b, unavailable.Detail, maxDetailBytes)
 	}
 	return append(b, changeElsewhere)
 }
@@ -98,7 +59,7 @@ func parseChanged(b []byte) (*changed, error) {
 		r.failIf(err != nil)
 		c.members = members
 	case changeRefused:
-		e := &member.ChangeError{Problem: member.Problem(r.U8()), Reason: r.text(maxDetailBytes)}
+		e := &member.ChangeError{Problem: member.Problem(r.U8()), Reason: r.Text(maxDetailBytes)}
 		r.failIf(e.Problem < member.Invalid || e.Problem > member.Conflict)
 		c.err = e
 	case changeUnavailable:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/clock"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/wire"
 )
 
 const (
@@ -26,7 +27,7 @@ type clockMessage struct {
 }
 
 func (m clockMessage) encode() []byte {
-	b := appendBool([]byte{byte(requestClock)}, m.answer)
+	b := wire.AppendBool([]byte{byte(requestClock)}, m.answer)
 	for _, v := range [...]uint64{m.life, uint64(m.asked), uint64(m.wall)} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}

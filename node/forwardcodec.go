@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/wire"
 )
 
 // forward is a batch of writes on its way to the leader of a term. Its encoding:
@@ -148,11 +149,11 @@ func (a *answer) append(b []byte) []byte {
 		b = append(b, byte(code))
 		b = binary.BigEndian.AppendUint32(b, uint32(op))
 		b = binary.BigEndian.AppendUint64(b, seq)
-		return appendBool(b, flag)
+		return wire.AppendBool(b, flag)
 	}
 	unavailable := func(u *member.Unavailable) []byte {
-		b = appendText(append(b, byte(codeUnavailable)), string(u.Reason), maxReasonBytes)
-		return appendText(b, u.Detail, maxDetailBytes)
+		b = wire.AppendText(append(b, byte(codeUnavailable)), string(u.Reason), maxReasonBytes)
+		return wire.AppendText(b, u.Detail, maxDetailBytes)
 	}
 	err := a.outcome.err
 	if err == nil {
@@ -169,7 +170,7 @@ func (a *answer) append(b []byte) []byte {
 			b = binary.BigEndian.AppendUint64(b, v)
 		}
 		b = append(b, rec.LeafHash[:]...)
-		return appendBool(b, rec.Replayed)
+		return wire.AppendBool(b, rec.Replayed)
 	case errors.Is(err, errElsewhere):
 		return append(b, byte(codeElsewhere))
 	case errors.As(err, &absent):
@@ -230,7 +231,7 @@ func (a *answer) take(r *reader) {
 
 // takeUnavailable takes a reason and a detail.
 func takeUnavailable(r *reader) *member.Unavailable {
-	u := &member.Unavailable{Reason: member.Reason(r.text(maxReasonBytes)), Detail: r.text(maxDetailBytes)}
+	u := &member.Unavailable{Reason: member.Reason(r.Text(maxReasonBytes)), Detail: r.Text(maxDetailBytes)}
 	switch u.Reason {
 	case member.Overloaded, member.NoLeader, member.NotReady, member.OutcomeUnknown, member.DiskFull:
 		return u

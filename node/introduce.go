@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/wire"
 )
 
 // A node introduces itself to each new leader, and again until the membership records exactly what it says: its instance
@@ -43,10 +44,10 @@ type introduced struct {
 
 func (i *introduction) encode() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{byte(requestIntroduce)}, i.instance)
-	b = appendText(b, i.raftAddr, raft.MaxAddrBytes)
-	b = appendText(b, i.httpAddr, raft.MaxAddrBytes)
+	b = wire.AppendText(b, i.raftAddr, raft.MaxAddrBytes)
+	b = wire.AppendText(b, i.httpAddr, raft.MaxAddrBytes)
 	if i.region != "" {
-		b = appendText(b, i.region, raft.MaxRegionBytes)
+		b = wire.AppendText(b, i.region, raft.MaxRegionBytes)
 	}
 	return b
 }
@@ -54,9 +55,9 @@ func (i *introduction) encode() []byte {
 func parseIntroduction(b []byte) (i introduction, err error) {
 	r := newReader(b)
 	kind := requestKind(r.U8())
-	i = introduction{instance: r.BE64(), raftAddr: r.text(raft.MaxAddrBytes), httpAddr: r.text(raft.MaxAddrBytes)}
+	i = introduction{instance: r.BE64(), raftAddr: r.Text(raft.MaxAddrBytes), httpAddr: r.Text(raft.MaxAddrBytes)}
 	if r.Left() > 0 {
-		i.region = r.text(raft.MaxRegionBytes)
+		i.region = r.Text(raft.MaxRegionBytes)
 		r.failIf(i.region == "")
 	}
 	r.failIf(kind != requestIntroduce || i.instance == 0)
@@ -136,13 +137,13 @@ func (n *Node) tellStranger(to uint64, reason string) {
 		n.intro.stranger = append(n.intro.stranger, to)
 		n.opts.Logger.Error("a node is refused: "+reason, "node", to)
 	}
-	n.net().SendRequest(to, appendText([]byte{byte(requestStranger)}, reason, maxDetailBytes))
+	n.net().SendRequest(to, wire.AppendText([]byte{byte(requestStranger)}, reason, maxDetailBytes))
 }
 
 // takeStranger learns that the leader refuses this node.
 func (n *Node) takeStranger(from uint64, payload []byte) error {
 	r := newReader(payload[1:])
-	reason := r.text(maxDetailBytes)
+	reason := r.Text(maxDetailBytes)
 	if err := r.end(requestStranger); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/roster"
 )
 
 // The steps of a node are Tick, Turn, PersistStep, ApplyStep, KeepStep, FlushStep, CompactStep, FetchStep, ServeStep,
@@ -100,17 +101,17 @@ func (n *Node) BeginJoin(r member.JoinRequest, deadline time.Time) *PendingChang
 
 // BeginLeave is Leave without the wait.
 func (n *Node) BeginLeave(id uint64, deadline time.Time) *PendingChange {
-	return n.pendingChange(newChange(changeLeave, id), deadline)
+	return n.pendingChange(newChange(roster.Leave, id), deadline)
 }
 
 // BeginPromote is Promote without the wait.
 func (n *Node) BeginPromote(id uint64, deadline time.Time) *PendingChange {
-	return n.pendingChange(newChange(changePromote, id), deadline)
+	return n.pendingChange(newChange(roster.Promote, id), deadline)
 }
 
 // BeginTransfer is Transfer without the wait.
 func (n *Node) BeginTransfer(id uint64, deadline time.Time) *PendingChange {
-	return n.pendingChange(newChange(changeTransfer, id), deadline)
+	return n.pendingChange(newChange(roster.Transfer, id), deadline)
 }
 
 func (n *Node) pendingChange(c *change, deadline time.Time) *PendingChange {

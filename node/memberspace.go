@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/wire"
 )
 
 // Every member tells the leader how its disk is, about once in an election timeout and when that changes. While a quorum
@@ -39,7 +40,7 @@ type spaceReport struct {
 
 func (r spaceReport) encode() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{byte(requestSpace)}, r.term)
-	b = binary.BigEndian.AppendUint64(appendBool(b, r.short), r.free)
+	b = binary.BigEndian.AppendUint64(wire.AppendBool(b, r.short), r.free)
 	return binary.BigEndian.AppendUint64(b, r.reserve)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/founding"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/roster"
 	"github.com/scribe-ledger/scribe/signer"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -40,6 +41,9 @@ type Options struct {
 	Restore *archive.Published
 	// FoundAs is the id of the cluster that a new directory founds alone. Default: drawn.
 	FoundAs string
+
+	// Roster is what this node does to the members by itself while it leads.
+	Roster roster.Policy
 
 	// Network carries messages between members. Default none, until Connect.
 	Network Network

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/wire"
 )
 
 // Only the leader knows how the members are. It tells them, about once in an election timeout, so that any node can be
@@ -28,12 +29,12 @@ const outlookMemberBytes = 8 + 8 + 1 + 1
 
 func (o *outlook) encode(level uint16) []byte {
 	b := binary.BigEndian.AppendUint64([]byte{byte(requestOutlook)}, o.term)
-	b = appendBool(binary.BigEndian.AppendUint64(b, o.last), o.short)
+	b = wire.AppendBool(binary.BigEndian.AppendUint64(b, o.last), o.short)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(o.members)))
 	for i, m := range o.members {
 		b = binary.BigEndian.AppendUint64(b, m.ID)
-		b = appendBool(binary.BigEndian.AppendUint64(b, m.Match), m.Active && !m.Lost)
-		b = appendBool(b, i < len(o.lacking) && o.lacking[i])
+		b = wire.AppendBool(binary.BigEndian.AppendUint64(b, m.Match), m.Active && !m.Lost)
+		b = wire.AppendBool(b, i < len(o.lacking) && o.lacking[i])
 	}
 	if level >= levelKeys {
 		b = binary.BigEndian.AppendUint64(b, o.basis)

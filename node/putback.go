@@ -9,6 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/roster"
+	"github.com/scribe-ledger/scribe/wire"
 )
 
 // A member whose directory was put back from an older copy has lost entries that it had acknowledged. The leader finds out
@@ -26,7 +28,7 @@ type putBack struct {
 }
 
 func (p putBack) encode() []byte {
-	return appendBool(binary.BigEndian.AppendUint64([]byte{byte(requestPutBack)}, p.instance), p.renew)
+	return wire.AppendBool(binary.BigEndian.AppendUint64([]byte{byte(requestPutBack)}, p.instance), p.renew)
 }
 
 func parsePutBack(b []byte) (putBack, error) {
@@ -115,7 +117,7 @@ func (n *Node) withoutLost(st *raft.Status) raft.Membership {
 			continue
 		}
 		if st.Members.Members[at].Role == raft.Voter && othersDecide(st) {
-			return withRole(st.Members, at, raft.Joining)
+			return roster.WithRole(st.Members, at, raft.Joining)
 		}
 	}
 	return st.Members
@@ -134,6 +136,6 @@ func othersDecide(st *raft.Status) bool {
 // what this node was before it was put back.
 func (n *Node) takePlace(leader uint64, m raft.Member) {
 	c := newJoin(member.JoinRequest{NodeID: m.ID, Instance: n.Instance(), RaftAddr: n.opts.RaftAddr, HTTPAddr: n.opts.HTTPAddr})
-	c.keyed = true // no client has asked for it
-	n.net().SendRequest(leader, c.encode(n.forwards.life, n.levelOf(leader, n.status.Load().Members)))
+	c.Life, c.Keyed = n.forwards.life, true // no client has asked for it
+	n.net().SendRequest(leader, c.Encode(n.levelOf(leader, n.status.Load().Members)))
 }

@@ -1,10 +1,10 @@
 package node
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/roster"
 	"github.com/scribe-ledger/scribe/signer"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/wire"
@@ -19,8 +19,8 @@ const (
 	requestAnswers   requestKind = 2 // what became of them
 	requestIntroduce requestKind = 3 // who the sender is, for the leader (introduce.go)
 	requestStranger  requestKind = 4 // that it is not who the cluster knows
-	requestChange    requestKind = 5 // a change of the cluster, for the leader (changecodec.go)
-	requestChanged   requestKind = 6 // what became of it
+	requestChange                = requestKind(roster.KindChange)
+	requestChanged   requestKind = 6 // what became of a change (changecodec.go)
 	requestRoots     requestKind = 7 // what a replica has built, for the leader (agree.go)
 	requestOutlook   requestKind = 8 // how the members are, from the leader (outlook.go)
 	requestSpace     requestKind = 9 // how a member's disk is, for the leader (memberspace.go)
@@ -47,13 +47,6 @@ func (r *reader) failIf(wrong bool) {
 	}
 }
 
-// text takes a string with its length, which is at most limit.
-func (r *reader) text(limit int) string {
-	n := r.BE16()
-	r.failIf(int(n) > limit)
-	return string(r.Take(uint64(n)))
-}
-
 // count takes the number of items that follow, each of at least size bytes, at most limit of them.
 func (r *reader) count(size, limit int) int {
 	n := uint64(r.BE32())
@@ -67,18 +60,4 @@ func (r *reader) end(kind requestKind) error {
 		return fmt.Errorf("%w: kind %d", errRequest, kind)
 	}
 	return nil
-}
-
-// appendText appends what reader.text takes; longer strings are cut.
-func appendText(b []byte, s string, limit int) []byte {
-	s = s[:min(len(s), limit)]
-	b = binary.BigEndian.AppendUint16(b, uint16(len(s)))
-	return append(b, s...)
-}
-
-func appendBool(b []byte, v bool) []byte {
-	if v {
-		return append(b, 1)
-	}
-	return append(b, 0)
 }

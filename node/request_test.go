@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/roster"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -19,15 +20,16 @@ import (
 func requests() [][]byte {
 	f := forward{term: 7, life: 1 << 63, id: 3, commands: []forwardedCommand{{0, []byte("a")}, {1500, nil}, {1, bytes.Repeat([]byte("x"), 300)}}}
 	intro := introduction{instance: 9, raftAddr: "a:1", httpAddr: "a:2"}
-	join := change{op: changeJoin, id: 4, raftAddr: "d:1", httpAddr: "d:2", learner: true, keyed: true, number: 2}
-	transfer := change{op: changeTransfer, number: 3}
+	join := roster.Change{Op: roster.Join, Keyed: true, Life: 6, Number: 2,
+		JoinRequest: member.JoinRequest{NodeID: 4, RaftAddr: "d:1", HTTPAddr: "d:2", Learner: true}}
+	transfer := roster.Change{Op: roster.Transfer, Life: 7, Number: 3}
 	members, _ := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter, RaftAddr: "a:1"}, raft.Member{ID: 2, Role: raft.Joining})
 	report := rootReport{term: 4, segments: []tlog.Descriptor{{FirstSeq: 0, LastSeq: 9, Entries: 10, Root: merkle.Hash{1}}},
 		checks: []ledger.RootCheck{{Size: 65536, Root: merkle.Hash{2}}}}
 	view := outlook{term: 3, last: 9, short: true, members: []raft.PeerStatus{{ID: 2, Match: 8, Active: true}, {ID: 3}},
 		lacking: []bool{false, true}, basis: 7}
 	disk := spaceReport{term: 3, short: true, free: 1 << 40, reserve: 5}
-	all := [][]byte{view.encode(levelKeys), disk.encode(), f.encode(), encodeAnswers(5, someAnswers()), intro.encode(), join.encode(6, levelKeys), transfer.encode(7, levelKeys),
+	all := [][]byte{view.encode(levelKeys), disk.encode(), f.encode(), encodeAnswers(5, someAnswers()), intro.encode(), join.Encode(levelKeys), transfer.Encode(levelKeys),
 		report.encode(), (&rootReport{}).encode()}
 	for _, err := range []error{nil, &member.ChangeError{Problem: member.Conflict, Reason: "no"}, &member.Unavailable{Reason: member.DiskFull, Detail: "full"}, errElsewhere} {
 		c := changed{life: 1, number: 2, err: err}
@@ -76,8 +78,8 @@ func reencode(b []byte) []byte {
 			return i.encode()
 		}
 	case requestChange:
-		if life, c, err := parseChange(b); err == nil {
-			return c.encode(life, levelKeys)
+		if c, err := roster.ParseChange(b); err == nil {
+			return c.Encode(levelKeys)
 		}
 	case requestChanged:
 		if c, err := parseChanged(b); err == nil {

@@ -11,7 +11,7 @@
 //		return errMalformed
 //	}
 //
-// Nothing is allocated here. A caller that makes room for a number of items that the bytes declare asks Count first.
+// Only Text allocates. A caller that makes room for a number of items that the bytes declare asks Count first.
 //
-// The package is pure. It has no counterpart for writing: the append functions of encoding/binary are one.
+// The package is pure. Numbers are written with the append functions of encoding/binary.
 package wire

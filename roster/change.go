@@ -1,0 +1,113 @@
+package roster
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/identity"
+	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// Op is a kind of change. Its number stands in requests.
+type Op uint8
+
+// The changes that can be asked for.
+const (
+	Join     Op = 1
+	Leave    Op = 2
+	Promote  Op = 3
+	Transfer Op = 4
+)
+
+// Level is the least that a program tells which gives out node ids (docs/format/levels.md).
+const Level = identity.Level
+
+// caughtUpEntries is how close to the leader's last entry a learner must be to become a voter.
+const caughtUpEntries = 64
+
+// Change is a state that the cluster is to have, so that asking twice does no harm.
+type Change struct {
+	Op                 Op
+	member.JoinRequest        // only a join has more than NodeID
+	Keyed              bool   // the node that was asked knew that the ledger is protected, and so has seen a key
+	Life               uint64 // names the process that was asked
+	Number             uint64 // tells the changes of that process apart
+}
+
+// Validate refuses a change that makes no sense in any cluster. Errors: *member.ChangeError.
+func (c Change) Validate() error {
+	switch {
+	case c.NodeID == 0 && c.Op != Transfer && (c.Op != Join || c.Instance == 0):
+		return &member.ChangeError{Problem: member.Invalid, Reason: "the node id is missing"}
+	case c.Op == Join && c.RaftAddr == "":
+		return &member.ChangeError{Problem: member.Invalid, Reason: "the raft address is missing"}
+	case len(c.RaftAddr) > raft.MaxAddrBytes || len(c.HTTPAddr) > raft.MaxAddrBytes:
+		return &member.ChangeError{Problem: member.Invalid, Reason: "an address is too long"}
+	}
+	return nil
+}
+
+// KnownTo refuses a change that a leader of that level would drop. Errors: *member.ChangeError.
+func (c Change) KnownTo(leader uint64, level uint16) error {
+	if level < Level && c.Op == Join && c.NodeID == 0 {
+		return conflict("the leader, node %d, runs a version that gives out no node ids; upgrade it, or set node.id on the node "+
+			"that joins", leader)
+	}
+	return nil
+}
+
+func conflict(format string, args ...any) error {
+	return &member.ChangeError{Problem: member.Conflict, Reason: fmt.Sprintf(format, args...)}
+}
+
+// Unknown is the refusal of a change that names no member.
+func Unknown(id uint64) error {
+	return &member.ChangeError{Problem: member.Unknown, Reason: fmt.Sprintf("node %d is no member of the cluster", id)}
+}
+
+// Target is the membership that a change asks for: the present one when it holds already. Errors: *member.ChangeError.
+func (c Change) Target(st *raft.Status) (raft.Membership, error) {
+	at := slices.IndexFunc(st.Members.Members, func(m raft.Member) bool { return m.ID == c.NodeID })
+	switch {
+	case c.Op == Join && c.NodeID == 0:
+		return c.joinedWithoutID(st.Members)
+	case c.Op == Join:
+		return c.joined(st.Members, at)
+	case c.Op == Leave && at < 0:
+		return st.Members, nil
+	case c.Op == Leave && st.Members.SoleVoter(c.NodeID):
+		return st.Members, conflict("node %d is the last voter", c.NodeID)
+	case c.Op == Leave:
+		return raft.Membership{Members: slices.Delete(slices.Clone(st.Members.Members), at, at+1),
+			Removed: st.Members.Removed}, nil
+	case at < 0:
+		return st.Members, Unknown(c.NodeID)
+	case !st.Members.Members[at].Role.Learns():
+		return st.Members, nil
+	case st.Members.Members[at].Instance == 0:
+		return st.Members, conflict("node %d has not been heard of yet; promote it when it runs", c.NodeID)
+	}
+	if lag, ok := lagOf(st, c.NodeID); !ok || lag > caughtUpEntries {
+		return st.Members, conflict("node %d has not caught up: it lacks %d entries; promote it when it has", c.NodeID, lag)
+	}
+	return WithRole(st.Members, at, raft.Voter), nil
+}
+
+// WithRole is members with another role for the one at that position.
+func WithRole(members raft.Membership, at int, role raft.MemberRole) raft.Membership {
+	members.Members = slices.Clone(members.Members)
+	members.Members[at].Role = role
+	return members
+}
+
+// lagOf is how many entries the leader has that a member lacks; false when it is not heard from, or its word does not count.
+// A member that this leader knows to hold nothing has not answered yet: it counts as heard from at first, so as to be given time.
+func lagOf(st *raft.Status, id uint64) (uint64, bool) {
+	for _, p := range st.Peers {
+		if p.ID == id {
+			return st.Last - min(p.Match, st.Last), p.Active && p.Match > 0 && !p.Lost
+		}
+	}
+	return st.Last, false
+}

@@ -1,0 +1,26 @@
+package wire
+
+import "encoding/binary"
+
+// Text reads a string of at most limit bytes behind its length, which is big-endian and has two bytes.
+func (d *Decoder) Text(limit int) string {
+	n := d.BE16()
+	if int(n) > limit {
+		d.Fail()
+	}
+	return string(d.Take(uint64(n)))
+}
+
+// AppendText appends what Text reads. A longer string is cut.
+func AppendText(b []byte, s string, limit int) []byte {
+	s = s[:min(len(s), limit)]
+	return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...)
+}
+
+// AppendBool appends what Bool reads.
+func AppendBool(b []byte, v bool) []byte {
+	if v {
+		return append(b, 1)
+	}
+	return append(b, 0)
+}
