@@ -40,6 +40,9 @@ type Mode uint8
 
 const (
 	Run         Mode = iota // run a node
+	AskHealth               // health: ask the running node for /health, and exit
+	AskReady                // health ready: the same for /readyz
+	AskLive                 // health live: the same for /livez
 	CheckConfig             // --check-config: say that the configuration is good, and exit
 	PrintConfig             // config print: show every value with its origin, and exit
 	ShowVersion             // --version

@@ -11,6 +11,7 @@ const configFlag = "config"
 // several wins. It sets the Mode; the other values are applied later, as they beat all else.
 func (l *loader) parseFlags(args []string) (map[string]string, error) {
 	set := make(map[string]string)
+	health := Run
 	for len(args) > 0 {
 		arg := args[0]
 		args = args[1:]
@@ -18,10 +19,14 @@ func (l *loader) parseFlags(args []string) (map[string]string, error) {
 			l.c.Mode, args = max(l.c.Mode, PrintConfig), args[1:]
 			continue
 		}
+		if mode, ok := healthMode(arg, health); ok {
+			l.c.Mode, health = max(l.c.Mode, mode), mode
+			continue
+		}
 		dashed, text, hasText := strings.Cut(arg, "=")
 		name := strings.TrimPrefix(strings.TrimPrefix(dashed, "-"), "-")
 		if !strings.HasPrefix(arg, "-") || name == "" {
-			return nil, &Error{Source: "command line", Key: arg, Problem: "is not expected; only flags are, and config print; see --help"}
+			return nil, &Error{Source: "command line", Key: arg, Problem: "is not expected; only flags are, config print, and health [ready|live]; see --help"}
 		}
 		if mode, ok := modeOf(name); ok {
 			if hasText {
@@ -51,6 +56,19 @@ func (l *loader) parseFlags(args []string) (map[string]string, error) {
 		set[name] = text
 	}
 	return set, nil
+}
+
+// healthMode reads a word of "health [ready|live]". The words before it have come to the mode before.
+func healthMode(word string, before Mode) (Mode, bool) {
+	switch word {
+	case "health":
+		return AskHealth, before == Run
+	case "ready":
+		return AskReady, before == AskHealth
+	case "live":
+		return AskLive, before == AskHealth
+	}
+	return Run, false
 }
 
 func modeOf(name string) (Mode, bool) {
@@ -118,6 +136,9 @@ func Usage() string {
 Usage:
   scribe-node [flags]
   scribe-node config print [flags]    show every setting and where it comes from, secrets hidden
+  scribe-node health [flags]          ask the node that runs with these settings: exit status 0 if it serves, else 1
+  scribe-node health ready [flags]    the same, and 1 once it was told to stop
+  scribe-node health live [flags]     0 if it answers at all
 
 Flags:
 `)
@@ -150,6 +171,7 @@ Examples:
   scribe-node --data-dir /var/lib/scribe --listen 0.0.0.0:8001
   scribe-node --config /etc/scribe.toml --check-config
   scribe-node config print --config /etc/scribe.toml
+  scribe-node health --config /etc/scribe.toml
   scribe-node --listen 10.0.0.1:8001 --tls-cert-file certs/node1.pem --tls-key-file certs/node1-key.pem
   scribe-node --node-id 1 --initial-cluster 1=10.0.0.1:9001,2=10.0.0.2:9001,3=10.0.0.3:9001
   SCRIBE_LOG_LEVEL=debug scribe-node --join 10.0.0.1:8001 --node-id 4

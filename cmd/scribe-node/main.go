@@ -45,6 +45,8 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 			fmt.Fprintln(stdout, s)
 		}
 		return 0
+	case config.AskHealth, config.AskReady, config.AskLive:
+		return health(c, environ, stdout, stderr)
 	case config.CheckConfig:
 		if err := checkConfig(c); err != nil {
 			fmt.Fprintln(stderr, "scribe-node:", err)
