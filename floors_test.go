@@ -59,7 +59,7 @@ var floors = map[string]struct {
 	"witness": {3, []string{"merkle", "metricset", "sign"}},
 
 	"ledger":    {4, []string{"fileuse", "access", "command", "idempotency", "partition", "sign", "memtable", "sstable", "segfile", "tlog", "manifest", "merkle", "vfs", "metricset", "ratelimit"}},
-	"config":    {4, []string{"memlimit", "objstore", "sign"}},
+	"config":    {4, []string{"founding", "memlimit", "objstore", "sign"}},
 	"roster":    {4, []string{"identity", "member", "raft", "wire"}},
 	"payload":   {4, []string{"command", "tlog"}},
 	"transport": {4, []string{"socket", "raft"}},

@@ -36,6 +36,7 @@ const (
 	Key
 	CA
 	Secret
+	SecretText // MembersOptions.Secret
 )
 
 // Error says in one line what is wrong with a file.

@@ -83,6 +83,16 @@ const connectTimeout = time.Second
 
 // Dial connects to a member at an address, whose host is checked as it is written there.
 func (m *Members) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	return m.dial(ctx, addr, true)
+}
+
+// DialAny is Dial for an address that was only suggested, such as that of an A record. Whoever answers proves to be of this ledger
+// as with Dial, but its certificate need not have the host.
+func (m *Members) DialAny(ctx context.Context, addr string) (net.Conn, error) {
+	return m.dial(ctx, addr, false)
+}
+
+func (m *Members) dial(ctx context.Context, addr string, checkHost bool) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, err
@@ -92,7 +102,10 @@ func (m *Members) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &meeting{m: m, used: m.used.Load(), self: dials, host: host}
+	c := &meeting{m: m, used: m.used.Load(), self: dials}
+	if checkHost {
+		c.host = host
+	}
 	name := host
 	if m.name != "" {
 		name = m.name
@@ -154,7 +167,7 @@ type meeting struct {
 	used *served
 	self side
 	conn *tls.Conn
-	host string // where it was dialled; empty on the side that accepts
+	host string // where it was dialled; empty on the side that accepts, and for DialAny
 }
 
 // dial shows a card first, and only to who has a good certificate. The other side answers with its own, or with a refusal.
@@ -269,6 +282,9 @@ func (c *meeting) judge(proofs []proof) error {
 func (c *meeting) certificate(state *tls.ConnectionState) (problem string) {
 	if len(state.PeerCertificates) == 0 {
 		return string(c.self.other()) + " shows no certificate"
+	}
+	if c.m.SecretAlone() {
+		return "" // ours names no member, so judge insists on a proof
 	}
 	leaf, now := state.PeerCertificates[0], c.m.opt.Now()
 	// A member dials and is dialled: its certificate is one for servers, whatever else it is for.

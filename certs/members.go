@@ -62,8 +62,11 @@ type Members struct {
 
 // MembersOptions say how a node meets the other members.
 type MembersOptions struct {
-	ServerOptions // Files have a CA, and a Secret unless the certificate names this node
-	ID            uint64
+	ServerOptions // Files have a CA, and a Secret unless the certificate names this node; or a Secret alone
+	// ID is the node that the certificate may name; 0 takes the one that it names at the start.
+	ID uint64
+	// Secret stands in place of Files.Secret.
+	Secret string
 	// Name is what certificates of members are for, where they name none; default: the host in the address that is dialled, as it is
 	// written there.
 	Name string
@@ -74,6 +77,7 @@ type MembersOptions struct {
 // NewMembers reads the files.
 func NewMembers(opt MembersOptions) (*Members, error) {
 	m := &Members{name: opt.Name, plain: opt.Plain}
+	opt.add = opt.complete
 	opt.check = func(new *material) string {
 		is, err := named(new.certificate.Leaf)
 		switch {
@@ -82,6 +86,8 @@ func NewMembers(opt MembersOptions) (*Members, error) {
 		case err != nil:
 			return "cannot be used between members: " + err.Error() + "; one from scribe certs node with --ledger and --node-id does, and " +
 				"any other takes a secret that the members share (cluster.secret_file)"
+		case opt.ID == 0:
+			opt.ID = is.ID
 		case is.ID != opt.ID:
 			return fmt.Sprintf("is the certificate of node %d, and this is node %d", is.ID, opt.ID)
 		}

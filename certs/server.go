@@ -26,6 +26,7 @@ type ServerOptions struct {
 	Now       func() time.Time // default: time.Now
 
 	check func(*material) (problem string) // of the certificate, beside what holds for all; may be nil
+	add   func(*material) error            // what the files do not have; may be nil
 }
 
 // Server has the certificate of a server, and takes a new one when the files change. It is safe for concurrent use.
@@ -120,6 +121,9 @@ func (s *Server) take(c *contents) error {
 	s.tried = c.sum()
 	s.last = s.tried
 	m, err := s.opt.Files.parse(c, x509.ExtKeyUsageServerAuth, s.opt.Now())
+	if err == nil && s.opt.add != nil {
+		err = s.opt.add(m)
+	}
 	if err != nil {
 		return err
 	}

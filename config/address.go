@@ -75,19 +75,22 @@ func (v hostValue) text() string       { return *v.p }
 func (v hostValue) want() string       { return "a name without a port, such as ledger.example.com" }
 func (v hostValue) accepts(t any) bool { return isString(t) }
 
-// joinValue is the HTTP address of a member: host:port or a URL without path, query or user.
+// joinValue has HTTP addresses of members: host:port or URLs without path, query or user.
 type joinValue struct{ p *string }
 
 func (v joinValue) set(s string) bool {
-	if s != "" && !validAddr(s, false) && !validURL(s) {
+	var list []string
+	if !(listValue{&list}).setValid(s, func(item string) bool { return validAddr(item, false) || validURL(item) }) {
 		return false
 	}
-	*v.p = s
+	*v.p = strings.Join(list, ",")
 	return true
 }
-func (v joinValue) text() string       { return *v.p }
-func (v joinValue) want() string       { return "a member's HTTP address, such as 10.0.0.1:8001" }
-func (v joinValue) accepts(t any) bool { return isString(t) }
+func (v joinValue) text() string { return *v.p }
+func (v joinValue) want() string {
+	return "a member's HTTP address, such as 10.0.0.1:8001, or a list of them"
+}
+func (v joinValue) accepts(t any) bool { return isList(t) }
 
 // urlValue is an http or https URL, or empty.
 type urlValue struct{ p *string }

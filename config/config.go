@@ -25,6 +25,8 @@ type Config struct {
 	Witness Witness
 	HTTP    HTTP
 
+	Discovery Discovery
+
 	// Memory is what the process may use. Defaults are scaled to it.
 	Memory Memory
 	// Mode is what the command line asks for. For ShowHelp and ShowVersion nothing else was read or validated.
@@ -53,7 +55,9 @@ const (
 type Node struct {
 	ID      uint64 // at least 1
 	DataDir string
-	Region  string // in lower case; empty for none
+	// AnyID says that ID is only the default: the node keeps the id of its directory, or gets a free one when it forms or joins.
+	AnyID  bool
+	Region string // in lower case; empty for none
 }
 
 // Network says where the node listens. Addresses are host:port; an empty host is every interface, port 0 any free port.
@@ -66,14 +70,14 @@ type Network struct {
 	AdvertiseRaft string
 }
 
-// Cluster says how the node finds its cluster. At most one of Initial, Bootstrap and Join is set; none of them is a
-// one-node ledger.
+// Cluster says how the node finds its cluster. At most one of Initial, Bootstrap and Join is set; none of them, and no
+// discovery, is a one-node ledger.
 type Cluster struct {
 	Initial []Peer // founding members, this node among them, in ascending order of ID
 	// InitialAbsent names those of Initial that must be missing when the cluster begins. They join it later.
 	InitialAbsent []uint64
 	Bootstrap     bool   // found a one-node cluster that others join
-	Join          string // HTTP address of any member: host:port, or a URL
+	Join          string // HTTP addresses of members, with commas between them: host:port, or URLs
 	JoinKey       Secret // that this member is shown, of an operator or admin; at most one of it and JoinKeyFile is set
 	JoinKeyFile   string
 	JoinKeyClear  bool   // it may be sent to another machine without TLS
@@ -85,6 +89,9 @@ type Cluster struct {
 	TLSKeyFile    string // PEM
 	TLSServerName string // name in the members' certificates; empty is the host of each in the list of members
 	SecretFile    string // what the members know and nobody else
+	Secret        Secret // the same, in place of the file
+	Name          string // by which nodes find each other
+	Expect        int    // founders that discovery waits for; 0 founds nothing
 }
 
 // Founders are the members of Initial that found the cluster.
@@ -292,7 +299,7 @@ func Default() Config {
 	return Config{
 		Node:    Node{ID: 1, DataDir: "./scribe-data"},
 		Network: Network{ListenAddr: "127.0.0.1:8001", RaftAddr: "127.0.0.1:9001"},
-		Cluster: Cluster{TLS: "off"},
+		Cluster: Cluster{Name: "scribe", TLS: "off"},
 		TLS:     TLS{MinVersion: "1.3"},
 		Access:  Access{ReservedPrefix: "scribe/audit/", OfflineGrace: 30 * time.Second},
 		Log:     Log{Level: "info", Format: "text", MaxSizeMB: 100, MaxAgeDays: 30, MaxBackups: 10, Compress: true},
@@ -310,8 +317,9 @@ func Default() Config {
 			Policy:      Policy{MinAge: time.Hour, Interval: 30 * time.Second, DeleteAfter: time.Hour, FetchReads: 1000},
 			ReadTimeout: 10 * time.Second, CacheBytes: 1 << 30, Uploads: 2, ScrubBytesPerSecond: 4 << 20,
 			ScrubInterval: 24 * time.Hour},
-		Archive: Archive{Refresh: 10 * time.Second},
-		Witness: Witness{Timeout: 5 * time.Second},
+		Discovery: Discovery{Port: 9001},
+		Archive:   Archive{Refresh: 10 * time.Second},
+		Witness:   Witness{Timeout: 5 * time.Second},
 		HTTP: HTTP{ReadHeaderTimeout: 10 * time.Second, BodyTimeout: 30 * time.Second,
 			RequestTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute, DrainTime: time.Second, ShutdownTimeout: 10 * time.Second},
 	}

@@ -30,7 +30,8 @@ const (
 func fields(c *Config) []field {
 	var all []field
 	for _, part := range [][]field{
-		identityFields(c), tlsFields(&c.TLS), accessFields(&c.Access), signingFields(&c.Signing), logFields(&c.Log), limitFields(&c.Limits), storageFields(&c.Storage),
+		identityFields(c), formingFields(&c.Cluster), discoveryFields(&c.Discovery),
+		tlsFields(&c.TLS), accessFields(&c.Access), signingFields(&c.Signing), logFields(&c.Log), limitFields(&c.Limits), storageFields(&c.Storage),
 		raftFields(&c.Raft), tierFields(&c.Tier), storeFields(&c.Tier.S3), policyFields(&c.Tier.Policy),
 		archiveFields(&c.Archive), witnessFields(&c.Witness), httpFields(&c.HTTP),
 	} {
@@ -42,7 +43,7 @@ func fields(c *Config) []field {
 func identityFields(c *Config) []field {
 	return []field{
 		{key: "node.id", flag: "node-id", to: idValue{&c.Node.ID},
-			help: "number of this node; it stays with the data directory"},
+			help: "number of this node; it stays with the data directory; unless set, a node that forms or joins a cluster gets a free one"},
 		{key: "node.data_dir", short: "SCRIBE_DATA_DIR", flag: "data-dir",
 			to:   textValue{&c.Node.DataDir, true, "the path of a directory"},
 			help: "directory of the log, the segments and the manifest"},
@@ -64,7 +65,7 @@ func identityFields(c *Config) []field {
 		{key: "cluster.bootstrap", short: "SCRIBE_BOOTSTRAP", flag: "bootstrap",
 			to: boolValue{&c.Cluster.Bootstrap}, help: "found a one-node cluster that others join"},
 		{key: "cluster.join", short: "SCRIBE_JOIN", flag: "join",
-			to: joinValue{&c.Cluster.Join}, help: "HTTP address of any member of the cluster to join"},
+			to: joinValue{&c.Cluster.Join}, help: "HTTP addresses of members of the cluster to join; this node's may be among them"},
 		{key: "cluster.join_key_file", flag: "join-key-file", to: textValue{&c.Cluster.JoinKeyFile, false, "the path of a file"},
 			help: "file with the key that this member is shown, where the ledger takes keys; of the role operator or admin"},
 		{key: "cluster.join_key", to: secretValue{&c.Cluster.JoinKey}, help: "the key itself, in place of the file; never logged"},
@@ -82,7 +83,7 @@ func identityFields(c *Config) []field {
 		{key: "cluster.tls_server_name", to: hostValue{&c.Cluster.TLSServerName},
 			help: "name that the members' certificates have in common; empty expects the host of each in the list of members"},
 		{key: "cluster.secret_file", to: textValue{&c.Cluster.SecretFile, false, "the path of a file"},
-			help: "secret by which members know each other, the same for all, which others cannot read; for certificates that name no node"},
+			help: "secret by which members know each other, the same for all, which others cannot read; it turns TLS between them on, also without certificates"},
 		{key: "cluster.tls", to: choiceValue{&c.Cluster.TLS, []string{"off", "accept", "require"}},
 			help: "TLS between members: accept takes connections with and without it, and uses it with members that have it"},
 	}

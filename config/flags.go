@@ -188,11 +188,11 @@ func placeholder(f *field) string {
 	switch f.to.(type) {
 	case boolValue:
 		return ""
-	case idValue:
+	case idValue, countValue:
 		return " N"
 	case addrValue, joinValue:
 		return " ADDR"
-	case peersValue:
+	case peersValue, seedsValue:
 		return " LIST"
 	case bucketValue:
 		return " URL"

@@ -87,8 +87,10 @@ func samples() map[string][2]string {
 			m[f.key] = [2]string{`"1501ms"`, "1501ms"}
 		case choiceValue:
 			m[f.key] = [2]string{`"` + v.choices[len(v.choices)-1] + `"`, v.choices[len(v.choices)-1]}
-		case addrValue, joinValue, advertiseValue:
+		case addrValue, joinValue, advertiseValue, seedsValue:
 			m[f.key] = [2]string{`"h:77"`, "h:77"}
+		case groupValue:
+			m[f.key] = [2]string{"true", DefaultGroup}
 		case prefixValue:
 			m[f.key] = [2]string{`"own/"`, "own/"}
 		case urlValue:
@@ -178,7 +180,7 @@ func TestEveryFieldIsInTheTable(t *testing.T) {
 			t.Errorf("%s has no help", f.key)
 		}
 	}
-	if leaves := countLeaves(reflect.TypeOf(c)) - 6; leaves != count { // but Mode, File, Settings, GoOnThere and the two of Memory
+	if leaves := countLeaves(reflect.TypeOf(c)) - 7; leaves != count { // but Mode, File, Settings, GoOnThere, AnyID and the two of Memory
 		t.Fatalf("Config has %d settings, the table %d", leaves, count)
 	}
 }

@@ -56,7 +56,7 @@ func TestServiceLinksAreLeftAlone(t *testing.T) {
 	if c := mustLoad(t, nil, links, ""); !reflect.DeepEqual(c, Default()) {
 		t.Errorf("got\n%v", c)
 	}
-	for _, name := range []string{"SCRIBE_DATADIR", "SCRIBE_NODE_IDD", "SCRIBE_HTTP_PORT", "SCRIBE_CLUSTER_NAME"} {
+	for _, name := range []string{"SCRIBE_DATADIR", "SCRIBE_NODE_IDD", "SCRIBE_HTTP_PORT", "SCRIBE_LEDGER_NAME"} {
 		if _, err := Load(nil, append(links, name+"=8001"), fileOf("")); err == nil || !strings.Contains(err.Error(), name+":") {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -55,7 +55,7 @@ func TestMessagesGiveTheCause(t *testing.T) {
 		{`cluster.bootstrap = "yes"`, "without quotes: bootstrap = true"},
 		{`node.id = 1.0`, "without a decimal point or an exponent"},
 		{`tier.s3.bucket = 2026`, "in quotes"},
-		{`cluster.join = ["a:1"]`, "not an array"},
+		{`network.listen_addr = ["a:1"]`, "not an array"},
 		{`raft.heartbeat = 30`, `30 needs a unit, such as "30ms"`},
 		{`tier.s3.object_lock_retention = 365`, `365 needs a unit, such as "365d"`},
 		{`http.request_timeout = 5000`, `"5000s" is not possible`},

@@ -9,7 +9,7 @@ import (
 // validate checks what no single value shows: the combinations that cannot work.
 func (l *loader) validate() error {
 	for _, check := range []func() error{l.checkCluster, l.checkAddrs, l.checkTLS, l.checkAccess, l.checkLimits, l.checkRaft, l.checkArchive,
-		l.checkTier, l.checkPlace, l.checkWitness} {
+		l.checkDiscovery, l.checkTier, l.checkPlace, l.checkWitness} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -84,11 +84,17 @@ func (l *loader) checkAddrs() error {
 
 func (l *loader) checkTLS() error {
 	t, c := &l.c.TLS, &l.c.Cluster
+	secretAlone := c.HasSecret() && c.TLSCertFile == "" && c.TLSKeyFile == ""
+	if secretAlone && c.TLS == "off" {
+		c.TLS = "require" // a secret is proven over TLS
+	}
 	switch {
-	case c.TLS != "off" && (c.TLSCAFile == "" || c.TLSCertFile == "" || c.TLSKeyFile == ""):
-		return l.blame("between members takes cluster.tls_ca_file, cluster.tls_cert_file and cluster.tls_key_file", "cluster.tls")
-	case c.TLS == "off" && c.SecretFile != "":
-		return l.blame("is proven over TLS alone: set cluster.tls too, or leave it away", "cluster.secret_file")
+	case c.Secret != "" && c.SecretFile != "":
+		return l.blame("and cluster.secret are both set; set only one of them", "cluster.secret_file")
+	case c.TLS != "off" && !secretAlone && (c.TLSCAFile == "" || c.TLSCertFile == "" || c.TLSKeyFile == ""):
+		return l.blame("between members takes cluster.tls_ca_file, cluster.tls_cert_file and cluster.tls_key_file, or a secret alone", "cluster.tls")
+	case c.TLS == "off" && c.HasSecret():
+		return l.blame("is proven over TLS alone: set cluster.tls too, or leave it away", "cluster.secret_file", "cluster.secret")
 	case t.CertFile != "" && t.KeyFile == "":
 		return l.blame("needs its private key beside it, in tls.key_file", "tls.cert_file")
 	case t.CertFile == "" && t.KeyFile != "":

@@ -79,8 +79,11 @@ func checkFiles(c config.Config) error {
 // newMembers reads the certificate that this node shows to the other members.
 func newMembers(c config.Config, logger *slog.Logger) (*certs.Members, error) {
 	files := certs.Files{Cert: c.Cluster.TLSCertFile, Key: c.Cluster.TLSKeyFile, CA: c.Cluster.TLSCAFile, Secret: c.Cluster.SecretFile}
+	if c.Node.AnyID {
+		c.Node.ID = 0
+	}
 	m, err := certs.NewMembers(certs.MembersOptions{ServerOptions: certs.ServerOptions{Files: files, Logger: logger}, ID: c.Node.ID,
-		Name: c.Cluster.TLSServerName, Plain: c.Cluster.TLS == "accept"})
+		Name: c.Cluster.TLSServerName, Plain: c.Cluster.TLS == "accept", Secret: c.Cluster.Secret.Reveal()})
 	if err != nil {
 		return nil, blameFile(err, "cluster.tls_cert_file", "cluster.tls_key_file", "cluster.tls_ca_file")
 	}
@@ -93,7 +96,8 @@ func blameFile(err error, cert, key, ca string) error {
 	if !errors.As(err, &wrong) {
 		return err
 	}
-	setting := map[certs.Part]string{certs.Cert: cert, certs.Key: key, certs.CA: ca, certs.Secret: "cluster.secret_file"}[wrong.Part]
+	setting := map[certs.Part]string{certs.Cert: cert, certs.Key: key, certs.CA: ca, certs.Secret: "cluster.secret_file",
+		certs.SecretText: "cluster.secret"}[wrong.Part]
 	return &config.Error{Source: "configuration", Key: setting, Problem: wrong.Error()}
 }
 
@@ -154,7 +158,7 @@ func (a *protection) metrics() []prometheus.Collector {
 		expires("scribe_tls_certificate_expires_timestamp_seconds",
 			"When the certificate of the HTTP API expires, in seconds since 1970.", a.server)
 	}
-	if a.members != nil {
+	if a.members != nil && !a.members.SecretAlone() {
 		expires("scribe_cluster_certificate_expires_timestamp_seconds",
 			"When the certificate that other members are shown expires, in seconds since 1970.", a.members.Server)
 	}
@@ -167,7 +171,7 @@ func (a *protection) tell() httpapi.Access {
 	if a.server != nil {
 		out.Client = httpapi.Certificate{Expires: a.server.Expires(), Problem: a.server.Problem()}
 	}
-	if a.members != nil {
+	if a.members != nil && !a.members.SecretAlone() {
 		out.Cluster = httpapi.Certificate{Expires: a.members.Expires(), Problem: a.members.Problem()}
 	}
 	return out

@@ -1,0 +1,63 @@
+package certs
+
+import (
+	"crypto/ed25519"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"time"
+)
+
+// selfSigned makes the certificate of a member that has a secret and no CA. TLS needs one for its handshake, and nobody trusts it:
+// the proofs of the secret are bound to the connection, and they alone say who is a member.
+func selfSigned() (tls.Certificate, error) {
+	public, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	template := &x509.Certificate{NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)} // RFC 5280 §4.1.2.5
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	leaf, err := x509.ParseCertificate(der)
+	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private, Leaf: leaf}, err
+}
+
+// complete adds what no file has: a secret that was given as text, and the certificate of a member that has none.
+func (opt *MembersOptions) complete(m *material) (err error) {
+	if opt.Secret != "" {
+		var problem string
+		if m.secrets, problem = secrets([]byte(opt.Secret)); problem != "" {
+			return &Error{Part: SecretText, File: "the setting", Problem: problem}
+		}
+	}
+	if opt.Files.Cert != "" {
+		return nil
+	}
+	if m.certificate, err = selfSigned(); err == nil {
+		m.expires = m.certificate.Leaf.NotAfter
+	}
+	return err
+}
+
+// SecretAlone says that this member has no certificate of a CA.
+func (m *Members) SecretAlone() bool { return m.opt.Files.Cert == "" }
+
+// ID is the node that this member's certificate names; 0 for none.
+func (m *Members) ID() uint64 {
+	is, _ := named(m.used.Load().certificate.Leaf) // zero with an error
+	return is.ID
+}
+
+// Keys derives a key for a purpose from each secret that is in use. The secrets themselves stay in this package.
+func (m *Members) Keys(purpose string) (keys [][]byte) {
+	for _, s := range m.used.Load().secrets {
+		mac := hmac.New(sha256.New, s)
+		_, _ = mac.Write([]byte("key for " + purpose)) // never fails
+		keys = append(keys, mac.Sum(nil))
+	}
+	return keys
+}
