@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"time"
 
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -25,6 +26,7 @@ type Status struct {
 	Root         merkle.Hash `json:"-"`
 	Level        uint16      `json:"level"` // of formats and messages that the cluster uses
 	Members      []Member    `json:"members"`
+	Upgrade      *Upgrade    `json:"upgrade,omitempty"` // nil from an older node, and from one that knows no members
 }
 
 // Member is one member of the cluster. How the others are only the leader knows: in a follower's answer the health, match
@@ -41,7 +43,14 @@ type Member struct {
 	MatchIndex uint64 `json:"match_index"`
 	Lag        uint64 `json:"lag"`
 	// Level is the highest that the member's program understands; nil while that is not known.
-	Level *uint16 `json:"level,omitempty"`
+	Level   *uint16 `json:"level,omitempty"`
+	Version string  `json:"version,omitempty"` // of its program, where it has told it
+	Standby bool    `json:"standby,omitempty"` // it gets a vote once it has caught up and a place is free
+
+	// Liveness is "alive", "silent" or "unknown", by what all members hear of each other. Older nodes tell none.
+	Liveness      string    `json:"liveness,omitempty"`
+	LastHeard     time.Time `json:"last_heard,omitzero"`      // zero when no member is known to have heard it
+	SilentSeconds float64   `json:"silent_seconds,omitempty"` // since then, or since the node that was asked listens
 }
 
 // Membership is what a change of the members answers.

@@ -80,18 +80,20 @@ type Cluster struct {
 	Join          string // HTTP addresses of members, with commas between them: host:port, or URLs
 	JoinKey       Secret // that this member is shown, of an operator or admin; at most one of it and JoinKeyFile is set
 	JoinKeyFile   string
-	JoinKeyClear  bool   // it may be sent to another machine without TLS
-	Learner       bool   // stay a learner after joining
-	Voters        int    // up to which members that join get a vote; 0 is no bound
-	TLS           string // between members: "off", "accept" (with and without it) or "require"
-	TLSCAFile     string // CAs of the members, also of the one to join where Join is https; empty for those of the system
-	TLSCertFile   string // PEM; names the ledger and this node, unless there is a SecretFile
-	TLSKeyFile    string // PEM
-	TLSServerName string // name in the members' certificates; empty is the host of each in the list of members
-	SecretFile    string // what the members know and nobody else
-	Secret        Secret // the same, in place of the file
-	Name          string // by which nodes find each other
-	Expect        int    // founders that discovery waits for; 0 founds nothing
+	JoinKeyClear  bool          // it may be sent to another machine without TLS
+	Learner       bool          // stay a learner after joining
+	Voters        int           // up to which members that join get a vote; 0 is no bound
+	ReplaceAfter  time.Duration // of silence, from which on a member is replaced; 0 is never
+	AutoConfirm   bool          // an upgrade is confirmed once every member runs the new version
+	TLS           string        // between members: "off", "accept" (with and without it) or "require"
+	TLSCAFile     string        // CAs of the members, also of the one to join where Join is https; empty for those of the system
+	TLSCertFile   string        // PEM; names the ledger and this node, unless there is a SecretFile
+	TLSKeyFile    string        // PEM
+	TLSServerName string        // name in the members' certificates; empty is the host of each in the list of members
+	SecretFile    string        // what the members know and nobody else
+	Secret        Secret        // the same, in place of the file
+	Name          string        // by which nodes find each other
+	Expect        int           // founders that discovery waits for; 0 founds nothing
 }
 
 // Founders are the members of Initial that found the cluster.

@@ -149,6 +149,7 @@ func (a *API) routes() {
 	for path, handler := range map[string]func(*call) error{
 		"/cluster/join": (*call).join, "/cluster/leave": (*call).leave,
 		"/cluster/promote": (*call).promote, "/cluster/transfer": (*call).transfer,
+		"/cluster/upgrade/confirm": (*call).confirmUpgrade,
 	} {
 		a.add(path, &route{class: classCluster, method: http.MethodPost, handler: handler, writes: true})
 	}

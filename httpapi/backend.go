@@ -59,6 +59,8 @@ type Backend interface {
 	Leave(ctx context.Context, id uint64) error
 	Promote(ctx context.Context, id uint64) error
 	Transfer(ctx context.Context, id uint64) error
+	// ConfirmUpgrade raises the cluster to the level that all members understand, likewise.
+	ConfirmUpgrade(ctx context.Context) error
 	// AwaitLeader gives a node that has just started a moment to learn of the newest keys. It does not say whether it has.
 	AwaitLeader(ctx context.Context)
 	// Access returns the ledger's keys as this node knows them; nil for an open ledger. Errors: *member.Unavailable, when this node

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/scribe-ledger/scribe/member"
 )
@@ -19,14 +20,25 @@ type memberJSON struct {
 	Lag        uint64 `json:"lag"`
 	Detail     string `json:"detail,omitempty"`
 	// Level is left out while it is not known.
-	Level *uint16 `json:"level,omitempty"`
+	Level   *uint16 `json:"level,omitempty"`
+	Version string  `json:"version,omitempty"`
+	Standby bool    `json:"standby,omitempty"`
+
+	Liveness      string    `json:"liveness,omitempty"`
+	LastHeard     time.Time `json:"last_heard,omitzero"`
+	SilentSeconds *float64  `json:"silent_seconds,omitempty"`
+	HeardBy       []uint64  `json:"heard_by,omitempty"`
 }
 
 func membersJSON(members []member.View) []memberJSON {
 	out := make([]memberJSON, 0, len(members))
 	for _, m := range members {
 		j := memberJSON{NodeID: m.NodeID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region, Role: m.Role, Voter: m.Voter,
-			Healthy: m.Healthy, MatchIndex: m.MatchIndex, Lag: m.Lag, Detail: m.Detail}
+			Healthy: m.Healthy, MatchIndex: m.MatchIndex, Lag: m.Lag, Detail: m.Detail, Version: m.Version, Standby: m.Standby}
+		if l := m.Liveness; l.State != "" {
+			j.Liveness, j.LastHeard, j.HeardBy = l.State, l.LastHeard.UTC().Truncate(time.Millisecond), l.HeardBy
+			j.SilentSeconds = new(float64(l.Silence.Milliseconds()) / 1000)
+		}
 		if m.LevelKnown {
 			j.Level = &m.Level
 		}
@@ -54,9 +66,10 @@ func (c *call) clusterStatus() error {
 		TreeSize     uint64       `json:"tree_size"`
 		Root         string       `json:"root"`
 		Level        uint16       `json:"level"`
+		Upgrade      upgradeJSON  `json:"upgrade,omitzero"`
 		Members      []memberJSON `json:"members"`
 	}{s.NodeID, s.ClusterID, health.Status, health.Detail, s.Role, s.Leader, s.Term, s.CommitIndex, s.AppliedIndex, s.FirstIndex, s.LastIndex,
-		s.TreeSize, s.Root.String(), s.Level, membersJSON(s.Members)})
+		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), membersJSON(s.Members)})
 }
 
 // clusterMembers answers /cluster/members.

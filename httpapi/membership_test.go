@@ -24,6 +24,9 @@ func TestMembershipChanges(t *testing.T) {
 		{"transfer", `{"node_id":4}`, "transfer 4"},
 		{"transfer", `{"node_id":0}`, "transfer 0"},
 		{"transfer", `{}`, "transfer 0"},
+		{"upgrade/confirm", ``, "confirm"},
+		{"upgrade/confirm", `{}`, "confirm"},
+		{"join", `{"instance":"a1","raft_addr":"h:1"}`, "join 0 h:1  false"},
 	} {
 		r.model.changed = nil
 		barriers := r.model.barriers
@@ -58,7 +61,7 @@ func TestMembershipRefusals(t *testing.T) {
 		{"leave", `{"node_id":18446744073709551616}`}, {"leave", `{"node_id":4}x`}, {"leave", `{"node_id":4,"node_id":5}`},
 		{"leave", `{"NODE_ID":4}`}, {"leave", `{"node_id":4,"force":true}`}, {"leave", `[{"node_id":4}]`}, {"leave", `4`},
 		{"leave", `{"node_id":4`}, {"leave", `{"node_id":null}`}, {"leave", strings.Repeat(" ", maxChangeBody) + `{"node_id":4}`},
-		{"promote", `{}`}, {"transfer", ``}, {"transfer", `{"node_id":"4"}`},
+		{"promote", `{}`}, {"upgrade/confirm", `{"dry_run":true}`}, {"transfer", ``}, {"transfer", `{"node_id":"4"}`},
 		{"join", `{"node_id":4}`}, {"join", `{"raft_addr":"h:1"}`}, {"join", `{"node_id":4,"raft_addr":"h"}`},
 		{"join", `{"node_id":4,"raft_addr":"h:0"}`}, {"join", `{"node_id":4,"raft_addr":":1"}`},
 		{"join", `{"node_id":4,"raft_addr":"h:65536"}`}, {"join", `{"node_id":4,"raft_addr":"h:1","http_addr":"h"}`},

@@ -241,6 +241,8 @@ func (m *model) Join(ctx context.Context, r member.JoinRequest) (member.JoinResu
 
 func (m *model) Leave(ctx context.Context, id uint64) error { return m.change(ctx, "leave ", id) }
 
+func (m *model) ConfirmUpgrade(ctx context.Context) error { return m.change(ctx, "confirm") }
+
 func (m *model) Promote(ctx context.Context, id uint64) error { return m.change(ctx, "promote ", id) }
 
 func (m *model) Transfer(ctx context.Context, id uint64) error { return m.change(ctx, "transfer ", id) }

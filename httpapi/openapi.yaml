@@ -611,6 +611,16 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/Changed'}}
         default: {$ref: '#/components/responses/Problem'}
+  /cluster/upgrade/confirm:
+    post:
+      operationId: confirmUpgrade
+      summary: Confirm an upgrade, after which no member can go back
+      responses:
+        '200':
+          description: It is committed or held already.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Changed'}}
+        default: {$ref: '#/components/responses/Problem'}
   /health:
     get:
       operationId: health
@@ -1294,6 +1304,28 @@ components:
         lag: {type: integer, format: int64, minimum: 0}
         detail: {type: string}
         level: {type: integer, format: int64, minimum: 0}
+        version: {type: string}
+        standby: {type: boolean}
+        liveness: {type: string, enum: [alive, silent, unknown]}
+        last_heard: {type: string, format: date-time}
+        silent_seconds: {type: number, minimum: 0}
+        heard_by: {type: array, items: {type: integer, format: int64, minimum: 1}}
+    Upgrade:
+      type: object
+      required: [state, target_level]
+      properties:
+        state: {type: string, enum: [done, rolling, unconfirmed]}
+        target_level: {type: integer, format: int64, minimum: 0}
+        waits_for: {type: array, items: {type: integer, format: int64, minimum: 1}}
+        features:
+          type: array
+          items:
+            type: object
+            required: [level, name]
+            properties:
+              level: {type: integer, format: int64, minimum: 1}
+              name: {type: string}
+              waits_for: {type: array, items: {type: integer, format: int64, minimum: 1}}
     Members:
       type: object
       required: [members]
@@ -1318,6 +1350,7 @@ components:
         root: {type: string}
         level: {type: integer, format: int64, minimum: 0}
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
+        upgrade: {$ref: '#/components/schemas/Upgrade'}
     Leader:
       type: object
       required: [leader, term, raft_addr, http_addr]

@@ -22,6 +22,7 @@ type Status struct {
 	WritesFault  string // why writes are refused though reads work (full disk); empty when they are not
 	Warning      string // what fails, and is tried again, while nothing is refused yet; empty when nothing does
 	Members      []View
+	Upgrade      Upgrade
 	Damaged      []Damage
 }
 
@@ -39,6 +40,9 @@ type View struct {
 	Detail     string // why it is not healthy, where that is known
 	Level      uint16 // what its program understands, if LevelKnown (docs/format/levels.md)
 	LevelKnown bool
+	Version    string // of its program; empty when it has told none
+	Standby    bool   // it gets a vote once it has caught up and a place is free
+	Liveness   Liveness
 }
 
 // Damage is a copy of a segment that is known to be bad, or that cannot be made, and is none the less tried again. It is gone from

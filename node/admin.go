@@ -43,6 +43,12 @@ func (n *Node) Transfer(ctx context.Context, id uint64) error {
 	return n.change(ctx, newChange(roster.Transfer, id))
 }
 
+// ConfirmUpgrade raises the cluster to the level of its members' programs, after which none can go back to an older one. It answers
+// when that is committed, on any node. Errors: *MemberError and *Unavailable.
+func (n *Node) ConfirmUpgrade(ctx context.Context) error {
+	return n.change(ctx, newChange(roster.Confirm, 0))
+}
+
 // change hands a change to the raft loop and waits for its outcome.
 func (n *Node) change(ctx context.Context, c *change) error {
 	if at, ok := ctx.Deadline(); ok {

@@ -31,7 +31,7 @@ type change struct {
 	plain   bool   // it is asked without the instance the next time
 	judged  bool   // this node has found, as the leader, that it took no key
 	tried   bool   // it may have been proposed, or be under way elsewhere
-	started bool   // of a transfer: it is under way
+	started bool   // a transfer, a confirmation, or the removal that makes room for a join is under way
 	led     uint64 // of a transfer: the term in which it was started
 }
 
@@ -199,21 +199,24 @@ func (n *Node) changeMembers() error {
 	return n.changeUnasked()
 }
 
-// changeUnasked proposes what the leader does by itself: those who were to become voters do once they have caught up, and
-// what members say of themselves is recorded.
+// changeUnasked proposes what the leader does by itself: those who were to become voters do once they have caught up, the
+// dead are replaced, and what members say of themselves is recorded.
 func (n *Node) changeUnasked() error {
 	st := n.core.Status()
 	if st.MembersPending || st.Role != raft.Leader {
 		return nil
 	}
 	target := n.introduced(st.Members)
-	target.Level = n.nextLevel(st.Members)
+	target.Level = n.nextLevel(&st)
 	if target.Equal(st.Members) {
 		target = n.withoutLost(&st)
 	}
+	var gone uint64
 	if target.Equal(st.Members) && n.promoteAt <= n.ticks {
 		n.promoteAt = n.ticks + 1
-		target = n.opts.Roster.Promoted(&st)
+		if target = n.opts.Roster.Promoted(&st); target.Equal(st.Members) {
+			target, gone = n.opts.Roster.Replaced(&st, n.evidence())
+		}
 	}
 	if target.Equal(st.Members) {
 		return nil
@@ -221,6 +224,7 @@ func (n *Node) changeUnasked() error {
 	_, err := n.core.ProposeMembers(target)
 	switch {
 	case err == nil:
+		n.noteReplaced(gone)
 		n.publishStatus()
 		return nil
 	case errors.Is(err, raft.ErrMembershipPending), errors.Is(err, raft.ErrOverloaded), errors.Is(err, raft.ErrNotLeader),

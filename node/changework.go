@@ -19,6 +19,8 @@ func (n *Node) workChange(c *change, st *raft.Status) (ended bool, err error) {
 	switch {
 	case st.Role == raft.Leader && c.Op == roster.Transfer:
 		return n.workTransfer(c, st)
+	case st.Role == raft.Leader && c.Op == roster.Confirm:
+		return n.workConfirm(c, st)
 	case st.Role == raft.Leader:
 		return n.workMembers(c, st)
 	case c.Op == roster.Transfer && c.started:
@@ -107,7 +109,12 @@ func (n *Node) workTransfer(c *change, st *raft.Status) (ended bool, err error) 
 // workMembers is workChange for a change of members, on the leader.
 func (n *Node) workMembers(c *change, st *raft.Status) (ended bool, err error) {
 	target, err := c.Target(st)
+	vacated, gone := n.opts.Roster.Vacated(st, n.evidence(), c.Change)
 	switch {
+	case c.started && st.MembersPending:
+		return false, nil
+	case gone != 0:
+		target, c.started = vacated, true
 	case err != nil:
 		return true, err
 	case st.MembersPending: // also when it is this change
@@ -118,6 +125,7 @@ func (n *Node) workMembers(c *change, st *raft.Status) (ended bool, err error) {
 	switch _, err := n.core.ProposeMembers(target); {
 	case err == nil:
 		c.tried = true
+		n.noteReplaced(gone)
 		*st = n.core.Status()
 		n.publishStatus()
 	case errors.Is(err, raft.ErrMembershipPending), errors.Is(err, raft.ErrOverloaded), errors.Is(err, raft.ErrNotLeader):

@@ -13,7 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -76,7 +75,7 @@ func (n *Node) prepareKeys(principal string, change func(*access.Table) (access.
 // when another change came first. A zero deadline is none.
 func (n *Node) BeginKeys(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
 	out := &Pending{n: n}
-	if _, why := n.keepsBack(n.status.Load().Members, levelKeys); n.status.Load().Members.Level < levelKeys {
+	if _, why := n.levels().KeepsBack(n.status.Load().Members, levelKeys); n.status.Load().Members.Level < levelKeys {
 		out.done, out.err = true, unreadKeys(why)
 		return out
 	}
@@ -156,7 +155,7 @@ func (n *Node) awaitLevel(ctx context.Context, level uint16) error {
 		if st.Members.Level >= level {
 			return nil
 		}
-		older, why := n.keepsBack(st.Members, level)
+		older, why := n.levels().KeepsBack(st.Members, level)
 		if older || time.Now().After(deadline) {
 			return unreadKeys(why)
 		}
@@ -168,23 +167,6 @@ func (n *Node) awaitLevel(ctx context.Context, level uint16) error {
 		case <-time.After(look):
 		}
 	}
-}
-
-// keepsBack says why the cluster does not speak a level, and whether that is because of an older version.
-func (n *Node) keepsBack(members raft.Membership, level uint16) (older bool, why string) {
-	why = "the members are about to agree on it; try again"
-	for _, m := range members.Members {
-		if m.ID == n.opts.NodeID {
-			continue
-		}
-		switch has, heard := n.peerLevel(m.ID); {
-		case heard && has < level:
-			return true, fmt.Sprintf("node %d at %s runs an older one; upgrade it first", m.ID, m.RaftAddr)
-		case !heard:
-			why = fmt.Sprintf("node %d at %s has not told which one it runs; start it, or remove it from the cluster", m.ID, m.RaftAddr)
-		}
-	}
-	return false, why
 }
 
 // refuseUnread refuses, as the leader, what not every member could read. Who sent it has seen a membership that did not last.

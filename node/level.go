@@ -7,11 +7,13 @@ import (
 	"github.com/scribe-ledger/scribe/command"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/roster"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // What a member may write into the log, or send, that older programs cannot read goes by the level of the cluster, which is
-// part of its membership (docs/format/levels.md). The leader raises it once every member has told that it understands more.
+// part of its membership (docs/format/levels.md). The leader raises it once every member has told that it understands more,
+// and package roster says that it may.
 // A directory whose log may hold something of a level says so in IDENTITY first, so that a program that does not know it
 // refuses the directory, and does not halt in the middle of the log.
 
@@ -22,20 +24,13 @@ const levelSegmentNames = 1
 // levelKeys is the level from which on the log may hold writes below the reserved prefix, and so the keys of clients.
 const levelKeys = 2
 
-// understood is the level that every member understands, so far as this node has heard; the cluster's own at least.
-func (n *Node) understood(members raft.Membership) uint16 {
-	least := uint16(identity.Level)
-	for _, m := range members.Members {
-		if m.ID != n.opts.NodeID {
-			level, _ := n.peerLevel(m.ID)
-			least = min(least, level)
-		}
-	}
-	return max(least, members.Level)
-}
+func (n *Node) levels() roster.Levels { return n.peerLevel }
 
 // peerLevel is what a member has told. A network that cannot tell knows nothing.
 func (n *Node) peerLevel(id uint64) (level uint16, heard bool) {
+	if id == n.opts.NodeID {
+		return identity.Level, true
+	}
 	if net, ok := n.net().(interface {
 		PeerLevel(id uint64) (uint16, bool)
 	}); ok {
@@ -58,10 +53,34 @@ type marks struct {
 	keys  atomic.Bool   // the directory says that it may hold keys of clients (identity.KeysName)
 }
 
-// nextLevel is the level that this node, as the leader, may raise the cluster to now. Its own directory is marked before, by
+// nextLevel is the level that this node, as the leader, raises the cluster to now without being asked.
+func (n *Node) nextLevel(st *raft.Status) uint16 {
+	granted := uint16(n.marks.level.Load())
+	if n.newLedger && n.levels().StaysNew(st.Members) {
+		granted = identity.Level
+	}
+	return n.prepareLevel(st.Members, n.opts.Roster.NextLevel(st, n.levels(), granted))
+}
+
+// workConfirm is workChange for the confirmation of an upgrade, on the leader. It has the directory marked; nextLevel does the rest.
+func (n *Node) workConfirm(c *change, st *raft.Status) (ended bool, err error) {
+	level, wait, err := n.levels().Confirmed(st)
+	switch {
+	case err != nil && !c.started:
+		return true, err
+	case err != nil || wait:
+		return false, nil
+	case level == st.Members.Level:
+		return !st.MembersPending, nil
+	}
+	c.started, c.tried = true, true
+	n.prepareLevel(st.Members, level)
+	return false, nil
+}
+
+// prepareLevel returns level once the leader may propose it, and the cluster's until then. Its own directory is marked before, by
 // the keeper: on a full disk that has to wait, and then the log, with everybody's writes in it, would wait as well.
-func (n *Node) nextLevel(members raft.Membership) uint16 {
-	level := n.understood(members)
+func (n *Node) prepareLevel(members raft.Membership, level uint16) uint16 {
 	if uint32(level) <= n.marks.level.Load() {
 		return level
 	}

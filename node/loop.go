@@ -81,6 +81,7 @@ func (n *Node) Tick() error {
 	n.tickKeys(n.core.SoftState())
 	n.publishStatus()
 	n.introduce()
+	n.tickRoster(now)
 	n.surveyClocks()
 	n.logClocks(now)
 	n.tellOutlook()

@@ -4,6 +4,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/metricset"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/roster"
 )
 
 type metrics struct {
@@ -17,6 +19,7 @@ type metrics struct {
 	badRequests     prometheus.Counter
 	droppedFrames   prometheus.Counter
 	refusedMessages prometheus.Counter
+	replaced        prometheus.Counter
 	spaceRefusals   prometheus.Counter
 }
 
@@ -41,6 +44,13 @@ func newMetrics(n *Node) *metrics {
 		"Raft messages of peers that were refused: of another cluster, of a removed or replaced member, out of range.")
 	m.spaceRefusals = counter("scribe_node_disk_refused_writes_total",
 		"Writes that this node, as the leader, refused for want of disk space.")
+	m.replaced = counter("scribe_members_replaced_total", "Removals of dead members that this node has proposed, by cluster.replace_after.")
+	m.set.Add(roster.NewMetrics(func() raft.Membership {
+		if st := n.status.Load(); st != nil && !st.Removed {
+			return st.Members
+		}
+		return raft.Membership{}
+	}, &n.detector, n.levels()))
 	gauge("scribe_node_queued_writes", "Writes that wait for the raft loop.", func() float64 {
 		return float64(n.queued.Load())
 	})

@@ -77,6 +77,7 @@ func (n *Node) ReceiveRequest(from uint64, payload []byte) {
 
 // ReceiveBulk takes what a peer sent with SendBulk. The payload belongs to the node.
 func (n *Node) ReceiveBulk(from uint64, payload []byte) {
+	n.detector.Hear(from) // a member that rebuilds its state sends nothing else
 	n.copier.Receive(from, payload)
 }
 

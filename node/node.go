@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/roster"
 	"github.com/scribe-ledger/scribe/signer"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/wal"
@@ -60,6 +61,7 @@ type Node struct {
 	compacting chan struct{} // capacity 1: one explicit compaction at a time
 	space      space
 	shortages  shortages
+	detector   roster.Detector
 
 	life
 }
@@ -95,6 +97,7 @@ type loop struct {
 	hold      mergeHold
 	firstRead *barrier // the node's own, by which it gets ready
 	yieldAt   uint64   // the tick before which a leader without space does not try again to hand over
+	newLedger bool     // this process has begun the ledger, and no older program has a part in it
 	promoteAt uint64   // the tick in which a leader looks next for members that have caught up
 }
 

@@ -25,6 +25,7 @@ type Options struct {
 	RaftAddr string // what the other members are to dial
 	HTTPAddr string // what clients are to dial
 	Region   string // where this node stands; empty for none
+	Version  string // of this program, which the other members are told
 
 	// What a new directory becomes: a founder of the cluster that Initial lists, a member-to-be of the cluster that Join
 	// names, or, with neither, the only founder of a new cluster. A directory that was founded by others than Initial

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/roster"
 	"github.com/scribe-ledger/scribe/wire"
 )
 
@@ -85,6 +86,9 @@ func (n *Node) takeOutlook(from uint64, payload []byte) error {
 		o.from = from
 		n.outlook.Store(o)
 		n.takeBasis(o.basis)
+		if members := n.status.Load().Members; n.levelOf(from, members) < roster.Level {
+			n.detector.Take(from, roster.ReportOf(o.members, members))
+		}
 	}
 	return nil
 }

@@ -31,6 +31,7 @@ const (
 	firstSigning                 = requestKind(signer.KindAsk)
 	lastSigning                  = requestKind(signer.KindDemand)
 	requestClock     requestKind = 20 // what a member's wall clock shows (clocksurvey.go)
+	requestReport                = requestKind(roster.KindReport)
 )
 
 var errRequest = errors.New("node: malformed request")

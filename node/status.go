@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/roster"
 )
 
 // publishStatus makes the core's view of itself visible to other goroutines. For the raft loop.
@@ -53,6 +53,9 @@ func (n *Node) Status() member.Status {
 		Level:        st.Members.Level,
 	}
 	out.WritesFault, out.Warning, out.Damaged = n.writesFault(), n.warning(), n.damagedNow()
+	if len(st.Members.Members) > 0 {
+		out.Upgrade = n.levels().Upgrade(st.Members)
+	}
 	for _, m := range st.Members.Members {
 		out.Members = append(out.Members, n.memberStatus(st, m, out))
 	}
@@ -90,7 +93,7 @@ func (n *Node) warning() string {
 func memberOf(m raft.Member) member.View {
 	out := member.View{NodeID: m.ID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region, Voter: !m.Role.Learns(), Role: "follower"}
 	if m.Role.Learns() {
-		out.Role = "learner"
+		out.Role, out.Standby = "learner", m.Role == raft.Joining
 	}
 	return out
 }
@@ -110,8 +113,14 @@ func (n *Node) memberStatus(st *raft.Status, m raft.Member, own member.Status) m
 		out.HTTPAddr, out.RaftAddr = n.opts.HTTPAddr, n.opts.RaftAddr
 		out.Healthy, out.MatchIndex = own.Fault == "", own.LastIndex
 	}
+	out.Liveness, out.Version = n.detector.Liveness(m.ID, n.reading().Wall)
+	if out.Liveness.State == member.Silent {
+		out.Detail = n.opts.Roster.Obstacle(st, n.evidence(), m)
+	}
 	if out.Level, out.LevelKnown = n.peerLevel(m.ID); m.ID == n.opts.NodeID {
-		out.Level, out.LevelKnown = identity.Level, true
+		out.Version = n.opts.Version
+	} else if out.Level < roster.Level {
+		out.Version = "" // it has gone back to a program that tells none
 	}
 	if out.LevelKnown && out.Level < st.Members.Level {
 		out.Healthy, out.Detail = false, fmt.Sprintf("its program is too old for this cluster: it understands level %d, and the "+

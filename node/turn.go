@@ -35,6 +35,7 @@ func (n *Node) turn() (worked bool, err error) {
 	}
 	for _, peer := range n.mail.moving {
 		n.core.Heard(peer)
+		n.detector.Hear(peer)
 	}
 	n.noteAges()
 	n.answerArrivals()
@@ -96,6 +97,7 @@ func (n *Node) takeProgress() (some bool, err error) {
 func (n *Node) takeFrames() error {
 	for i := range n.mail.frames {
 		f := &n.mail.frames[i]
+		n.detector.Hear(f.from)
 		if f.message.Kind == 0 {
 			if err := n.takeRequest(f.from, f.request); err != nil {
 				n.metrics.badRequests.Inc()
@@ -245,6 +247,8 @@ func (n *Node) takeRequest(from uint64, payload []byte) error {
 		return n.takePublished(from, payload)
 	case requestClock:
 		return n.takeClock(from, payload)
+	case requestReport:
+		return n.takeReport(from, payload)
 	case requestPutBack:
 		return n.takePutBack(from, payload)
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -18,10 +17,11 @@ const (
 	Leave    Op = 2
 	Promote  Op = 3
 	Transfer Op = 4
+	Confirm  Op = 5 // of an upgrade
 )
 
-// Level is the least that a program tells which gives out node ids (docs/format/levels.md).
-const Level = identity.Level
+// Level is the least that a program tells which gives out node ids, confirms upgrades and reads reports.
+const Level = 4
 
 // caughtUpEntries is how close to the leader's last entry a learner must be to become a voter.
 const caughtUpEntries = 64
@@ -38,7 +38,7 @@ type Change struct {
 // Validate refuses a change that makes no sense in any cluster. Errors: *member.ChangeError.
 func (c Change) Validate() error {
 	switch {
-	case c.NodeID == 0 && c.Op != Transfer && (c.Op != Join || c.Instance == 0):
+	case c.NodeID == 0 && c.Op != Transfer && c.Op != Confirm && (c.Op != Join || c.Instance == 0):
 		return &member.ChangeError{Problem: member.Invalid, Reason: "the node id is missing"}
 	case c.Op == Join && c.RaftAddr == "":
 		return &member.ChangeError{Problem: member.Invalid, Reason: "the raft address is missing"}
@@ -50,6 +50,9 @@ func (c Change) Validate() error {
 
 // KnownTo refuses a change that a leader of that level would drop. Errors: *member.ChangeError.
 func (c Change) KnownTo(leader uint64, level uint16) error {
+	if level < Level && c.Op == Confirm {
+		return conflict("the upgrade is not confirmed: the leader, node %d, runs an older version; upgrade it first", leader)
+	}
 	if level < Level && c.Op == Join && c.NodeID == 0 {
 		return conflict("the leader, node %d, runs a version that gives out no node ids; upgrade it, or set node.id on the node "+
 			"that joins", leader)
@@ -79,8 +82,7 @@ func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 	case c.Op == Leave && st.Members.SoleVoter(c.NodeID):
 		return st.Members, conflict("node %d is the last voter", c.NodeID)
 	case c.Op == Leave:
-		return raft.Membership{Members: slices.Delete(slices.Clone(st.Members.Members), at, at+1),
-			Removed: st.Members.Removed}, nil
+		return without(st.Members, c.NodeID), nil
 	case at < 0:
 		return st.Members, Unknown(c.NodeID)
 	case !st.Members.Members[at].Role.Learns():
@@ -102,12 +104,17 @@ func WithRole(members raft.Membership, at int, role raft.MemberRole) raft.Member
 }
 
 // lagOf is how many entries the leader has that a member lacks; false when it is not heard from, or its word does not count.
-// A member that this leader knows to hold nothing has not answered yet: it counts as heard from at first, so as to be given time.
 func lagOf(st *raft.Status, id uint64) (uint64, bool) {
 	for _, p := range st.Peers {
 		if p.ID == id {
-			return st.Last - min(p.Match, st.Last), p.Active && p.Match > 0 && !p.Lost
+			return st.Last - min(p.Match, st.Last), answers(p)
 		}
 	}
 	return st.Last, false
+}
+
+// answers says whether the leader hears a member, and its word counts.
+// A member that this leader knows to hold nothing has not answered yet: it counts as heard from at first, so as to be given time.
+func answers(p raft.PeerStatus) bool {
+	return p.Active && p.Match > 0 && !p.Lost
 }

@@ -49,7 +49,7 @@ func ParseChange(b []byte) (Change, error) {
 	if d.Left() > 0 {
 		c.Keyed = d.Bool()
 	}
-	if !d.Done() || kind != KindChange || c.Op < Join || c.Op > Transfer || c.Validate() != nil {
+	if !d.Done() || kind != KindChange || c.Op < Join || c.Op > Confirm || c.Validate() != nil {
 		return Change{}, errChange
 	}
 	return c, nil

@@ -2,6 +2,7 @@ package roster
 
 import (
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -11,6 +12,10 @@ type Policy struct {
 	// Voters is the number of voters up to which members that have joined get a vote. The others stand by. Nobody loses a vote
 	// for it, and an operator may promote beyond it. 0 is no bound.
 	Voters int
+	// ReplaceAfter is for how long of a leader's term no member must have heard another before that one is replaced. 0 is never.
+	ReplaceAfter time.Duration
+	// AutoConfirm confirms an upgrade as soon as every member runs the new version.
+	AutoConfirm bool
 }
 
 // Promoted is the membership with a vote for one more member that has joined and caught up; the present one when there is no

@@ -28,3 +28,12 @@ func (d *Daemon) Status() member.SigningStatus {
 	}
 	return out
 }
+
+// HasKeys says whether this node has the private part of every key that signs for the ledger; false while there is none. Any
+// goroutine may call it.
+func (d *Daemon) HasKeys() (all bool) {
+	if state := d.host.Ledger().Signing(); state != nil {
+		_, all = d.signers(state)
+	}
+	return all
+}

@@ -24,7 +24,8 @@ func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry pr
 	opts := node.Options{
 		FS: vfs.NewOS(), Dir: c.Node.DataDir, NodeID: c.Node.ID, RaftAddr: a.tellRaft, HTTPAddr: a.tellHTTP, Region: c.Node.Region,
 		Bootstrap: c.Cluster.Bootstrap,
-		Roster:    roster.Policy{Voters: c.Cluster.Voters},
+		Roster:    roster.Policy{Voters: c.Cluster.Voters, ReplaceAfter: c.Cluster.ReplaceAfter, AutoConfirm: c.Cluster.AutoConfirm},
+		Version:   version(),
 		Heartbeat: c.Raft.Heartbeat,
 		WAL:       wal.Options{FileBytes: c.Storage.WALFileBytes, Method: wal.ByPwrite},
 		Ledger: ledger.Options{SealBytes: c.Storage.SealBytes, SealAge: c.Storage.SealAge,

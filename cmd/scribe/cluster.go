@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -137,10 +139,52 @@ func (a *app) memberList(members []client.Member) error {
 		return json.NewEncoder(a.stdout).Encode(client.Membership{Members: members})
 	}
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tROLE\tVOTES\tHTTP\tRAFT")
+	fmt.Fprintln(w, "NODE\tROLE\tVOTES\tHTTP\tRAFT\tHEARD")
 	for _, m := range members {
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\n", m.NodeID, display(m.Role), yesNo(m.Voter), address(m.HTTPAddr),
-			address(m.RaftAddr))
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", m.NodeID, display(m.Role), yesNo(m.Voter), address(m.HTTPAddr),
+			address(m.RaftAddr), heard(m))
 	}
-	return w.Flush()
+	err := w.Flush()
+	a.memberNotes(members)
+	return err
+}
+
+// heard says when any member has last heard this one.
+func heard(m client.Member) string {
+	switch {
+	case m.Liveness == "alive":
+		return "now"
+	case m.Liveness != "silent":
+		return "-"
+	case m.LastHeard.IsZero():
+		return "not for " + silenceOf(m)
+	}
+	return silenceOf(m) + " ago"
+}
+
+func silenceOf(m client.Member) string {
+	return (time.Duration(m.SilentSeconds) * time.Second).String()
+}
+
+// memberNotes prints below a table who is silent, and who stands by.
+func (a *app) memberNotes(members []client.Member) {
+	var notes []string
+	for _, m := range members {
+		switch {
+		case m.Liveness == "silent":
+			note := fmt.Sprintf("No member within reach has heard node %d for %s", m.NodeID, silenceOf(m))
+			if m.LastHeard.IsZero() {
+				note += " or more"
+			}
+			if m.Detail != "" {
+				note += "; " + display(m.Detail)
+			}
+			notes = append(notes, note+".")
+		case m.Standby:
+			notes = append(notes, fmt.Sprintf("Node %d stands by: it gets a vote when it has caught up and a place is free.", m.NodeID))
+		}
+	}
+	if len(notes) > 0 {
+		fmt.Fprintf(a.stdout, "\n%s\n", strings.Join(notes, "\n"))
+	}
 }

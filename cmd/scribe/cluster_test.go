@@ -232,7 +232,7 @@ func TestStatusKeepsTheKey(t *testing.T) {
 
 func TestMemberCommands(t *testing.T) {
 	cl, c := newCluster(t)
-	if out := c.ok("members"); strings.Join(row(t, out, 3), " ") != "3 follower yes "+cl.members[2].addr+" r3:1" {
+	if out := c.ok("members"); strings.Join(row(t, out, 3), " ") != "3 follower yes "+cl.members[2].addr+" r3:1 -" {
 		t.Error(out)
 	}
 	for _, tc := range []struct{ args, asked, says string }{

@@ -37,27 +37,36 @@ word; STATE and APPLIED are each member's own.`,
 		Args: cobra.NoArgs,
 	}
 	return a.commandWith(cmd, impatient(), func(ctx context.Context, c *client.Client, _ []string) error {
-		first, err := c.Status(ctx)
+		view, err := a.viewCluster(ctx, c)
 		if err != nil {
 			return err
-		}
-		r, err := a.reach()
-		if err != nil {
-			return err
-		}
-		o, err := r.options(client.Options{Rounds: 1})
-		if err != nil {
-			return err
-		}
-		view := askMembers(ctx, first, r.places(first), o)
-		if view.first.ClusterID != first.ClusterID { // the first one belongs to none yet, and another one does
-			view = askMembers(ctx, view.first, r.places(view.first), o)
 		}
 		if a.json {
 			return a.statusJSON(view)
 		}
 		return a.statusTable(view)
 	})
+}
+
+// viewCluster asks a node for the members, and then each of them.
+func (a *app) viewCluster(ctx context.Context, c *client.Client) (clusterView, error) {
+	first, err := c.Status(ctx)
+	if err != nil {
+		return clusterView{}, err
+	}
+	r, err := a.reach()
+	if err != nil {
+		return clusterView{}, err
+	}
+	o, err := r.options(client.Options{Rounds: 1})
+	if err != nil {
+		return clusterView{}, err
+	}
+	view := askMembers(ctx, first, r.places(first), o)
+	if view.first.ClusterID != first.ClusterID { // the first one belongs to none yet, and another one does
+		view = askMembers(ctx, view.first, r.places(view.first), o)
+	}
+	return view, nil
 }
 
 // places are the URLs at which members may be: the endpoints, and the addresses that the cluster has, in the endpoints'
@@ -163,6 +172,11 @@ func (a *app) statusTable(v clusterView) error {
 	}
 	if _, known := v.own[l.Leader]; !known && l.Leader != 0 {
 		fmt.Fprintf(a.stdout, "\nThe leader did not answer: this is what node %d knows.\n", l.NodeID)
+	}
+	s := v.informed()
+	a.memberNotes(s.Members)
+	if s.Upgrade != nil && s.Upgrade.State != "done" {
+		fmt.Fprintf(a.stdout, "\n%s\n", upgradeSummary(s))
 	}
 	return nil
 }

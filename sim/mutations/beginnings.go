@@ -47,7 +47,7 @@ func levels() []Mutation {
 				Old: "err := n.markEntries(w.entries)", New: "var err error"}},
 			Tests: []string{"./node"}, Unseen: old},
 		{Bug: 69, Name: "level-of-some", What: "the cluster speaks a level as soon as one member has told it",
-			Edits: []Edit{{File: "node/level.go", In: "func (n *Node) understood(",
+			Edits: []Edit{{File: "roster/upgrade.go", In: "func (l Levels) Understood(",
 				Old: "least = min(least, level)", New: "least = max(least, level)"}},
 			Tests: []string{"./node"}, Unseen: old},
 		{Bug: 69, Name: "older-is-told", What: "a member is told that it was put back, though its program cannot read that",

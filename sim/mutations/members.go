@@ -109,7 +109,7 @@ func members() []Mutation {
 				Old: "mb.Instance = p.instance", New: "_ = p.instance"}},
 			Tests: []string{"./raft"}, Unseen: rare},
 		{Bug: 27, Name: "vote-unanswered", What: "who joins gets a vote before its node has ever answered",
-			Edits: []Edit{{File: "roster/change.go", In: "func lagOf(",
+			Edits: []Edit{{File: "roster/change.go", In: "func answers(",
 				Old: " && p.Match > 0", New: ""}},
 			Tests: []string{"./node"}, Unseen: rare},
 	}

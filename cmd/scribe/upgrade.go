@@ -1,0 +1,119 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+func (a *app) upgrade() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "upgrade",
+		Short: "Tell how far an upgrade of the cluster is",
+		Long: `Upgrade shows the version of each member, which features wait for whom, and what to do next. It changes nothing.
+Members are upgraded one after the other, and each can go back until scribe upgrade confirm.`,
+		Example: `  scribe upgrade
+  scribe upgrade --json`,
+		Args: cobra.NoArgs,
+	}
+	cmd.AddCommand(a.upgradeConfirm())
+	return a.commandWith(cmd, impatient(), func(ctx context.Context, c *client.Client, _ []string) error {
+		view, err := a.viewCluster(ctx, c)
+		if err != nil {
+			return err
+		}
+		s := view.informed()
+		switch {
+		case len(s.Members) == 0:
+			return errors.New("the node that was asked knows of no members; see scribe status")
+		case a.json:
+			return json.NewEncoder(a.stdout).Encode(struct {
+				Level uint16 `json:"level"`
+				*client.Upgrade
+				Members []client.Member `json:"members"`
+			}{s.Level, s.Upgrade, s.Members})
+		}
+		return a.upgradeTable(s)
+	})
+}
+
+func (a *app) upgradeConfirm() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "confirm",
+		Short: "End an upgrade: use the new features, and give up the way back",
+		Long: `Confirm has the cluster use what its new version brings. From then on the version before refuses the data directories.
+Every member must run the new version and be up. It succeeds, too, when there is nothing to confirm.`,
+		Example: `  scribe upgrade confirm`,
+		Args:    cobra.NoArgs,
+	}
+	return a.command(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
+		out, err := c.ConfirmUpgrade(ctx)
+		var answer *client.Error
+		if errors.As(err, &answer) && (answer.Status == http.StatusNotFound || answer.Status == http.StatusMethodNotAllowed) {
+			return errors.New("the upgrade is not confirmed: the node that was asked runs an older version; upgrade it first")
+		}
+		return a.changed("the upgrade is confirmed", out, err)
+	})
+}
+
+// informed is the answer that tells of upgrades and of who is heard: the leader's, unless its version is too old for that.
+func (v clusterView) informed() *client.Status {
+	for _, m := range v.leader.Members {
+		if s := v.own[m.NodeID]; v.leader.Upgrade == nil && s != nil && s.Upgrade != nil {
+			return s
+		}
+	}
+	return v.leader
+}
+
+func (a *app) upgradeTable(s *client.Status) error {
+	fmt.Fprintf(a.stdout, "%s\n\n", upgradeSummary(s))
+	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "NODE\tROLE\tLEVEL\tHEARD\tVERSION")
+	for _, m := range s.Members {
+		level := "-"
+		if m.Level != nil {
+			level = fmt.Sprint(*m.Level)
+		}
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\n", m.NodeID, display(m.Role), level, heard(m), address(m.Version))
+	}
+	if s.Upgrade != nil && len(s.Upgrade.Features) > 0 {
+		fmt.Fprintln(w, "\nFEATURE\tLEVEL\tWAITS FOR")
+		for _, f := range s.Upgrade.Features {
+			fmt.Fprintf(w, "%s\t%d\t%s\n", display(f.Name), f.Level, cmp.Or(nodeNames(f.WaitsFor), "the confirmation"))
+		}
+	}
+	return w.Flush()
+}
+
+// upgradeSummary says how far an upgrade is, and what comes next.
+func upgradeSummary(s *client.Status) string {
+	switch u := s.Upgrade; {
+	case u == nil:
+		return fmt.Sprintf("The cluster speaks level %d. All members that answer run an older version than this command.", s.Level)
+	case u.State == "rolling":
+		return fmt.Sprintf("Upgrade from level %d to %d: %d of %d members are upgraded. Next: start the new version on %s.", s.Level,
+			u.TargetLevel, len(s.Members)-len(u.WaitsFor), len(s.Members), nodeNames(u.WaitsFor))
+	case u.State == "unconfirmed":
+		return fmt.Sprintf("Upgrade from level %d to %d: all members are upgraded, and can still go back. Next: scribe upgrade confirm",
+			s.Level, u.TargetLevel)
+	}
+	return fmt.Sprintf("The cluster speaks level %d. No feature waits, and there is nothing to confirm.", s.Level)
+}
+
+func nodeNames(ids []uint64) string {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		names[i] = fmt.Sprint("node ", id)
+	}
+	return strings.Join(names, ", ")
+}

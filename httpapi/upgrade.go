@@ -1,0 +1,44 @@
+package httpapi
+
+import (
+	"context"
+
+	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/payload"
+)
+
+// upgradeJSON is how far an upgrade is, in /cluster/status.
+type upgradeJSON struct {
+	State    string        `json:"state"`
+	Target   uint16        `json:"target_level"`
+	WaitsFor []uint64      `json:"waits_for,omitempty"`
+	Features []featureJSON `json:"features,omitempty"`
+}
+
+type featureJSON struct {
+	Level    uint16   `json:"level"`
+	Name     string   `json:"name"`
+	WaitsFor []uint64 `json:"waits_for,omitempty"`
+}
+
+func upgradeOf(u member.Upgrade) upgradeJSON {
+	out := upgradeJSON{State: u.State, Target: u.Target, WaitsFor: u.WaitsFor}
+	for _, f := range u.Features {
+		out.Features = append(out.Features, featureJSON(f))
+	}
+	return out
+}
+
+// confirmUpgrade answers POST /cluster/upgrade/confirm. It cannot be undone, so a body that asks for anything is refused.
+func (c *call) confirmUpgrade() error {
+	body, err := c.readBody(maxChangeBody, func() error { return badRequest("a confirmation has no body") })
+	if err == nil && len(body) > 0 {
+		err = payload.DecodeObject(body, func(*payload.Scanner, string) (bool, error) { return false, nil })
+	}
+	if err != nil {
+		return err
+	}
+	return c.change("confirm upgrade", member.JoinRequest{}, func(ctx context.Context) (uint64, error) {
+		return 0, c.backend.ConfirmUpgrade(ctx)
+	})
+}
