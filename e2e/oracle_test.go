@@ -249,6 +249,7 @@ type clusterStatus struct {
 	Root         string   `json:"root"`
 	Level        int      `json:"level"`
 	Members      []member `json:"members"`
+	Upgrade      any      `json:"upgrade"`
 }
 
 type member struct {
@@ -262,6 +263,14 @@ type member struct {
 	Lag        uint64 `json:"lag"`
 	Detail     string `json:"detail"`
 	Level      *int   `json:"level"` // nil while it is not known
+
+	Region        string   `json:"region"`
+	Version       string   `json:"version"`
+	Standby       bool     `json:"standby"`
+	Liveness      string   `json:"liveness"`
+	LastHeard     string   `json:"last_heard"`
+	SilentSeconds float64  `json:"silent_seconds"`
+	HeardBy       []uint64 `json:"heard_by"`
 }
 
 func (s *scribe) status() (st clusterStatus) {
