@@ -74,6 +74,17 @@ prism: ## the contract test through Prism, a proxy that validates against openap
 proxies: ## the configurations of docs/proxies.md in rolling restarts under load (needs nginx and haproxy)
 	PATH="$$PATH:/usr/sbin" $(GO) test ./e2e -tags proxies -run '^TestProxies' -count 1 -v
 
+# The commit of the release before.
+OLDER ?= 44033c1
+
+.PHONY: upgrade
+upgrade: $(BIN)/older/$(OLDER)/scribe-node ## the release before, upgraded node by node and back under load; UPGRADE=-quiet judges the pauses too
+	$(GO) test ./e2e -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
+
+$(BIN)/older/%/scribe-node:
+	set -e -o pipefail; src=$$(mktemp -d); trap 'rm -rf "$$src"' EXIT; \
+	  git archive $* | tar -x -C "$$src"; $(GO) build -C "$$src" -o $(abspath $@) ./cmd/scribe-node
+
 .PHONY: judges
 judges: build ## Tessera, torchwood, litewitness and sumdb check real clusters; JUDGES takes flags of go test
 	$(JUDGES_GO) build -C judges -o ../$(BIN)/judges/ tool
@@ -105,7 +116,7 @@ format:
 
 .PHONY: vet
 vet:
-	$(GO) vet -tags proxies ./...
+	$(GO) vet -tags upgrade,proxies ./...
 	$(GO) vet -C bench/cold ./...
 
 .PHONY: portable

@@ -21,10 +21,11 @@ type traffic struct {
 	stop    chan struct{}
 	running sync.WaitGroup
 
-	mu    sync.Mutex
-	nodes []*peer       // where writes go
-	pause time.Duration // of each writer after a write
-	acks  []ack
+	mu     sync.Mutex
+	nodes  []*peer       // where writes go
+	pause  time.Duration // of each writer after a write
+	period time.Duration // from one write of a writer to its next, on average; 0 for none
+	acks   []ack
 }
 
 // ack is one acknowledged write.
@@ -72,7 +73,7 @@ func (f *traffic) target(turn int) *peer {
 // write is the life of one writer. It ends between two writes, never within one.
 func (f *traffic) write(client *http.Client, id int) {
 	rnd := rand.New(rand.NewPCG(uint64(id), 77))
-	turn := id
+	turn, due := id, time.Now()
 	for n := 0; ; n++ {
 		select {
 		case <-f.stop:
@@ -86,7 +87,8 @@ func (f *traffic) write(client *http.Client, id int) {
 		}
 		f.mu.Lock()
 		f.acks = append(f.acks, w)
-		pause := f.pause
+		due = due.Add(f.period)
+		pause := max(f.pause, time.Until(due))
 		f.mu.Unlock()
 		time.Sleep(pause)
 	}
