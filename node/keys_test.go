@@ -115,7 +115,7 @@ func TestKeysWaitForTheLastMember(t *testing.T) {
 		}
 	}
 	c.levels[3] = identity.Level
-	c.until("the last member is upgraded", func() bool { return c.node(1).Status().Level == identity.Level })
+	c.until("the last member is upgraded", func() bool { return c.node(1).Status().Level == identity.LevelSigned })
 	c.mustAddKey(c.node(1), "", "root", access.Admin)
 }
 
