@@ -53,7 +53,7 @@ func newMetrics(a *API) *metrics {
 		text: promhttp.HandlerFor(a.opt.Gatherer, promhttp.HandlerOpts{}),
 	}
 	if a.opt.Registerer != nil {
-		a.opt.Registerer.MustRegister(m.requests, m.limited, m)
+		a.opt.Registerer.MustRegister(m.requests, m.limited, m, newHealthMetrics(a))
 	}
 	return m
 }

@@ -41,6 +41,10 @@ func newScrubMetrics(s *Scrubber) *scrubMetrics {
 		m.bytes.WithLabelValues(what)
 		m.copies.WithLabelValues(what)
 		m.findings.WithLabelValues(what)
+		// A counter that appears with 1 has not increased, so an alert would miss the first repair.
+		for _, from := range [...]string{member.FromStore, member.FromLocal, member.FromMember} {
+			m.repairs.WithLabelValues(what, repairSource(from))
+		}
 	}
 	m.set.GaugeFunc("scribe_scrub_bad_objects", "Objects that this node found damaged and that are not good again.", func() float64 {
 		s.mu.Lock()

@@ -1,0 +1,67 @@
+package httpapi
+
+import (
+	"strconv"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// healthMetrics are what /health and /cluster/status say, as gauges for alerts. Unlike the metrics of a node, they are also there
+// while the process founds, joins or rebuilds one.
+type healthMetrics struct {
+	api                                          *API
+	problem, damaged, hasLeader, leading, member *prometheus.Desc
+}
+
+func newHealthMetrics(a *API) *healthMetrics {
+	desc := func(name, help string, labels ...string) *prometheus.Desc {
+		return prometheus.NewDesc(name, help, labels, nil)
+	}
+	return &healthMetrics{
+		api:       a,
+		problem:   desc("scribe_health_problem", "1 while /health names a problem with this part.", "part"),
+		damaged:   desc("scribe_health_damaged_copies", "Copies of segments that /health lists as damaged and not repaired yet."),
+		hasLeader: desc("scribe_health_has_leader", "1 while this node knows of a leader. A reader of an archive has no such metric."),
+		leading:   desc("scribe_health_leading", "1 while this node is the leader."),
+		member:    desc("scribe_health_member_healthy", "On the leader: 1 for a member that is healthy, as in /cluster/members.", "member"),
+	}
+}
+
+// Describe implements prometheus.Collector.
+func (m *healthMetrics) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{m.problem, m.damaged, m.hasLeader, m.leading, m.member} {
+		ch <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (m *healthMetrics) Collect(ch chan<- prometheus.Metric) {
+	flag := func(d *prometheus.Desc, set bool, labels ...string) {
+		value := 0.0
+		if set {
+			value = 1
+		}
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+	}
+	backend := m.api.opt.Backend()
+	s := backend.Status()
+	flag(m.problem, s.Fault != "" || !s.Ready, "serving")
+	flag(m.problem, backend.TierStatus().Problem != "", "tier")
+	flag(m.problem, backend.SigningStatus().Problem != "", "signing")
+	flag(m.problem, backend.Clock().Warning() != "", "clock")
+	flag(m.problem, m.api.opt.Access().Audit != "", "audit_file")
+	ch <- prometheus.MustNewConstMetric(m.damaged, prometheus.GaugeValue, float64(len(s.Damaged)))
+	if s.NodeID == 0 {
+		return // a reader is no member
+	}
+	// A node that has failed, or was removed, remembers a leader that may be gone.
+	hasLeader := s.Leader != 0 && s.Fault == ""
+	leading := hasLeader && s.Leader == s.NodeID
+	flag(m.hasLeader, hasLeader)
+	flag(m.leading, leading)
+	if leading {
+		for _, v := range s.Members {
+			flag(m.member, v.Healthy, strconv.FormatUint(v.NodeID, 10))
+		}
+	}
+}
