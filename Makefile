@@ -8,6 +8,7 @@ S3DATA ?= scribe-s3
 FUZZTIME ?= 60s
 SEEDS ?= 2000
 OPS ?= 10000
+QUIET ?= 1h
 # More flags for `make bench-peers` and `make pgo`.
 PEERS ?=
 # The module judges needs a newer Go than the ledger does. The go command fetches it.
@@ -85,6 +86,15 @@ $(BIN)/older/%/scribe-node:
 	set -e -o pipefail; src=$$(mktemp -d); trap 'rm -rf "$$src"' EXIT; \
 	  git archive $* | tar -x -C "$$src"; $(GO) build -C "$$src" -o $(abspath $@) ./cmd/scribe-node
 
+.PHONY: alerts
+alerts: $(BIN)/versitygw ## test the alert rules, and make each fire and end on a real cluster; DRILL names one (needs prometheus)
+	promtool test rules deploy/prometheus/alerts_test.yml
+	$(GO) test ./e2e -tags alerts -run '^TestDrill$(DRILL)' -count 1 -parallel 6 -timeout 20m -v
+
+.PHONY: alerts-quiet
+alerts-quiet: $(BIN)/versitygw ## QUIET (1h) of ordinary load, in which no alert may fire (needs prometheus)
+	$(GO) test ./e2e -tags alerts -run '^TestNoAlert' -count 1 -timeout 0 -v -ordinary $(QUIET)
+
 .PHONY: judges
 judges: build ## Tessera, torchwood, litewitness and sumdb check real clusters; JUDGES takes flags of go test
 	$(JUDGES_GO) build -C judges -o ../$(BIN)/judges/ tool
@@ -116,7 +126,7 @@ format:
 
 .PHONY: vet
 vet:
-	$(GO) vet -tags upgrade,proxies ./...
+	$(GO) vet -tags upgrade,proxies,alerts ./...
 	$(GO) vet -C bench/cold ./...
 
 .PHONY: portable

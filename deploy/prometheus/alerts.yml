@@ -1,0 +1,212 @@
+# Alert rules for Scribe Ledger. docs/alerts.md says how to load them, and what to do about each alert.
+#
+# The name of the scrape job contains "scribe". Targets with the same labels job, namespace and cluster are one cluster; the last two
+# may be missing.
+groups:
+  - name: scribe-service
+    rules:
+      # The range keeps a cluster in sight whose targets have left service discovery, as deleted pods do.
+      - alert: ScribeClusterDown
+        expr: |
+          group by (job, namespace, cluster) (last_over_time(up{job=~".*scribe.*"}[1h]))
+            unless on (job, namespace, cluster) up{job=~".*scribe.*"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ or $labels.cluster $labels.job }} answers Prometheus."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeclusterdown
+
+      - alert: ScribeNoLeader
+        expr: max by (job, namespace, cluster) (scribe_health_has_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ or $labels.cluster $labels.job }} has no leader: writes and confirmed reads fail."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribenoleader
+
+      # Each route counts alone, so that many good reads do not hide writes that fail.
+      - alert: ScribeRequestsFailing
+        expr: |
+          sum without (method, code) (rate(scribe_http_requests_total{route!~"health|metrics|admin|cluster", code="5xx"}[2m]))
+            / sum without (method, code) (rate(scribe_http_requests_total{route!~"health|metrics|admin|cluster"}[2m])) > 0.05
+          or rate(scribe_http_connections_refused_total[2m]) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} {{ with $labels.route }}fails over 5% of its {{ . }} requests{{ else }}refuses connections{{ end }}."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scriberequestsfailing
+
+      - alert: ScribeWritesSlow
+        expr: histogram_quantile(0.5, rate(scribe_http_request_duration_seconds_bucket{route=~"kv_put|kv_delete"}[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The median {{ $labels.route }} at {{ $labels.instance }} takes about {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribewritesslow
+
+  - name: scribe-members
+    rules:
+      - alert: ScribeNodeDown
+        expr: up{job=~".*scribe.*"} == 0 and on (job, namespace, cluster) up{job=~".*scribe.*"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribenodedown
+
+      - alert: ScribeNodeNotServing
+        expr: scribe_health_problem{part="serving"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs and does not serve."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribenodenotserving
+
+      # The leader also knows of members that are no targets of Prometheus.
+      - alert: ScribeMemberUnhealthy
+        expr: max by (job, namespace, cluster, member) (scribe_health_member_healthy) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader of {{ or $labels.cluster $labels.job }} cannot count on member {{ $labels.member }}."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribememberunhealthy
+
+      - alert: ScribeMemberBehind
+        expr: |
+          scribe_node_applied_index < on (job, namespace, cluster) group_left ()
+            max by (job, namespace, cluster) (scribe_node_applied_index offset 5m)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is more than five minutes behind the others."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribememberbehind
+
+      # A rolling restart of five members takes up to five elections.
+      - alert: ScribeLeaderUnstable
+        expr: max by (job, namespace, cluster) (changes(scribe_node_term[15m])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ or $labels.cluster $labels.job }} had at least {{ $value }} elections in 15 minutes."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeleaderunstable
+
+      - alert: ScribeNodeRestarting
+        expr: changes(process_start_time_seconds{job=~".*scribe.*"}[30m]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has started {{ $value }} times in 30 minutes."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribenoderestarting
+
+      - alert: ScribeOutOfFiles
+        expr: scribe_node_out_of_descriptors == 1 or process_open_fds{job=~".*scribe.*"} / process_max_fds > 0.9
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has few file descriptors left, or none."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeoutoffiles
+
+      - alert: ScribeClockWrong
+        expr: scribe_health_problem{part="clock"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} disagrees with other members' or with the ledger's time."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeclockwrong
+
+  - name: scribe-storage
+    rules:
+      - alert: ScribeDiskFull
+        expr: scribe_node_disk_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribediskfull
+
+      # The long range ignores what a merge takes for a while. The short one ends the alert once the growth has stopped.
+      - alert: ScribeDiskFillingUp
+        expr: |
+          predict_linear(scribe_node_disk_free_bytes[6h], 24 * 3600) < scribe_node_disk_reserve_bytes
+            and predict_linear(scribe_node_disk_free_bytes[30m], 24 * 3600) < scribe_node_disk_reserve_bytes
+          or scribe_node_disk_free_bytes < 2 * scribe_node_disk_reserve_bytes
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full, or will be within a day."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribediskfillingup
+
+      - alert: ScribeFlushesFailing
+        expr: increase(scribe_ledger_flush_failures_total[5m]) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write segments, and will refuse writes."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeflushesfailing
+
+      - alert: ScribeDamageRepaired
+        expr: sum without (source) (increase(scribe_scrub_repairs_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has replaced a damaged copy of a segment ({{ $labels.what }})."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribedamagerepaired
+
+      - alert: ScribeDamageNotRepaired
+        expr: scribe_health_damaged_copies > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged copies of segments that are not repaired."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribedamagenotrepaired
+
+      # A segment that was just merged of old ones is overdue at once, so the age has to stay high.
+      - alert: ScribeStoreFailing
+        expr: |
+          max without (part) (scribe_health_problem{part="tier"}) == 1
+            or min_over_time(scribe_tier_waiting_age_seconds[1h]) > 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the object store, or uploads are hours behind."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribestorefailing
+
+  - name: scribe-trust
+    rules:
+      - alert: ScribeHistoryDisputed
+        expr: scribe_audit_findings > 0 or scribe_witness_trouble{trouble=~"ahead|forked"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ with $labels.witness }}Witness {{ . }}{{ else }}The auditor {{ $labels.instance }}{{ end }} disputes the history of {{ or $labels.cluster $labels.job }}."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribehistorydisputed
+
+      - alert: ScribeNotSigning
+        expr: max by (job, namespace, cluster) (scribe_health_problem{part="signing"}) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ or $labels.cluster $labels.job }} publishes no signed checkpoints: clients that verify refuse new entries."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribenotsigning
+
+      - alert: ScribeWitnessFailing
+        expr: max by (job, namespace, cluster, witness) (scribe_witness_trouble{trouble!~"ahead|forked"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Witness {{ $labels.witness }} does not cosign for {{ or $labels.cluster $labels.job }}."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribewitnessfailing
+
+      - alert: ScribeCertificateExpiring
+        expr: |
+          (scribe_tls_certificate_expires_timestamp_seconds - time()) / 86400 < 14
+            or (scribe_cluster_certificate_expires_timestamp_seconds - time()) / 86400 < 14
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} has {{ $value | printf `%.1f` }} days left."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribecertificateexpiring
+
+      - alert: ScribeAuditFileFailing
+        expr: scribe_health_problem{part="audit_file"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its audit file."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeauditfilefailing

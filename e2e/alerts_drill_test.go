@@ -1,0 +1,143 @@
+//go:build alerts
+
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// drill is a cluster that a test brings into trouble, under a Prometheus with the shipped rules and short durations. A healthy ledger
+// beside it, in the same job, must neither hide an alert nor get one.
+type drill struct {
+	t       *testing.T
+	c       *cluster
+	monitor monitor
+	shell   *sample
+	provoke func()            // is repeated while the drill waits for an alert; may be nil
+	system  map[string]func() // stands in for commands that would change this machine
+}
+
+// newDrill watches a cluster that is healthy, and further targets that belong to it.
+func newDrill(t *testing.T, c *cluster, targets ...string) *drill {
+	c.awaitReady(c.nodes...)
+	d := &drill{t: t, c: c, system: map[string]func(){}, shell: &sample{scribe: &scribe{t: t}, work: t.TempDir()}}
+	d.shell.env = []string{"PATH=" + programs() + ":" + os.Getenv("PATH"), "XDG_CONFIG_HOME=" + d.shell.work,
+		"SCRIBE_ENDPOINT=" + strings.Join(addressesOf(c), ","), "HOST=127.0.0.1"}
+	d.system["systemctl start scribe"] = func() {
+		for _, p := range c.nodes {
+			if !p.running() {
+				p.start()
+			}
+		}
+	}
+	d.system["systemctl restart scribe"] = func() {
+		for _, p := range c.nodes {
+			p.stop()
+			p.start()
+			c.awaitReady(p)
+		}
+	}
+	d.monitor = startMonitor(t, shortened(repositoryFile(t, rulesFile)), "1s",
+		map[string][]string{"drill": append(addressesOf(c), targets...), "bystander": {start(t, options{env: small(), quiet: true}).addr}})
+	t.Cleanup(func() {
+		d.monitor.wantEvaluated()
+		t.Logf("fired in all: %v", d.monitor.ever("firing", "drill"))
+		if fired := d.monitor.ever("firing", "bystander"); len(fired) > 0 {
+			t.Errorf("for the healthy ledger fired: %v", fired)
+		}
+	})
+	return d
+}
+
+// awaitAlert waits until an alert fires.
+func (d *drill) awaitAlert(alert string) {
+	d.t.Helper()
+	var texts []string
+	d.monitor.await(alert+" fires", func() bool {
+		if texts = d.monitor.summaries(alert, "drill"); texts == nil && d.provoke != nil {
+			d.provoke()
+		}
+		return texts != nil
+	})
+	if regexp.MustCompile(`^ |  | \.|\(\)|<|%!`).MatchString(texts[0]) {
+		d.t.Errorf("the summary has a gap: %s", texts[0])
+	}
+	d.t.Logf("%s fires: %s", alert, texts[0])
+}
+
+// respond waits for an alert, follows its section for the node p, and waits for its end. What the commands print must match says.
+// byHand, unless it is nil, does what the section asks for in words, after the commands that only look.
+func (d *drill) respond(alert string, p *peer, says string, byHand func()) {
+	d.t.Helper()
+	d.awaitAlert(alert)
+	d.shell.env = append(d.shell.env, "NODE="+p.url(""), "DATA="+p.dir, fmt.Sprint("MEMBER=", p.id), fmt.Sprint("PID=", p.pid()))
+	looks := regexp.MustCompile(`^(curl|journalctl|df|ls|date|scribe (status|tier status|audit|checkpoint))\b|^scribe upgrade$`)
+	printed := ""
+	for _, line := range alertSteps(d.t, alert) {
+		if byHand != nil && !looks.MatchString(line) {
+			byHand()
+			byHand = nil
+		}
+		code, out := d.step(line, p)
+		d.t.Logf("$ %s\n%s", line, out[max(0, len(out)-700):])
+		// A look may report the trouble by its exit status, but no mistake on the command line.
+		if code != 0 && (!looks.MatchString(line) || code == 2 || code == 127) {
+			d.t.Fatalf("%s: exit status %d", line, code)
+		}
+		printed += out
+	}
+	if byHand != nil {
+		byHand()
+	}
+	if !regexp.MustCompile(says).MatchString(printed) {
+		d.t.Errorf("the commands for %s do not say %q", alert, says)
+	}
+	// An alert also ends when its node goes down, which is no remedy.
+	d.monitor.await(alert+" ends", func() bool {
+		return len(d.monitor.query(`ALERTS{alertname="`+alert+`"}`)) == 0 &&
+			len(d.monitor.query(`scribe_health_problem{cluster="drill", part="serving"} == 0`)) == len(d.c.up())
+	})
+	d.t.Logf("%s has ended", alert)
+}
+
+// step runs a line of the page, or what stands in for it.
+func (d *drill) step(line string, p *peer) (code int, out string) {
+	switch strings.Fields(line)[0] {
+	case "journalctl":
+		return 0, p.log.tail(8 << 10)
+	case "systemctl", "timedatectl":
+		if d.system[line] == nil {
+			d.t.Fatalf("nothing stands in for %s", line)
+		}
+		d.system[line]()
+		return 0, ""
+	}
+	return d.shell.try(strings.ReplaceAll(line, "/var/lib/scribe", "$DATA"))
+}
+
+// set gives all nodes more variables from their next start on.
+func (d *drill) set(env ...string) { d.c.opts.env = append(d.c.opts.env, env...) }
+
+func (d *drill) check(err error) {
+	d.t.Helper()
+	if err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+// alertSteps are the commands in an alert's section of "docs/alerts.md".
+func alertSteps(t *testing.T, alert string) (lines []string) {
+	before, section, _ := strings.Cut(repositoryFile(t, alertsPage), "### "+alert+"\n")
+	section, _, _ = strings.Cut(section, "\n##")
+	first := 1 + strings.Count(before, "\n")
+	for _, b := range shellBlocks(t)[alertsPage] {
+		if b.test == "alert" && b.at > first && b.at < first+strings.Count(section, "\n") {
+			lines = append(lines, b.lines...)
+		}
+	}
+	return lines
+}

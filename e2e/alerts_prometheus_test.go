@@ -1,0 +1,118 @@
+//go:build alerts
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+// monitor is a running Prometheus.
+type monitor struct{ *scribe }
+
+// startMonitor runs Prometheus with these rules. targets are addresses by the name of their cluster; all are of one job.
+func startMonitor(t *testing.T, rules, interval string, targets map[string][]string) monitor {
+	dir, addr := t.TempDir(), freePorts(t, 1)[0]
+	config := fmt.Sprintf("global: {scrape_interval: %s, evaluation_interval: %[1]s}\nrule_files: [%q]\n"+
+		"scrape_configs:\n- job_name: scribe\n  static_configs:\n", interval, saveText(t, filepath.Join(dir, "alerts.yml"), rules))
+	for name, addrs := range targets {
+		config += fmt.Sprintf("  - {targets: ['%s'], labels: {cluster: %s}}\n", strings.Join(addrs, "', '"), name)
+	}
+	m := monitor{startBeside(t, addr, "prometheus", "--web.listen-address", addr, "--storage.tsdb.path", filepath.Join(dir, "data"),
+		"--config.file", saveText(t, filepath.Join(dir, "prometheus.yml"), config))}
+	m.awaitLine("Server is ready to receive web requests")
+	for name, addrs := range targets {
+		m.await("all targets are up", func() bool { return len(m.query(`up{cluster="`+name+`"} == 1`)) == len(addrs) })
+	}
+	return m
+}
+
+// shortened turns the minutes and hours of rules into seconds. A range still holds several scrapes, and a retry of what fails.
+func shortened(rules string) string {
+	duration := regexp.MustCompile(`(for: |offset |\[)(\d+[mh])\b`)
+	rules = duration.ReplaceAllStringFunc(rules, func(text string) string {
+		m := duration.FindStringSubmatch(text)
+		d, _ := time.ParseDuration(m[2])
+		if m[1] == "for: " {
+			return m[1] + "4s"
+		}
+		return m[1] + min(max(d/30, 10*time.Second), 30*time.Second).String()
+	})
+	return strings.ReplaceAll(rules, "24 * 3600", "120") // a forecast goes four times as far as its range
+}
+
+func (m monitor) api(path string, data any) {
+	m.t.Helper()
+	if err := json.Unmarshal(m.get("/api/v1/"+path).want(200).body, &struct{ Data any }{data}); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// series is one result of a query.
+type series struct {
+	Metric map[string]string
+	Value  [2]any // time and value
+}
+
+func (m monitor) query(expr string) []series {
+	m.t.Helper()
+	var data struct{ Result []series }
+	m.api("query?query="+url.QueryEscape(expr), &data)
+	return data.Result
+}
+
+// summaries are the texts with which an alert fires for a cluster now.
+func (m monitor) summaries(alert, cluster string) (texts []string) {
+	var data struct {
+		Alerts []struct {
+			Labels, Annotations map[string]string
+			State               string
+		}
+	}
+	m.api("alerts", &data)
+	for _, a := range data.Alerts {
+		if a.State == "firing" && a.Labels["alertname"] == alert && a.Labels["cluster"] == cluster {
+			texts = append(texts, a.Annotations["summary"])
+		}
+	}
+	return texts
+}
+
+// ever are the alerts that have been in a state since the start, with the number of evaluations.
+func (m monitor) ever(state, cluster string) map[string]any {
+	alerts := map[string]any{}
+	for _, s := range m.query(fmt.Sprintf(`max by (alertname) (count_over_time(ALERTS{alertstate=%q, cluster=%q}[1y]))`, state, cluster)) {
+		alerts[s.Metric["alertname"]] = s.Value[1]
+	}
+	return alerts
+}
+
+// wantEvaluated fails a test in which a rule had an error: such a rule is silent.
+func (m monitor) wantEvaluated() {
+	if line, _ := m.log.find("Evaluating rule failed"); line != "" {
+		m.t.Error(line)
+	}
+}
+
+// await asks at the pace of the scrapes until done says so.
+func (m monitor) await(what string, done func() bool) {
+	m.t.Helper()
+	for tick, late := time.Tick(time.Second), time.Now().Add(3*patience); !done(); <-tick {
+		if time.Now().After(late) {
+			m.t.Fatalf("waited in vain until %s; alerts: %v", what, m.query("ALERTS"))
+		}
+	}
+}
+
+func addressesOf(c *cluster) (addrs []string) {
+	for _, p := range c.nodes {
+		addrs = append(addrs, p.addr)
+	}
+	return addrs
+}

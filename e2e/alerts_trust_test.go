@@ -1,0 +1,76 @@
+//go:build alerts
+
+package e2e
+
+import (
+	"net/http"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+// TestDrillForgery: a value is changed on the disk, with checksums that hold.
+func TestDrillForgery(t *testing.T) {
+	t.Parallel()
+	c := formCluster(t, clusterOptions{nodes: 1, env: append(small(), "SCRIBE_TIER_SCRUB_BYTES_PER_SECOND=0")})
+	p := c.nodes[0]
+	p.put("account", "100 euros")
+	p.seal()
+	restart := func(meanwhile func()) {
+		p.stop()
+		meanwhile()
+		p.start()
+		c.awaitReady(p)
+	}
+	var restore func()
+	restart(func() { restore = forgeValue(t, p.dir, "account") })
+	work := t.TempDir()
+	d := newDrill(t, c, startAuditor(t, p, filepath.Join(work, "ledger.key")).addr)
+	d.shell.work = work
+	d.respond("ScribeHistoryDisputed", p, "DOES NOT HOLD", func() { restart(restore) })
+}
+
+func TestDrillKeyHolderDown(t *testing.T) {
+	t.Parallel()
+	c := formCluster(t, clusterOptions{env: small()})
+	c.leader().put("k", "signed")
+	c.leader().signedAll()
+	d := newDrill(t, c)
+	c.nodes[slices.IndexFunc(c.nodes, (*peer).hasLedgerKey)].kill()
+	c.leader().put("k", "unsigned")
+	d.respond("ScribeNotSigning", c.leader(), `"problem":"[^"]*key`, nil)
+}
+
+func TestDrillWitness(t *testing.T) {
+	t.Parallel()
+	w := newCosigner(t)
+	c := formCluster(t, clusterOptions{nodes: 1, env: append(small(), w.env, "SCRIBE_WITNESS_REQUIRED=true")})
+	d, p := newDrill(t, c), c.nodes[0]
+	d.provoke = func() { p.put("k", "v") }
+	w.refusal.Store(http.StatusNotFound)
+	d.awaitAlert("ScribeNotSigning")
+	d.respond("ScribeWitnessFailing", p, "does not know", func() { w.refusal.Store(0) })
+	w.refusal.Store(http.StatusUnprocessableEntity)
+	d.awaitAlert("ScribeHistoryDisputed")
+}
+
+func TestDrillCertificate(t *testing.T) {
+	t.Parallel()
+	certs := newCA(t)
+	c := newCluster(t, clusterOptions{nodes: 1, env: small()})
+	p := c.nodes[0]
+	p.start(p.certify(certs, "13")...)
+	d := newDrill(t, c)
+	d.shell.work = filepath.Dir(certs)
+	d.respond("ScribeCertificateExpiring", p, `"cluster_certificate":[^}]*"problem"`, nil)
+}
+
+func TestDrillAuditFile(t *testing.T) {
+	t.Parallel()
+	disk := mountSmallDisk(t, "1m")
+	c := formCluster(t, clusterOptions{nodes: 1, env: append(small(), "SCRIBE_ACCESS_AUDIT_FILE="+disk.outside("audit.log"))})
+	d, p := newDrill(t, c), c.nodes[0]
+	disk.fill(t)
+	p.seal()
+	d.respond("ScribeAuditFileFailing", p, "no space left", func() { disk.free(t) })
+}
