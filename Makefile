@@ -87,9 +87,9 @@ $(BIN)/older/%/scribe-node:
 	  git archive $* | tar -x -C "$$src"; $(GO) build -C "$$src" -o $(abspath $@) ./cmd/scribe-node
 
 .PHONY: alerts
-alerts: $(BIN)/versitygw ## test the alert rules, and make each fire and end on a real cluster; DRILL names one (needs prometheus)
+alerts: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## test the alert rules, and make each fire and end on a real cluster; DRILL names one (needs prometheus)
 	promtool test rules deploy/prometheus/alerts_test.yml
-	$(GO) test ./e2e -tags alerts -run '^TestDrill$(DRILL)' -count 1 -parallel 6 -timeout 20m -v
+	$(GO) test ./e2e -tags alerts -run '^TestDrill$(DRILL)' -count 1 -parallel 6 -timeout 20m -v -older $(abspath $(<D))
 
 .PHONY: alerts-quiet
 alerts-quiet: $(BIN)/versitygw ## QUIET (1h) of ordinary load, in which no alert may fire (needs prometheus)

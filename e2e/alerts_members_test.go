@@ -98,6 +98,32 @@ func TestDrillDescriptors(t *testing.T) {
 	d.respond("ScribeOutOfFiles", p, `NOFILE.* 3 `, nil)
 }
 
+func TestDrillUpgrade(t *testing.T) {
+	t.Parallel()
+	if *older == "" {
+		t.Fatal("-older names no folder with the programs of the release before")
+	}
+	c := newCluster(t, clusterOptions{env: small()})
+	for _, p := range c.nodes {
+		p.programs = *older
+	}
+	c.startAll()
+	d := newDrill(t, c)
+	upgrade := func(nodes ...*peer) {
+		for _, p := range nodes {
+			p.stop()
+			p.programs = ""
+			p.start()
+			c.awaitReady(c.nodes...)
+		}
+	}
+	upgrade(c.nodes[:2]...)
+	d.respond("ScribeUpgradeUnfinished", c.nodes[0], "new version on node 3", func() {
+		upgrade(c.nodes[2])
+		d.monitor.await("all know of it", func() bool { return len(d.monitor.query("scribe_upgrade_unconfirmed == 1")) == 3 })
+	})
+}
+
 func TestDrillClock(t *testing.T) {
 	t.Parallel()
 	wrong := filepath.Join(t.TempDir(), "wrong")

@@ -20,7 +20,7 @@ func newHealthMetrics(a *API) *healthMetrics {
 	return &healthMetrics{
 		api:       a,
 		problem:   desc("scribe_health_problem", "1 while /health names a problem with this part.", "part"),
-		damaged:   desc("scribe_health_damaged_copies", "Copies of segments that /health lists as damaged and not repaired yet."),
+		damaged:   desc("scribe_health_damaged_copies", "Files and objects of segments that /health lists as damaged and not repaired yet."),
 		hasLeader: desc("scribe_health_has_leader", "1 while this node knows of a leader. A reader of an archive has no such metric."),
 		leading:   desc("scribe_health_leading", "1 while this node is the leader."),
 		member:    desc("scribe_health_member_healthy", "On the leader: 1 for a member that is healthy, as in /cluster/members.", "member"),
@@ -50,7 +50,13 @@ func (m *healthMetrics) Collect(ch chan<- prometheus.Metric) {
 	flag(m.problem, backend.SigningStatus().Problem != "", "signing")
 	flag(m.problem, backend.Clock().Warning() != "", "clock")
 	flag(m.problem, m.api.opt.Access().Audit != "", "audit_file")
-	ch <- prometheus.MustNewConstMetric(m.damaged, prometheus.GaugeValue, float64(len(s.Damaged)))
+	damaged := 0.0
+	for _, d := range s.Damaged {
+		if d.What != "upload" { // uploads also fail while the store is away
+			damaged++
+		}
+	}
+	ch <- prometheus.MustNewConstMetric(m.damaged, prometheus.GaugeValue, damaged)
 	if s.NodeID == 0 {
 		return // a reader is no member
 	}

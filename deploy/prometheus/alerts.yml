@@ -112,6 +112,14 @@ groups:
           summary: "The clock of {{ $labels.instance }} disagrees with other members' or with the ledger's time."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeclockwrong
 
+      - alert: ScribeUpgradeUnfinished
+        expr: max by (job, namespace, cluster) (scribe_upgrade_waiting_members + scribe_upgrade_unconfirmed) > 0
+        for: 72h
+        labels: {severity: warning}
+        annotations:
+          summary: "The upgrade of {{ or $labels.cluster $labels.job }} began over three days ago, and is not confirmed."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeupgradeunfinished
+
   - name: scribe-storage
     rules:
       - alert: ScribeDiskFull

@@ -181,6 +181,19 @@ tests:
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
 
+  - name: ScribeUpgradeUnfinished
+    interval: 1m
+    input_series:
+      - {series: 'scribe_upgrade_waiting_members{job="scribe", cluster="bad", instance="bad-1"}', values: 2x99 0x4220}
+      - {series: 'scribe_upgrade_unconfirmed{job="scribe", cluster="bad", instance="bad-1"}', values: 0x99 1x4220}
+      - {series: 'scribe_upgrade_waiting_members{job="scribe", cluster="younger", instance="younger-1"}', values: 0x4320}
+      - {series: 'scribe_upgrade_unconfirmed{job="scribe", cluster="younger", instance="younger-1"}', values: 0 1x4319}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeUpgradeUnfinished", alertstate="firing"})
+        eval_time: 72h
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
+
   - name: ScribeDiskFull
     interval: 1m
     input_series:
