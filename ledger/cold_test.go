@@ -370,6 +370,9 @@ func TestApplyWaits(t *testing.T) {
 	waits := 0
 	r.l.opts.Manual = false
 	r.l.opts.After = func(time.Duration) <-chan time.Time {
+		if !r.l.ApplyMayWait() {
+			t.Error("a watchdog would take this wait for a stall")
+		}
 		if waits++; waits == 3 {
 			store.setAway(false)
 		}
@@ -377,7 +380,7 @@ func TestApplyWaits(t *testing.T) {
 		ch <- time.Time{}
 		return ch
 	}
-	if res := mustApply(t, r.l, next(), bytes.Clone(cmd)); res.Err != nil || res.Receipt.Count != 1 || waits != 3 {
+	if res := mustApply(t, r.l, next(), bytes.Clone(cmd)); res.Err != nil || res.Receipt.Count != 1 || waits != 3 || r.l.ApplyMayWait() {
 		t.Fatalf("%+v after %d waits", res, waits)
 	}
 }

@@ -17,6 +17,7 @@ func (a *applier) judge(w *Command, found Findings) (outcome, err error) {
 		if !op.DependsOnKey() {
 			continue
 		}
+		a.l.mayWait.Store(true)
 		newest, err := a.newest(op.Key, found.Size, ^uint64(0))
 		if err != nil {
 			return nil, err
@@ -47,6 +48,7 @@ func (a *applier) judgeOrWait(w *Command, found Findings) (outcome, err error) {
 	if found.Size > a.next {
 		found = Findings{} // no member can have found entries that were never committed
 	}
+	defer a.endWait()
 	for pause := retryMin; ; pause = min(2*pause, retryMax) {
 		outcome, err := a.judge(w, found)
 		a.setStuck(err)
@@ -66,6 +68,16 @@ func (a *applier) judgeOrWait(w *Command, found Findings) (outcome, err error) {
 			return nil, ErrClosed
 		case <-a.l.opts.After(pause):
 		}
+	}
+}
+
+// ApplyMayWait says that ApplyBatch looks up the keys that a write depends on, which lasts as long as the object store is away.
+func (l *Ledger) ApplyMayWait() bool { return l.mayWait.Load() }
+
+// endWait costs a write without conditions no atomic store.
+func (a *applier) endWait() {
+	if a.l.mayWait.Load() {
+		a.l.mayWait.Store(false)
 	}
 }
 

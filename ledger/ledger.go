@@ -30,6 +30,7 @@ type Ledger struct {
 	published atomic.Uint64                       // size of the ledger, as readers see it
 	lastTime  atomic.Int64                        // of the newest entry, microseconds
 	stuck     atomic.Pointer[stuckApply]
+	mayWait   atomic.Bool // see ApplyMayWait
 
 	applier   applier
 	flusher   flusher

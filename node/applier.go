@@ -110,7 +110,7 @@ func (n *Node) runApplier() {
 		}
 		for worked := true; worked; {
 			var err error
-			switch worked, err = n.ApplyStep(); {
+			switch worked, err = n.pulses.applier.step(n.ApplyStep); {
 			case errors.Is(err, errOverfull):
 				worked = n.pause(flushRetry)
 			case errors.Is(err, ErrBlocked):

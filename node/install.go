@@ -24,6 +24,8 @@ import (
 
 // installSnapshot makes the staged content the state of this node. For the apply loop.
 func (n *Node) installSnapshot(snap raft.Snapshot) error {
+	n.pulses.installing.Store(true)
+	defer n.pulses.installing.Store(false)
 	if err := n.withDescriptors(func() error { return n.markSnapshot(snap) }); vfs.IsNoSpace(err) {
 		return fmt.Errorf("%w: %w", ledger.ErrNoRoom, err)
 	} else if err != nil {

@@ -41,7 +41,7 @@ func (n *Node) runLoop() {
 	ticker := time.NewTicker(n.opts.Heartbeat)
 	defer ticker.Stop()
 	for {
-		if _, err := n.Turn(); err != nil {
+		if _, err := n.pulses.raft.step(n.Turn); err != nil {
 			return
 		}
 		select {
@@ -50,7 +50,7 @@ func (n *Node) runLoop() {
 		case <-n.failed:
 			return
 		case <-ticker.C:
-			if err := n.Tick(); err != nil {
+			if _, err := n.pulses.raft.step(func() (bool, error) { return true, n.Tick() }); err != nil {
 				return
 			}
 		case <-n.wake:

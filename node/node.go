@@ -62,6 +62,7 @@ type Node struct {
 	space      space
 	shortages  shortages
 	detector   roster.Detector
+	pulses     pulses
 
 	life
 }

@@ -110,7 +110,7 @@ func (n *Node) runWriter() {
 		for worked := true; worked; {
 			runtime.Gosched() // as in the raft loop: one sync covers what is about to come too
 			var err error
-			worked, err = n.PersistStep()
+			worked, err = n.pulses.writer.step(n.PersistStep)
 			switch {
 			case errors.Is(err, ErrBlocked):
 				worked = n.pause(spaceRetry)
