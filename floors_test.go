@@ -30,6 +30,7 @@ var floors = map[string]struct {
 	"ratelimit": {0, nil},
 	"raft":      {0, nil},
 	"socket":    {0, nil},
+	"systemd":   {0, nil},
 	"vfs":       {0, nil},
 	"wire":      {0, nil},
 
@@ -80,7 +81,7 @@ var floors = map[string]struct {
 	"fsck":               {7, []string{"access", "command", "founding", "idempotency", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs"}},
 	"readonly":           {7, []string{"clock", "access", "ledger", "archive", "objstore", "sign", "tier", "tlog", "merkle", "vfs", "metricset", "member"}},
 	"bulk":               {8, []string{"access", "client", "dataset", "tlog"}},
-	"cmd/scribe-node":    {9, []string{"roster", "clock", "httpserver", "access", "tier", "archive", "backup", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "transport", "vfs", "wal", "member", "witness"}},
+	"cmd/scribe-node":    {9, []string{"roster", "clock", "httpserver", "access", "tier", "archive", "backup", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "systemd", "transport", "vfs", "wal", "member", "witness"}},
 	"cmd/scribe":         {9, []string{"access", "bulk", "dataset", "command", "archive", "audit", "backup", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "idempotency", "identity", "ledger", "manifest", "merkle", "raft", "readonly", "recovery", "segfile", "sign", "sstable", "objstore", "objstore/open", "tlog", "vfs", "wal", "witness"}},
 	"cmd/scribe-demo":    {9, []string{"client"}},
 	"cmd/scribe-cluster": {9, []string{"certs", "client", "config", "keyfile", "sign", "vfs"}},

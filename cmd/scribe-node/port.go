@@ -22,6 +22,7 @@ func (p *process) serveHTTP(l net.Listener) {
 	}
 	p.server = httpapi.New(p.apiOptions()).Port(opt)
 	go func() { p.served <- p.server.Serve(l) }()
+	p.notifier = p.notifySystemd()
 }
 
 // stopListening has the kernel refuse new connections, unless some wait to be accepted: it would reset those. The listener's Close

@@ -17,6 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/readonly"
+	"github.com/scribe-ledger/scribe/systemd"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/witness"
 )
@@ -39,6 +40,8 @@ type process struct {
 
 	policy    *witness.Policy // of the witnesses; nil for none
 	witnesses *cosigning      // nil for none
+
+	notifier *systemd.Notifier // nil unless systemd has started the process
 }
 
 // errStop ends the process by a signal.
@@ -290,6 +293,7 @@ const leastStop = time.Second
 
 // shutdown drains a process that serves, hands the leadership over, ends the requests, then the node. A further signal ends the waits.
 func (p *process) shutdown(serves bool) error {
+	p.notifier.Stop()
 	began := time.Now()
 	if serves {
 		p.drain()
