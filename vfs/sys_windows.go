@@ -91,3 +91,6 @@ func lockFile(fd int, exclusive bool) error {
 func syncReachesDisk(string) bool { return true }
 
 func disableCopyOnWrite(string) bool { return true }
+
+// KeepOwner has nothing to do: files inherit the rights of their directory.
+func KeepOwner(string) error { return nil }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -110,7 +111,8 @@ The ledger keeps its access keys, and goes on under a new signing key and origin
 			return err
 		}
 		opts.FS, opts.Dir = a.fs, args[1]
-		return errors.Join(backupError(a.restoreBackup(cmd.Context(), store, opts)), open.Close(store))
+		err = cmp.Or(backupError(a.restoreBackup(cmd.Context(), store, opts)), vfs.KeepOwner(opts.Dir))
+		return errors.Join(err, open.Close(store))
 	}
 	return cmd
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,7 +34,7 @@ sign checkpoints that contradict those which it signed after the copy was made.
 
 The ledger goes on, with its entries, its root and its archive. The cluster gets another id, so members that are left behind are
 refused, and publish nothing any more. Recover shows what it will do and what may be missing, and asks before it does it. When
-it is cut short, run it again, or start the node. Run it as the user that the node runs as.`,
+it is cut short, run it again, or start the node. Run it as the user that the node runs as, or as root.`,
 		Example: `  scribe recover /var/lib/scribe
   scribe recover /var/lib/scribe --yes
   scribe recover /var/lib/scribe --members 1=10.1.0.1:9001,2=10.1.0.2:9001,3=10.1.0.3:9001`,
@@ -57,7 +58,7 @@ it is cut short, run it again, or start the node. Run it as the user that the no
 			}
 		}
 		a.began = true
-		return a.runRecover(opts, *yes)
+		return cmp.Or(a.runRecover(opts, *yes), vfs.KeepOwner(opts.Dir))
 	}
 	return cmd
 }
