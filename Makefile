@@ -23,6 +23,19 @@ build: ## build scribe-node and scribe into .bin
 	@mkdir -p $(BIN)
 	$(GO) build -o $(BIN)/ ./cmd/...
 
+# What `make dist` builds, and where. Without DIST_VERSION, git tells the version. docs/install.md has more.
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+DIST ?= dist
+
+.PHONY: dist
+dist: ## archives, .deb, .rpm, SBOMs and checksums for PLATFORMS, in DIST (dist)
+	CGO_ENABLED=0 $(GO) run -C tools/dist -trimpath . -source "$(CURDIR)" -out "$(DIST)" -platforms "$(PLATFORMS)" \
+	  -version "$(DIST_VERSION)" -maintainer "$(MAINTAINER)"
+
+.PHONY: packages
+packages: ## the .deb and .rpm under systemd in a new Debian root (needs root, debootstrap, systemd-container); PACKAGES takes flags
+	CGO_ENABLED=0 $(GO) test -C tools/dist -trimpath -tags packages -count 1 -v -timeout 40m $(PACKAGES)
+
 .PHONY: run
 run: build ## build and run a one-node ledger on 127.0.0.1:8001
 	@exec $(BIN)/scribe-node --data-dir $(DATA)
@@ -128,6 +141,7 @@ format:
 vet:
 	$(GO) vet -tags upgrade,proxies,alerts ./...
 	$(GO) vet -C bench/cold ./...
+	$(GO) vet -C tools/dist -tags packages .
 
 .PHONY: portable
 portable: ## build the command-line client for Windows and macOS, without optimising it
@@ -183,4 +197,4 @@ cover: ## test coverage by package
 
 .PHONY: clean
 clean: ## remove what was built
-	rm -rf $(BIN) cover.out
+	rm -rf $(BIN) dist cover.out

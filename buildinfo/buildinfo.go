@@ -14,11 +14,18 @@ type Info struct {
 	Go       string // such as go1.26.0
 }
 
+// version and revision are set by the linker in `make dist`, and never change. The go command notes neither in a git worktree or
+// an archive of the source.
+var version, revision string
+
 // Read returns what the running program was built from.
 func Read() Info {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		info = &debug.BuildInfo{}
+	}
+	if version != "" {
+		return Info{Version: version, Revision: revision, Go: info.GoVersion}
 	}
 	return from(info)
 }

@@ -75,7 +75,7 @@ func hasRunner(tests map[string]string, page, mark string) bool {
 
 // TestEveryBlockRuns: a test runs each block of commands, or the page says why none can. What those name exists all the same.
 func TestEveryBlockRuns(t *testing.T) {
-	tests := readFiles(t, "e2e/*_test.go")
+	tests := readFiles(t, "e2e/*_test.go", "tools/dist/*_test.go")
 	ours := regexp.MustCompile(`(^|[|;&(] *)(\w+=\S+ )*(\.bin/)?(scribe|scribe-node|curl)( |$)`)
 	tested, untested := 0, 0
 	for page, blocks := range shellBlocks(t) {
