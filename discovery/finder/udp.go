@@ -1,0 +1,133 @@
+package finder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// link is an address of this machine, on an interface that is up.
+type link struct {
+	index  int
+	flags  net.Flags
+	prefix netip.Prefix // with the machine's own address
+}
+
+func machineLinks() (links []link, err error) {
+	interfaces, err := net.Interfaces()
+	for _, i := range interfaces {
+		addrs, _ := i.Addrs() // an interface that has just gone has none
+		for _, addr := range addrs {
+			if prefix, err := netip.ParsePrefix(addr.String()); err == nil && i.Flags&net.FlagUp != 0 {
+				links = append(links, link{i.Index, i.Flags, prefix})
+			}
+		}
+	}
+	return links, err
+}
+
+// route is where a beacon goes, and by which link.
+type route struct {
+	link
+	to netip.Addr
+}
+
+// routes picks the interface of the raft address or, where that is every interface, all but loopback.
+func (o *Options) routes(links []link) (routes []route) {
+	bound := o.Bound.Addr().Unmap()
+	add := func(l link, to netip.Addr) {
+		if !slices.ContainsFunc(routes, func(r route) bool { return r.index == l.index && r.to == to }) {
+			routes = append(routes, route{l, to})
+		}
+	}
+	for _, l := range links {
+		own := l.prefix.Addr()
+		hasBound := slices.ContainsFunc(links, func(x link) bool { return x.index == l.index && x.prefix.Contains(bound) })
+		if own.IsLoopback() != bound.IsLoopback() || !bound.IsUnspecified() && !hasBound {
+			continue
+		}
+		if o.Broadcast && own.Is4() && l.prefix.Bits() < 31 && (own.IsLoopback() || l.flags&net.FlagBroadcast != 0) {
+			add(l, lastAddr(l.prefix))
+		}
+		if o.Multicast.BitLen() == own.BitLen() && (own.IsLoopback() || l.flags&net.FlagMulticast != 0) {
+			add(l, o.Multicast)
+		}
+	}
+	return routes
+}
+
+// lastAddr is the broadcast address of an IPv4 network.
+func lastAddr(p netip.Prefix) netip.Addr {
+	b := p.Addr().As4()
+	for i, mask := range net.CIDRMask(p.Bits(), 32) {
+		b[i] |= ^mask
+	}
+	return netip.AddrFrom4(b)
+}
+
+// sockets are nil where their family is not needed. One goroutine sends.
+type sockets struct{ v4, v6 *net.UDPConn }
+
+// listenShared opens a port on which every node of this machine gets each broadcast and multicast.
+func listenShared(ctx context.Context, network string, port uint16) (*net.UDPConn, error) {
+	config := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
+		return control(raw, func(fd int) error {
+			return errors.Join(unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1),
+				unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1))
+		})
+	}}
+	conn, err := config.ListenPacket(ctx, network, fmt.Sprintf(":%d", port))
+	if err != nil {
+		return nil, err
+	}
+	return conn.(*net.UDPConn), nil
+}
+
+func control(raw syscall.RawConn, set func(fd int) error) (err error) {
+	if closed := raw.Control(func(fd uintptr) { err = set(int(fd)) }); closed != nil {
+		return closed
+	}
+	return err
+}
+
+func (s sockets) send(beacon []byte, r route, port uint16) error {
+	conn := s.v4
+	if r.to.Is6() {
+		conn = s.v6
+	}
+	if r.to.IsMulticast() {
+		raw, err := conn.SyscallConn()
+		if err == nil {
+			err = control(raw, r.joinGroup)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	_, err := conn.WriteToUDPAddrPort(beacon, netip.AddrPortFrom(r.to.WithZone(strconv.Itoa(r.index)), port))
+	return err
+}
+
+// joinGroup has a socket receive the route's group, and send its next multicast by the route's link.
+func (r route) joinGroup(fd int) error {
+	var joined, chosen error
+	if r.to.Is4() {
+		own := r.prefix.Addr().As4()
+		joined = unix.SetsockoptIPMreq(fd, unix.IPPROTO_IP, unix.IP_ADD_MEMBERSHIP, &unix.IPMreq{Multiaddr: r.to.As4(), Interface: own})
+		chosen = unix.SetsockoptInet4Addr(fd, unix.IPPROTO_IP, unix.IP_MULTICAST_IF, own)
+	} else {
+		joined = unix.SetsockoptIPv6Mreq(fd, unix.IPPROTO_IPV6, unix.IPV6_JOIN_GROUP, &unix.IPv6Mreq{Multiaddr: r.to.As16(), Interface: uint32(r.index)})
+		chosen = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_MULTICAST_IF, r.index)
+	}
+	if errors.Is(joined, unix.EADDRINUSE) { // it has joined before
+		joined = nil
+	}
+	return errors.Join(joined, chosen)
+}
