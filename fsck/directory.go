@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/discovery"
 	"github.com/scribe-ledger/scribe/founding"
 	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/identity"
@@ -27,7 +28,7 @@ func (c *checker) checkDirectory() error {
 	for _, name := range names {
 		switch name {
 		case manifestName, identityName, lockName, installName, rebuildName, keysName, committedName, storeName, logDir, segmentDir,
-			incomingDir, coldDir, cacheDir:
+			incomingDir, coldDir, cacheDir, discovery.StateName:
 		case founding.RecordName:
 			if _, err := founding.ReadRecord(c.opts.FS, c.opts.Dir); err != nil {
 				c.notice(KindIdentity, c.path(name), "remove it: the members know each other", "who founded the cluster cannot be read: %v", err)

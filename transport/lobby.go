@@ -26,9 +26,9 @@ type Lobby struct {
 	wg      sync.WaitGroup
 }
 
-// LobbyOptions say who the node is. All fields but Heard and Dial are required.
+// LobbyOptions say who the node is. All fields but Heard, Guest and Dial are required.
 type LobbyOptions struct {
-	ID       uint64
+	ID       uint64 // 0 while the node has none: then whoever looks for a node at this address is heard
 	Instance uint64
 	// Cluster stands for the cluster that is to be: nodes which found the same one have the same.
 	Cluster raft.ClusterID
@@ -37,6 +37,8 @@ type LobbyOptions struct {
 	Advertise string
 	// Heard hears of each node that looks for this one, from any goroutine. It must not block.
 	Heard func(Presence)
+	// Guest is as in Options.
+	Guest Guest
 	// Dial opens a connection. Default: TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Secure and VerifyPeer are as in Options. Default: plain TCP.
@@ -164,15 +166,19 @@ func (l *Lobby) serve(raw net.Conn) {
 		}
 	}
 	h, err := readHello(conn)
-	if err != nil || l.verify(conn, h.from) != nil {
+	if err != nil || !h.isGuest() && l.verify(conn, h.from) != nil {
 		return
 	}
 	a := answer{verdict: refusedFounding, reason: *l.words.Load(), nonce: rand.Uint64(), cluster: l.o.Cluster, from: l.o.ID,
 		to: h.from, instance: l.o.Instance}
+	if h.isGuest() && l.o.Guest != nil {
+		_ = l.o.Guest.serve(context.Background(), conn, h, a) // the other side sees it, and says it
+		return
+	}
 	if _, err := conn.Write(a.append(nil, h.nonce)); err != nil {
 		return
 	}
-	if l.o.Heard != nil && h.to == l.o.ID {
+	if l.o.Heard != nil && (h.to == l.o.ID || l.o.ID == 0) {
 		l.o.Heard(Presence{ID: h.from, Instance: h.instance, Cluster: h.cluster, Addr: reachable(h.addr, conn.RemoteAddr())})
 	}
 }

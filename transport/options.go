@@ -47,6 +47,8 @@ type Options struct {
 	// *tls.Conn goes through VerifyPeer. The deadline is set. An error of either that has a method Refused() (reason string, byPeer bool)
 	// is logged as the refusal that it is. Default: as TLS says.
 	Secure func(ctx context.Context, conn net.Conn) (net.Conn, error)
+	// Guest serves those that Visit. Default: they are told what this node is, as founders are.
+	Guest Guest
 	// VerifyPeer checks the certificate of a connection against the node id that the peer claims. Default: any
 	// certificate that TLS accepts may speak for any id.
 	VerifyPeer func(id uint64, state tls.ConnectionState) error

@@ -42,9 +42,15 @@ func (in *inbound) secure() (net.Conn, error) {
 	return conn, nil
 }
 
+// errGuest ends the connection of a guest that has been served.
+var errGuest = errors.New("it was a guest")
+
 // welcome reads the hello and judges it. When it is refused, the other side has been told.
 func (in *inbound) welcome(conn net.Conn) (hello, error) {
 	h, err := readHello(conn)
+	if t := in.t; err == nil && h.isGuest() && t.o.Guest != nil {
+		return h, errors.Join(errGuest, t.o.Guest.serve(t.ctx, conn, h, t.answer(h, refusedCluster, "")))
+	}
 	if err != nil {
 		err = slow(err)
 	} else {

@@ -32,12 +32,8 @@ type cluster struct {
 
 func newCluster(o options, out io.Writer) (*cluster, error) {
 	c := &cluster{opts: o, out: out, ended: make(chan *process, o.nodes)}
-	var list []string
 	for id := 1; id <= o.nodes; id++ {
-		list = append(list, fmt.Sprintf("%d=127.0.0.1:%d", id, o.raftPort+id-1))
-	}
-	for id := 1; id <= o.nodes; id++ {
-		c.nodes = append(c.nodes, newProcess(o, id, strings.Join(list, ",")))
+		c.nodes = append(c.nodes, newProcess(o, id))
 	}
 	if !strings.HasPrefix(c.nodes[0].url, "https://") {
 		return c, nil

@@ -149,8 +149,7 @@ func TestCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := fmt.Sprintf("--node-id %d --data-dir %s/node-%d --listen 127.0.0.1:%d --raft-listen 127.0.0.1:%d "+
-			"--initial-cluster 1=127.0.0.1:%d,2=127.0.0.1:%d,3=127.0.0.1:%d", id, data, id, port+id-1, port+9+id,
-			port+10, port+11, port+12)
+			"--expect 3 --seeds 127.0.0.1:%d", id, data, id, port+id-1, port+9+id, port+10)
 		if strings.Count(string(b), want) != 2 || strings.Count(string(b), "the node stops") != 2 {
 			t.Errorf("node %d says\n%s, not\n%s", id, b, want)
 		}

@@ -27,12 +27,13 @@ type process struct {
 	result   error         // how it ended; valid when done is closed
 }
 
-func newProcess(o options, id int, initial string) *process {
+// newProcess describes a node that finds the others through node 1. A seed, unlike broadcast, keeps two clusters on one machine apart.
+func newProcess(o options, id int) *process {
 	p := &process{id: id, dir: o.dir(id),
 		logFile: filepath.Join(o.data, fmt.Sprintf("node-%d.log", id)), raftAddr: fmt.Sprintf("127.0.0.1:%d", o.raftPort+id-1)}
 	listen := fmt.Sprintf("127.0.0.1:%d", o.httpPort+id-1)
 	p.args = []string{o.node, "--node-id", fmt.Sprint(id), "--data-dir", p.dir, "--listen", listen,
-		"--raft-listen", p.raftAddr, "--initial-cluster", initial}
+		"--raft-listen", p.raftAddr, "--expect", fmt.Sprint(o.nodes), "--seeds", fmt.Sprintf("127.0.0.1:%d", o.raftPort)}
 	p.env = os.Environ()
 	if !slices.ContainsFunc(p.env, choosesTier) {
 		p.env = append(p.env, "SCRIBE_TIER_DIR="+filepath.Join(o.data, storeDir))

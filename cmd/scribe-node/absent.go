@@ -20,8 +20,9 @@ import (
 type absent struct {
 	id      uint64
 	why     string
-	failed  bool       // there was one, and it failed
-	rebuilt *node.Node // what is to serve next, and tells how far it is; may be nil
+	failed  bool          // there was one, and it failed
+	rebuilt *node.Node    // what is to serve next, and tells how far it is; may be nil
+	members []member.View // this node alone while discovery runs: those with it in cluster.join need its raft address
 
 	keys    *access.Table // those of the node before, as it knew them last; nil for an open ledger, or none
 	keysErr error         // why that node did not tell
@@ -33,7 +34,7 @@ func (a *absent) err() error { return &member.Unavailable{Reason: member.NotRead
 
 // Status is that of the node which is to serve next, as far as there is one, with the reason why it does not yet.
 func (a *absent) Status() member.Status {
-	out := member.Status{NodeID: a.id, Role: "none"}
+	out := member.Status{NodeID: a.id, Role: "none", Members: a.members}
 	if a.rebuilt != nil {
 		out = a.rebuilt.Status()
 	}

@@ -43,7 +43,7 @@ func listen(c config.Config) (*addresses, error) {
 // machine does not fail for a port that it does not use.
 func raftByDefault(c config.Config) bool {
 	return c.Network.RaftAddr == config.Default().Network.RaftAddr && c.Network.AdvertiseRaft == "" &&
-		len(c.Cluster.Initial) == 0 && c.Cluster.Join == "" && !c.Cluster.Bootstrap
+		len(c.Cluster.Initial) == 0 && c.Cluster.Join == "" && !c.Cluster.Bootstrap && !c.Discovers()
 }
 
 func (a *addresses) close() {

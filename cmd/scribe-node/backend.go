@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/backup"
+	"github.com/scribe-ledger/scribe/discovery/finder"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/node"
@@ -14,8 +15,9 @@ import (
 type opened struct {
 	httpapi.Reader
 	*node.Node
-	awaitsKey bool       // access.admin_key_file is set
-	witnesses *cosigning // nil for none
+	awaitsKey bool           // access.admin_key_file is set
+	witnesses *cosigning     // nil for none
+	finder    *finder.Finder // nil without discovery
 }
 
 // OpenSnapshot implements httpapi.Snapshots.

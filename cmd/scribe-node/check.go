@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -64,15 +63,8 @@ func checkJoin(c config.Config) error {
 	if c.Cluster.Join == "" {
 		return nil
 	}
-	key, err := joinKey(c.Cluster)
-	if err != nil {
+	if others, err := joinContacts(c); err != nil || len(others) > 0 || c.Seeks() {
 		return err
-	}
-	if _, err := client.New([]string{joinEndpoint(c)}, client.Options{Key: key, KeyInClear: c.Cluster.JoinKeyClear}); err != nil {
-		return explainJoin(err)
-	}
-	if at := hostOf(joinEndpoint(c)); at != c.Network.ListenAddr && at != c.Network.AdvertiseHTTP {
-		return nil
 	}
 	if cluster, err := identity.ClusterOf(vfs.NewOS(), c.Node.DataDir); err == nil && cluster == "" {
 		return joinsItself()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -80,16 +79,13 @@ type answered struct {
 // found has a new directory found its cluster, as far as that takes other nodes: it returns when its node can be opened.
 func (p *process) found(opts *node.Options) error {
 	had, err := identity.ClusterOf(opts.FS, opts.Dir)
-	if had != "" || err != nil || opts.Join != nil {
+	if had != "" || err != nil {
 		return err
 	}
 	if len(opts.Initial) < 2 && strings.HasSuffix(p.config.Network.RaftAddr, ":0") {
 		return nil // nobody can know the port
 	}
-	if err := opts.FS.MkdirAll(opts.Dir); err != nil {
-		return explain(p.config, err)
-	}
-	lock, err := opts.FS.Lock(path.Join(opts.Dir, identity.LockName))
+	lock, err := lockNew(opts)
 	if err != nil {
 		return explain(p.config, err)
 	}
@@ -106,12 +102,7 @@ func (p *process) found(opts *node.Options) error {
 		instance = f.directory.State().Instance
 		f.others = slices.DeleteFunc(slices.Clone(plan.Founders), func(o founding.Founder) bool { return o.NodeID == opts.NodeID })
 	}
-	lobby := transport.LobbyOptions{ID: opts.NodeID, Instance: instance, Cluster: plan.ID(),
-		Listener: p.addrs.raft, Advertise: opts.RaftAddr, Heard: f.called}
-	if m := p.access.members; m != nil {
-		lobby.Dial, lobby.Secure, lobby.VerifyPeer = m.Dial, m.Secure, m.Verify
-	}
-	f.lobby = transport.OpenLobby(lobby)
+	f.lobby = p.openLobby(transport.LobbyOptions{ID: opts.NodeID, Instance: instance, Cluster: plan.ID(), Heard: f.called})
 	err = p.during(f.run)
 	return errors.Join(err, f.lobby.Close())
 }

@@ -1,12 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -14,7 +14,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/node"
 	"github.com/scribe-ledger/scribe/raft"
@@ -26,13 +25,13 @@ const (
 	joinMaxWait = 5 * time.Second
 	joinTimeout = 40 * time.Second // of one try: longer than a member takes to give up
 	joinLogs    = 10 * time.Second
-	// joinedTimeout is how long a member has to say of which cluster it is to a node that has joined one already.
-	joinedTimeout = time.Second
 )
 
 // joiner asks a member to take this node in.
 type joiner struct {
-	endpoint string
+	endpoint string     // the one that is asked
+	contacts []*contact // all that may be
+	tries    int
 	tls      *tls.Config // for an https endpoint
 	key      string      // of the ledger; empty where it takes none
 	inClear  bool        // the key may go there without TLS
@@ -54,54 +53,16 @@ func joinKey(c config.Cluster) (string, error) {
 	return key, nil
 }
 
-// joinEndpoint is the URL of whom a node is told to join. An address alone is that of a member which serves as this node does.
-func joinEndpoint(c config.Config) string {
-	if endpoint := c.Cluster.Join; strings.Contains(endpoint, "://") {
-		return endpoint
-	}
-	if c.TLS.On() {
-		return "https://" + c.Cluster.Join
-	}
-	return "http://" + c.Cluster.Join
-}
-
-// checkJoined refuses a data directory of one cluster where a member of another is named to be joined. A start must not
-// depend on others, so one that does not say of which cluster it is passes.
-func checkJoined(of config.Config, cluster string) error {
-	endpoint := joinEndpoint(of)
-	secure, err := joinTLS(of)
-	if err != nil {
-		return err
-	}
-	var key string
-	if file := of.Cluster.JoinKeyFile; file == "" || !isGone(file) { // a member needs it no more
-		if key, err = joinKey(of.Cluster); err != nil {
-			return err
-		}
-	}
-	c, err := client.New([]string{endpoint}, client.Options{Rounds: 1, AttemptTimeout: joinedTimeout, TLS: secure, Key: key,
-		KeyInClear: of.Cluster.JoinKeyClear})
-	if err != nil {
-		return explainJoin(err)
-	}
-	defer c.CloseIdleConnections()
-	ctx, cancel := context.WithTimeout(context.Background(), joinedTimeout)
-	defer cancel()
-	st, err := c.Status(ctx)
-	if err != nil || st.ClusterID == "" || st.ClusterID == cluster {
-		return nil //nolint:nilerr // a member that is down is no reason not to start
-	}
-	return &config.Error{Source: "configuration", Key: "cluster.join", Problem: fmt.Sprintf("%s is of cluster %s, and the data "+
-		"directory %s belongs to a node of cluster %s; use a directory of its own to join, or leave cluster.join out",
-		endpoint, st.ClusterID, of.Node.DataDir, cluster)}
-}
-
 func newJoiner(c config.Config, a *addresses, logger *slog.Logger) (*joiner, error) {
-	endpoint := joinEndpoint(c)
-	if at := hostOf(endpoint); at == a.tellHTTP || at == a.http.Addr().String() {
+	contacts, err := joinContacts(c, a.tellHTTP, a.http.Addr().String())
+	if err != nil {
+		return nil, err
+	}
+	if len(contacts) == 0 {
 		return nil, joinsItself()
 	}
-	if ownOnly(a.tellRaft) && !ownOnly(hostOf(endpoint)) {
+	endpoint := contacts[0].endpoint
+	if config.Loopback(a.tellRaft) && !config.Loopback(hostOf(endpoint)) {
 		logger.Warn("the members are told a raft address that only this machine reaches; if they are elsewhere, set network.raft_addr "+
 			"(--raft-listen)", "raft_addr", a.tellRaft)
 	}
@@ -113,8 +74,8 @@ func newJoiner(c config.Config, a *addresses, logger *slog.Logger) (*joiner, err
 	if err != nil {
 		return nil, err
 	}
-	return &joiner{endpoint: endpoint, tls: secure, key: key, inClear: c.Cluster.JoinKeyClear, logger: logger, sleep: pause,
-		instance: uint64(identity.DrawInstance(identity.SystemRand())), as: client.NewMember{NodeID: c.Node.ID, RaftAddr: a.tellRaft, HTTPAddr: a.tellHTTP, Learner: c.Cluster.Learner}}, nil
+	return &joiner{endpoint: endpoint, contacts: contacts, tls: secure, key: key, inClear: c.Cluster.JoinKeyClear, logger: logger, sleep: pause,
+		instance: drawInstance(), as: client.NewMember{NodeID: c.Node.ID, RaftAddr: a.tellRaft, HTTPAddr: a.tellHTTP, Learner: c.Cluster.Learner}}, nil
 }
 
 // explainJoin says what to do where there can be no client of the member to join.
@@ -135,36 +96,25 @@ func hostOf(endpoint string) string {
 	return u.Host
 }
 
-// ownOnly says of host:port that only the machine itself reaches it.
-func ownOnly(addr string) bool {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return false
-	}
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
-}
-
 // join asks until the cluster has taken this node in, has refused it, or ctx ends. What may pass is tried again: a
 // member that does not answer, a cluster without a leader. To be a member already is no refusal.
 func (j *joiner) join(ctx context.Context) (*node.JoinInfo, error) {
-	// The client follows no redirects. One round: the waits between tries are made here, and logged.
-	c, err := client.New([]string{j.endpoint}, client.Options{Rounds: 1, AttemptTimeout: joinTimeout, TLS: j.tls, Key: j.key,
-		KeyInClear: j.inClear})
-	if err != nil {
-		return nil, explainJoin(err)
-	}
-	defer c.CloseIdleConnections()
-	j.logger.Info("joining", "at", j.endpoint, "as", j.as.NodeID, "raft_addr", j.as.RaftAddr, "http_addr", j.as.HTTPAddr,
+	j.logger.Info("joining", "at", j.where(), "as", j.as.NodeID, "raft_addr", j.as.RaftAddr, "http_addr", j.as.HTTPAddr,
 		"learner", j.as.Learner)
 	as := j.as
 	as.Instance = fmt.Sprintf("%016x", j.instance)
 	var logged time.Time
 	for wait := joinMinWait; ; wait = min(2*wait, joinMaxWait) {
-		m, err := c.Join(ctx, as)
+		m, err := j.ask(ctx, as)
 		if err == nil {
+			j.as.NodeID = cmp.Or(as.NodeID, m.NodeID)
 			return j.accepted(m)
 		}
 		var answer *client.Error
+		if errors.As(err, &answer) && answer.Status == http.StatusBadRequest && as.NodeID == 0 {
+			as.NodeID = config.Default().Node.ID // a member of an earlier version chooses no id
+			continue
+		}
 		if errors.As(err, &answer) && answer.Status == http.StatusBadRequest && as.Instance != "" {
 			as.Instance = "" // a member of an earlier version refuses a join that names one
 			continue
@@ -174,7 +124,10 @@ func (j *joiner) join(ctx context.Context) (*node.JoinInfo, error) {
 			if answer.Code == client.CodeUnauthenticated || answer.Code == client.CodeForbidden {
 				advice = "; name a file with the key of an operator or admin by --join-key-file"
 			}
-			return nil, fmt.Errorf("%s refuses to let this node join as node %d: %w%s", j.endpoint, j.as.NodeID, err, advice)
+			if as.NodeID == 0 {
+				return nil, fmt.Errorf("%s refuses to let this node join: %w%s", j.endpoint, err, advice)
+			}
+			return nil, fmt.Errorf("%s refuses to let this node join as node %d: %w%s", j.endpoint, as.NodeID, err, advice)
 		}
 		var protocol *client.ProtocolError
 		if errors.As(err, &protocol) {
@@ -185,12 +138,61 @@ func (j *joiner) join(ctx context.Context) (*node.JoinInfo, error) {
 		}
 		if time.Since(logged) >= joinLogs {
 			logged = time.Now()
-			j.logger.Warn("cannot join yet, trying again", "at", j.endpoint, "error", err)
+			j.logger.Warn("cannot join yet, trying again", "at", j.where(), "error", err)
 		}
 		if err := j.sleep(ctx, wait); err != nil {
 			return nil, err
 		}
 	}
+}
+
+// where names all that may be asked.
+func (j *joiner) where() string {
+	var all []string
+	for _, c := range j.contacts {
+		all = append(all, c.endpoint)
+	}
+	return strings.Join(all, ", ")
+}
+
+// ask asks one member once.
+func (j *joiner) ask(ctx context.Context, as client.NewMember) (client.Membership, error) {
+	if len(j.contacts) > 1 {
+		if err := j.choose(ctx); err != nil {
+			return client.Membership{}, err
+		}
+	}
+	// The client follows no redirects. One round: the waits between tries are made by join, and logged.
+	c, err := client.New([]string{j.endpoint}, client.Options{Rounds: 1, AttemptTimeout: joinTimeout, TLS: j.tls, Key: j.key,
+		KeyInClear: j.inClear})
+	if err != nil {
+		return client.Membership{}, err
+	}
+	defer c.CloseIdleConnections()
+	return c.Join(ctx, as)
+}
+
+// choose takes the members of the list in turn. A join may take long, so it is not asked of a node that is down or empty.
+func (j *joiner) choose(ctx context.Context) error {
+	askAll(ctx, j.contacts)
+	var members, others []string
+	for _, c := range j.contacts {
+		var refusal *client.Error
+		switch {
+		case c.err == nil && c.status.ClusterID != "", errors.As(c.err, &refusal) && refusal.Status != http.StatusNotFound:
+			members = append(members, c.endpoint)
+		case c.err == nil:
+			others = append(others, c.endpoint+" belongs to no cluster yet")
+		default:
+			others = append(others, c.err.Error())
+		}
+	}
+	if len(members) == 0 {
+		return fmt.Errorf("no member answers (%s); nodes that are all new found a ledger with cluster.expect", strings.Join(others, "; "))
+	}
+	j.endpoint = members[j.tries%len(members)]
+	j.tries++
+	return nil
 }
 
 // pause waits for d or the end of ctx, whose cause it returns.

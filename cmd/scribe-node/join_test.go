@@ -100,7 +100,7 @@ func (s *script) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func TestOwnOnly(t *testing.T) {
 	for addr, want := range map[string]bool{"127.0.0.1:9001": true, "[::1]:9001": true, "localhost:9001": true, "10.0.0.4:9001": false,
 		"node-4:9001": false, "[2001:db8::4]:9001": false, hostOf("http://127.0.0.1:8001"): true, hostOf("http://10.0.0.1:8001"): false} {
-		if got := ownOnly(addr); got != want {
+		if got := config.Loopback(addr); got != want {
 			t.Errorf("%s: %t", addr, got)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -188,7 +189,7 @@ func (p *process) url(addr string) string {
 // joinTLS is for the https connection to the member that is to be joined; nil where the system's CAs will do. This node shows its own
 // certificate if it is asked for one.
 func joinTLS(c config.Config) (*tls.Config, error) {
-	if c.Cluster.Join == "" || !strings.HasPrefix(joinEndpoint(c), "https://") {
+	if !slices.ContainsFunc(joinEndpoints(c), func(url string) bool { return strings.HasPrefix(url, "https://") }) {
 		return nil, nil
 	}
 	secure, err := certs.ClientConfig(certs.Files{CA: c.Cluster.TLSCAFile})

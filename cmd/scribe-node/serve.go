@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/discovery/finder"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/readonly"
@@ -36,6 +37,7 @@ type process struct {
 	served   chan error        // what Serve returned
 	node     *openNode         // nil while there is none
 	reader   *readonly.Archive // in place of a member, of a process that reads an archive
+	finder   *finder.Finder    // nil without discovery
 	tier     *coldTier         // nil for none
 
 	policy    *witness.Policy // of the witnesses; nil for none
@@ -85,6 +87,9 @@ func serve(c config.Config, stderr io.Writer) error {
 		logs.Warn("the raft port is taken, so another one is used; set network.raft_addr where others are to join",
 			"taken", c.Network.RaftAddr, "used", host)
 	}
+	if err = p.recallID(); err != nil {
+		return err
+	}
 	join, err := p.prepareJoin()
 	if err != nil {
 		return err
@@ -113,7 +118,10 @@ func (p *process) prepareJoin() (*joiner, error) {
 		return nil, err
 	}
 	if cluster != "" {
-		return nil, checkJoined(p.config, cluster)
+		return nil, checkJoined(p.config, cluster, p.addrs.tellHTTP)
+	}
+	if p.config.Seeks() {
+		return nil, nil
 	}
 	return newJoiner(p.config, p.addrs, p.logs.Logger)
 }
@@ -135,19 +143,10 @@ func (p *process) run(join *joiner) error {
 	if err := p.prepareRestore(&opts); err != nil {
 		return err
 	}
-	if join != nil {
-		p.slot.empty(&absent{why: "this node is joining the cluster at " + join.endpoint})
-		err := p.during(func(ctx context.Context) (err error) {
-			opts.Join, err = join.join(ctx)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	if err := p.found(&opts); err != nil {
+	if err := p.findCluster(&opts, join); err != nil {
 		return err
 	}
+	p.setID(opts.NodeID)
 	wait := rebuildMinWait / 2
 	for first := true; ; first = false {
 		var err error
@@ -164,6 +163,7 @@ func (p *process) run(join *joiner) error {
 			}
 		}
 		if first {
+			p.announce(&opts)
 			p.warnOfWeakSync()
 			if err := p.rememberStore(); err != nil {
 				p.logs.Warn("a start that names no object store will not find this one", "error", err)
@@ -187,7 +187,7 @@ func (p *process) run(join *joiner) error {
 
 // opened is the node as the HTTP API serves it.
 func (p *process) opened() opened {
-	return opened{p.node.Ledger(), p.node.Node, p.access.firstKey != nil, p.witnesses}
+	return opened{p.node.Ledger(), p.node.Node, p.access.firstKey != nil, p.witnesses, p.finder}
 }
 
 // The waits before a node that failed is opened again; a first failure is followed by the least.
@@ -317,6 +317,9 @@ func (p *process) shutdown(serves bool) error {
 		if err := p.node.close(); err != nil {
 			return fmt.Errorf("close the data directory: %w", err)
 		}
+	}
+	if p.finder != nil {
+		p.finder.Close()
 	}
 	p.witnesses.close()
 	if p.reader != nil {

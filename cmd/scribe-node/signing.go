@@ -64,7 +64,7 @@ func (p *process) prepareSigning(opts *node.Options) (err error) {
 	}
 	opts.Ledger.Origin = p.config.Signing.Origin
 	cluster, err := identity.ClusterOf(opts.FS, opts.Dir)
-	founds := cluster == "" && err == nil && p.config.Cluster.Join == "" && p.config.Archive.RestoreFrom == ""
+	founds := cluster == "" && err == nil && (p.config.Cluster.Join == "" || p.config.Seeks()) && p.config.Archive.RestoreFrom == ""
 	if founds && p.config.Signing.KeyFile != "" {
 		opts.Ledger.Origin = cmp.Or(opts.Ledger.Origin, opts.Signing.Keys[0].Origin())
 	}

@@ -64,7 +64,7 @@ func mayKeepFolder(c config.Config) bool {
 	if id, err := identity.Read(fsys, c.Node.DataDir); err == nil && id != nil {
 		return len(id.Founding) == 1
 	} // what is wrong with an identity shows when the node is opened
-	return len(c.Cluster.Initial) <= 1 && c.Cluster.Join == ""
+	return len(c.Cluster.Initial) <= 1 && c.Cluster.Join == "" && !c.Seeks()
 }
 
 // openCache opens the folder for ranges of objects. It has a lock of its own, because it is opened before the node takes

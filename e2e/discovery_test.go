@@ -1,0 +1,176 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+const (
+	sharedSecret  = "SCRIBE_CLUSTER_SECRET=the secret that all members have in common"
+	foreignSecret = "SCRIBE_CLUSTER_SECRET=the secret of somebody who is no member"
+	expectThree   = "SCRIBE_CLUSTER_EXPECT=3"
+)
+
+// unlisted makes places for nodes that have neither an id nor a list of founders.
+func unlisted(t *testing.T, nodes int, env ...string) *cluster {
+	c := &cluster{t: t, dir: t.TempDir(), opts: clusterOptions{env: append(small(), env...)}}
+	for range nodes {
+		p := c.place()
+		p.args = []string{"--listen", p.addr, "--raft-listen", p.raft}
+	}
+	return c
+}
+
+func startEach(nodes ...*peer) {
+	for _, p := range nodes {
+		p.start()
+	}
+}
+
+// oneLedger says what is missing for these to be the statuses of all members of one ledger. A second ledger ends the test.
+func oneLedger(t testing.TB, voters int, all []clusterStatus) (missing string) {
+	t.Helper()
+	ledgers, ids := map[string]bool{"": true}, map[uint64]bool{}
+	for _, st := range all {
+		ledgers[st.ClusterID], ids[st.NodeID] = true, true
+		votes := 0
+		for _, m := range st.Members {
+			if m.Voter {
+				votes++
+			}
+		}
+		if st.Status != "ok" && st.Status != "degraded" || len(st.Members) != len(all) || votes != voters {
+			missing = fmt.Sprintf("node %d is %s with %d members and %d voters: %s", st.NodeID, st.Status, len(st.Members), votes, st.Detail)
+		}
+	}
+	if len(ledgers) > 2 || missing == "" && len(ids) != len(all) {
+		t.Fatalf("two ledgers, or one id twice: %+v", all)
+	}
+	return missing
+}
+
+// awaitOneLedger waits until these nodes are all members of one ledger, and takes their ids.
+func (c *cluster) awaitOneLedger(voters int, nodes ...*peer) {
+	c.t.Helper()
+	c.awaitReady(nodes...)
+	eventually(c.t, func() string {
+		all := make([]clusterStatus, len(nodes))
+		for i, p := range nodes {
+			if err := p.ask("/cluster/status", &all[i]); err != nil {
+				return err.Error()
+			}
+			p.id = all[i].NodeID
+		}
+		return oneLedger(c.t, voters, all)
+	})
+}
+
+// awaitSeeking waits until a node without a cluster gives a reason.
+func (p *peer) awaitSeeking(reason string) {
+	p.t.Helper()
+	eventually(p.t, func() string {
+		var st clusterStatus
+		if err := p.ask("/cluster/status", &st); err != nil || st.ClusterID != "" || !strings.Contains(st.Detail, reason) {
+			return fmt.Sprintf("no %q in %+v (%v)", reason, st, err)
+		}
+		return ""
+	})
+}
+
+// Two new machines meet one survivor of three. One of them has the address of the only seed, whose data is lost.
+func TestDiscoveryMeetsASurvivor(t *testing.T) {
+	t.Parallel()
+	c := unlisted(t, 4, expectThree)
+	seed, survivor, away, fresh := c.nodes[0], c.nodes[1], c.nodes[2], c.nodes[3]
+	c.opts.env = append(c.opts.env, "SCRIBE_DISCOVERY_SEEDS="+seed.raft)
+	startEach(seed, survivor, away)
+	c.awaitOneLedger(3, seed, survivor, away)
+	survivor.put("kept", "yes")
+	seed.kill()
+	away.kill()
+	seed.wipe()
+	startEach(seed, fresh)
+	seed.awaitSeeking("a ledger exists")
+	fresh.awaitSeeking("a ledger exists")
+
+	lost, kept := seed.id, away.id
+	away.start()
+	seed.awaitSeeking(fmt.Sprintf("scribe leave %d", lost))
+	survivor.do("POST", "/cluster/leave", fmt.Appendf(nil, `{"node_id":%d}`, lost)).want(200)
+	c.awaitOneLedger(4, c.nodes...)
+	if seed.get("/v1/kv/kept").wantBody("yes"); seed.id <= 3 || away.id != kept {
+		t.Errorf("node %d is back as %d, and the lost node %d as %d", kept, away.id, lost, seed.id)
+	}
+}
+
+// A ledger with keys is founded and joined by those that have the secret, and by nobody else.
+func TestDiscoveryTakesTheSecret(t *testing.T) {
+	t.Parallel()
+	key, file := client.DrawSecret(), filepath.Join(t.TempDir(), "key")
+	if err := os.WriteFile(file, []byte(key), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c := unlisted(t, 5, "SCRIBE_CLUSTER_EXPECT=2", "SCRIBE_CLUSTER_VOTERS=2", "SCRIBE_ACCESS_ADMIN_KEY_FILE="+file)
+	c.opts.env = append(c.opts.env, "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)
+	members, foreign, without := c.nodes[:3], c.nodes[3], c.nodes[4]
+	for _, p := range members {
+		p.key.Store(&key)
+		p.start(sharedSecret)
+	}
+	foreign.start(foreignSecret)
+	without.start()
+	c.awaitOneLedger(2, members...)
+	foreign.awaitSeeking("no secret in common")
+	without.awaitSeeking("speaks TLS")
+	if trail := members[0].list("/v1/history/scribe/audit/members/0"); len(trail.Entries) == 0 {
+		t.Error("the join is not in the audit trail")
+	}
+}
+
+// All have the same list of HTTP addresses. With cluster.expect it founds the ledger; without, it is joined.
+func TestJoinList(t *testing.T) {
+	t.Parallel()
+	c := unlisted(t, 4)
+	c.opts.env = append(c.opts.env, "SCRIBE_JOIN="+strings.Join([]string{c.nodes[0].addr, c.nodes[1].addr, c.nodes[2].addr}, ", "))
+	c.nodes[1].start("SCRIBE_CLUSTER_EXPECT=2")
+	c.nodes[2].start("SCRIBE_CLUSTER_EXPECT=2")
+	c.awaitOneLedger(2, c.nodes[1:3]...)
+	c.nodes[3].start() // the first of its list is down
+	c.awaitOneLedger(3, c.nodes[1:]...)
+	c.nodes[0].start() // the first of its list is itself
+	c.awaitOneLedger(4, c.nodes...)
+	c.nodes[0].stop()
+	c.nodes[0].start()
+	if c.awaitOneLedger(4, c.nodes...); c.nodes[0].id != 4 {
+		t.Errorf("the last one is node %d", c.nodes[0].id)
+	}
+}
+
+func TestDiscoveryMeetsALedgerWithoutIt(t *testing.T) {
+	t.Parallel()
+	c := unlisted(t, 2)
+	c.nodes[0].start()
+	c.awaitOneLedger(1, c.nodes[0])
+	c.nodes[1].start("SCRIBE_CLUSTER_EXPECT=1", "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)
+	c.nodes[1].awaitSeeking("has discovery off")
+}
+
+// Certificates stand in place of the secret, and give the nodes their ids.
+func TestDiscoveryByCertificates(t *testing.T) {
+	t.Parallel()
+	dir, c := newCA(t), unlisted(t, 4, "SCRIBE_CLUSTER_EXPECT=2")
+	for i, ledger := range []string{"ours", "ours", "ours", "theirs"} {
+		name := fmt.Sprint("n", i)
+		issue(t, dir, "node", name, "127.0.0.1", "--ledger", ledger, "--node-id", fmt.Sprint(10+i))
+		c.nodes[i].start(append(memberTLS(dir, name, "require"), "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)...)
+	}
+	if c.awaitOneLedger(3, c.nodes[:3]...); c.nodes[2].id != 12 {
+		t.Errorf("the certificate of node 12 is that of node %d", c.nodes[2].id)
+	}
+	c.nodes[3].awaitSeeking("of ledger theirs")
+}

@@ -1,0 +1,163 @@
+//go:build netns && linux
+
+package e2e
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// lan is some hosts, each a network namespace, at two bridges in one more. Nothing connects it with the machine's own network.
+type lan struct {
+	t     *testing.T
+	name  string // of the namespace with the bridges, which has the address 10.77.0.254
+	hosts []*lanHost
+}
+
+type lanHost struct {
+	*scribe
+	name, data, resolvConf string
+}
+
+// newLAN puts the hosts at 10.77.0.1 and on: the first left of them at one bridge, the others at the second.
+func newLAN(t *testing.T, hosts, left int) *lan {
+	l, dir := &lan{t: t, name: fmt.Sprintf("scribe-%x", rand.Uint32())}, t.TempDir()
+	resolvConf := filepath.Join(dir, "resolv.conf")
+	if err := os.WriteFile(resolvConf, []byte("nameserver 10.77.0.254\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	l.namespace(l.name)
+	for _, args := range []string{"link add br0 up type bridge", "link add br1 up type bridge", "link add trunk0 type veth peer name trunk1",
+		"link set trunk0 master br0 up", "link set trunk1 master br1 up", "addr add 10.77.0.254/24 dev br0"} {
+		l.ip("-n %s %s", l.name, args)
+	}
+	for i := range hosts {
+		h := &lanHost{name: fmt.Sprintf("%s-%d", l.name, i), data: filepath.Join(dir, fmt.Sprint(i)), resolvConf: resolvConf}
+		l.namespace(h.name)
+		l.ip("-n %s link add port%d type veth peer name eth0 netns %s", l.name, i, h.name)
+		l.ip("-n %s link set port%d master br%d up", l.name, i, min(i/left, 1))
+		l.ip("-n %s addr add 10.77.0.%d/24 dev eth0", h.name, i+1)
+		l.ip("-n %s link set eth0 up", h.name)
+		l.hosts = append(l.hosts, h)
+	}
+	return l
+}
+
+func (l *lan) ip(format string, args ...any) {
+	l.t.Helper()
+	cmd := exec.Command("ip", strings.Fields(fmt.Sprintf(format, args...))...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		l.t.Fatalf("%s (it needs root and iproute2): %v\n%s", cmd, err, out)
+	}
+}
+
+func (l *lan) namespace(name string) {
+	l.ip("netns add %s", name)
+	l.t.Cleanup(func() { l.ip("netns delete %s", name) })
+	l.ip("-n %s link set lo up", name)
+}
+
+// trunk sets the link between the bridges "up" or "down".
+func (l *lan) trunk(state string) { l.ip("-n %s link set trunk0 %s", l.name, state) }
+
+// inNamespace opens sockets in a namespace. The thread that has entered it ends with its goroutine.
+func inNamespace(name string, open func() error) error {
+	f, err := os.Open("/var/run/netns/" + name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	done := make(chan error)
+	go func() {
+		runtime.LockOSThread()
+		err := unix.Setns(int(f.Fd()), unix.CLONE_NEWNET)
+		if err == nil {
+			err = open()
+		}
+		done <- err
+	}()
+	return <-done
+}
+
+// start runs a node with the settings of all others. ip netns exec gives it mounts of its own.
+func (h *lanHost) start(t *testing.T, env ...string) {
+	h.scribe = launch(t, options{dir: h.data, args: []string{"--listen", "0.0.0.0:8001", "--raft-listen", "0.0.0.0:9001"},
+		wrap: []string{"ip", "netns", "exec", h.name, "sh", "-c", `mount --bind "$0" /etc/resolv.conf && exec "$@"`, h.resolvConf},
+		env:  append([]string{sharedSecret, expectThree}, env...)})
+}
+
+// status has the error as its Detail where the node does not answer.
+func (h *lanHost) status() (st clusterStatus) {
+	c := http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{DisableKeepAlives: true,
+		DialContext: func(_ context.Context, network, addr string) (conn net.Conn, err error) {
+			err = inNamespace(h.name, func() (err error) { conn, err = net.Dial(network, addr); return err })
+			return conn, err
+		}}}
+	resp, err := c.Get("http://127.0.0.1:8001/cluster/status")
+	if err == nil {
+		defer resp.Body.Close()
+		err = json.NewDecoder(resp.Body).Decode(&st)
+	}
+	if err != nil {
+		st.Detail = err.Error()
+	}
+	return st
+}
+
+// serveDNS answers for the namespaces. With base above 0, all.test has the A records 10.77.0.base+0 to +2, n0.test to n2.test one
+// of them each, and _raft._tcp.test these names.
+func (l *lan) serveDNS() (base *atomic.Uint32) {
+	base = new(atomic.Uint32)
+	var conn net.PacketConn
+	if err := inNamespace(l.name, func() (err error) { conn, err = net.ListenPacket("udp4", "10.77.0.254:53"); return err }); err != nil {
+		l.t.Fatal(err)
+	}
+	l.t.Cleanup(func() { conn.Close() })
+	go func() {
+		for b := make([]byte, 1500); ; {
+			n, from, err := conn.ReadFrom(b)
+			if err != nil {
+				return
+			}
+			_, _ = conn.WriteTo(answerDNS(b[:n], byte(base.Load())), from)
+		}
+	}()
+	return base
+}
+
+// answerDNS makes a response of a query (RFC 1035 §4.1).
+func answerDNS(query []byte, base byte) []byte {
+	const header, typeA, typeSRV = 12, 1, 33
+	name, rest, _ := strings.Cut(string(query[header:]), "\x00")
+	kind := rest[1]
+	out := append([]byte{query[0], query[1], 0x85, 0x80, 0, 1, 0, 0, 0, 0, 0, 0}, name+"\x00"+rest[:4]...)
+	for i := byte(0); i < 3 && base > 0; i++ {
+		var data []byte
+		switch own := fmt.Sprintf("\x02n%d\x04test", i); {
+		case kind == typeA && (name == own || name == "\x03all\x04test"):
+			data = []byte{10, 77, 0, base + i}
+		case kind == typeSRV:
+			data = append(binary.BigEndian.AppendUint16(make([]byte, 4), 9001), own+"\x00"...)
+		default:
+			continue
+		}
+		out = append(append(out, 0xc0, header, 0, kind, 0, 1, 0, 0, 0, 0, 0, byte(len(data))), data...)
+		out[7]++
+	}
+	return out
+}
