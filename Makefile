@@ -108,6 +108,11 @@ alerts: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## test the alert rul
 alerts-quiet: $(BIN)/versitygw ## QUIET (1h) of ordinary load, in which no alert may fire (needs prometheus)
 	$(GO) test ./e2e -tags alerts -run '^TestNoAlert' -count 1 -timeout 0 -v -ordinary $(QUIET)
 
+.PHONY: discovery
+discovery: ## clusters form themselves: in 10,000 simulated worlds, and 200 times in network namespaces (needs root and iproute2)
+	$(GO) test ./discovery -run '^TestSimulated' -count 1 -seeds 5000
+	PATH="$$PATH:/usr/sbin" $(GO) test ./e2e -tags netns -run '^TestNetns' -count 1 -v -timeout 30m
+
 .PHONY: judges
 judges: build ## Tessera, torchwood, litewitness and sumdb check real clusters; JUDGES takes flags of go test
 	$(JUDGES_GO) build -C judges -o ../$(BIN)/judges/ tool
@@ -139,7 +144,7 @@ format:
 
 .PHONY: vet
 vet:
-	$(GO) vet -tags upgrade,proxies,alerts ./...
+	$(GO) vet -tags netns,upgrade,proxies,alerts ./...
 	$(GO) vet -C bench/cold ./...
 	$(GO) vet -C tools/dist -tags packages .
 
