@@ -88,7 +88,7 @@ func TestSlotChangesHands(t *testing.T) {
 	defer a.close()
 	opts := nodeOptions(c, a, nil, prometheus.NewRegistry())
 	opts.FS = vfs.NewMem()
-	m, err := openConnected(opts, a.raft, nil, nil, nil)
+	m, err := openConnected(opts, a.raft, nil, nil, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestSlotChangesHands(t *testing.T) {
 	if st := s.backend().Status(); st.Fault != "rebuilt" || st.Ready || st.ClusterID == "" || st.Leader != 1 {
 		t.Errorf("%+v", st)
 	}
-	s.fill(opened{m.Ledger(), m.Node, false, nil})
+	s.fill(opened{m.Ledger(), m.Node, false, nil, nil})
 	if err := write(); err != nil || s.backend().NextSeq() != 1 {
 		t.Errorf("%v, %d entries", err, s.backend().NextSeq())
 	}

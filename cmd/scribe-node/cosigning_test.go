@@ -93,7 +93,7 @@ func TestRequiredWitness(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.witnesses.close()
-	if p.node, err = openConnected(opts, a.raft, nil, nil, nil); err != nil {
+	if p.node, err = openConnected(opts, a.raft, nil, nil, nil, nil); err != nil {
 		t.Fatal(err)
 	}
 	defer p.node.close()

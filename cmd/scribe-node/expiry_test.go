@@ -101,7 +101,7 @@ func TestAllCertificatesExpire(t *testing.T) {
 		founding.Go(func() {
 			err := p.found(&opts)
 			if err == nil {
-				nodes[i], err = openConnected(opts, l, m, p.logs.Logger, nil)
+				nodes[i], err = openConnected(opts, l, m, nil, p.logs.Logger, nil)
 			}
 			if err != nil {
 				t.Error(err)
