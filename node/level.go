@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -60,6 +61,12 @@ func (n *Node) nextLevel(st *raft.Status) uint16 {
 		granted = identity.Level
 	}
 	return n.prepareLevel(st.Members, n.opts.Roster.NextLevel(st, n.levels(), granted))
+}
+
+// asFounded says whether this node is a founder, and no leader has recorded anything of the members yet.
+func (n *Node) asFounded(members raft.Membership) bool {
+	founded, err := n.identity.Membership()
+	return err == nil && len(founded.Members) > 0 && slices.Equal(members.Members, founded.Members)
 }
 
 // workConfirm is workChange for the confirmation of an upgrade, on the leader. It has the directory marked; nextLevel does the rest.

@@ -119,7 +119,7 @@ func (n *Node) openCore() error {
 	n.applier.applied.Store(index)
 	n.inheritAges()
 	n.keyring.fresh.Store(len(n.identity.Founding) == 0 && n.log.LastIndex() == 0)
-	n.newLedger = len(n.identity.Founding) > 0 && n.log.LastIndex() == 0
+	n.newLedger = n.log.LastIndex() == index && n.asFounded(members) // a restored log begins at its seal point
 	n.undecided.through.Store(n.log.LastIndex())
 	n.publishStatus()
 	if n.status.Load().Members.SoleVoter(n.opts.NodeID) {

@@ -118,6 +118,18 @@ func TestUpgradeFromLevel0(t *testing.T) {
 	}
 }
 
+func TestRestoredLedgerSpeaksTheNewestLevel(t *testing.T) {
+	_, store, published := newArchived(t)
+	for _, size := range []int{1, 3} {
+		c := newCluster(t, size, func(o *Options) {
+			archived(store)(o)
+			o.Restore = published
+		})
+		c.upgraded()
+		c.speaks(identity.Level, member.UpgradeDone)
+	}
+}
+
 func TestSilenceWithoutALeader(t *testing.T) {
 	c := newSigningCluster(t, 5, func(o *Options) { o.Version = fmt.Sprint("v", o.NodeID) })
 	c.tick(30)
