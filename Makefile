@@ -113,6 +113,10 @@ discovery: ## clusters form themselves: in 10,000 simulated worlds, and 200 time
 	$(GO) test ./discovery -run '^TestSimulated' -count 1 -seeds 5000
 	PATH="$$PATH:/usr/sbin" $(GO) test ./e2e -tags netns -run '^TestNetns' -count 1 -v -timeout 30m
 
+.PHONY: runbook
+runbook: ## all steps of docs/runbook.md on real clusters, also with a full disk and a wrong clock (needs root)
+	$(GO) test ./e2e -tags runbook -run '^TestRunbook|^TestRecover(Alone|Moved)' -count 1 -v
+
 .PHONY: judges
 judges: build ## Tessera, torchwood, litewitness and sumdb check real clusters; JUDGES takes flags of go test
 	$(JUDGES_GO) build -C judges -o ../$(BIN)/judges/ tool
@@ -144,7 +148,7 @@ format:
 
 .PHONY: vet
 vet:
-	$(GO) vet -tags netns,upgrade,proxies,alerts ./...
+	$(GO) vet -tags runbook,netns,upgrade,proxies,alerts ./...
 	$(GO) vet -C bench/cold ./...
 	$(GO) vet -C tools/dist -tags packages .
 

@@ -71,7 +71,7 @@ func (r Report) Trouble() Trouble {
 
 // Warning describes the trouble to an operator; empty when there is none.
 func (r Report) Warning() string {
-	const runbook = ` (see "Clocks" in docs/operations.md)`
+	const runbook = ` (see "A wrong clock" in docs/runbook.md)`
 	text := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	switch r.Trouble() {
 	case Unset:

@@ -15,6 +15,8 @@ type field struct {
 	help  string
 	// unitHint is set for durations that people count in another unit than seconds. A bare number is refused there.
 	unitHint string
+	// private is set for half of a credential: config print shows it, and what leaves the machine does not.
+	private bool
 }
 
 // env is the general variable: SCRIBE_SECTION_KEY.
@@ -252,7 +254,7 @@ func storeFields(c *S3) []field {
 		{key: "tier.s3.bucket", to: textValue{&c.Bucket, false, "the name of a bucket"}, help: "bucket of backend s3"},
 		{key: "tier.s3.region", to: textValue{&c.Region, false, "a region such as eu-central-1"}, help: "its region"},
 		{key: "tier.s3.endpoint", to: urlValue{&c.Endpoint}, help: "URL of the object store; empty is AWS"},
-		{key: "tier.s3.access_key_id", to: textValue{&c.AccessKeyID, false, "an access key id"},
+		{key: "tier.s3.access_key_id", private: true, to: textValue{&c.AccessKeyID, false, "an access key id"},
 			help: "access key; empty, with the secret, asks the AWS SDK's own chain"},
 		{key: "tier.s3.secret_access_key", to: secretValue{&c.SecretAccessKey},
 			help: "its secret; never logged; better given in the environment or in a file"},

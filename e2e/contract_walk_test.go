@@ -137,6 +137,9 @@ func (c *contract) walkOperations(self uint64) {
 		/livez /readyz /metrics /metrics/prometheus /checkpoint/key /v1/openapi.yaml /`) {
 		c.ask(200, "GET "+path)
 	}
+	c.ask(200, "GET /v1/admin/debug/log")
+	c.ask(200, "GET /v1/admin/debug/heap?seconds=1")
+	c.ask(400, "GET /v1/admin/debug/cpu?seconds=31")
 	c.ask(200, "GET /metrics", "Accept", "text/plain")
 	c.ask(200, "GET /", "Accept", "text/html")
 	c.ask(200, fmt.Sprintf(`POST /cluster/join {"node_id":9,"raft_addr":%q,"learner":true}`, freePorts(c.t, 1)[0]))

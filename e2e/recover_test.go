@@ -12,65 +12,6 @@ import (
 	"testing"
 )
 
-// runbook runs what docs/runbook.md marks with a name, on a cluster whose nodes have the page's addresses: node n is
-// 10.NET.0.n there. Commands that work on a directory are run on that of each node of on.
-type runbook struct {
-	c     *cluster
-	lines []string
-	net   int
-	on    []*peer
-}
-
-func (c *cluster) runbook(name string, net int, on ...*peer) *runbook {
-	c.t.Helper()
-	t := c.t.(*testing.T)
-	text := strings.Join(commands(t, "docs/runbook.md", name), "\n")
-	lines := strings.Split(strings.ReplaceAll(text, "\\\n", ""), "\n")
-	if len(lines) < 4 {
-		t.Fatalf("docs/runbook.md has %d commands of %s", len(lines), name)
-	}
-	return &runbook{c: c, lines: lines, net: net, on: on}
-}
-
-// run runs all of it, one line after the other. Its nodes are ready, and agree, when it returns.
-func (r *runbook) run() {
-	r.c.t.Helper()
-	var pairs []string
-	for _, p := range r.c.nodes {
-		pairs = append(pairs, fmt.Sprintf("10.%d.0.%d:8001", r.net, p.id), p.addr, fmt.Sprintf("10.%d.0.%d:9001", r.net, p.id), p.raft)
-	}
-	here := strings.NewReplacer(pairs...)
-	for _, line := range r.lines {
-		args := strings.Fields(here.Replace(line))
-		switch {
-		case args[0] == "scribe-node":
-			if strings.Contains(line, "--join") {
-				r.c.awaitReady(r.c.up()...)
-			}
-			p := r.c.nodes[args[2][0]-'1'] // --node-id N comes first
-			p.args = append([]string{"--raft-listen", p.raft}, args[1:]...)
-			for i := range p.args {
-				if p.args[i] == "/var/lib/scribe" {
-					p.args[i] = p.dir
-				}
-			}
-			p.start()
-		case strings.Contains(line, "/var/lib/scribe"):
-			for _, p := range r.on {
-				r.c.recover(p, args[3:]...)
-			}
-		default:
-			r.c.awaitReady(r.c.up()...)
-			code, out, stderr := run(r.c.t, nil, args[0], args[1:]...)
-			if code != 0 {
-				r.c.t.Fatalf("%s: exit %d, %s%s", line, code, out, stderr)
-			}
-		}
-	}
-	r.c.awaitReady(r.c.up()...)
-	r.c.awaitAgreement(r.c.up()...)
-}
-
 // recover runs the command on the directory of a node that is down, which must succeed.
 func (c *cluster) recover(p *peer, args ...string) (out string) {
 	c.t.Helper()
@@ -139,7 +80,8 @@ func TestRecoverAlone(t *testing.T) {
 	for _, p := range lost {
 		p.dir += "-new"
 	}
-	c.runbook("recover-alone", 0, c.nodes[0]).run()
+	c.nodes[0].start()
+	c.runbook("recover-alone", "A majority is lost", 0, c.nodes[0]).run()
 
 	if now := c.nodes[0].cluster(); now == was {
 		t.Error("the cluster has its old id")
@@ -193,7 +135,7 @@ func TestRecoverAlone(t *testing.T) {
 	})
 }
 
-// TestRecoverMoved: all three get new addresses by the runbook, and go on with everything.
+// TestRecoverMoved: all three get new addresses by "docs/runbook.md", and go on with everything.
 func TestRecoverMoved(t *testing.T) {
 	c := formCluster(t, clusterOptions{env: onFolder(t)})
 	values := c.nodes[1].fill("one")
@@ -206,7 +148,14 @@ func TestRecoverMoved(t *testing.T) {
 		ports := freePorts(t, 2)
 		p.addr, p.raft = ports[0], ports[1]
 	}
-	c.runbook("recover-moved", 1, c.nodes...).run()
+	first, dir := c.nodes[0], t.TempDir()
+	writeFiles(t, dir, map[string]string{"new.toml": fmt.Sprintf(`cluster.initial = "1=%s,2=%s,3=%s"`, first.raft, c.nodes[1].raft, c.nodes[2].raft)})
+	awaitDiagnosis(t, "All addresses changed", "--config", dir+"/new.toml", "--data-dir", first.dir, "--endpoint", first.addr)
+	for _, p := range c.nodes {
+		p.args = []string{"--node-id", fmt.Sprint(p.id), "--listen", p.addr, "--raft-listen", p.raft}
+		p.start()
+	}
+	c.runbook("recover-moved", "All addresses changed", 1, c.nodes...).run()
 	for _, p := range c.nodes {
 		if p.cluster() == was {
 			t.Errorf("node %d is of the old cluster", p.id)

@@ -139,6 +139,7 @@ func (a *API) routes() {
 	get("/v1/admin/tier", classAdmin, (*call).tierStatus)
 	a.add("/v1/admin/scrub", &route{class: classAdmin, method: http.MethodPost, handler: (*call).scrub, mends: true})
 	a.add("/v1/admin/backup", &route{class: classAdmin, method: http.MethodPost, handler: (*call).backup})
+	get("/v1/admin/debug/:part", classAdmin, (*call).debugPart)
 	get("/v1/admin/keys", classAdmin, (*call).listKeys)
 	a.add("/v1/admin/keys", &route{class: classAdmin, method: http.MethodPost, handler: (*call).addKey, writes: true})
 	a.add("/v1/admin/keys/:name", &route{class: classAdmin, method: http.MethodDelete, handler: (*call).revokeKey, writes: true})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/runbook"
 )
 
 // vitalsJSON is what everybody may know of a node, also where the ledger is protected.
@@ -22,6 +23,7 @@ type healthJSON struct {
 	Term     uint64 `json:"term"`
 	TreeSize uint64 `json:"tree_size"`
 	Detail   string `json:"detail,omitempty"`
+	Runbook  string `json:"runbook,omitempty"` // the heading for Detail; each problem below has its own
 
 	Tier    *tierHealthJSON `json:"tier,omitempty"`
 	Signing *signingJSON    `json:"signing,omitempty"`
@@ -29,6 +31,7 @@ type healthJSON struct {
 	Damaged []damageJSON    `json:"damaged,omitempty"`
 
 	Open        string           `json:"open,omitempty"`
+	OpenRunbook string           `json:"open_runbook,omitempty"`
 	Certificate *certificateJSON `json:"certificate,omitempty"`         // that clients are shown
 	Cluster     *certificateJSON `json:"cluster_certificate,omitempty"` // that other members are shown
 }
@@ -38,12 +41,14 @@ type clockJSON struct {
 	Problem     string  `json:"problem"`
 	Offset      float64 `json:"offset_seconds"`
 	LedgerAhead float64 `json:"ledger_ahead_seconds"`
+	Runbook     string  `json:"runbook,omitempty"`
 }
 
 // certificateJSON is a certificate of this node.
 type certificateJSON struct {
 	Expires string `json:"expires"`
 	Problem string `json:"problem,omitempty"`
+	Runbook string `json:"runbook,omitempty"`
 }
 
 // damageJSON is a copy of a segment that is bad, and is being mended.
@@ -51,6 +56,7 @@ type damageJSON struct {
 	Segment string `json:"segment"`
 	What    string `json:"what"` // "file", "object", or "upload"
 	Problem string `json:"problem"`
+	Runbook string `json:"runbook,omitempty"`
 }
 
 // healthOf is what a node's status comes to.
@@ -82,7 +88,7 @@ func certificateOf(c Certificate) *certificateJSON {
 	if c.Expires.IsZero() {
 		return nil
 	}
-	return &certificateJSON{c.Expires.UTC().Format(time.RFC3339), c.Problem}
+	return &certificateJSON{c.Expires.UTC().Format(time.RFC3339), c.Problem, runbook.Certificate.LinkFor(c.Problem)}
 }
 
 // health answers /health: 503 when this node cannot serve. One that serves reads alone, or will soon,
@@ -104,14 +110,15 @@ func (c *call) health() error {
 	if !c.operator() {
 		return c.sendValueJSON(status, body.vitalsJSON)
 	}
+	body.Runbook = runbook.OfDetail(body.Detail).LinkFor(body.Detail)
 	for _, d := range s.Damaged {
-		body.Damaged = append(body.Damaged, damageJSON(d))
+		body.Damaged = append(body.Damaged, damageJSON{d.Segment, d.What, d.Problem, runbook.OfDamage(d.What, d.Problem).Link()})
 	}
 	body.Tier, body.Signing = tierHealthOf(c.backend.TierStatus()), signingOf(signing)
 	if problem := now.Warning(); problem != "" {
-		body.Clock = &clockJSON{problem, now.Offset().Seconds(), now.LedgerAhead().Seconds()}
+		body.Clock = &clockJSON{problem, now.Offset().Seconds(), now.LedgerAhead().Seconds(), runbook.WrongClock.Link()}
 	}
-	body.Open = access.Open
+	body.Open, body.OpenRunbook = access.Open, runbook.OpenPort.LinkFor(access.Open)
 	body.Certificate, body.Cluster = certificateOf(access.Client), certificateOf(access.Cluster)
 	return c.sendValueJSON(status, body)
 }

@@ -87,6 +87,7 @@ var outsiders = []struct{ request, body, in string }{
 	{"POST /cluster/promote", `{"node_id":4}`, "operator admin"},
 	{"POST /cluster/transfer", `{"node_id":4}`, "operator admin"},
 	{"GET /metrics", "", "operator admin"},
+	{"GET /v1/admin/debug/log", "", "operator admin"},
 	{"GET /metrics/prometheus", "", "operator admin"},
 
 	{"GET /health", "", everybody},

@@ -50,6 +50,8 @@ func routeNeeds() map[string][]access.Need {
 		"GET /metrics":                  {access.Operate},
 		"GET /metrics/prometheus":       {access.Operate},
 
+		"GET /v1/admin/debug/:part": {access.Operate},
+
 		"GET /v1/admin/keys":               {access.Administer}, // in an open ledger anybody makes the first one
 		"POST /v1/admin/keys":              {access.Administer},
 		"DELETE /v1/admin/keys/:name":      {access.Administer},

@@ -457,6 +457,20 @@ paths:
           content:
             application/x-tar: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/debug/{part}:
+    get:
+      operationId: debugPart
+      summary: Read this node's recent log lines, its settings or a profile, without secrets
+      parameters:
+        - {name: part, in: path, required: true, schema: {type: string, enum: [log, config, goroutines, heap, cpu]}}
+        - {name: seconds, in: query, description: The length of a CPU profile., schema: {type: integer, minimum: 1, maximum: 30, default: 1}}
+      responses:
+        '200':
+          description: Text, or for heap and cpu a profile for go tool pprof.
+          content:
+            text/plain: {schema: {type: string}}
+            application/octet-stream: {schema: {type: string, format: binary}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/keys:
     get:
       operationId: listAccessKeys
@@ -1403,10 +1417,13 @@ components:
         term: {type: integer, format: int64, minimum: 0}
         tree_size: {type: integer, format: int64, minimum: 0}
         detail: {type: string}
+        runbook: {type: string}
         tier: {$ref: '#/components/schemas/TierHealth'}
         signing: {$ref: '#/components/schemas/Signing'}
         damaged: {type: array, items: {$ref: '#/components/schemas/Damage'}}
+        clock: {$ref: '#/components/schemas/Clock'}
         open: {type: string}
+        open_runbook: {type: string}
         certificate: {$ref: '#/components/schemas/Certificate'}
         cluster_certificate: {$ref: '#/components/schemas/Certificate'}
     TierHealth:
@@ -1416,6 +1433,7 @@ components:
         store: {type: string}
         usable: {type: boolean}
         problem: {type: string}
+        runbook: {type: string}
     Signing:
       type: object
       required: [origin, has_key, signed, published]
@@ -1425,6 +1443,7 @@ components:
         signed: {type: integer, format: int64, minimum: 0}
         published: {type: integer, format: int64, minimum: 0}
         problem: {type: string}
+        runbook: {type: string}
         witnesses: {type: array, items: {$ref: '#/components/schemas/Witness'}}
     Witness:
       type: object
@@ -1434,6 +1453,7 @@ components:
         cosigned: {type: integer, format: int64, minimum: 0}
         cosigned_at: {type: string, format: date-time}
         problem: {type: string}
+        runbook: {type: string}
     Damage:
       type: object
       required: [segment, what, problem]
@@ -1441,12 +1461,22 @@ components:
         segment: {type: string}
         what: {type: string, enum: [file, object, upload]}
         problem: {type: string}
+        runbook: {type: string}
     Certificate:
       type: object
       required: [expires]
       properties:
         expires: {type: string, format: date-time}
         problem: {type: string}
+        runbook: {type: string}
+    Clock:
+      type: object
+      required: [problem, offset_seconds, ledger_ahead_seconds]
+      properties:
+        problem: {type: string}
+        runbook: {type: string}
+        offset_seconds: {type: number}
+        ledger_ahead_seconds: {type: number}
     Metrics:
       type: object
       required: [node_id, role, uptime_seconds, term, commit_index, applied_index, tree_size, requests_in_flight, in_flight_bytes, routes]

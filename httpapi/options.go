@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/debuginfo"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -29,6 +30,8 @@ type Options struct {
 	Region string
 	// Access is what /health tells of who can reach the node; default nothing.
 	Access func() Access
+	// Debug is what /v1/admin/debug shows; default profiles alone.
+	Debug *debuginfo.Recorder
 
 	// MaxKeyBytes is the length of the longest key: default and most ledger.MaxKeyBytes.
 	MaxKeyBytes int
@@ -85,6 +88,9 @@ type Certificate struct {
 
 // withDefaults returns o with every zero filled in and every limit cut to what the format can hold.
 func (o Options) withDefaults() Options {
+	if o.Debug == nil {
+		o.Debug = debuginfo.NewRecorder()
+	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}

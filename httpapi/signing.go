@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/runbook"
 )
 
 // signingJSON is how the ledger's signatures are, in /health and /metrics.
@@ -13,6 +14,7 @@ type signingJSON struct {
 	Signed    uint64        `json:"signed"`    // entries that the newest signed checkpoint covers
 	Published uint64        `json:"published"` // and those of the one that GET /checkpoint shows
 	Problem   string        `json:"problem,omitempty"`
+	Runbook   string        `json:"runbook,omitempty"`
 	Witnesses []witnessJSON `json:"witnesses,omitempty"`
 }
 
@@ -21,6 +23,7 @@ type witnessJSON struct {
 	Cosigned   uint64 `json:"cosigned"`
 	CosignedAt string `json:"cosigned_at,omitempty"`
 	Problem    string `json:"problem,omitempty"`
+	Runbook    string `json:"runbook,omitempty"`
 }
 
 // signingOf is nil while nothing is known of signatures. A problem with them, or with a witness, is none of the node: it serves as before.
@@ -28,9 +31,10 @@ func signingOf(s member.SigningStatus) *signingJSON {
 	if s.Origin == "" && s.Problem == "" {
 		return nil
 	}
-	out := &signingJSON{Origin: s.Origin, HasKey: s.HasKey, Signed: s.Signed, Published: s.Shown, Problem: s.Problem}
+	out := &signingJSON{Origin: s.Origin, HasKey: s.HasKey, Signed: s.Signed, Published: s.Shown, Problem: s.Problem,
+		Runbook: runbook.NotSigned.LinkFor(s.Problem)}
 	for _, w := range s.Witnesses {
-		one := witnessJSON{Name: w.Name, Cosigned: w.Cosigned, Problem: w.Problem}
+		one := witnessJSON{Name: w.Name, Cosigned: w.Cosigned, Problem: w.Problem, Runbook: runbook.NotSigned.LinkFor(w.Problem)}
 		if !w.CosignedAt.IsZero() {
 			one.CosignedAt = w.CosignedAt.UTC().Format(time.RFC3339)
 		}

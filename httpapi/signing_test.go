@@ -115,7 +115,7 @@ func TestSigningStatus(t *testing.T) {
 		{Name: "w1", Cosigned: 7, CosignedAt: time.Unix(1_790_000_000, 0)}, {Name: "w2", Problem: "it does not answer"}}}
 	r.model.signatures = s
 	const want = `"signing":{"origin":"example.com/ledger","has_key":true,"signed":9,"published":7,"witnesses":[` +
-		`{"name":"w1","cosigned":7,"cosigned_at":"2026-09-21T14:13:20Z"},{"name":"w2","cosigned":0,"problem":"it does not answer"}]}`
+		`{"name":"w1","cosigned":7,"cosigned_at":"2026-09-21T14:13:20Z"},{"name":"w2","cosigned":0,"problem":"it does not answer","runbook":"docs/runbook.md#checkpoints-are-not-signed"}]}`
 	for _, target := range []string{"/health", "/metrics"} {
 		if p := r.get(target).wants(t, 200); !strings.Contains(p.body, want) || strings.Contains(p.body, "degraded") {
 			t.Errorf("%s: %s", target, p.body)

@@ -8,6 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/runbook"
 )
 
 // tierHealthJSON is how the cold tier is, in /health.
@@ -15,6 +16,7 @@ type tierHealthJSON struct {
 	Store   string `json:"store"`
 	Usable  bool   `json:"usable"`
 	Problem string `json:"problem,omitempty"`
+	Runbook string `json:"runbook,omitempty"`
 }
 
 // tierHealthOf is nil for a node without a cold tier. A problem of the store is none of the node: what is here is
@@ -23,7 +25,7 @@ func tierHealthOf(s member.TierStatus) *tierHealthJSON {
 	if s.Store == "" {
 		return nil
 	}
-	return &tierHealthJSON{s.Store, s.Usable, s.Problem}
+	return &tierHealthJSON{s.Store, s.Usable, s.Problem, runbook.OfTier(s.Problem).LinkFor(s.Problem)}
 }
 
 // tierStatusJSON is the answer of GET /v1/admin/tier.

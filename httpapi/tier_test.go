@@ -90,7 +90,7 @@ func TestTierStatus(t *testing.T) {
 		t.Error(p.body)
 	}
 	p := r.get("/health").wants(t, 200)
-	if !strings.Contains(p.body, `"tier":{"store":"s3://b/p","usable":false,"problem":"no such bucket"}`) ||
+	if !strings.Contains(p.body, `"tier":{"store":"s3://b/p","usable":false,"problem":"no such bucket","runbook":"docs/runbook.md#the-store-is-away"}`) ||
 		!strings.Contains(p.body, `"status":"ok"`) {
 		t.Error(p.body)
 	}

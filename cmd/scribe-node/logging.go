@@ -11,18 +11,22 @@ import (
 	"github.com/DeRuina/timberjack"
 
 	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/debuginfo"
 )
 
 // logging is the process's logger, its level, which SIGHUP may change, and the file behind it, if any.
 type logging struct {
 	*slog.Logger
-	level *slog.LevelVar
-	file  *logFile
+	level  *slog.LevelVar
+	file   *logFile
+	recent *debuginfo.Recorder // the last lines and the settings, for scribe debug
 }
 
 // newLogging returns a *config.Error for a log file that cannot be written: later it would fail line by line, unseen.
-func newLogging(c config.Log, stderr io.Writer) (*logging, error) {
-	l := &logging{level: new(slog.LevelVar)}
+func newLogging(all config.Config, stderr io.Writer) (*logging, error) {
+	c := all.Log
+	l := &logging{level: new(slog.LevelVar), recent: debuginfo.NewRecorder()}
+	l.record(all)
 	l.level.Set(c.SlogLevel())
 	out := stderr
 	if c.File != "" {
@@ -33,6 +37,7 @@ func newLogging(c config.Log, stderr io.Writer) (*logging, error) {
 		}
 		out = l.file
 	}
+	out = io.MultiWriter(l.recent, out) // first, so that it has the lines that a full disk does not take
 	opts := &slog.HandlerOptions{Level: l.level}
 	if c.Format == "json" {
 		l.Logger = slog.New(slog.NewJSONHandler(out, opts))
@@ -41,6 +46,9 @@ func newLogging(c config.Log, stderr io.Writer) (*logging, error) {
 	}
 	return l, nil
 }
+
+// record notes the settings in effect, and their secrets.
+func (l *logging) record(c config.Config) { l.recent.Configure(c.Shareable(), c.Secrets(os.Environ())) }
 
 func tryFile(name string) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {

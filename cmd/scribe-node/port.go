@@ -20,7 +20,11 @@ func (p *process) serveHTTP(l net.Listener) {
 	if server := p.access.server; server != nil {
 		opt.TLS, opt.Failed = server.Config(), refusals(p.logs.Logger, server.String).note
 	}
-	p.server = httpapi.New(p.apiOptions()).Port(opt)
+	api := p.apiOptions()
+	if api.Debug = p.logs.recent; api.Debug != nil {
+		p.registry.MustRegister(api.Debug.Metric())
+	}
+	p.server = httpapi.New(api).Port(opt)
 	go func() { p.served <- p.server.Serve(l) }()
 	p.notifier = p.notifySystemd()
 }

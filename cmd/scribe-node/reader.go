@@ -21,7 +21,7 @@ import (
 // serveArchive runs a reader until a signal ends it: what is published in a bucket, over HTTP. It is no member of a
 // cluster and has no data directory. Ranges that it keeps on disk are in one that it was given, or in a temporary one.
 func serveArchive(c config.Config, stderr io.Writer) error {
-	logs, err := newLogging(c.Log, stderr)
+	logs, err := newLogging(c, stderr)
 	if err != nil {
 		return err
 	}

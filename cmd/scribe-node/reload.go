@@ -17,6 +17,10 @@ func (p *process) reloadSettings() {
 		return
 	}
 	p.logs.level.Set(c.Log.SlogLevel())
+	effective := p.config
+	effective.Log.Level = c.Log.Level
+	effective.Tier.S3.AccessKeyID, effective.Tier.S3.SecretAccessKey = c.Tier.S3.AccessKeyID, c.Tier.S3.SecretAccessKey
+	p.logs.record(effective)
 	if p.tier != nil {
 		open.RenewCredentials(p.tier.store, c.Tier)
 	}

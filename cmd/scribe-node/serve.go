@@ -55,7 +55,7 @@ func serve(c config.Config, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	logs, err := newLogging(c.Log, stderr)
+	logs, err := newLogging(c, stderr)
 	if err != nil {
 		return err
 	}
@@ -169,6 +169,7 @@ func (p *process) run(join *joiner) error {
 				p.logs.Warn("a start that names no object store will not find this one", "error", err)
 			}
 			p.slot.fill(p.opened())
+			p.logs.record(p.config) // with what the start has added
 			p.logs.Info("serving", "url", p.url(p.addrs.http.Addr().String()), "node_id", p.config.Node.ID,
 				"data_dir", p.config.Node.DataDir, "raft_addr", p.addrs.tellRaft, "version", version())
 		}

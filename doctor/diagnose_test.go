@@ -1,0 +1,125 @@
+package doctor
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// healthy is a cluster of three that node 1 leads.
+func healthy() *Facts {
+	f := &Facts{}
+	for id := uint64(1); id <= 3; id++ {
+		s := &client.Status{NodeID: id, ClusterID: "c", Status: "ok", Leader: 1}
+		for m := uint64(1); m <= 3; m++ {
+			s.Members = append(s.Members, client.Member{NodeID: m, HTTPAddr: fmt.Sprint("h:", m), RaftAddr: fmt.Sprint("r:", m), Voter: true, Healthy: id == 1})
+		}
+		f.Nodes = append(f.Nodes, Node{URL: fmt.Sprint("http://h:", id), Status: s,
+			Health: &Health{Health: client.Health{Status: "ok", NodeID: id, Role: "follower", Leader: 1}}})
+	}
+	return f
+}
+
+func (f *Facts) says(id int, status, detail string) *Health {
+	n := f.Nodes[id-1]
+	n.Health.Status, n.Status.Status, n.Health.Detail = status, status, detail
+	return n.Health
+}
+
+func (f *Facts) leaderless(ids ...int) {
+	for _, id := range ids {
+		h := f.says(id, "not_ready", "this node knows of no leader")
+		h.Leader, f.Nodes[id-1].Status.Leader, h.Signing.Problem = 0, 0, "nobody signs"
+	}
+}
+
+func (f *Facts) silent(ids ...int) {
+	for _, id := range ids {
+		f.Nodes[id-1] = Node{URL: f.Nodes[id-1].URL, Failure: "connection refused"}
+	}
+}
+
+func (f *Facts) down(ids ...int) {
+	for _, id := range ids {
+		f.Nodes[0].Status.Members[id-1].Healthy = false
+	}
+	f.silent(ids...)
+}
+
+func (f *Facts) damaged(cluster string) {
+	f.Local = &Local{Dir: "/d", NodeID: 3, ClusterID: cluster, Stopped: true, Damage: []string{"a", "b"}}
+}
+
+func TestDiagnose(t *testing.T) {
+	destructive := regexp.MustCompile(`\b(recover|restore|leave|confirm|rm|mv)\b`)
+	for _, c := range []struct {
+		name   string
+		change func(*Facts)
+		want   string // the findings, and the destructive steps among them
+	}{
+		{"all is well", func(*Facts) {}, ""},
+		{"one is down", func(f *Facts) { f.down(3) }, "warning A member is down;"},
+		{"the leader hears one that is silent here", func(f *Facts) { f.silent(3) }, "warning A node cannot be asked;"},
+		{"a follower alone answers, and has a leader", func(f *Facts) { f.silent(1, 3) }, "warning A node cannot be asked;"},
+		{"one is cut off", func(f *Facts) { f.leaderless(3) }, "warning A member is down;"},
+		{"one is cut off, and the leader is silent here", func(f *Facts) { f.silent(1); f.leaderless(2) }, "warning A member is down;warning A node cannot be asked;"},
+		{"two are down", func(f *Facts) { f.down(2, 3); f.leaderless(1) }, "critical A majority is lost;recover"},
+		{"a silent one is heard by the survivor", func(f *Facts) {
+			f.down(2, 3)
+			f.leaderless(1)
+			f.Nodes[0].Status.Members[1].Liveness = "alive"
+		}, "critical A majority is lost;"},
+		{"an upgrade waits", func(f *Facts) { f.Nodes[0].Status.Upgrade = &client.Upgrade{State: "unconfirmed"} }, "notice An upgrade is not finished;confirm"},
+		{"all run without a leader", func(f *Facts) { f.leaderless(1, 2, 3) }, "critical A majority is lost;"},
+		{"nobody answers", func(f *Facts) { f.silent(1, 2, 3) }, "critical A node cannot be asked;"},
+		{"a protected survivor takes no key", func(f *Facts) {
+			f.down(2, 3)
+			f.leaderless(1)
+			f.Nodes[0].Status, f.Nodes[0].Health.Detail, f.Nodes[0].Failure = nil, "", "no_leader"
+		}, "critical A majority is lost;"},
+		{"one has moved", func(f *Facts) { f.leaderless(1, 2, 3); f.Nodes[2].Status.Members[2].RaftAddr = "new:3" }, "critical A majority is lost;"},
+		{"the local one has moved, and the others serve", func(f *Facts) {
+			f.down(3)
+			f.Local = &Local{Dir: "/d", NodeID: 3, ClusterID: "c", Stopped: true, Moved: "moved"}
+		}, "warning A node does not start;"},
+		{"certificates have expired", func(f *Facts) {
+			f.leaderless(1, 2, 3)
+			for _, n := range f.Nodes {
+				n.Health.ClusterCertificate.Problem = "the certificate expired on Monday"
+			}
+		}, "critical A certificate expires;"},
+		{"full disks with their effects, and lesser things", func(f *Facts) {
+			f.says(1, "degraded", "writes are refused: the disk is full").Clock.Problem = "wrong"
+			f.says(2, "degraded", "no space for the next log file").Tier.Problem = "fetch: no space left on device"
+			f.Nodes[2].Health.Signing.Problem, f.Nodes[2].Health.Open = "nobody signs", "open"
+		}, "critical A full disk;warning A wrong clock;notice A port is open;"},
+		{"damage beside a leader", func(f *Facts) { f.down(3); f.damaged("c") }, "warning A damaged disk;leave"},
+		{"damage without a leader", func(f *Facts) { f.silent(1, 2, 3); f.damaged("c") }, "critical A damaged disk;"},
+		{"damage of another cluster", func(f *Facts) { f.down(3); f.damaged("x") }, "warning A damaged disk;warning Two clusters answer;warning A member is down;"},
+		{"an empty directory beside a cluster", func(f *Facts) { f.Local = &Local{Dir: "/d", Empty: true, Stopped: true} }, ""},
+		{"two clusters", func(f *Facts) { f.Nodes = append(f.Nodes, healthy().Nodes[0]); f.Nodes[3].Status.ClusterID = "x" }, "critical Two clusters answer;"},
+		{"an unknown fault", func(f *Facts) { f.says(2, "failed", "odd\x1b[2J") }, "warning Any other fault;"},
+	} {
+		f := healthy()
+		c.change(f)
+		report, got := Diagnose(*f), ""
+		for _, finding := range report.Findings {
+			got += fmt.Sprintf("%s %s;", finding.Urgency, finding.Heading)
+			if len(finding.Steps) == 0 {
+				t.Errorf("%s: %q has no step", c.name, finding.Problem)
+			}
+			for _, s := range finding.Steps {
+				got += destructive.FindString(s.Command)
+				if destructive.MatchString(s.Command) && !strings.HasPrefix(s.Do, "Only if") || strings.Contains(s.Command, "--yes") {
+					t.Errorf("%s: %+v has no condition", c.name, s)
+				}
+			}
+		}
+		if got != c.want || strings.Contains(report.String(), "\x1b") {
+			t.Errorf("%s: %s, want %s\n%q", c.name, got, c.want, report)
+		}
+	}
+}

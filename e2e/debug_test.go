@@ -1,0 +1,133 @@
+package e2e
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func writeFiles(t *testing.T, dir string, texts map[string]string) {
+	t.Helper()
+	for name, text := range texts {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// unpackDebug returns the files of scribe debug, with the profiles unpacked too.
+func unpackDebug(t *testing.T, packed string) map[string]string {
+	unzip := func(r io.Reader) io.Reader {
+		z, err := gzip.NewReader(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return z
+	}
+	out := map[string]string{}
+	for archive := tar.NewReader(unzip(strings.NewReader(packed))); ; {
+		h, err := archive.Next()
+		if err == io.EOF {
+			return out
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		var r io.Reader = archive
+		if strings.HasSuffix(h.Name, ".pprof") {
+			r = unzip(r)
+		}
+		b, err := io.ReadAll(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		out[strings.TrimPrefix(h.Name, "scribe-debug/")] = string(b)
+	}
+}
+
+// TestDebugHasNoSecrets gives a node every kind of secret, has it log each, and searches the file: while it runs, when it is down, and
+// when its configuration is wrong. Doctor is asked on the way, over TLS and with each kind of key.
+func TestDebugHasNoSecrets(t *testing.T) {
+	dir, ports := t.TempDir(), freePorts(t, 2)
+	sh := func(line string) string {
+		t.Helper()
+		out, err := (&scribe{t: t}).shell(fmt.Sprintf("set -e; cd %s; export PATH=%s:$PATH SCRIBE_ENDPOINT=https://%s SCRIBE_CA_FILE=certs/ca.pem; %s",
+			dir, programs(), ports[0], line))
+		if err != nil {
+			t.Fatalf("%s: %v, %s", line, err, out)
+		}
+		return out
+	}
+	sh("scribe certs ca; scribe certs node n 127.0.0.1; scribe key new admin.key; scribe signing keygen example.com/l signing.key")
+	toml := strings.ReplaceAll(`node.data_dir = "DIR/data"
+network.listen_addr = "`+ports[0]+`"
+log = {level = "debug", file = "DIR/node.log"}
+tls = {cert_file = "DIR/certs/n.pem", key_file = "DIR/certs/n-key.pem"}
+access.admin_key_file = "DIR/admin.key"
+signing.key_file = "DIR/signing.key"
+cluster.secret = "planted-secret-of-the-members-0123456789"
+tier.backend = "dir"
+tier.dir = "DIR/store"
+tier.s3 = {access_key_id = "planted-id", secret_access_key_file = "DIR/s3.secret"}
+`, "DIR", dir)
+	writeFiles(t, dir, map[string]string{"scribe.toml": toml, "s3.secret": "planted-s3\n", "wrong.toml": `log.level = "planted-by-mistake"`})
+	env := []string{"AWS_SESSION_TOKEN=planted-token", "OTHER=planted-variable"}
+	s := launch(t, options{dir: dir + "/data", env: append(small(), env...), args: []string{"--config", dir + "/scribe.toml", "--listen", ports[0]}})
+	s.awaitLine("  API      https://")
+	local := []string{"--config", dir + "/scribe.toml", "--ca-file", dir + "/certs/ca.pem"}
+	with := func(key string) []string { return append([]string{"--key-from", dir + "/" + key}, local...) }
+	awaitDiagnosis(t, "", with("admin.key")...)
+	sh(`export SCRIBE_KEY_FROM=admin.key; scribe key add op --role operator --to op.key; scribe key add r --role reader --to reader.key
+		scribe put planted-name planted-value; scribe seal; scribe get planted-name
+		for s in planted-id planted-s3 planted-token planted-secret-of-the-members-0123456789 \
+			$(cat admin.key op.key reader.key; grep PRIVATE signing.key) "$(tr -d '\n' < certs/n-key.pem)"; do
+			curl -sS --cacert certs/ca.pem -H "Traceparent: $s" $SCRIBE_ENDPOINT/v1/kv/k
+		done`)
+	for says, args := range map[string][]string{"role is too small": with("reader.key"), "no valid key": local, "name the CA": local[:2]} {
+		if out := awaitDiagnosis(t, "A node cannot be asked", args...); !strings.Contains(out, says) {
+			t.Errorf("%q is not in %s", says, out)
+		}
+	}
+	secrets := strings.Fields(sh("cat admin.key op.key reader.key; grep PRIVATE signing.key | tail -c 30; sed -n 2p certs/n-key.pem"))
+	secrets = append(secrets, "planted", base64.StdEncoding.EncodeToString([]byte("planted-v")))
+	search := func(want map[string]string, args ...string) {
+		t.Helper()
+		code, packed, stderr := run(t, env, "scribe", append([]string{"debug", "-", "--cpu-seconds", "1"}, args...)...)
+		if code != 0 {
+			t.Fatalf("exit %d, %s", code, stderr)
+		}
+		got := unpackDebug(t, packed)
+		for name, text := range want {
+			if !strings.Contains(got[name], text) {
+				t.Errorf("%s lacks %q: %.500s\n%s", name, text, got[name], stderr)
+			}
+		}
+		for name, text := range got {
+			for _, secret := range secrets {
+				if at := strings.Index(text, secret); at >= 0 {
+					t.Errorf("%s has %.60q", name, text[at:])
+				}
+			}
+		}
+	}
+	// Without the configuration scribe knows none of its secrets, so the node has to take them out.
+	search(map[string]string{"node-1/log.txt": "traceparent=[redacted]", "node-1/config.toml": `secret_access_key = "[redacted]"`,
+		"node-1/metrics.txt": "scribe_debug_log_dropped_lines_total", "node-1/status.json": "leader", "node-1/goroutines.txt": "main.",
+		"node-1/heap.pprof": "inuse_space", "node-1/cpu.pprof": "nanoseconds", "missing.txt": ports[1]},
+		"--endpoint", ports[0]+","+ports[1], "--ca-file", local[3], "--key-from", dir+"/op.key")
+	search(map[string]string{"missing.txt": "role is too small", "node-1/health.json": "ok"}, with("reader.key")...)
+	s.stop()
+	if log, err := os.ReadFile(dir + "/node.log"); !bytes.Contains(log, []byte("planted-s3")) {
+		t.Fatalf("no secret has come into the log: %v", err)
+	}
+	search(map[string]string{"local/log.txt": "stopped", "local/config.toml": "log.level", "doctor.txt": "does not run"}, local...)
+	search(map[string]string{"doctor.txt": "log.level is refused"}, "--config", dir+"/wrong.toml", "--endpoint", ports[0])
+	sh("chmod 644 certs/n-key.pem")
+	awaitDiagnosis(t, "A node does not start", local...)
+}

@@ -1,0 +1,40 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/scribe-ledger/scribe/debuginfo"
+	"github.com/scribe-ledger/scribe/member"
+)
+
+// debugPart answers GET /v1/admin/debug/{part}. It needs no leader.
+func (c *call) debugPart() error {
+	q, err := c.query()
+	if err != nil {
+		return err
+	}
+	seconds, given, err := q.number("seconds")
+	if err != nil || given && (seconds < 1 || seconds > debuginfo.MaxCPUSeconds) {
+		return badRequest(fmt.Sprintf("seconds is a number from 1 to %d", debuginfo.MaxCPUSeconds))
+	}
+	c.endRead()
+	ctx, cancel := context.WithCancel(c.r.Context())
+	defer cancel()
+	defer context.AfterFunc(c.api.closing, cancel)()
+	body, mediaType, err := c.api.opt.Debug.Part(ctx, c.rawKey, time.Duration(max(seconds, 1))*time.Second)
+	switch {
+	case errors.Is(err, debuginfo.ErrNoPart):
+		return badRequest(err.Error())
+	case errors.Is(err, debuginfo.ErrBusy):
+		return &member.Unavailable{Reason: member.Overloaded, Detail: err.Error()}
+	case err != nil:
+		return err
+	}
+	c.head.add("Content-Type", mediaType)
+	c.send(http.StatusOK, body)
+	return nil
+}

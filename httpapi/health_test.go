@@ -1,0 +1,39 @@
+package httpapi
+
+import (
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/member"
+)
+
+// ailing is a model whose clock is not set, and whose checkpoints nobody signs.
+type ailing struct{ *clocked }
+
+func (ailing) SigningStatus() member.SigningStatus {
+	return member.SigningStatus{Problem: "p", Witnesses: []member.WitnessStatus{{Problem: "p"}}}
+}
+
+func TestEveryProblemNamesItsHeading(t *testing.T) {
+	m := ailing{&clocked{model: newModel()}}
+	m.status.WritesFault, m.status.Damaged = "the disk is full", []member.Damage{{What: "file", Problem: "p"}}
+	m.tiered = member.TierStatus{Store: "s", Problem: "p"}
+	old := Certificate{Expires: time.Now(), Problem: "p"}
+	api := New(Options{Backend: Always(m), Access: func() Access { return Access{Open: "p", Client: old, Cluster: old} }})
+	got := strings.Join(regexp.MustCompile(`#[a-z-]+`).FindAllString(ask(api, "GET /health", "").body, -1), "")
+	if got != "#a-full-disk#the-store-is-away#checkpoints-are-not-signed#checkpoints-are-not-signed#a-wrong-clock#a-damaged-disk"+
+		"#a-port-is-open#a-certificate-expires#a-certificate-expires" {
+		t.Error(got)
+	}
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[healthJSON]()) {
+		if kind := f.Type.Kind(); (kind == reflect.Pointer || kind == reflect.Slice) && f.Type.Elem().Kind() == reflect.Struct {
+			_, problem := f.Type.Elem().FieldByName("Problem")
+			if _, heading := f.Type.Elem().FieldByName("Runbook"); problem && !heading {
+				t.Errorf("%s has a problem and no heading", f.Name)
+			}
+		}
+	}
+}
