@@ -185,7 +185,7 @@ func (d *diagnosis) checkMembers() {
 		missed := !m.Healthy && d.best.Health.NodeID == d.leader // only the leader knows
 		switch heading := runbook.OfDetail(m.Detail); {
 		case d.explained[m.NodeID]:
-		case missed && heading != runbook.Other && heading != runbook.MemberDown:
+		case missed && (heading == runbook.FullDisk || heading == runbook.Upgrade || heading == runbook.Refused):
 			problem, steps := d.advice(heading, m.NodeID, d.best.URL)
 			d.add(Warning, heading, problem, name+": "+m.Detail, steps...)
 		case n == nil && d.local.Stopped && d.local.NodeID == m.NodeID && d.isOfCluster():

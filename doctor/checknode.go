@@ -25,6 +25,8 @@ func (d *diagnosis) checkDetails() {
 			continue
 		case heading == runbook.WrongClock && h.Clock.Problem != "":
 			continue
+		case heading == runbook.TwoClusters:
+			urgency = Critical
 		case h.Status != "degraded":
 			urgency = d.outage()
 		case strings.HasPrefix(h.Detail, "writes are refused"):
@@ -115,6 +117,8 @@ func (d *diagnosis) advice(h runbook.Heading, id uint64, url string) (problem st
 	case runbook.Refused:
 		return "the cluster does not take a node with this data directory",
 			[]Step{{"See that the node has its own directory, and that the disk is mounted; else the runbook says how it joins anew", "df -h " + d.dir(id)}}
+	case runbook.TwoClusters:
+		return "two ledgers have the same cluster.name", []Step{{"See who belongs to this one, before you stop or rename the other", "scribe status" + at}}
 	case runbook.Upgrade:
 		return "a member runs an older program", []Step{{"Install the newer one there, and restart it", "systemctl restart scribe"}}
 	case runbook.OpenFiles:

@@ -101,6 +101,7 @@ func TestDiagnose(t *testing.T) {
 		{"damage of another cluster", func(f *Facts) { f.down(3); f.damaged("x") }, "warning A damaged disk;warning Two clusters answer;warning A member is down;"},
 		{"an empty directory beside a cluster", func(f *Facts) { f.Local = &Local{Dir: "/d", Empty: true, Stopped: true} }, ""},
 		{"two clusters", func(f *Facts) { f.Nodes = append(f.Nodes, healthy().Nodes[0]); f.Nodes[3].Status.ClusterID = "x" }, "critical Two clusters answer;"},
+		{"a rival is heard", func(f *Facts) { f.says(2, "degraded", "two ledgers have the name x") }, "critical Two clusters answer;"},
 		{"an unknown fault", func(f *Facts) { f.says(2, "failed", "odd\x1b[2J") }, "warning Any other fault;"},
 	} {
 		f := healthy()

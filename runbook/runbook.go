@@ -49,6 +49,7 @@ func OfDetail(detail string) Heading {
 		heading Heading
 		phrases []string
 	}{
+		{TwoClusters, []string{"two ledgers have the name"}},
 		{AuditGaps, []string{"the audit file cannot be written"}},
 		{NotSigned, []string{"does not agree with this ledger", "the witness policy", "no newer checkpoint"}},
 		{StoreAway, []string{"the archive cannot be served", "newer publications cannot be served"}},

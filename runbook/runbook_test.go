@@ -84,7 +84,7 @@ func messages(f *ast.FuncDecl, makesDetails bool) (out []string) {
 // TestEveryMessageHasAHeading reads the details of /health out of the packages that make them.
 func TestEveryMessageHasAHeading(t *testing.T) {
 	count := 0
-	for pkg, makers := range map[string][]string{
+	packages := map[string][]string{
 		"node":            {"fault", "restoreFault", "writesFault", "admit", "spaceFault", "shortFault", "warning", "memberStatus", "putBackReason"},
 		"httpapi":         {"healthOf", "health"},
 		"cmd/scribe-node": {"why"},
@@ -92,7 +92,16 @@ func TestEveryMessageHasAHeading(t *testing.T) {
 		"witness":         {"Problem"},
 		"readonly":        nil,
 		"signer":          nil,
-	} {
+	}
+	// Any package may add a message by a method named Warning.
+	upper, _ := filepath.Glob("../*/*.go")
+	lower, _ := filepath.Glob("../*/*/*.go")
+	for _, name := range append(upper, lower...) {
+		if pkg := filepath.Dir(name)[len("../"):]; !strings.HasSuffix(name, "_test.go") && strings.Contains(read(t, name), ") Warning() string") {
+			packages[pkg] = append(packages[pkg], "Warning")
+		}
+	}
+	for pkg, makers := range packages {
 		names, _ := filepath.Glob(filepath.Join("..", pkg, "*.go"))
 		seen := map[string]bool{}
 		for _, name := range slices.DeleteFunc(names, func(n string) bool { return strings.HasSuffix(n, "_test.go") }) {
