@@ -33,7 +33,7 @@ dist: ## archives, .deb, .rpm, SBOMs and checksums for PLATFORMS, in DIST (dist)
 	  -version "$(DIST_VERSION)" -maintainer "$(MAINTAINER)"
 
 .PHONY: packages
-packages: ## the .deb and .rpm under systemd in a new Debian root (needs root, debootstrap, systemd-container); PACKAGES takes flags
+packages: ## the .deb and .rpm under systemd in a new Debian root (needs root, debootstrap, systemd-container, iproute2); PACKAGES takes flags
 	CGO_ENABLED=0 $(GO) test -C tools/dist -trimpath -tags packages -count 1 -v -timeout 40m $(PACKAGES)
 
 .PHONY: run

@@ -42,6 +42,10 @@ func TestPackages(t *testing.T) {
 			test(boot(t, root, out))
 		})
 	}
+	t.Run("discovery", func(t *testing.T) {
+		t.Parallel()
+		testDiscovery(t, boot(t, root, out), boot(t, root, out), boot(t, root, out))
+	})
 }
 
 func testDeb(m *machine) {

@@ -2,6 +2,11 @@
 
 package main
 
+import (
+	"strconv"
+	"testing"
+)
+
 // editUnit does what systemctl edit does.
 func (m *machine) editUnit(lines string) {
 	m.run(`d=/etc/systemd/system/scribe.service.d; mkdir -p $d; printf '[Service]\n` + lines + `\n' > $d/override.conf; systemctl daemon-reload`)
@@ -63,6 +68,26 @@ func testCluster(m *machine) {
 	m.run("scribe put k v; scribe verify k; systemctl stop other2 other3")
 	m.await(show + "StatusText | grep 'not ready'")
 	m.outlivesWatchdog()
+}
+
+// testDiscovery: machines with the same file find each other by broadcast, from inside the hardened unit. The first has the bridge.
+func testDiscovery(t *testing.T, machines ...*machine) {
+	first := machines[0]
+	host(t, `nsenter -n -t $1 ip link add switch up type bridge`, first.pid)
+	for i, m := range machines {
+		host(t, `nsenter -n -t $1 ip link add port$3 up master switch type veth peer name lan netns $2
+			nsenter -n -t $2 sh -ec "ip address add 192.0.2.$3/24 broadcast + dev lan; ip link set lan up"`, first.pid, m.pid, strconv.Itoa(i+1))
+		m.run("dpkg -i /dist/1/*.deb; printf '%064d' 1 > /root/cluster.secret")
+		m.follow("member", "/root")
+	}
+	for _, m := range machines {
+		m.await(show + "StatusText | grep ^node")
+	}
+	first.run("scribe put k v")
+	for _, m := range machines {
+		m.run("scribe verify k; systemctl reload scribe")
+	}
+	t.Log(first.run("scribe members"))
 }
 
 func testFullDisk(m *machine) {
