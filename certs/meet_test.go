@@ -251,3 +251,35 @@ func TestSecretFiles(t *testing.T) {
 		}
 	}
 }
+
+// A member without a CA takes any certificate, so the proof must decide, on both sides.
+func TestSecretAlone(t *testing.T) {
+	ours := newMembers(t, MembersOptions{Secret: secretA})
+	for name, c := range map[string]struct {
+		other *Members
+		meets bool
+	}{
+		"the same secret": {newMembers(t, MembersOptions{Secret: secretB + "\n" + secretA}), true},
+		"another secret":  {newMembers(t, MembersOptions{Secret: secretB}), false},
+	} {
+		for _, pair := range [][2]*Members{{ours, c.other}, {c.other, ours}} {
+			if dialled, accepted := encounter(t, pair[0].DialAny, pair[1].Secure); (dialled == nil) != c.meets || (accepted == nil) != c.meets {
+				t.Errorf("%s: %v, %v", name, dialled, accepted)
+			}
+		}
+	}
+	without := newMembers(t, MembersOptions{Secret: secretB})
+	without.used.Load().secrets = nil
+	if _, accepted := encounter(t, without.Dial, ours.Secure); accepted == nil || !strings.Contains(accepted.Error(), "proves no secret") {
+		t.Errorf("a node without a proof: %v", accepted)
+	}
+	plainTLS := func(ctx context.Context, addr string) (net.Conn, error) {
+		return (&tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}).DialContext(ctx, "tcp", addr)
+	}
+	if _, accepted := encounter(t, plainTLS, ours.Secure); accepted == nil {
+		t.Error("a client without a card is taken")
+	}
+	if _, err := NewMembers(MembersOptions{Secret: "short"}); err == nil {
+		t.Error("a short secret is taken")
+	}
+}

@@ -99,11 +99,17 @@ func TestSurvivor(t *testing.T) {
 	w.start(old...)
 	w.run(10 * time.Second)
 	old[1].core, old[2].core = nil, nil
+	w.split(fresh...) // the first datagrams are lost
 	w.start(fresh...)
+	w.run(600 * time.Millisecond)
+	w.split()
 	w.run(5 * time.Second)
 	old[0].core = nil
 	w.start(fresh...)
 	w.run(20 * time.Second)
+	if !strings.Contains(fresh[0].waits, "this node has met cluster") {
+		t.Errorf("a new machine says %q", fresh[0].waits)
+	}
 	w.start(old[:2]...)
 	w.wantOne(5*time.Second, fresh...)
 }

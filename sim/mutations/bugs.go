@@ -121,5 +121,8 @@ func Bugs() []Bug {
 		{Number: 105, What: "a request lost in an orderly shutdown"},
 		{Number: 106, What: "a request that the fast loop reads otherwise than net/http"},
 		{Number: 107, What: "slow clients that keep the others from memory"},
+		{Number: 108, What: "a second ledger founded by discovery"},
+		{Number: 109, What: "a founding by discovery that never ends"},
+		{Number: 110, What: "a datagram believed that is forged or replayed"},
 	}
 }
