@@ -61,6 +61,19 @@ func (n *Node) runLoop() {
 	}
 }
 
+// tickCore ticks the core. For an eager founder that has seen no election, each of the first ticks lasts an election timeout. All
+// that comes of it is a pre-vote, which disturbs nobody.
+func (n *Node) tickCore() error {
+	if n.opts.Eager && n.ticks < uint64(n.opts.ElectionTicks) && n.core.Status().Term == 0 {
+		for range n.opts.ElectionMaxTicks {
+			if err := n.core.Tick(); err != nil {
+				return err
+			}
+		}
+	}
+	return n.core.Tick()
+}
+
 // Tick tells the node that one heartbeat interval went by. What comes of it is done by the next Turn.
 func (n *Node) Tick() error {
 	if err := n.Err(); err != nil {
@@ -71,7 +84,7 @@ func (n *Node) Tick() error {
 	}
 	n.ticks++
 	now := n.tickTime()
-	if err := n.core.Tick(); err != nil {
+	if err := n.tickCore(); err != nil {
 		n.fail(err)
 		return err
 	}

@@ -42,6 +42,8 @@ type Options struct {
 	Restore *archive.Published
 	// FoundAs is the id of the cluster that a new directory founds alone. Default: drawn.
 	FoundAs string
+	// Eager has this founder stand for the first election at once. It is for one of several that begin at the same moment.
+	Eager bool
 
 	// Roster is what this node does to the members by itself while it leads.
 	Roster roster.Policy

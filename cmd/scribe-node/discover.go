@@ -178,6 +178,7 @@ func (p *process) seek(opts *node.Options) error {
 	}
 	plan, instances := outcome.Found.Agreement()
 	opts.NodeID, opts.Initial = outcome.Found.Founder(state.Instance).NodeID, plan.Founders
+	opts.Eager = outcome.Found.By == state.Instance
 	p.logs.Info("founding a cluster", "node_id", opts.NodeID, "founders", founding.List(plan.Founders))
 	if len(instances) == 1 {
 		opts.Initial = nil
