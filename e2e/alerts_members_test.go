@@ -98,6 +98,27 @@ func TestDrillDescriptors(t *testing.T) {
 	d.respond("ScribeOutOfFiles", p, `NOFILE.* 3 `, nil)
 }
 
+// TestDrillTwoLedgers: two nodes have each founded a ledger before one is told of the other.
+func TestDrillTwoLedgers(t *testing.T) {
+	t.Parallel()
+	c := unlisted(t, 2, "SCRIBE_CLUSTER_EXPECT=1")
+	for _, p := range c.nodes {
+		p.start("SCRIBE_DISCOVERY_SEEDS=" + p.raft)
+	}
+	d, right, wrong := newDrill(t, c), c.nodes[0], c.nodes[1]
+	wrong.put("astray", "v")
+	wrong.stop()
+	d.set("SCRIBE_DISCOVERY_SEEDS=" + right.raft)
+	wrong.start()
+	d.respond("ScribeTwoLedgers", wrong, "two ledgers have the name", func() {
+		wrong.stop()
+		d.check(os.Rename(wrong.dir, wrong.dir+".aside"))
+		d.set("SCRIBE_CLUSTER_EXPECT=0")
+	})
+	c.awaitOneLedger(2, c.nodes...)
+	d.shell.must("grep astray taken.ndjson")
+}
+
 func TestDrillUpgrade(t *testing.T) {
 	t.Parallel()
 	if *older == "" {

@@ -81,7 +81,7 @@ func TestMonitoringQueriesWhatExists(t *testing.T) {
 	certs := newCA(t)
 	c := newCluster(t, clusterOptions{env: append(onFolder(t), newCosigner(t).env)})
 	for _, p := range c.nodes {
-		p.start(p.certify(certs, "365")...)
+		p.start(append(p.certify(certs, "365"), "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)...)
 	}
 	c.awaitReady(c.nodes...)
 	c.leader().put("k", "v")

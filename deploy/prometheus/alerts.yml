@@ -44,6 +44,14 @@ groups:
           summary: "The median {{ $labels.route }} at {{ $labels.instance }} takes about {{ $value | humanizeDuration }}."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribewritesslow
 
+      - alert: ScribeTwoLedgers
+        expr: max by (job, namespace, cluster) (scribe_discovery_other_ledgers) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Members of {{ or $labels.cluster $labels.job }} hear another ledger with the same name."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribetwoledgers
+
   - name: scribe-members
     rules:
       - alert: ScribeNodeDown

@@ -44,7 +44,7 @@ tests:
       - {series: 'scribe_http_requests_total{job="scribe", cluster="few", instance="few-1", route="kv_put", code="5xx"}', values: 0+4x60}
       - {series: 'scribe_http_requests_total{job="scribe", cluster="few", instance="few-1", route="kv_put", code="4xx"}', values: 0+96x60}
       - {series: 'scribe_http_requests_total{job="scribe", cluster="probes", instance="probes-1", route="health", code="5xx"}', values: 0+9x60}
-      - {series: 'scribe_http_requests_total{job="scribe", cluster="once", instance="once-1", route="kv_put", code="5xx"}', values: 0x54 9x5}
+      - {series: 'scribe_http_requests_total{job="scribe", cluster="brief", instance="brief-1", route="kv_put", code="5xx"}', values: 0x55 9+9x4}
       - {series: 'scribe_http_connections_refused_total{job="scribe", cluster="bad-crowded", instance="bad-crowded-1"}', values: 0+1x60}
       - {series: 'scribe_http_connections_refused_total{job="scribe", cluster="earlier", instance="earlier-1"}', values: 7x60}
     promql_expr_test:
@@ -66,8 +66,22 @@ tests:
       - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="watchers", instance="watchers-1", route="watch", le="0.268435456"}', values: 0+0x60}
       - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="watchers", instance="watchers-1", route="watch", le="1.073741824"}', values: 0+100x60}
       - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="watchers", instance="watchers-1", route="watch", le="+Inf"}', values: 0+100x60}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="brief", instance="brief-1", route="kv_put", le="1.073741824"}', values: 0x51 0+0x8}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="brief", instance="brief-1", route="kv_put", le="+Inf"}', values: 0x51 0+100x8}
     promql_expr_test:
       - expr: count by (cluster) (ALERTS{alertname="ScribeWritesSlow", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
+
+  - name: ScribeTwoLedgers
+    interval: 1m
+    input_series:
+      - {series: 'scribe_discovery_other_ledgers{job="scribe", cluster="bad", instance="bad-1"}', values: 0x58 1x1}
+      - {series: 'scribe_discovery_other_ledgers{job="scribe", cluster="brief", instance="brief-1"}', values: 0x59 1x0}
+      - {series: 'scribe_discovery_other_ledgers{job="scribe", cluster="bad", instance="bad-2"}', values: 0x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeTwoLedgers", alertstate="firing"})
         eval_time: 60m
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
@@ -121,7 +135,7 @@ tests:
       - {series: 'scribe_node_applied_index{job="scribe", cluster="close", instance="close-1"}', values: 400+100x60}
       - {series: 'scribe_node_applied_index{job="scribe", cluster="close", instance="close-2"}', values: 0+100x60}
       - {series: 'scribe_node_applied_index{job="scribe", cluster="idle", instance="idle-1"}', values: 7x60}
-      - {series: 'scribe_node_applied_index{job="scribe", cluster="restored", instance="restored-1"}', values: 900x50 5x9}
+      - {series: 'scribe_node_applied_index{job="scribe", cluster="restored", instance="restored-1"}', values: 900x55 5x4}
     promql_expr_test:
       - expr: count by (cluster) (ALERTS{alertname="ScribeMemberBehind", alertstate="firing"})
         eval_time: 60m
@@ -216,6 +230,8 @@ tests:
       - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="import-over", instance="import-over-1"}', values: 500x60}
       - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="bad-low", instance="bad-low-1"}', values: 999x60}
       - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="bad-low", instance="bad-low-1"}', values: 500x60}
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="brief", instance="brief-1"}', values: 9000x45 8000-100x14}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="brief", instance="brief-1"}', values: 500x60}
       - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="enough", instance="enough-1"}', values: 1000x60}
       - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="enough", instance="enough-1"}', values: 500x60}
     promql_expr_test:
