@@ -36,6 +36,19 @@ dist: ## archives, .deb, .rpm, SBOMs and checksums for PLATFORMS, in DIST (dist)
 packages: ## the .deb and .rpm under systemd in a new Debian root (needs root, debootstrap, systemd-container, iproute2); PACKAGES takes flags
 	CGO_ENABLED=0 $(GO) test -C tools/dist -trimpath -tags packages -count 1 -v -timeout 40m $(PACKAGES)
 
+ARCH ?= $(shell $(GO) env GOARCH)
+BUILD_IMAGE = deploy/container/build.sh $(BIN)/image/*.tar.gz
+
+.PHONY: image
+image: ## the container image for ARCH, as the OCI archive .bin/scribe-image.tar (needs buildah)
+	$(MAKE) dist PLATFORMS=linux/$(ARCH) DIST=$(BIN)/image
+	$(BUILD_IMAGE) $(BIN)/scribe-image.tar
+
+.PHONY: containers
+containers: image $(BIN)/versitygw ## lint the compose file and the chart, and run their nodes as folders (needs root; see docs/containers.md)
+	$(BUILD_IMAGE) $(BIN)/image/again.tar && cmp $(BIN)/image/again.tar $(BIN)/scribe-image.tar
+	PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -v
+
 .PHONY: run
 run: build ## build and run a one-node ledger on 127.0.0.1:8001
 	@exec $(BIN)/scribe-node --data-dir $(DATA)
@@ -148,7 +161,7 @@ format:
 
 .PHONY: vet
 vet:
-	$(GO) vet -tags runbook,netns,upgrade,proxies,alerts ./...
+	$(GO) vet -tags containers,runbook,netns,upgrade,proxies,alerts ./...
 	$(GO) vet -C bench/cold ./...
 	$(GO) vet -C tools/dist -tags packages .
 

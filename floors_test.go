@@ -96,7 +96,7 @@ var floors = map[string]struct {
 var testKits = []string{"httpserver/servertest", "objstore/storetest", "objstore/s3test", "objstore/s3test/run", "readonly/buckettest"}
 
 // unbound packages may import anything and are imported by nothing.
-var unbound = []string{"sim", "bench", "e2e", "fuzz", "judges"}
+var unbound = []string{"sim", "bench", "e2e", "fuzz", "judges", "deploy"}
 
 func TestImportsGoDown(t *testing.T) {
 	seen := make(map[string]bool)

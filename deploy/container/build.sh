@@ -1,0 +1,37 @@
+#!/bin/bash
+# Builds the container image from an archive of `make dist`, without a daemon and without pulling anything.
+# The same archive, buildah and CA roots give the same bytes.
+set -euo pipefail
+umask 022
+
+refuse() { echo "image: $*" >&2; exit 1; }
+[[ $# == 2 && ${1##*/} =~ ^scribe_(.+)_linux_(.+)\.tar\.gz$ ]] || refuse "usage: $0 scribe_VERSION_linux_ARCH.tar.gz IMAGE.tar"
+version=${BASH_REMATCH[1]} arch=${BASH_REMATCH[2]} release=$1 archive=$2
+here=$(dirname "$0")
+roots=${CA_ROOTS:-/etc/ssl/certs/ca-certificates.crt}
+command -v buildah >/dev/null || refuse "buildah is not on the PATH; install the package buildah"
+grep -qs 'BEGIN CERTIFICATE' "$roots" || refuse "$roots has no certificates; install ca-certificates, or name a PEM file with CA_ROOTS"
+
+work=$(mktemp -d)
+# A store of its own leaves the user's images alone. Its files may belong to subordinate ids, so that only buildah can remove them.
+builder() { buildah --root "$work/store" --runroot "$work/run" --storage-driver vfs "$@"; }
+trap 'builder rmi --all --force >/dev/null || true; rm -rf "$work"' EXIT
+
+root=$work/context/root
+mkdir -p "$root"/{usr/bin,var/lib} "$work/context/data/scribe" "$(dirname "$archive")"
+mkdir -m 1777 "$root/tmp"
+tar -C "$root/usr" -xzf "$release" --no-same-owner --strip-components 1 --wildcards '*/bin/*' '*/share/doc/scribe/copyright'
+epoch=$(stat -c %Y "$root/usr/bin/scribe-node")
+install -D -m 644 "$roots" "$root/etc/ssl/certs/ca-certificates.crt"
+install -D -m 644 "$here/scribe.toml" "$root/etc/scribe/scribe.toml"
+echo 'scribe:x:65532:65532::/var/lib/scribe:/sbin/nologin' >"$root/etc/passwd"
+echo 'scribe:x:65532:' >"$root/etc/group"
+
+name=localhost/scribe:latest
+builder build --quiet --pull-never --isolation chroot --format oci --platform "linux/$arch" --timestamp "$epoch" --identity-label=false \
+  --label "org.opencontainers.image.version=$version" --tag $name --file "$here/Containerfile" "$work/context" >/dev/null
+builder push --quiet $name "oci:$work/layout:$name"
+# The archive that buildah would write has the time of the build in it.
+tar -C "$work/layout" --format=ustar --sort=name --mtime="@$epoch" --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX \
+  -cf "$archive" blobs index.json oci-layout
+sha256sum "$archive"

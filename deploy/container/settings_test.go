@@ -1,0 +1,81 @@
+// Package container tests the image, the compose file and the Helm chart. The tests with the tag containers need root and the
+// programs that `make containers` names.
+package container
+
+import (
+	"io/fs"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/config"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func read(t *testing.T, name string) string {
+	t.Helper()
+	b, err := os.ReadFile(name)
+	check(t, err)
+	return string(b)
+}
+
+// load is the configuration of a node in the image.
+func load(t *testing.T, args, environ []string) (config.Config, error) {
+	environ = append(regexp.MustCompile(`SCRIBE_\w+=\S+`).FindAllString(read(t, "Containerfile"), -1), environ...)
+	return config.Load(args, environ, func(name string) ([]byte, error) {
+		switch {
+		case name == "/etc/scribe/scribe.toml":
+			return os.ReadFile("scribe.toml")
+		case strings.HasPrefix(name, "/etc/scribe/"):
+			return []byte("a secret"), nil
+		}
+		return nil, fs.ErrNotExist
+	})
+}
+
+// TestSettingsAreAccepted reads the files as text, with all of the chart's conditions true.
+func TestSettingsAreAccepted(t *testing.T) {
+	placeholder := regexp.MustCompile(`{{.*?}}|\${.*?}|\$\(.*?\)`)
+	for _, file := range []string{"../compose/compose.yaml", "../helm/scribe/templates/_environment.tpl"} {
+		text := strings.ReplaceAll(read(t, file), "{{ .Values.replicas }}", "3")
+		var environ []string
+		for _, m := range regexp.MustCompile(`(?m)^ *(SCRIBE_\w+): (.+)$`).FindAllStringSubmatch(text, -1) {
+			environ = append(environ, m[1]+"="+strings.Trim(placeholder.ReplaceAllString(m[2], strings.Repeat("x", 40)), `"`))
+		}
+		if all := strings.Count(text, "SCRIBE_"); len(environ) != all {
+			t.Errorf("%s: %d of %d variables were understood", file, len(environ), all)
+		}
+		// The last value of a variable wins, so each line is the last one once.
+		for _, last := range environ {
+			c, err := load(t, nil, append(environ, last))
+			if err != nil {
+				t.Fatalf("%s: %v", file, err)
+			}
+			if !c.Seeks() || c.Cluster.Expect != 3 || !strings.HasPrefix(c.Node.DataDir, "/var/lib/scribe/") {
+				t.Fatalf("%s forms no ledger of three on its volumes:\n%s", file, c)
+			}
+		}
+	}
+}
+
+func TestProbesAreAccepted(t *testing.T) {
+	text := read(t, "../compose/compose.yaml") + read(t, "../helm/scribe/templates/statefulset.yaml")
+	for probe, want := range map[string]config.Mode{
+		"healthcheck": config.AskHealth, "startupProbe": config.AskLive, "livenessProbe": config.AskLive, "readinessProbe": config.AskReady,
+	} {
+		m := regexp.MustCompile(probe + `:\n.*scribe-node, (.*)]`).FindStringSubmatch(text)
+		if m == nil {
+			t.Fatalf("there is no %s", probe)
+		}
+		if c, err := load(t, strings.Split(m[1], ", "), nil); err != nil || c.Mode != want {
+			t.Errorf("%s: mode %d, %v", probe, c.Mode, err)
+		}
+	}
+}

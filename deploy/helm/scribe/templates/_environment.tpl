@@ -1,0 +1,43 @@
+{{/* The variables that the chart sets. Members know each other by name, because a pod comes back with another address. */}}
+{{- define "scribe.environment" -}}
+{{- $domain := include "scribe.domain" . -}}
+SCRIBE_NETWORK_LISTEN_ADDR: 0.0.0.0:8001
+SCRIBE_NETWORK_RAFT_ADDR: 0.0.0.0:9001
+SCRIBE_NETWORK_ADVERTISE_HTTP: $(POD_NAME).{{ $domain }}:8001
+SCRIBE_NETWORK_ADVERTISE_RAFT: $(POD_NAME).{{ $domain }}:9001
+SCRIBE_CLUSTER_NAME: {{ include "scribe.name" . }}
+SCRIBE_CLUSTER_EXPECT: "{{ .Values.replicas }}"
+SCRIBE_CLUSTER_VOTERS: "{{ .Values.replicas }}"
+SCRIBE_CLUSTER_SECRET_FILE: /etc/scribe/cluster/secret
+SCRIBE_DISCOVERY_DNS: {{ $domain }}:9001
+{{- if .Values.secrets.tls }}
+SCRIBE_TLS_CERT_FILE: /etc/scribe/tls/tls.crt
+SCRIBE_TLS_KEY_FILE: /etc/scribe/tls/tls.key
+SCRIBE_ENDPOINT: https://$(POD_NAME).{{ $domain }}:8001
+SCRIBE_CA_FILE: /etc/scribe/tls/ca.crt
+{{- end }}
+{{- if .Values.secrets.adminKey }}
+SCRIBE_ACCESS_ADMIN_KEY_FILE: /etc/scribe/admin/admin.key
+SCRIBE_KEY_FROM: /etc/scribe/admin/admin.key
+{{- end }}
+{{- if .Values.secrets.s3 }}
+SCRIBE_TIER_S3_ACCESS_KEY_ID_FILE: /etc/scribe/s3/access_key_id
+SCRIBE_TIER_S3_SECRET_ACCESS_KEY_FILE: /etc/scribe/s3/secret_access_key
+{{- end }}
+{{- end }}
+
+{{/* The variables for a table of settings. Numbers go through toJson, because Helm would print a million as 1e+06. */}}
+{{- define "scribe.settings" -}}
+{{- range $key, $value := .table }}
+{{- $name := print $.prefix "_" (upper $key) }}
+{{- if kindIs "map" $value }}
+{{ include "scribe.settings" (dict "prefix" $name "table" $value) }}
+{{- else if kindIs "slice" $value }}
+{{ $name }}: {{ join "," $value | quote }}
+{{- else if kindIs "string" $value }}
+{{ $name }}: {{ quote $value }}
+{{- else if not (kindIs "invalid" $value) }}
+{{ $name }}: {{ toJson $value | quote }}
+{{- end }}
+{{- end }}
+{{- end }}

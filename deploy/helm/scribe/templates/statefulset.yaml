@@ -1,0 +1,130 @@
+{{- $name := include "scribe.name" . }}
+{{- $given := .Values.secrets }}
+{{- $secrets := dict "cluster" (default $name $given.cluster) "tls" $given.tls "admin" $given.adminKey "s3" $given.s3 }}
+{{- $environment := include "scribe.environment" . | fromYaml }}
+{{- range $variable, $value := include "scribe.settings" (dict "prefix" "SCRIBE" "table" .Values.settings) | fromYaml }}
+  {{- if and (hasKey $environment $variable) (ne (get $environment $variable) $value) }}
+    {{- fail (print "the chart sets " $variable " itself; take it out of settings") }}
+  {{- end }}
+  {{- $_ := set $environment $variable $value }}
+{{- end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  {{- include "scribe.metadata" . | nindent 2 }}
+spec:
+  serviceName: {{ $name }}-members
+  replicas: {{ .Values.replicas }}
+  # No pod is ready without a majority, so none may wait for the one before it. Updates still take one pod at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      {{- include "scribe.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "scribe.selector" . | nindent 8 }}
+      annotations: {{ toJson .Values.podAnnotations }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext: {{ toJson .Values.podSecurityContext }}
+      {{- range $field := list "serviceAccountName" "priorityClassName" "imagePullSecrets" "nodeSelector" "tolerations" }}
+      {{- with get $.Values $field }}
+      {{ $field }}: {{ toJson . }}
+      {{- end }}
+      {{- end }}
+      {{- if eq .Values.spread "required" }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  {{- include "scribe.selector" . | nindent 18 }}
+      {{- end }}
+      topologySpreadConstraints:
+        {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
+        - topologyKey: {{ . }}
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              {{- include "scribe.selector" $ | nindent 14 }}
+        {{- end }}
+      containers:
+        - name: scribe
+          image: {{ quote .Values.image }}
+          imagePullPolicy: {{ .Values.imagePullPolicy }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          resources: {{ toJson .Values.resources }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          ports:
+            - {name: http, containerPort: 8001, protocol: TCP}
+            - {name: raft, containerPort: 9001, protocol: TCP}
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- range $variable, $value := $environment }}
+            - name: {{ $variable }}
+              value: {{ quote $value }}
+            {{- end }}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          # The probes are commands, because those of HTTP cannot show a client's certificate.
+          startupProbe:
+            exec: {command: [scribe-node, health, live]}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 900
+          # A restart mends neither a lost majority nor a fault, so only a process that does not answer gets one.
+          livenessProbe:
+            exec: {command: [scribe-node, health, live]}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            exec: {command: [scribe-node, health, ready]}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 2
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/scribe}
+            - {name: tmp, mountPath: /tmp}
+            {{- range $volume, $secret := $secrets }}
+            {{- if $secret }}
+            - {name: {{ $volume }}, mountPath: /etc/scribe/{{ $volume }}, readOnly: true}
+            {{- end }}
+            {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        {{- range $volume, $secret := $secrets }}
+        {{- if $secret }}
+        - name: {{ $volume }}
+          secret: {secretName: {{ quote $secret }}, defaultMode: 288} # 0440: a node refuses what everyone can read
+        {{- end }}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}
