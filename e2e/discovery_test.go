@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -129,6 +130,25 @@ func TestDiscoveryTakesTheSecret(t *testing.T) {
 	without.awaitSeeking("speaks TLS")
 	if trail := members[0].list("/v1/history/scribe/audit/members/0"); len(trail.Entries) == 0 {
 		t.Error("the join is not in the audit trail")
+	}
+	for _, p := range members { // connections by the secret are good for the ledger's private key
+		eventually(t, func() string {
+			var health struct {
+				Signing struct {
+					HasKey bool `json:"has_key"`
+				}
+			}
+			if err := p.ask("/health", &health); !health.Signing.HasKey {
+				return fmt.Sprintf("node %d cannot sign (%v)", p.id, err)
+			}
+			return ""
+		})
+	}
+	for _, p := range members {
+		p.stop()
+		if out, err := exec.Command(filepath.Join(programs(), "scribe"), "fsck", p.dir).CombinedOutput(); err != nil {
+			t.Errorf("fsck of node %d: %v\n%s", p.id, err, out)
+		}
 	}
 }
 
