@@ -148,10 +148,10 @@ func (m *machine) await(script string) {
 	m.run(script)
 }
 
-// follow runs a block of the manual in a folder.
-func (m *machine) follow(mark, dir string) {
+// follow runs a block of a page in a folder.
+func (m *machine) follow(name, mark, dir string) {
 	m.Helper()
-	page, err := os.ReadFile(manual)
+	page, err := os.ReadFile("../../" + name)
 	check(m.T, err)
 	block := regexp.MustCompile("(?s)<!-- test:" + mark + " -->\n```console\n(.*?)```").FindSubmatch(page)
 	if block == nil {
