@@ -130,6 +130,10 @@ discovery: ## clusters form themselves: in 10,000 simulated worlds, and 200 time
 runbook: ## all steps of docs/runbook.md on real clusters, also with a full disk and a wrong clock (needs root)
 	$(GO) test ./e2e -tags runbook -run '^TestRunbook|^TestRecover(Alone|Moved)' -count 1 -v
 
+.PHONY: regions
+regions: ## regions behind slow lines at full size: lag, backlog, fail-over and back; REGIONS takes flags of go test
+	$(GO) test ./e2e -tags regions -run '^TestRegions' -count 1 -v -timeout 60m $(REGIONS)
+
 .PHONY: judges
 judges: build ## Tessera, torchwood, litewitness and sumdb check real clusters; JUDGES takes flags of go test
 	$(JUDGES_GO) build -C judges -o ../$(BIN)/judges/ tool
@@ -161,7 +165,7 @@ format:
 
 .PHONY: vet
 vet:
-	$(GO) vet -tags containers,runbook,netns,upgrade,proxies,alerts ./...
+	$(GO) vet -tags regions,containers,runbook,netns,upgrade,proxies,alerts ./...
 	$(GO) vet -C bench/cold ./...
 	$(GO) vet -C tools/dist -tags packages .
 
