@@ -59,7 +59,7 @@ var floors = map[string]struct {
 	"archive":          {3, []string{"objstore", "manifest", "sign", "tlog", "merkle", "vfs"}},
 	"objstore/s3store": {3, []string{"objstore"}},
 
-	"member":  {3, []string{"merkle", "objstore"}},
+	"member":  {3, []string{"identity", "merkle", "objstore"}},
 	"witness": {3, []string{"merkle", "metricset", "sign"}},
 
 	"ledger":    {4, []string{"fileuse", "access", "command", "idempotency", "partition", "sign", "memtable", "sstable", "segfile", "tlog", "manifest", "merkle", "vfs", "metricset", "ratelimit"}},

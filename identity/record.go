@@ -42,6 +42,10 @@ type Record struct {
 	Contacts []Member `json:"contacts,omitempty"`
 	// Recovered is set where a recovery has given the directory another cluster; nil otherwise.
 	Recovered *Recovered `json:"recovered,omitempty"`
+	// Failover is the fail-over that the cluster came of; nil if it came of none.
+	Failover *Failover `json:"failover,omitempty"`
+	// Fenced is the fail-over by which the ledger went on without this member; nil unless the member has learnt of one.
+	Fenced *Failover `json:"fenced,omitempty"`
 
 	// Agreed has the instance of each founding member. It stands in the file FOUNDING, from which ReadAgreed takes it; nil where
 	// there was one founder, or a version that recorded none.

@@ -1,6 +1,9 @@
 package member
 
-import "github.com/scribe-ledger/scribe/merkle"
+import (
+	"github.com/scribe-ledger/scribe/identity"
+	"github.com/scribe-ledger/scribe/merkle"
+)
 
 // Status is a member's view of itself and the cluster.
 type Status struct {
@@ -24,7 +27,12 @@ type Status struct {
 	Members      []View
 	Upgrade      Upgrade
 	Damaged      []Damage
+	Failover     *Failover // that the cluster came of; nil if it came of none
+	Fenced       *Failover // by which the ledger went on without this member, which only keeps its ledger open to be read; else nil
 }
+
+// Failover says how a ledger went on in a new cluster when a region was lost.
+type Failover = identity.Failover
 
 // View is one member of the cluster as another sees it.
 type View struct {
