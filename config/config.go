@@ -26,6 +26,7 @@ type Config struct {
 	HTTP    HTTP
 
 	Discovery Discovery
+	Regions   Regions
 
 	// Memory is what the process may use. Defaults are scaled to it.
 	Memory Memory
@@ -320,6 +321,7 @@ func Default() Config {
 			ReadTimeout: 10 * time.Second, CacheBytes: 1 << 30, Uploads: 2, ScrubBytesPerSecond: 4 << 20,
 			ScrubInterval: 24 * time.Hour},
 		Discovery: Discovery{Port: 9001},
+		Regions:   defaultRegions(),
 		Archive:   Archive{Refresh: 10 * time.Second},
 		Witness:   Witness{Timeout: 5 * time.Second},
 		HTTP: HTTP{ReadHeaderTimeout: 10 * time.Second, BodyTimeout: 30 * time.Second,

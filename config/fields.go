@@ -32,7 +32,7 @@ const (
 func fields(c *Config) []field {
 	var all []field
 	for _, part := range [][]field{
-		identityFields(c), formingFields(&c.Cluster), discoveryFields(&c.Discovery),
+		identityFields(c), formingFields(&c.Cluster), discoveryFields(&c.Discovery), regionFields(&c.Regions),
 		tlsFields(&c.TLS), accessFields(&c.Access), signingFields(&c.Signing), logFields(&c.Log), limitFields(&c.Limits), storageFields(&c.Storage),
 		raftFields(&c.Raft), tierFields(&c.Tier), storeFields(&c.Tier.S3), policyFields(&c.Tier.Policy),
 		archiveFields(&c.Archive), witnessFields(&c.Witness), httpFields(&c.HTTP),

@@ -1,8 +1,36 @@
 package config
 
-import "strings"
+import (
+	"slices"
+	"strings"
+	"time"
+)
 
-const maxRegionBytes = 63 // as package raft has it
+// Regions says how a ledger with members in several regions behaves.
+type Regions struct {
+	Preferred   []string      // where the leader shall stand, the best first; empty for anywhere
+	ReturnAfter time.Duration // how long a voter there must have kept up before it gets the lead
+}
+
+func defaultRegions() Regions {
+	return Regions{
+		ReturnAfter: 30 * time.Second,
+	}
+}
+
+func regionFields(c *Regions) []field {
+	return []field{
+		{key: "regions.preferred", to: regionsValue{&c.Preferred},
+			help: "regions in which the leader shall stand, the best first, the same on each voter; empty is anywhere"},
+		{key: "regions.return_after", to: durationValue{&c.ReturnAfter, time.Second, 24 * time.Hour},
+			help: "how long a voter of a better region must have kept up before it gets the lead; 20 times as long after a transfer"},
+	}
+}
+
+const (
+	maxRegionBytes = 63 // as package raft has it
+	maxRegions     = 64 // in a list: one for each member
+)
 
 // regionValue is the name of a region, or empty. Letter case makes no other region.
 type regionValue struct{ p *string }
@@ -20,3 +48,25 @@ func (v regionValue) want() string {
 	return "a name such as eu-west, of at most 63 letters a to z, digits, dashes, dots and underscores"
 }
 func (v regionValue) accepts(t any) bool { return isString(t) }
+
+// regionsValue is a list of regions, in which none stands twice.
+type regionsValue struct{ p *[]string }
+
+func (v regionsValue) set(s string) bool {
+	var list []string
+	if !(listValue{&list}).set(s) || len(list) > maxRegions {
+		return false
+	}
+	for i := range list {
+		if !(regionValue{&list[i]}).set(list[i]) || list[i] == "" || slices.Contains(list[:i], list[i]) {
+			return false
+		}
+	}
+	*v.p = list
+	return true
+}
+func (v regionsValue) text() string { return strings.Join(*v.p, ",") }
+func (v regionsValue) want() string {
+	return `a list of regions such as "eu-west,us-east", each of them once`
+}
+func (v regionsValue) accepts(t any) bool { return isList(t) }

@@ -143,7 +143,7 @@ whose outcome is unknown.`,
 		a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.certs(),
 		a.key(), a.signing(), a.login(), a.logout())
 	root.AddCommand(a.batch(), a.bench(), a.contexts(), a.version())
-	root.AddCommand(a.doctor(), a.debug())
+	root.AddCommand(a.doctor(), a.debug(), a.region())
 	root.PersistentPreRunE = a.checkGlobalFlags
 	root.SetFlagErrorFunc(flagError)
 	a.addBuiltins(root)

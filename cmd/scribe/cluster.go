@@ -139,10 +139,10 @@ func (a *app) memberList(members []client.Member) error {
 		return json.NewEncoder(a.stdout).Encode(client.Membership{Members: members})
 	}
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tROLE\tVOTES\tHTTP\tRAFT\tHEARD")
+	fmt.Fprintln(w, "NODE\t"+regionCell(members, "REGION")+"ROLE\tVOTES\tHTTP\tRAFT\tHEARD")
 	for _, m := range members {
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", m.NodeID, display(m.Role), yesNo(m.Voter), address(m.HTTPAddr),
-			address(m.RaftAddr), heard(m))
+		fmt.Fprintf(w, "%d\t%s%s\t%s\t%s\t%s\t%s\n", m.NodeID, regionCell(members, m.Region),
+			display(m.Role), yesNo(m.Voter), address(m.HTTPAddr), address(m.RaftAddr), heard(m))
 	}
 	err := w.Flush()
 	a.memberNotes(members)

@@ -154,7 +154,7 @@ func (a *app) statusTable(v clusterView) error {
 		return a.statusLoners(v)
 	}
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tROLE\tHEALTHY\tMATCH\tLAG\tAPPLIED\tHTTP\tRAFT\tSTATE")
+	fmt.Fprintln(w, "NODE\t"+regionCell(l.Members, "REGION")+"ROLE\tHEALTHY\tMATCH\tLAG\tAPPLIED\tHTTP\tRAFT\tSTATE")
 	for _, m := range l.Members {
 		applied, state := "-", display(cmp.Or(v.why[m.HTTPAddr], "no answer"))
 		if own := v.own[m.NodeID]; own != nil {
@@ -164,8 +164,8 @@ func (a *app) statusTable(v clusterView) error {
 		if l.Leader == l.NodeID || m.NodeID == l.NodeID { // else nobody knows
 			healthy, match, lag = yesNo(m.Healthy), fmt.Sprint(m.MatchIndex), fmt.Sprint(m.Lag)
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", m.NodeID, display(m.Role), healthy, match, lag, applied,
-			address(m.HTTPAddr), address(m.RaftAddr), state)
+		fmt.Fprintf(w, "%d\t%s%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", m.NodeID, regionCell(l.Members, m.Region),
+			display(m.Role), healthy, match, lag, applied, address(m.HTTPAddr), address(m.RaftAddr), state)
 	}
 	if err := w.Flush(); err != nil {
 		return err

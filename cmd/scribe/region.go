@@ -1,0 +1,22 @@
+package main
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+func (a *app) region() *cobra.Command {
+	cmd := a.regionStatus()
+	return cmd
+}
+
+// regionCell is a cell of the column of regions, with its tab. A table of members has that column only where one names a region.
+func regionCell(members []client.Member, text string) string {
+	if !slices.ContainsFunc(members, func(m client.Member) bool { return m.Region != "" }) {
+		return ""
+	}
+	return address(text) + "\t"
+}
