@@ -22,7 +22,10 @@ type link struct {
 	r    *bufio.Reader
 	// instance of the peer's data, as it said itself.
 	instance uint64
-	mutual   bool // both sides have shown their certificates
+	mutual   bool   // both sides have shown their certificates
+	level    uint16 // as the peer told it on this connection
+	opened   time.Time
+	trip     roundTrip // guarded by stream.mu
 }
 
 // dial opens a connection to a peer. Errors: *refusedError of either side, and those of the network.
@@ -92,7 +95,7 @@ func (t *Transport) greet(ctx context.Context, conn net.Conn, s *stream) (*link,
 		return nil, err
 	}
 	return &link{conn: conn, r: r, out: newSalt(h.nonce, a.nonce), back: newSalt(a.nonce, h.nonce), instance: a.instance,
-		mutual: t.mutual(conn)}, nil
+		mutual: t.mutual(conn), level: a.level, opened: time.Now()}, nil
 }
 
 // judgeAnswer says why the node that answered must not be talked to, if so.

@@ -26,9 +26,11 @@ const (
 	kindRequest kind = 2 // a payload of SendRequest
 	kindBulk    kind = 3 // a payload of SendBulk
 	kindPing    kind = 4 // empty; asks for a pong
-	kindPong    kind = 5 // empty; the only kind that goes against the stream
+	kindPong    kind = 5 // empty; goes against the stream
 	kindAnswers kind = 6 // as kindPing, of a sender to which the receiver is no member: it only answers
 	kindSecret  kind = 7 // a payload of SendSecret; only where both sides have shown certificates
+	kindProbe   kind = 8 // asks for its payload back
+	kindEcho    kind = 9 // the payload of a probe; goes against the stream
 )
 
 // Class is what a connection is for.
@@ -73,10 +75,10 @@ func (c Class) limits(maxFrame int) limits {
 		return limits{kindBulk: MaxBulkBytes, kindPing: 0, kindAnswers: 0}
 	}
 	most := uint32(maxFrame)
-	return limits{kindMessage: most, kindRequest: most, kindPing: 0, kindAnswers: 0}
+	return limits{kindMessage: most, kindRequest: most, kindPing: 0, kindAnswers: 0, kindProbe: probeBytes}
 }
 
-var pongLimits = limits{kindPong: 0}
+var pongLimits = limits{kindPong: 0, kindEcho: probeBytes}
 
 // salt binds frames to their connection and to their way on it: half of it was drawn by each side.
 type salt [16]byte

@@ -190,6 +190,12 @@ func (in *inbound) read(conn net.Conn, out, back salt) error {
 			}
 			continue
 		}
+		if k == kindProbe {
+			if err := w.payload(kindEcho, payload); err != nil { // it leaves with the pong for the ping that follows
+				return fmt.Errorf("write: %w", err)
+			}
+			continue
+		}
 		got.frames.Add(1)
 		if err := t.deliver(k, payload, from.from); err != nil {
 			return err

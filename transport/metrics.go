@@ -84,6 +84,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descSent, descSentFrames, descReceived, descFrames, descDropped, descConnects, descQueue, descConnected,
 		descRefused, descRefusing, descBad, descInbound,
+		descRoundTrip, descVariation, descLinkBroken, descLinkSent, descLinkReceived,
 	} {
 		ch <- d
 	}
@@ -97,6 +98,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	table := m.t.table()
 	for _, id := range ids(table) {
 		p := table[id]
+		p.quality().collect(ch)
 		peer := strconv.FormatUint(id, 10)
 		for i, c := range classes {
 			s, class := p.streams[i], c.String()

@@ -15,7 +15,8 @@ type peer struct {
 	stop    context.CancelFunc // ends the streams
 
 	received [len(classes)]counts
-	level    atomic.Uint32 // 1 more than it told in its latest answer; 0 before the first
+	level    atomic.Uint32         // 1 more than it told in its latest answer; 0 before the first
+	where    atomic.Pointer[place] // nil until SetPeers names it
 
 	// Guarded by Transport.mu.
 	listed  bool // SetPeers named it
@@ -28,6 +29,16 @@ type counts struct {
 }
 
 func (p *peer) stream(c Class) *stream { return p.streams[c-Messages] }
+
+// place is where a peer stands.
+type place struct{ region string }
+
+func (p *peer) place() place {
+	if at := p.where.Load(); at != nil {
+		return *at
+	}
+	return place{}
+}
 
 // told notes the level that the peer has told.
 func (p *peer) told(level uint16) {

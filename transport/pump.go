@@ -60,7 +60,7 @@ func (s *stream) write(ctx context.Context, l *link, dead chan error) error {
 		}
 		batch = s.permitted(batch, l)
 		s.large.Store(bytesOf(batch) >= raft.LargeBytes)
-		err := s.writeBatch(w, batch, ping)
+		err := s.writeBatch(w, l, batch, ping)
 		s.large.Store(false)
 		s.queue.done(batch)
 		if err != nil {
@@ -79,7 +79,7 @@ func bytesOf(batch []item) (sum int) {
 	return sum
 }
 
-func (s *stream) writeBatch(w *writer, batch []item, ping bool) error {
+func (s *stream) writeBatch(w *writer, l *link, batch []item, ping bool) error {
 	for i := range batch {
 		var err error
 		if it := &batch[i]; it.kind == kindMessage {
@@ -92,6 +92,9 @@ func (s *stream) writeBatch(w *writer, batch []item, ping bool) error {
 		}
 	}
 	if ping {
+		if err := s.probe(w, l); err != nil {
+			return err
+		}
 		k := kindPing
 		if s.answers.Load() {
 			k = kindAnswers
@@ -111,10 +114,14 @@ func (s *stream) listen(l *link) error {
 		moved: func(int) {},
 	}
 	for {
-		if _, _, err := r.next(); err != nil {
+		k, payload, err := r.next()
+		if err != nil {
 			s.t.metrics.badFrame(err)
 			_ = l.raw.Close() // a write that hangs must end
 			return ending(err, s.t.o.IdleTimeout)
+		}
+		if k == kindEcho {
+			s.echoed(l, payload)
 		}
 		if s.class == Entries && s.large.Load() {
 			s.t.moving(s.id)

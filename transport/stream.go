@@ -27,6 +27,7 @@ type stream struct {
 
 	sent     counts
 	connects atomic.Uint64
+	breaks   atomic.Uint64
 	dropped  [dropReasons]atomic.Uint64
 
 	mu        sync.Mutex
@@ -218,6 +219,7 @@ func (s *stream) ended(addr string, err error, lasted bool) {
 	s.connected, s.link, s.lastErr = false, nil, err
 	s.mu.Unlock()
 	if was {
+		s.breaks.Add(1)
 		s.t.broken(s.id, s.class)
 	}
 	var no *refusedError
