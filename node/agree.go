@@ -64,19 +64,19 @@ func parseRootReport(b []byte) (*rootReport, error) {
 	kind := requestKind(r.U8())
 	out := &rootReport{term: r.BE64()}
 	for _, list := range [...]*[]tlog.Descriptor{&out.segments, &out.merges} {
-		*list = make([]tlog.Descriptor, r.count(descriptorBytes, maxRoots))
+		*list = make([]tlog.Descriptor, r.Items(descriptorBytes, maxRoots))
 		for i := range *list {
 			d, err := tlog.ParseDescriptor(r.Take(descriptorBytes))
-			r.failIf(err != nil)
+			r.FailIf(err != nil)
 			(*list)[i] = d
 		}
 	}
-	out.checks = make([]ledger.RootCheck, r.count(checkBytes, maxRoots))
+	out.checks = make([]ledger.RootCheck, r.Items(checkBytes, maxRoots))
 	for i := range out.checks {
 		out.checks[i].Size = r.BE64()
 		copy(out.checks[i].Root[:], r.Take(merkle.HashSize))
 	}
-	r.failIf(kind != requestRoots)
+	r.FailIf(kind != requestRoots)
 	return out, r.end(requestRoots)
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
@@ -274,7 +275,7 @@ func (n *Node) retry(p *proposal) {
 	switch {
 	case p.want != nil: // the ledger wants it again if it still does
 	case p.remote != nil:
-		p.resolve(outcome{err: errElsewhere})
+		p.resolve(outcome{err: forward.ErrElsewhere})
 	case p.chained:
 		p.resolve(brokenChain())
 	case p.expired(n.now()): // no tick will find it any more

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/roster"
@@ -91,7 +92,7 @@ func (n *Node) takeChange(from uint64, payload []byte) error {
 	}
 	c := &change{Change: asked, from: from}
 	if n.core.SoftState().Role != raft.Leader {
-		n.endChange(c, errElsewhere)
+		n.endChange(c, forward.ErrElsewhere)
 		return nil
 	}
 	if i := slices.IndexFunc(n.changes.ended, func(e endedChange) bool { return e.is(c) }); i >= 0 {
@@ -106,29 +107,29 @@ func (n *Node) takeChange(from uint64, payload []byte) error {
 
 // takeChanged learns what became of a change at the leader.
 func (n *Node) takeChanged(_ uint64, payload []byte) error {
-	outcome, err := parseChanged(payload)
+	outcome, err := forward.ParseChanged(payload)
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(n.changes.waiting, func(c *change) bool { return c.from == 0 && c.Number == outcome.number })
-	if outcome.life != n.forwards.life || i < 0 {
+	i := slices.IndexFunc(n.changes.waiting, func(c *change) bool { return c.from == 0 && c.Number == outcome.Number })
+	if outcome.Life != n.forwards.life || i < 0 {
 		return nil
 	}
 	c := n.changes.waiting[i]
-	if errors.Is(outcome.err, errElsewhere) {
+	if errors.Is(outcome.Err, forward.ErrElsewhere) {
 		c.asked = n.ticks + 1
 		return nil
 	}
-	c.members = outcome.members
+	c.members = outcome.Members
 	n.changes.waiting = slices.Delete(n.changes.waiting, i, i+1)
-	n.endChange(c, outcome.err)
+	n.endChange(c, outcome.Err)
 	return nil
 }
 
 // endChange tells whoever waits.
 func (n *Node) endChange(c *change, err error) {
 	if c.from != 0 {
-		if !errors.Is(err, errElsewhere) {
+		if !errors.Is(err, forward.ErrElsewhere) {
 			old := n.changes.ended
 			n.changes.ended = append(old[max(0, len(old)-maxChanges+1):], endedChange{c.from, c.Life, c.Number, err})
 		}
@@ -143,8 +144,8 @@ func (n *Node) endChange(c *change, err error) {
 
 // answerChange tells another node what became of what it had asked for.
 func (n *Node) answerChange(c *change, err error) {
-	out := changed{life: c.Life, number: c.Number, members: n.status.Load().Members, err: err}
-	n.net().SendRequest(c.from, out.encode())
+	out := forward.Changed{Life: c.Life, Number: c.Number, Members: n.status.Load().Members, Err: err}
+	n.net().SendRequest(c.from, out.Encode())
 }
 
 // tickChanges gives up on changes whose deadline has passed, and earlier on those for which there is no leader.

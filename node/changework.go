@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/roster"
@@ -32,7 +33,7 @@ func (n *Node) workChange(c *change, st *raft.Status) (ended bool, err error) {
 	case c.Op == roster.Leave && c.NodeID == n.opts.NodeID && st.Removed:
 		return true, nil
 	case c.from != 0:
-		return true, errElsewhere
+		return true, forward.ErrElsewhere
 	case c.Op == roster.Transfer && c.NodeID != 0 && st.Leader == c.NodeID:
 		return true, nil
 	case st.Leader != 0 && n.ticks >= c.asked:

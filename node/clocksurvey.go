@@ -36,7 +36,7 @@ func (m clockMessage) encode() []byte {
 
 func parseClockMessage(b []byte) (clockMessage, error) {
 	r := newReader(b)
-	r.failIf(requestKind(r.U8()) != requestClock)
+	r.FailIf(requestKind(r.U8()) != requestClock)
 	m := clockMessage{answer: r.Bool(), life: r.BE64(), asked: time.Duration(r.BE64()), wall: int64(r.BE64())}
 	return m, r.end(requestClock)
 }

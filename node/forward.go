@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -72,22 +73,22 @@ func (n *Node) forwardParked(to raft.SoftState) {
 
 func (n *Node) forward(to raft.SoftState, batch []*proposal) bool {
 	now := n.now()
-	f := forward{term: to.Term, life: n.forwards.life, id: n.forwards.last + 1}
+	f := forward.Batch{Term: to.Term, Life: n.forwards.life, ID: n.forwards.last + 1}
 	for _, p := range batch {
 		if p.deadline == 0 {
 			p.deadline = now + instant(maxForwardWait)
 		}
 		left := (p.deadline - now + instant(time.Millisecond) - 1) / instant(time.Millisecond)
-		f.commands = append(f.commands, forwardedCommand{uint32(min(max(left, 1), math.MaxUint32)), p.data})
+		f.Commands = append(f.Commands, forward.Command{Remaining: uint32(min(max(left, 1), math.MaxUint32)), Data: p.data})
 	}
-	large := f.size() >= raft.LargeBytes
+	large := f.Size() >= raft.LargeBytes
 	if large {
 		if n.forwards.refused == n.ticks && n.forwards.room != nil {
 			return false
 		}
-		f.life |= largeLife
+		f.Life |= largeLife
 	}
-	payload := f.append(n.forwards.room[:0])
+	payload := f.Append(n.forwards.room[:0])
 	n.forwards.room = nil
 	if !n.net().SendRequest(to.Leader, payload) {
 		if large {
@@ -96,14 +97,14 @@ func (n *Node) forward(to raft.SoftState, batch []*proposal) bool {
 		return false
 	}
 	n.forwards.last++
-	n.forwards.sent = append(n.forwards.sent, &sent{id: f.id, to: to, batch: batch, left: len(batch)})
+	n.forwards.sent = append(n.forwards.sent, &sent{id: f.ID, to: to, batch: batch, left: len(batch)})
 	n.metrics.forwarded.Add(float64(len(batch)))
 	return true
 }
 
 // takeAnswers resolves the writes that a leader answers for.
 func (n *Node) takeAnswers(from uint64, payload []byte) error {
-	life, answers, err := parseAnswers(payload)
+	life, answers, err := forward.ParseAnswers(payload)
 	if err != nil {
 		return err
 	}
@@ -113,17 +114,17 @@ func (n *Node) takeAnswers(from uint64, payload []byte) error {
 	var back []*proposal
 	for i := range answers {
 		a := &answers[i]
-		p, to := n.forwards.take(from, a.id, a.ordinal)
+		p, to := n.forwards.take(from, a.ID, a.Ordinal)
 		switch {
 		case p == nil: // given up, or answered before
-		case a.outcome.err == errElsewhere && p.chained:
+		case a.Err == forward.ErrElsewhere && p.chained:
 			n.confirm(p, brokenChain())
 			n.forwards.deposed = to
-		case a.outcome.err == errElsewhere:
+		case a.Err == forward.ErrElsewhere:
 			back = append(back, p)
 			n.forwards.deposed = to
 		default:
-			n.confirm(p, a.outcome)
+			n.confirm(p, outcome{a.Result, a.Err})
 		}
 	}
 	unclaim(back)
@@ -193,25 +194,25 @@ func (n *Node) expireForwards(now instant) {
 
 // takeForward proposes what another node sent, if this one is the leader that it was meant for.
 func (n *Node) takeForward(from uint64, payload []byte) error {
-	f, err := parseForward(payload)
+	f, err := forward.ParseBatch(payload)
 	if err != nil {
 		return err
 	}
-	if f.term != n.windows.term || !n.windows.first(from, f.life, f.id) {
+	if f.Term != n.windows.Term || !n.windows.First(from, f.Life, f.ID) {
 		n.metrics.droppedForwards.Inc()
 		return nil
 	}
 	now := n.now()
-	proposals, remotes := make([]proposal, len(f.commands)), make([]remote, len(f.commands))
+	proposals, remotes := make([]proposal, len(f.Commands)), make([]remote, len(f.Commands))
 	var refusal *member.Unavailable // holds for the rest of the batch, which may be a chain
-	for i, c := range f.commands {
+	for i, c := range f.Commands {
 		p := &proposals[i]
-		remotes[i] = remote{answers: &n.answers, to: from, life: f.life, id: f.id, ordinal: uint32(i)}
-		p.data, p.since, p.remote = c.data, n.ticks, &remotes[i]
-		if c.remaining != 0 {
-			p.deadline = now + instant(c.remaining)*instant(time.Millisecond)
+		remotes[i] = remote{answers: &n.answers, to: from, life: f.Life, id: f.ID, ordinal: uint32(i)}
+		p.data, p.since, p.remote = c.Data, n.ticks, &remotes[i]
+		if c.Remaining != 0 {
+			p.deadline = now + instant(c.Remaining)*instant(time.Millisecond)
 		}
-		if err := command.CheckForwarded(c.data); err != nil {
+		if err := command.CheckForwarded(c.Data); err != nil {
 			p.resolve(outcome{err: &member.Unavailable{Reason: member.NotReady, Detail: "the leader does not know the command: " + err.Error()}})
 			continue
 		}

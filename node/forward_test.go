@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
 )
@@ -201,18 +202,18 @@ func TestNoCircle(t *testing.T) {
 func TestForwardQueueIsBounded(t *testing.T) {
 	c := newCluster(t, 3, func(o *Options) { o.MaxInbox, o.MaxInboxBytes, o.MaxQueue = 1000, 1<<20, 100 })
 	lead := c.leader()
-	f := forward{term: lead.soft.Term, life: 1}
+	f := forward.Batch{Term: lead.soft.Term, Life: 1}
 	payload := func() []byte {
-		f.id++
-		f.commands = nil
+		f.ID++
+		f.Commands = nil
 		for i := range 20 {
-			p, err := lead.prepareWrite(t.Context(), put(fmt.Sprint(f.id, i), "value"))
+			p, err := lead.prepareWrite(t.Context(), put(fmt.Sprint(f.ID, i), "value"))
 			if err != nil {
 				t.Fatal(err)
 			}
-			f.commands = append(f.commands, forwardedCommand{data: p.data})
+			f.Commands = append(f.Commands, forward.Command{Data: p.data})
 		}
-		return f.encode()
+		return f.Append(nil)
 	}
 	from := c.follower().opts.NodeID
 	for range 10_000 {

@@ -1,6 +1,10 @@
 package node
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/scribe-ledger/scribe/forward"
+)
 
 // remote says whom to tell what became of a forwarded write.
 type remote struct {
@@ -19,21 +23,21 @@ type answers struct {
 
 type addressed struct {
 	to, life uint64
-	answers  []answer
+	answers  []forward.Answer
 }
 
 func (r *remote) resolve(o outcome) {
-	a := r.answers
+	a, answer := r.answers, forward.Answer{ID: r.id, Ordinal: r.ordinal, Result: o.result, Err: o.err}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for i := range a.waiting {
 		w := &a.waiting[i]
-		if w.to == r.to && w.life == r.life && len(w.answers) < maxAnswers {
-			w.answers = append(w.answers, answer{r.id, r.ordinal, o})
+		if w.to == r.to && w.life == r.life && len(w.answers) < forward.MaxAnswers {
+			w.answers = append(w.answers, answer)
 			return
 		}
 	}
-	a.waiting = append(a.waiting, addressed{r.to, r.life, []answer{{r.id, r.ordinal, o}}})
+	a.waiting = append(a.waiting, addressed{r.to, r.life, []forward.Answer{answer}})
 }
 
 // sendAnswers sends what has been gathered. An answer that cannot be sent is lost: its client learns that the outcome is
@@ -44,7 +48,7 @@ func (n *Node) sendAnswers() {
 	n.answers.waiting = nil
 	n.answers.mu.Unlock()
 	for _, w := range waiting {
-		if !n.net().SendRequest(w.to, encodeAnswers(w.life, w.answers)) {
+		if !n.net().SendRequest(w.to, forward.EncodeAnswers(w.life, w.answers)) {
 			n.metrics.lostAnswers.Add(float64(len(w.answers)))
 		}
 	}

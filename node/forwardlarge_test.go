@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -27,7 +28,7 @@ func TestSmallForwardsOvertakeALargeOne(t *testing.T) {
 	if late.request == nil {
 		t.Fatal("the large write was not forwarded")
 	}
-	for i := range windowIDs + 1 {
+	for i := range forward.WindowIDs + 1 {
 		c.begin(through, fmt.Sprint("small ", i))
 		c.settle()
 	}

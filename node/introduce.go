@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/wire"
@@ -58,9 +59,9 @@ func parseIntroduction(b []byte) (i introduction, err error) {
 	i = introduction{instance: r.BE64(), raftAddr: r.Text(raft.MaxAddrBytes), httpAddr: r.Text(raft.MaxAddrBytes)}
 	if r.Left() > 0 {
 		i.region = r.Text(raft.MaxRegionBytes)
-		r.failIf(i.region == "")
+		r.FailIf(i.region == "")
 	}
-	r.failIf(kind != requestIntroduce || i.instance == 0)
+	r.FailIf(kind != requestIntroduce || i.instance == 0)
 	return i, r.end(requestIntroduce)
 }
 
@@ -137,13 +138,13 @@ func (n *Node) tellStranger(to uint64, reason string) {
 		n.intro.stranger = append(n.intro.stranger, to)
 		n.opts.Logger.Error("a node is refused: "+reason, "node", to)
 	}
-	n.net().SendRequest(to, wire.AppendText([]byte{byte(requestStranger)}, reason, maxDetailBytes))
+	n.net().SendRequest(to, wire.AppendText([]byte{byte(requestStranger)}, reason, forward.MaxDetailBytes))
 }
 
 // takeStranger learns that the leader refuses this node.
 func (n *Node) takeStranger(from uint64, payload []byte) error {
 	r := newReader(payload[1:])
-	reason := r.Text(maxDetailBytes)
+	reason := r.Text(forward.MaxDetailBytes)
 	if err := r.end(requestStranger); err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func parseSpaceReport(b []byte) (spaceReport, error) {
 	r := newReader(b)
 	kind := requestKind(r.U8())
 	out := spaceReport{term: r.BE64(), short: r.Bool(), free: r.BE64(), reserve: r.BE64()}
-	r.failIf(kind != requestSpace)
+	r.FailIf(kind != requestSpace)
 	return out, r.end(requestSpace)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/catchup"
+	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
@@ -89,7 +90,7 @@ type loop struct {
 	parked    []*proposal            // taken from the inbox, waiting to be proposed
 	underWay  map[ledger.WantKey]any // the ledger's wants that are in the log and not applied
 	forwards  forwards
-	windows   windows
+	windows   forward.Windows
 	reads     reads
 	peers     []raft.Member // as last given to the network
 	changes   changes

@@ -47,7 +47,7 @@ func parseOutlook(b []byte) (*outlook, error) {
 	r := newReader(b)
 	kind := requestKind(r.U8())
 	o := &outlook{term: r.BE64(), last: r.BE64(), short: r.Bool()}
-	o.members = make([]raft.PeerStatus, r.count(outlookMemberBytes, raft.MaxMembers))
+	o.members = make([]raft.PeerStatus, r.Items(outlookMemberBytes, raft.MaxMembers))
 	o.lacking = make([]bool, len(o.members))
 	for i := range o.members {
 		o.members[i] = raft.PeerStatus{ID: r.BE64(), Match: r.BE64(), Active: r.Bool()}
@@ -56,7 +56,7 @@ func parseOutlook(b []byte) (*outlook, error) {
 	if r.Left() > 0 {
 		o.basis = r.BE64()
 	}
-	r.failIf(kind != requestOutlook)
+	r.FailIf(kind != requestOutlook)
 	return o, r.end(requestOutlook)
 }
 

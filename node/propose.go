@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
@@ -12,7 +13,7 @@ import (
 
 const (
 	// maxBatchProposals and maxBatchBytes bound what the loop hands to the core at once.
-	maxBatchProposals = 1024
+	maxBatchProposals = forward.MaxCommands
 	maxBatchBytes     = 8 << 20
 )
 
@@ -39,7 +40,7 @@ func (n *Node) returnParked() {
 		if p.remote == nil {
 			return true
 		}
-		p.resolve(outcome{err: errElsewhere})
+		p.resolve(outcome{err: forward.ErrElsewhere})
 		return false
 	})
 }

@@ -35,7 +35,7 @@ func parsePutBack(b []byte) (putBack, error) {
 	r := newReader(b)
 	kind := requestKind(r.U8())
 	p := putBack{instance: r.BE64(), renew: r.Bool()}
-	r.failIf(kind != requestPutBack)
+	r.FailIf(kind != requestPutBack)
 	return p, r.end(requestPutBack)
 }
 

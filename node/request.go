@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/roster"
 	"github.com/scribe-ledger/scribe/signer"
 	"github.com/scribe-ledger/scribe/tier"
@@ -15,12 +16,12 @@ import (
 type requestKind uint8
 
 const (
-	requestForward   requestKind = 1 // writes for the leader (forwardcodec.go)
-	requestAnswers   requestKind = 2 // what became of them
+	requestForward               = requestKind(forward.KindBatch)
+	requestAnswers               = requestKind(forward.KindAnswers)
 	requestIntroduce requestKind = 3 // who the sender is, for the leader (introduce.go)
 	requestStranger  requestKind = 4 // that it is not who the cluster knows
 	requestChange                = requestKind(roster.KindChange)
-	requestChanged   requestKind = 6 // what became of a change (changecodec.go)
+	requestChanged               = requestKind(forward.KindChanged)
 	requestRoots     requestKind = 7 // what a replica has built, for the leader (agree.go)
 	requestOutlook   requestKind = 8 // how the members are, from the leader (outlook.go)
 	requestSpace     requestKind = 9 // how a member's disk is, for the leader (memberspace.go)
@@ -40,20 +41,6 @@ var errRequest = errors.New("node: malformed request")
 type reader struct{ wire.Decoder }
 
 func newReader(b []byte) reader { return reader{wire.NewDecoder(b)} }
-
-// failIf makes the request malformed when a value is one that it may not have.
-func (r *reader) failIf(wrong bool) {
-	if wrong {
-		r.Fail()
-	}
-}
-
-// count takes the number of items that follow, each of at least size bytes, at most limit of them.
-func (r *reader) count(size, limit int) int {
-	n := uint64(r.BE32())
-	r.failIf(n > uint64(limit))
-	return r.Count(n, size)
-}
 
 // end says whether the request was well-formed and is used up.
 func (r *reader) end(kind requestKind) error {

@@ -6,8 +6,7 @@ import (
 	"runtime"
 	"testing"
 
-	"pgregory.net/rapid"
-
+	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -18,7 +17,7 @@ import (
 
 // requests are examples of every request, encoded.
 func requests() [][]byte {
-	f := forward{term: 7, life: 1 << 63, id: 3, commands: []forwardedCommand{{0, []byte("a")}, {1500, nil}, {1, bytes.Repeat([]byte("x"), 300)}}}
+	f := forward.Batch{Term: 7, Life: 1 << 63, ID: 3, Commands: []forward.Command{{Remaining: 0, Data: []byte("a")}, {Remaining: 1500, Data: nil}, {Remaining: 1, Data: bytes.Repeat([]byte("x"), 300)}}}
 	intro := introduction{instance: 9, raftAddr: "a:1", httpAddr: "a:2"}
 	join := roster.Change{Op: roster.Join, Keyed: true, Life: 6, Number: 2,
 		JoinRequest: member.JoinRequest{NodeID: 4, RaftAddr: "d:1", HTTPAddr: "d:2", Learner: true}}
@@ -29,29 +28,29 @@ func requests() [][]byte {
 	view := outlook{term: 3, last: 9, short: true, members: []raft.PeerStatus{{ID: 2, Match: 8, Active: true}, {ID: 3}},
 		lacking: []bool{false, true}, basis: 7}
 	disk := spaceReport{term: 3, short: true, free: 1 << 40, reserve: 5}
-	all := [][]byte{view.encode(levelKeys), disk.encode(), f.encode(), encodeAnswers(5, someAnswers()), intro.encode(), join.Encode(levelKeys), transfer.Encode(levelKeys),
+	all := [][]byte{view.encode(levelKeys), disk.encode(), f.Append(nil), forward.EncodeAnswers(5, someAnswers()), intro.encode(), join.Encode(levelKeys), transfer.Encode(levelKeys),
 		report.encode(), (&rootReport{}).encode()}
-	for _, err := range []error{nil, &member.ChangeError{Problem: member.Conflict, Reason: "no"}, &member.Unavailable{Reason: member.DiskFull, Detail: "full"}, errElsewhere} {
-		c := changed{life: 1, number: 2, err: err}
+	for _, err := range []error{nil, &member.ChangeError{Problem: member.Conflict, Reason: "no"}, &member.Unavailable{Reason: member.DiskFull, Detail: "full"}, forward.ErrElsewhere} {
+		c := forward.Changed{Life: 1, Number: 2, Err: err}
 		if err == nil {
-			c.members = members
+			c.Members = members
 		}
-		all = append(all, c.encode())
+		all = append(all, c.Encode())
 	}
 	return all
 }
 
-func someAnswers() []answer {
-	return []answer{
-		{1, 0, outcome{result: ledger.Result{Receipt: ledger.Receipt{FirstSeq: 4, Count: 2, Time: 5, LeafHash: merkle.Hash{6}, Replayed: true}}}},
-		{1, 1, outcome{result: ledger.Result{Err: &ledger.NotFoundError{Tombstone: true, Seq: 3, OpIndex: 1}}}},
-		{2, 0, outcome{result: ledger.Result{Err: &ledger.PreconditionError{Exists: true, Seq: 3, OpIndex: 2}}}},
-		{2, 1, outcome{result: ledger.Result{Err: ledger.ErrIdempotencyMismatch}}},
-		{3, 0, outcome{result: ledger.Result{Err: ledger.ErrAnonymous}}},
-		{3, 1, outcome{result: ledger.Result{Err: ledger.ErrReserved}}},
-		{3, 2, outcome{result: ledger.Result{Err: ledger.ErrKeysChanged}}},
-		{2, 2, outcome{err: &member.Unavailable{Reason: member.Overloaded, Detail: "too much"}}},
-		{2, 3, outcome{err: errElsewhere}},
+func someAnswers() []forward.Answer {
+	return []forward.Answer{
+		{ID: 1, Ordinal: 0, Result: ledger.Result{Receipt: ledger.Receipt{FirstSeq: 4, Count: 2, Time: 5, LeafHash: merkle.Hash{6}, Replayed: true}}},
+		{ID: 1, Ordinal: 1, Result: ledger.Result{Err: &ledger.NotFoundError{Tombstone: true, Seq: 3, OpIndex: 1}}},
+		{ID: 2, Ordinal: 0, Result: ledger.Result{Err: &ledger.PreconditionError{Exists: true, Seq: 3, OpIndex: 2}}},
+		{ID: 2, Ordinal: 1, Result: ledger.Result{Err: ledger.ErrIdempotencyMismatch}},
+		{ID: 3, Ordinal: 0, Result: ledger.Result{Err: ledger.ErrAnonymous}},
+		{ID: 3, Ordinal: 1, Result: ledger.Result{Err: ledger.ErrReserved}},
+		{ID: 3, Ordinal: 2, Result: ledger.Result{Err: ledger.ErrKeysChanged}},
+		{ID: 2, Ordinal: 2, Err: &member.Unavailable{Reason: member.Overloaded, Detail: "too much"}},
+		{ID: 2, Ordinal: 3, Err: forward.ErrElsewhere},
 	}
 }
 
@@ -62,12 +61,12 @@ func reencode(b []byte) []byte {
 	}
 	switch requestKind(b[0]) {
 	case requestForward:
-		if f, err := parseForward(b); err == nil {
-			return f.encode()
+		if f, err := forward.ParseBatch(b); err == nil {
+			return f.Append(nil)
 		}
 	case requestAnswers:
-		if life, answers, err := parseAnswers(b); err == nil {
-			return encodeAnswers(life, answers)
+		if life, answers, err := forward.ParseAnswers(b); err == nil {
+			return forward.EncodeAnswers(life, answers)
 		}
 	case requestSpace:
 		if r, err := parseSpaceReport(b); err == nil {
@@ -82,8 +81,8 @@ func reencode(b []byte) []byte {
 			return c.Encode(levelKeys)
 		}
 	case requestChanged:
-		if c, err := parseChanged(b); err == nil {
-			return c.encode()
+		if c, err := forward.ParseChanged(b); err == nil {
+			return c.Encode()
 		}
 	case requestClock:
 		if m, err := parseClockMessage(b); err == nil {
@@ -123,7 +122,7 @@ func TestRequestsComeBack(t *testing.T) {
 
 func TestAnswersComeBack(t *testing.T) {
 	want := someAnswers()
-	life, got, err := parseAnswers(encodeAnswers(3, want))
+	life, got, err := forward.ParseAnswers(forward.EncodeAnswers(3, want))
 	if err != nil || life != 3 || !reflect.DeepEqual(got, want) {
 		t.Errorf("%d, %+v, %v", life, got, err)
 	}
@@ -160,56 +159,11 @@ func FuzzRequests(f *testing.F) {
 		if once == nil {
 			return
 		}
-		if len(once) > 2*len(b)+maxDetailBytes {
+		if len(once) > 2*len(b)+forward.MaxDetailBytes {
 			t.Fatalf("%d bytes become %d", len(b), len(once))
 		}
 		if again := reencode(bytes.Clone(once)); !bytes.Equal(again, once) {
 			t.Fatalf("%x becomes %x", once, again)
 		}
 	})
-}
-
-// TestWindow compares a window with a memory of everything. It may forget only what is windowIDs behind in its life, and
-// must then take it for a repeat. Lives come in any order, those that have ended too.
-func TestWindow(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		var w windows
-		w.lead(1)
-		seen := make(map[[2]uint64]bool)
-		highest := make(map[uint64]uint64)
-		for range rapid.IntRange(1, 200).Draw(t, "forwards") {
-			life := rapid.SampledFrom([]uint64{1, 2, 3}).Draw(t, "life")
-			high := highest[life]
-			id := rapid.Uint64Range(1, 5000).Draw(t, "id")
-			if rapid.Bool().Draw(t, "near") {
-				id = high + rapid.Uint64Range(0, 1100).Draw(t, "ahead") - min(high, 50)
-			}
-			key := [2]uint64{life, id}
-			want := !seen[key] && !(high >= id && high-id >= windowIDs)
-			if got := w.first(9, life, id); got != want {
-				t.Fatalf("forward %d of life %d, the highest is %d: first %v, want %v", id, life, high, got, want)
-			}
-			seen[key] = true
-			highest[life] = max(high, id)
-		}
-	})
-}
-
-// TestWindowsAreBounded: beyond so many lives of a node, the first one is forgotten, and none of the others.
-func TestWindowsAreBounded(t *testing.T) {
-	var w windows
-	w.lead(1)
-	for life := range uint64(maxLives + 1) {
-		if !w.first(9, life, 1) {
-			t.Fatalf("the first forward of life %d is dropped", life)
-		}
-	}
-	for life := range uint64(maxLives) {
-		if w.first(9, life+1, 1) {
-			t.Fatalf("a repeat of life %d is taken", life+1)
-		}
-	}
-	if n := len(w.nodes[9]); n != maxLives {
-		t.Fatalf("%d lives are remembered", n)
-	}
 }

@@ -202,8 +202,8 @@ func (n *Node) roleChanged(now raft.SoftState) {
 	if now.Role != raft.Leader {
 		// What is under way may be lost: propose it again when this node leads again.
 		clear(n.underWay)
-	} else if n.windows.term != now.Term {
-		n.windows.lead(now.Term)
+	} else if n.windows.Term != now.Term {
+		n.windows.Lead(now.Term)
 	}
 	n.intro = introductions{next: n.ticks} // whoever leads now may not know this node
 	n.roots.lead(now)

@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/buildinfo"
 	"github.com/scribe-ledger/scribe/certs"
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/plain"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -194,7 +195,7 @@ func (a *app) client(o client.Options) (*client.Client, error) {
 	var warned sync.Once
 	o.Ignored = func(names string) {
 		warned.Do(func() {
-			fmt.Fprintf(a.stderr, "scribe: warning: the server does not know %s, and has ignored it\n", printable(names))
+			fmt.Fprintf(a.stderr, "scribe: warning: the server does not know %s, and has ignored it\n", plain.Line(names))
 		})
 	}
 	c, err := client.New(r.endpoints, o)

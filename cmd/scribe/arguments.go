@@ -98,8 +98,8 @@ func (a *app) completeKey(cmd *cobra.Command, args []string, typed string) ([]st
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
 	// Keys are anybody's bytes, and shells expand what they are offered.
-	plain := regexp.MustCompile(`^[\pL\pN/@%+=:,.-][\pL\pN/@%+=:,._-]*$`)
-	names := slices.DeleteFunc(namesBelow(ctx, c, typed), func(name string) bool { return !plain.MatchString(name) })
+	harmless := regexp.MustCompile(`^[\pL\pN/@%+=:,.-][\pL\pN/@%+=:,._-]*$`)
+	names := slices.DeleteFunc(namesBelow(ctx, c, typed), func(name string) bool { return !harmless.MatchString(name) })
 	if slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "/") }) {
 		directive |= cobra.ShellCompDirectiveNoSpace
 	}

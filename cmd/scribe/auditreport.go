@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/audit"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 // auditJSON is one step of an audit.
@@ -37,7 +38,7 @@ type findingJSON struct {
 	Offset  *uint64    `json:"offset,omitempty"`
 	Seq     *uint64    `json:"seq,omitempty"`
 	Last    *uint64    `json:"last_seq,omitempty"`
-	*jsonKey
+	*plain.JSONKey
 	Problem string `json:"problem"`
 }
 
@@ -55,8 +56,8 @@ func (a *app) reportAuditJSON(source, known, shown string, r *audit.Report) erro
 		f := &r.Findings[i]
 		j := findingJSON{Kind: f.Kind, Segment: f.Segment, File: f.File, Offset: f.Offset, Seq: f.Seq, Last: f.Last, Problem: f.Problem}
 		if f.Key != nil {
-			key := keyJSON(string(f.Key))
-			j.jsonKey = &key
+			key := plain.KeyJSON(string(f.Key))
+			j.JSONKey = &key
 		}
 		if f.Kind == audit.KindHistory {
 			out.Known = known
@@ -73,81 +74,81 @@ func (a *app) reportAudit(source, known, shown string, r *audit.Report) error {
 	if a.json {
 		return a.reportAuditJSON(source, known, shown, r)
 	}
-	out := &printer{w: a.stdout}
+	out := &plain.Printer{W: a.stdout}
 	if r.Checkpoint.Origin != "" {
-		out.printf("ledger      %s, %s\n", display(r.Checkpoint.Origin), source)
-		out.printf("checkpoint  %d entries, root %s\n", r.Checkpoint.Size, r.Checkpoint.Root)
+		out.Printf("ledger      %s, %s\n", plain.Key(r.Checkpoint.Origin), source)
+		out.Printf("checkpoint  %d entries, root %s\n", r.Checkpoint.Size, r.Checkpoint.Root)
 	}
 	if shown != "" {
-		out.printf("key         %s, as it is shown there; compare it with what the ledger's operator says\n", printable(shown))
+		out.Printf("key         %s, as it is shown there; compare it with what the ledger's operator says\n", plain.Line(shown))
 	}
 	if r.NewKeys != nil {
-		out.printf("new key     %s, to which a trusted one has handed over\n", printable(strings.Join(r.NewKeys, " ")))
+		out.Printf("new key     %s, to which a trusted one has handed over\n", plain.Line(strings.Join(r.NewKeys, " ")))
 	}
 	if r.Before > 0 {
-		out.printf("before      %d entries were audited; --all reads them again\n", r.Before)
+		out.Printf("before      %d entries were audited; --all reads them again\n", r.Before)
 	}
 	if r.Entries > 0 {
-		out.printf("read        %d entries, %s of values\n", r.Entries, sizeText(r.ValueBytes))
-		out.printf("segments    %d records of segments compared with their sorted entries\n", r.Records)
+		out.Printf("read        %d entries, %s of values\n", r.Entries, plain.Size(r.ValueBytes))
+		out.Printf("segments    %d records of segments compared with their sorted entries\n", r.Records)
 	}
 	if r.Uncovered > 0 {
-		out.printf("not signed  %d newer entries are in the segments; no checkpoint there covers them\n", r.Uncovered)
+		out.Printf("not signed  %d newer entries are in the segments; no checkpoint there covers them\n", r.Uncovered)
 	}
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		printFinding(out, f)
 		if f.Kind == audit.KindHistory {
-			out.printf("  seen before:\n%s  now:\n%s", indented(known), indented(r.Note))
+			out.Printf("  seen before:\n%s  now:\n%s", indented(known), indented(r.Note))
 		}
 	}
 	if r.More {
-		out.printf("There may be more: not all could be looked at.\n")
+		out.Printf("There may be more: not all could be looked at.\n")
 	}
 	switch {
 	case r.Stopped != nil:
-		out.printf("stopped     %s\n", printable(oneLine(r.Stopped.Error())))
+		out.Printf("stopped     %s\n", plain.Line(oneLine(r.Stopped.Error())))
 	case !r.Clean() || r.Behind:
 	case r.NoValues:
-		out.printf("result      the records hold; values were not checked\n")
+		out.Printf("result      the records hold; values were not checked\n")
 	case r.Uncovered > 0:
-		out.printf("result      the first %d entries hold; the others were not audited\n", r.Checkpoint.Size)
+		out.Printf("result      the first %d entries hold; the others were not audited\n", r.Checkpoint.Size)
 	default:
-		out.printf("result      all holds\n")
+		out.Printf("result      all holds\n")
 	}
-	return out.err
+	return out.Err
 }
 
 // printFinding says what does not hold, then where, from the outside in.
-func printFinding(out *printer, f *audit.Finding) {
-	out.printf("DOES NOT HOLD  %s: %s\n", f.Kind, printable(f.Problem))
+func printFinding(out *plain.Printer, f *audit.Finding) {
+	out.Printf("DOES NOT HOLD  %s: %s\n", f.Kind, plain.Line(f.Problem))
 	if f.Segment != "" {
-		out.printf("  segment  %s\n", f.Segment)
+		out.Printf("  segment  %s\n", f.Segment)
 	}
 	if f.File != "" {
-		out.printf("  in       %s\n", display(f.File))
+		out.Printf("  in       %s\n", plain.Key(f.File))
 	}
 	switch {
 	case f.Offset != nil && f.Seq != nil:
-		out.printf("  block    at offset %d\n", *f.Offset)
+		out.Printf("  block    at offset %d\n", *f.Offset)
 	case f.Offset != nil:
-		out.printf("  offset   %d\n", *f.Offset)
+		out.Printf("  offset   %d\n", *f.Offset)
 	}
 	switch {
 	case f.Last != nil:
-		out.printf("  entries  %d to %d\n", *f.Seq, *f.Last)
+		out.Printf("  entries  %d to %d\n", *f.Seq, *f.Last)
 	case f.Seq != nil:
-		out.printf("  entry    %d\n", *f.Seq)
+		out.Printf("  entry    %d\n", *f.Seq)
 	}
 	if f.Key != nil {
-		out.printf("  key      %s\n", display(string(f.Key)))
+		out.Printf("  key      %s\n", plain.Key(string(f.Key)))
 	}
 }
 
 func indented(note string) string {
 	var b strings.Builder
 	for line := range strings.Lines(note) {
-		b.WriteString("    " + printable(strings.TrimSuffix(line, "\n")) + "\n")
+		b.WriteString("    " + plain.Line(strings.TrimSuffix(line, "\n")) + "\n")
 	}
 	return b.String()
 }

@@ -12,8 +12,11 @@ import (
 
 	"github.com/scribe-ledger/scribe/audit"
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/identity"
+	"github.com/scribe-ledger/scribe/inspect"
 	"github.com/scribe-ledger/scribe/objstore"
 	"github.com/scribe-ledger/scribe/objstore/open"
+	"github.com/scribe-ledger/scribe/plain"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -31,7 +34,7 @@ func (a *app) openAudited(o *auditing) (auditSource, error) {
 	switch {
 	case o.dir != "":
 		dir := filepath.ToSlash(filepath.Clean(o.dir))
-		if err := notArchive(a.fs, "audit", dir); err != nil {
+		if err := inspect.NotArchive(a.fs, "audit", dir); err != nil {
 			a.began = true
 			return nil, err
 		}
@@ -56,12 +59,12 @@ type auditedDirectory struct {
 	witnessed bool // cosignatures are asked for
 }
 
-func (d *auditedDirectory) name() string { return display(d.dir) }
+func (d *auditedDirectory) name() string { return plain.Key(d.dir) }
 func (d *auditedDirectory) close()       {}
 
 // open reads the manifest, and keeps nodes away meanwhile.
 func (d *auditedDirectory) open(do func(*audit.Directory) error) error {
-	held, err := d.a.lock(path.Join(d.dir, lockName))
+	held, err := d.a.lock(path.Join(d.dir, identity.LockName))
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
 		return fmt.Errorf("%w: a node uses this directory; stop it, audit a copy or a snapshot of the directory, or ask the node", err)

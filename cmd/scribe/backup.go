@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/objstore"
 	"github.com/scribe-ledger/scribe/objstore/open"
+	"github.com/scribe-ledger/scribe/plain"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -81,11 +82,11 @@ func (a *app) takeBackup(ctx context.Context, store objstore.Store, opts backup.
 		return json.NewEncoder(a.stdout).Encode(out)
 	}
 	p := out.print(a.stdout)
-	p.printf("copied    %s, %s\n", count(r.Copied, "segment", "segments"), sizeText(uint64(r.Bytes)))
+	p.Printf("copied    %s, %s\n", plain.Count(r.Copied, "segment", "segments"), plain.Size(uint64(r.Bytes)))
 	if pruneAge > 0 {
-		p.printf("pruned    %s\n", sizeText(uint64(out.PrunedBytes)))
+		p.Printf("pruned    %s\n", plain.Size(uint64(out.PrunedBytes)))
 	}
-	return p.err
+	return p.Err
 }
 
 func (a *app) restore() *cobra.Command {
@@ -135,8 +136,8 @@ func (a *app) restoreBackup(ctx context.Context, store objstore.Store, opts back
 		return json.NewEncoder(a.stdout).Encode(out)
 	}
 	p := out.print(a.stdout)
-	p.printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", display(opts.Dir), opts.NodeID)
-	return p.err
+	p.Printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", plain.Key(opts.Dir), opts.NodeID)
+	return p.Err
 }
 
 // backupJSON is what a backup holds.
@@ -153,11 +154,11 @@ func backupOf(store objstore.Store, p *archive.Published) backupJSON {
 	return backupJSON{store.Name(), p.Checkpoint.Size, p.Checkpoint.Root.String(), len(p.State.Segments), signatures != ""}
 }
 
-func (b *backupJSON) print(w io.Writer) *printer {
-	p := &printer{w: w}
-	p.printf("backup    %s\n", display(b.Backup))
-	p.printf("entries   %d in %s\n", b.Entries, count(b.Segments, "segment", "segments"))
-	p.printf("root      %s\n", b.Root)
+func (b *backupJSON) print(w io.Writer) *plain.Printer {
+	p := &plain.Printer{W: w}
+	p.Printf("backup    %s\n", plain.Key(b.Backup))
+	p.Printf("entries   %d in %s\n", b.Entries, plain.Count(b.Segments, "segment", "segments"))
+	p.Printf("root      %s\n", b.Root)
 	return p
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 // maxBatchOps is the most that any ledger takes in a batch.
@@ -52,12 +53,12 @@ Fields: op (put or delete), key or key_b64, value or value_b64, content_type, if
 		if err != nil {
 			return err
 		}
-		at := r.Time.Format(timeLayout)
+		at := r.Time.Format(plain.TimeLayout)
 		return a.told(struct {
 			FirstSeq uint64 `json:"first_seq"`
 			Count    uint64 `json:"count"`
 			Time     string `json:"time"`
-		}{r.FirstSeq, r.Count, at}, "%s  %s", indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
+		}{r.FirstSeq, r.Count, at}, "%s  %s", plain.Indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
 	})
 }
 

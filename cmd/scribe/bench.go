@@ -14,6 +14,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 // Bounds of a benchmark, which keeps every latency, the keys that it reads, and a value for each client.
@@ -90,7 +91,7 @@ func (a *app) benchPuts(_ context.Context, c *client.Client, f benchFlags) (benc
 	}
 	prefix := fmt.Sprintf("%s%012x/", f.prefix, rand.Uint64()>>16) // so that no key of anybody gets a new version
 	err = a.agree(f.yes, fmt.Sprintf("appends %s with %s of values below %s, which can never be removed",
-		count(f.requests, "entry", "entries"), sizeText(uint64(size)*uint64(f.requests)), display(f.prefix)))
+		plain.Count(f.requests, "entry", "entries"), plain.Size(uint64(size)*uint64(f.requests)), plain.Key(f.prefix)))
 	return func(ctx context.Context, n int) (time.Duration, error) {
 		value := make([]byte, 0, size+8)
 		for int64(len(value)) < size {
@@ -111,7 +112,7 @@ func benchGets(ctx context.Context, c *client.Client, f benchFlags) (benchReques
 		keys = append(keys, e.Key)
 	}
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("%s: %w; name the keys to read with --prefix", display(f.prefix), errNoKeys)
+		return nil, fmt.Errorf("%s: %w; name the keys to read with --prefix", plain.Key(f.prefix), errNoKeys)
 	}
 	return func(ctx context.Context, _ int) (time.Duration, error) {
 		began := time.Now()

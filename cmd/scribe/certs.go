@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/certs"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 const (
@@ -139,6 +140,6 @@ func (a *app) issued(dir, name string, expires time.Time, err error) error {
 	if a.json {
 		return json.NewEncoder(a.stdout).Encode(made)
 	}
-	_, err = fmt.Fprintf(a.stdout, "%s and %s, valid until %s\n", display(made.Cert), display(made.Key), made.Expires)
+	_, err = fmt.Fprintf(a.stdout, "%s and %s, valid until %s\n", plain.Key(made.Cert), plain.Key(made.Key), made.Expires)
 	return err
 }

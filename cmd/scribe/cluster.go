@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 func (a *app) members() *cobra.Command {
@@ -142,7 +143,7 @@ func (a *app) memberList(members []client.Member) error {
 	fmt.Fprintln(w, "NODE\t"+regionCell(members, "REGION")+"ROLE\tVOTES\tHTTP\tRAFT\tHEARD")
 	for _, m := range members {
 		fmt.Fprintf(w, "%d\t%s%s\t%s\t%s\t%s\t%s\n", m.NodeID, regionCell(members, m.Region),
-			display(m.Role), yesNo(m.Voter), address(m.HTTPAddr), address(m.RaftAddr), heard(m))
+			plain.Key(m.Role), yesNo(m.Voter), plain.Address(m.HTTPAddr), plain.Address(m.RaftAddr), heard(m))
 	}
 	err := w.Flush()
 	a.memberNotes(members)
@@ -177,7 +178,7 @@ func (a *app) memberNotes(members []client.Member) {
 				note += " or more"
 			}
 			if m.Detail != "" {
-				note += "; " + display(m.Detail)
+				note += "; " + plain.Key(m.Detail)
 			}
 			notes = append(notes, note+".")
 		case m.Standby:

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,13 +16,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/fsck"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/identity"
+	"github.com/scribe-ledger/scribe/inspect"
 	"github.com/scribe-ledger/scribe/objstore/open"
+	"github.com/scribe-ledger/scribe/plain"
 	"github.com/scribe-ledger/scribe/vfs"
 )
-
-// lockName is the file in a data directory that its node holds locked.
-const lockName = "LOCK"
 
 // statusError ends the command with a status of its own.
 type statusError struct {
@@ -78,7 +76,7 @@ Exit status: 0 clean, 5 damage, 1 something could not be read, 2 a mistake on th
 }
 
 func (a *app) runFsck(ctx context.Context, dir string) error {
-	held, err := a.lock(path.Join(dir, lockName))
+	held, err := a.lock(path.Join(dir, identity.LockName))
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
 		return fmt.Errorf("%w: a node uses this directory; stop it, or check a snapshot of the directory", err)
@@ -87,7 +85,7 @@ func (a *app) runFsck(ctx context.Context, dir string) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	if err := notArchive(a.fs, "fsck", dir); err != nil {
+	if err := inspect.NotArchive(a.fs, "fsck", dir); err != nil {
 		return err
 	}
 	progress, done := a.progress("checking")
@@ -97,15 +95,6 @@ func (a *app) runFsck(ctx context.Context, dir string) error {
 		return err
 	}
 	return a.reportFsck(report, dir)
-}
-
-// notArchive refuses a folder that is an archive where a data directory is to be named.
-func notArchive(fsys vfs.FS, command, dir string) error {
-	names, err := fsys.List(dir)
-	if err != nil || !slices.Contains(names, objstore.LedgerName) || slices.Contains(names, "IDENTITY") {
-		return nil //nolint:nilerr // what else is wrong with it shows later
-	}
-	return fmt.Errorf("%s is a ledger's archive, and no data directory; use scribe %s --bucket %[1]s", display(dir), command)
 }
 
 // fsckBucket checks the archive that a URL names.
@@ -140,9 +129,9 @@ func (a *app) reportFsck(report *fsck.Report, what string) (err error) {
 	case err != nil:
 		return err
 	case report.Damaged > 0:
-		return &statusError{exitDamage, fmt.Sprintf("%s in %s", count(report.Damaged, "damage", "damages"), what)}
+		return &statusError{exitDamage, fmt.Sprintf("%s in %s", plain.Count(report.Damaged, "damage", "damages"), what)}
 	case report.Unread > 0:
-		return fmt.Errorf("%s in %s could not be read", count(report.Unread, "thing", "things"), what)
+		return fmt.Errorf("%s in %s could not be read", plain.Count(report.Unread, "thing", "things"), what)
 	}
 	return nil
 }
@@ -174,51 +163,51 @@ func (a *app) progressWith(what string, count ...progressbar.Option) (move func(
 }
 
 // printArchive prints what a bucket holds.
-func printArchive(out *printer, r *fsck.Report) {
-	out.printf("archive    %s, ledger %s, %s\n", display(r.Dir), orDash(r.ClusterID), count(r.Archive.Objects, "object", "objects"))
-	out.printf("published  version %d, %s\n", r.Archive.Version, orDash(r.Archive.Manifest))
-	out.printf("checkpoint %d entries, root %s\n", r.Archive.CheckpointSize, orDash(r.Archive.CheckpointRoot))
-	out.printf("beside     %s, %s, %s\n", count(r.Archive.Manifests, "manifest", "manifests"),
-		count(r.Archive.Checkpoints, "checkpoint", "checkpoints"), count(r.Checked.Tiles, "tile", "tiles"))
+func printArchive(out *plain.Printer, r *fsck.Report) {
+	out.Printf("archive    %s, ledger %s, %s\n", plain.Key(r.Dir), plain.OrDash(r.ClusterID), plain.Count(r.Archive.Objects, "object", "objects"))
+	out.Printf("published  version %d, %s\n", r.Archive.Version, plain.OrDash(r.Archive.Manifest))
+	out.Printf("checkpoint %d entries, root %s\n", r.Archive.CheckpointSize, plain.OrDash(r.Archive.CheckpointRoot))
+	out.Printf("beside     %s, %s, %s\n", plain.Count(r.Archive.Manifests, "manifest", "manifests"),
+		plain.Count(r.Archive.Checkpoints, "checkpoint", "checkpoints"), plain.Count(r.Checked.Tiles, "tile", "tiles"))
 }
 
 func printReport(w io.Writer, r *fsck.Report) error {
-	out := &printer{w: w}
+	out := &plain.Printer{W: w}
 	for _, f := range r.Findings {
-		out.printf("%-10s  %s", strings.ToUpper(string(f.Severity)), display(f.File))
+		out.Printf("%-10s  %s", strings.ToUpper(string(f.Severity)), plain.Key(f.File))
 		if f.Offset > 0 {
-			out.printf(" at %d", f.Offset)
+			out.Printf(" at %d", f.Offset)
 		}
 		if f.Section != "" {
-			out.printf(" (%s)", f.Section)
+			out.Printf(" (%s)", f.Section)
 		}
-		out.printf("\n            %s\n", printable(f.Problem))
+		out.Printf("\n            %s\n", plain.Line(f.Problem))
 		if f.Lost != "" {
-			out.printf("      lost  %s\n", printable(f.Lost))
+			out.Printf("      lost  %s\n", plain.Line(f.Lost))
 		}
 		if f.Do != "" {
-			out.printf("        do  %s\n", printable(f.Do))
+			out.Printf("        do  %s\n", plain.Line(f.Do))
 		}
-		out.printf("\n")
+		out.Printf("\n")
 	}
 	if r.Omitted > 0 {
-		out.printf("%d more findings are not listed\n\n", r.Omitted)
+		out.Printf("%d more findings are not listed\n\n", r.Omitted)
 	}
 	if r.Archive != nil {
 		printArchive(out, r)
 	} else {
-		out.printf("directory  %s, node %d of cluster %s\n", display(r.Dir), r.NodeID, orDash(r.ClusterID))
+		out.Printf("directory  %s, node %d of cluster %s\n", plain.Key(r.Dir), r.NodeID, plain.OrDash(r.ClusterID))
 	}
-	out.printf("segments   %d, %d of %d entries read, root %s\n", r.Checked.Segments, r.Checked.Entries, r.Entries, orDash(r.Root))
+	out.Printf("segments   %d, %d of %d entries read, root %s\n", r.Checked.Segments, r.Checked.Entries, r.Entries, plain.OrDash(r.Root))
 	if r.Archive == nil {
-		out.printf("log        %s, %s, term %d, committed %d, tail %s\n", count(r.Checked.LogFiles, "file", "files"),
-			indexes(r.Log.First, r.Log.Last), r.Log.Term, r.Log.Commit, orDash(r.Log.Tail))
+		out.Printf("log        %s, %s, term %d, committed %d, tail %s\n", plain.Count(r.Checked.LogFiles, "file", "files"),
+			plain.Indexes(r.Log.First, r.Log.Last), r.Log.Term, r.Log.Commit, plain.OrDash(r.Log.Tail))
 	}
 	verdict := "clean"
 	if !r.Clean {
 		verdict = "NOT CLEAN"
 	}
-	out.printf("result     %s: %d damaged, %d unreadable, %s\n", verdict, r.Damaged, r.Unread,
-		count(r.Notices, "notice", "notices"))
-	return out.err
+	out.Printf("result     %s: %d damaged, %d unreadable, %s\n", verdict, r.Damaged, r.Unread,
+		plain.Count(r.Notices, "notice", "notices"))
+	return out.Err
 }

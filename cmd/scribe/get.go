@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 func (a *app) get() *cobra.Command {
@@ -41,7 +42,7 @@ prints an object with seq, time, key, size, content type and, unless that goes t
 		}
 		v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: client.Consistency{Stale: stale}})
 		if err != nil {
-			return fmt.Errorf("%s: %w", display(args[0]), err)
+			return fmt.Errorf("%s: %w", plain.Key(args[0]), err)
 		}
 		if a.json {
 			return a.printVersion(args[0], v, output)
@@ -59,12 +60,12 @@ func (a *app) printVersion(key string, v *client.Value, output string) error {
 	doc := struct {
 		Seq  uint64 `json:"seq"`
 		Time string `json:"time"`
-		jsonKey
+		plain.JSONKey
 		Value       *string `json:"value,omitempty"`
 		ValueB64    []byte  `json:"value_b64,omitempty"`
 		Size        int     `json:"size"`
 		ContentType string  `json:"content_type,omitempty"`
-	}{Seq: v.Seq, Time: v.Time.Format(timeLayout), jsonKey: keyJSON(key), Size: len(v.Data), ContentType: v.ContentType}
+	}{Seq: v.Seq, Time: v.Time.Format(plain.TimeLayout), JSONKey: plain.KeyJSON(key), Size: len(v.Data), ContentType: v.ContentType}
 	switch {
 	case output != "":
 		if err := writeOutput(output, v.Data); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/bulk"
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/dataset"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 func (a *app) importFiles() *cobra.Command {
@@ -75,22 +76,22 @@ func (a *app) reportImport(r bulk.Result, dry bool) error {
 			DryRun bool `json:"dry_run"`
 		}{r, dry})
 	}
-	p := printer{w: a.stdout}
-	p.printf("%s: %d added, %d updated, %d unchanged", count(int(r.Records), "record", "records"), r.Added, r.Updated, r.Unchanged)
+	p := plain.Printer{W: a.stdout}
+	p.Printf("%s: %d added, %d updated, %d unchanged", plain.Count(int(r.Records), "record", "records"), r.Added, r.Updated, r.Unchanged)
 	if r.Deleted > 0 {
-		p.printf(", %d deleted", r.Deleted)
+		p.Printf(", %d deleted", r.Deleted)
 	}
 	if r.Kept > 0 {
-		p.printf(", %d kept with another value", r.Kept)
+		p.Printf(", %d kept with another value", r.Kept)
 	}
 	if r.Duplicates > 0 {
-		p.printf(", %s left out", count(int(r.Duplicates), "duplicate", "duplicates"))
+		p.Printf(", %s left out", plain.Count(int(r.Duplicates), "duplicate", "duplicates"))
 	}
 	if dry {
-		p.printf(" (dry run: nothing was written)")
+		p.Printf(" (dry run: nothing was written)")
 	}
-	p.printf("\n")
-	return p.err
+	p.Printf("\n")
+	return p.Err
 }
 
 // formatFlags adds the flags that import and export share.
@@ -134,7 +135,7 @@ func (a *app) observe(o *bulk.Observer) (end func()) {
 	}
 	o.Note = func(text string) {
 		end()
-		fmt.Fprintf(a.stderr, "scribe: %s\n", printable(text))
+		fmt.Fprintf(a.stderr, "scribe: %s\n", plain.Line(text))
 	}
 	o.Progress = func(stage string, done, total int64) {
 		if stage != current {

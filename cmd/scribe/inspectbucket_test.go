@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/archive"
+	"github.com/scribe-ledger/scribe/inspect"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/objstore"
 	"github.com/scribe-ledger/scribe/readonly/buckettest"
@@ -72,8 +73,8 @@ func TestInspectBucket(t *testing.T) {
 	if !slices.Equal(kinds, []string{"archive", "manifest"}) {
 		t.Fatal(kinds)
 	}
-	var a archiveJSON
-	var m manifestJSON
+	var a inspect.ArchiveJSON
+	var m inspect.ManifestJSON
 	for i, to := range []any{&a, &m} {
 		if err := json.Unmarshal(docs[i], to); err != nil {
 			t.Fatal(err)
@@ -88,7 +89,7 @@ func TestInspectBucket(t *testing.T) {
 	sealed, _, err := objstore.ReadAll(t.Context(), s.store, a.Manifest, 1<<20)
 	must(t, err)
 	id := s.writer.Node.Status().ClusterID
-	if want := (archiveJSON{Kind: "archive", Store: s.url, LedgerID: id, Origin: "scribe/" + id, Version: 2,
+	if want := (inspect.ArchiveJSON{Kind: "archive", Store: s.url, LedgerID: id, Origin: "scribe/" + id, Version: 2,
 		Manifest: s.Name, ManifestSHA256: merkle.Hash(sha256.Sum256(sealed)).String(), CheckpointSize: size,
 		CheckpointRoot: root.String(), Checkpoint: string(note)}); a != want {
 		t.Errorf("%+v, want %+v", a, want)
@@ -168,7 +169,7 @@ func TestInspectBucketSegment(t *testing.T) {
 					t.Errorf("%v:\n%s\nwant\n%s", args, got, want)
 				}
 				_, docs := s.lines(args...)
-				var doc segmentJSON
+				var doc inspect.SegmentJSON
 				if err := json.Unmarshal(docs[0], &doc); err != nil {
 					t.Fatal(err)
 				}

@@ -16,6 +16,8 @@ import (
 
 	logcommand "github.com/scribe-ledger/scribe/command"
 	"github.com/scribe-ledger/scribe/fsck"
+	"github.com/scribe-ledger/scribe/identity"
+	"github.com/scribe-ledger/scribe/inspect"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/node"
 	"github.com/scribe-ledger/scribe/raft"
@@ -219,7 +221,7 @@ func TestInspectRecords(t *testing.T) {
 	// The payload of entry 3.
 	var at int64
 	for _, line := range strings.Split(c.ok("inspect", file, "--records", "--json"), "\n") {
-		var r recordJSON
+		var r inspect.RecordJSON
 		if json.Unmarshal([]byte(line), &r) == nil && r.Index == 3 && r.Type == "entry" {
 			at = r.Offset + 40
 		}
@@ -351,7 +353,7 @@ func TestFsck(t *testing.T) {
 // TestFsckLock: a directory that a node uses is refused, and none starts on one that is being checked.
 func TestFsckLock(t *testing.T) {
 	dir := t.TempDir()
-	held, err := vfs.NewOS().Lock(filepath.Join(dir, lockName))
+	held, err := vfs.NewOS().Lock(filepath.Join(dir, identity.LockName))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -364,7 +366,7 @@ func TestFsckLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.fs = vfs.NewInject(vfs.NewOS(), func(vfs.Op) vfs.Decision {
-		if l, err := vfs.NewOS().Lock(filepath.Join(dir, lockName)); err == nil {
+		if l, err := vfs.NewOS().Lock(filepath.Join(dir, identity.LockName)); err == nil {
 			l.Close()
 			t.Error("a node could start while the directory is checked")
 		}

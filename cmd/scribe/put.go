@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 // maxValueBytes bounds what is read into memory for a put: no ledger takes more.
@@ -51,7 +52,7 @@ with @, or is a single -, goes through standard input. One that looks like a fla
 		}
 		r, err := c.Put(ctx, args[0], value, o)
 		if err != nil {
-			return fmt.Errorf("%s: %w", display(args[0]), err)
+			return fmt.Errorf("%s: %w", plain.Key(args[0]), err)
 		}
 		return a.receipt(args[0], r)
 	})
@@ -97,7 +98,7 @@ count stay. A run that has stopped halfway can be repeated.`,
 		}
 		r, err := c.Delete(ctx, args[0], o)
 		if err != nil {
-			return fmt.Errorf("%s: %w", display(args[0]), err)
+			return fmt.Errorf("%s: %w", plain.Key(args[0]), err)
 		}
 		return a.receipt(args[0], r)
 	})
@@ -162,14 +163,14 @@ func readAll(r io.Reader, name string) ([]byte, error) {
 func (a *app) receipt(key string, r client.Receipt) error {
 	if !a.json {
 		_, err := fmt.Fprintf(a.stdout, "entry %d  %s  %s  leaf %s\n",
-			r.Seq, r.Time.Format(timeLayout), display(key), r.LeafHash)
+			r.Seq, r.Time.Format(plain.TimeLayout), plain.Key(key), r.LeafHash)
 		return err
 	}
 	return json.NewEncoder(a.stdout).Encode(struct {
 		Seq      uint64 `json:"seq"`
 		Time     string `json:"time"`
 		LeafHash string `json:"leaf_hash"`
-		jsonKey
+		plain.JSONKey
 		Size uint64 `json:"size"`
-	}{r.Seq, r.Time.Format(timeLayout), r.LeafHash.String(), keyJSON(key), r.Size})
+	}{r.Seq, r.Time.Format(plain.TimeLayout), r.LeafHash.String(), plain.KeyJSON(key), r.Size})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/founding"
+	"github.com/scribe-ledger/scribe/plain"
 	"github.com/scribe-ledger/scribe/recovery"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -72,7 +73,7 @@ func (a *app) runRecover(opts recovery.Options, yes bool) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	out := recoveryOutput{printer: &printer{w: a.stdout}, json: a.json, dir: opts.Dir}
+	out := recoveryOutput{Printer: &plain.Printer{W: a.stdout}, json: a.json, dir: opts.Dir}
 	if err := out.plan(r.Survivor, r.Plan); err != nil || r.Plan.Nothing && !r.Survivor.Identity.Unfinished() {
 		return err
 	}
@@ -114,7 +115,7 @@ type recoveryNode struct {
 
 // recoveryOutput prints what a recovery is about to do, and what it has done.
 type recoveryOutput struct {
-	*printer
+	*plain.Printer
 	json bool
 	dir  string
 	doc  recoveryJSON
@@ -124,9 +125,9 @@ func (o *recoveryOutput) plan(s *recovery.Survivor, p *recovery.Plan) error {
 	o.doc = recoveryJSON{Kind: "plan", Dir: o.dir, NodeID: s.Identity.NodeID, LedgerID: s.Identity.LedgerID(),
 		ClusterID: s.Identity.ClusterID, Becomes: p.ClusterID, Nothing: p.Nothing && !s.Identity.Unfinished(), Entries: s.Entries,
 		Root: s.Root.String(), LastIndex: s.Last, LastTerm: s.LastTerm, Members: []recoveryNode{}, Lost: []recoveryNode{},
-		Notes: list(p.Notes)}
+		Notes: append([]string{}, p.Notes...)}
 	if !s.Newest.IsZero() {
-		o.doc.Newest = s.Newest.Format(timeLayout)
+		o.doc.Newest = s.Newest.Format(plain.TimeLayout)
 	}
 	for _, m := range p.Members {
 		o.doc.Members = append(o.doc.Members, recoveryNode{m.NodeID, m.RaftAddr})
@@ -141,35 +142,35 @@ func (o *recoveryOutput) plan(s *recovery.Survivor, p *recovery.Plan) error {
 		return o.encode()
 	}
 	o.text(s, p)
-	return o.err
+	return o.Err
 }
 
 func (o *recoveryOutput) text(s *recovery.Survivor, p *recovery.Plan) {
 	d := &o.doc
-	o.printf("directory  %s, node %d of cluster %s\n", display(d.Dir), d.NodeID, d.ClusterID)
-	o.printf("ledger     %s, %s, root %s\n", display(d.LedgerID), count(int(d.Entries), "entry", "entries"), d.Root)
-	o.printf("newest     %s\n", orDash(d.Newest))
-	o.printf("log        %s, the last one of term %d\n", indexes(s.First, s.Last), s.LastTerm)
+	o.Printf("directory  %s, node %d of cluster %s\n", plain.Key(d.Dir), d.NodeID, d.ClusterID)
+	o.Printf("ledger     %s, %s, root %s\n", plain.Key(d.LedgerID), plain.Count(int(d.Entries), "entry", "entries"), d.Root)
+	o.Printf("newest     %s\n", plain.OrDash(d.Newest))
+	o.Printf("log        %s, the last one of term %d\n", plain.Indexes(s.First, s.Last), s.LastTerm)
 	switch {
 	case d.Nothing:
-		o.printf("\nNothing is to be done: the directory is as you want it.\n")
+		o.Printf("\nNothing is to be done: the directory is as you want it.\n")
 		return
 	case p.Nothing:
-		o.printf("\nA recovery of it was cut short. This finishes it:\n")
+		o.Printf("\nA recovery of it was cut short. This finishes it:\n")
 	case p.Alone:
-		o.printf("\nNode %d becomes the only member of a new cluster, with all of this:\n", d.NodeID)
+		o.Printf("\nNode %d becomes the only member of a new cluster, with all of this:\n", d.NodeID)
 	default:
-		o.printf("\nThe members go on as a new cluster, at new addresses:\n")
+		o.Printf("\nThe members go on as a new cluster, at new addresses:\n")
 	}
-	o.printf("cluster    %s\n", d.Becomes)
+	o.Printf("cluster    %s\n", d.Becomes)
 	for _, m := range d.Members {
-		o.printf("member     node %d, raft %s\n", m.NodeID, address(m.RaftAddr))
+		o.Printf("member     node %d, raft %s\n", m.NodeID, plain.Address(m.RaftAddr))
 	}
 	for _, m := range d.Lost {
-		o.printf("left out   node %d, raft %s\n", m.NodeID, address(m.RaftAddr))
+		o.Printf("left out   node %d, raft %s\n", m.NodeID, plain.Address(m.RaftAddr))
 	}
 	for _, note := range d.Notes {
-		o.printf("note       %s\n", printable(note))
+		o.Printf("note       %s\n", plain.Line(note))
 	}
 }
 
@@ -179,15 +180,15 @@ func (o *recoveryOutput) done(p *recovery.Plan) error {
 	case o.json:
 		return o.encode()
 	case p.Alone:
-		o.printf("\nrecovered: start node %d, then have the others join it with empty directories\n", o.doc.NodeID)
+		o.Printf("\nrecovered: start node %d, then have the others join it with empty directories\n", o.doc.NodeID)
 	default:
-		o.printf("\nrecovered: do the same on the directories of the other members, then start all with the new list\n")
+		o.Printf("\nrecovered: do the same on the directories of the other members, then start all with the new list\n")
 	}
-	return o.err
+	return o.Err
 }
 
 func (o *recoveryOutput) encode() error {
-	encode := json.NewEncoder(o.w)
+	encode := json.NewEncoder(o.W)
 	encode.SetEscapeHTML(false)
 	return encode.Encode(o.doc)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 func (a *app) region() *cobra.Command {
@@ -18,5 +19,5 @@ func regionCell(members []client.Member, text string) string {
 	if !slices.ContainsFunc(members, func(m client.Member) bool { return m.Region != "" }) {
 		return ""
 	}
-	return address(text) + "\t"
+	return plain.Address(text) + "\t"
 }

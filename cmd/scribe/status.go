@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 // memberTimeout bounds the wait for one member's own word.
@@ -147,7 +148,7 @@ func (a *app) statusTable(v clusterView) error {
 	if l.Leader != 0 {
 		leader = fmt.Sprintf("leader %d", l.Leader)
 	}
-	fmt.Fprintf(a.stdout, "cluster %s  %s, term %d\n", address(l.ClusterID), leader, l.Term)
+	fmt.Fprintf(a.stdout, "cluster %s  %s, term %d\n", plain.Address(l.ClusterID), leader, l.Term)
 	fmt.Fprintf(a.stdout, "ledger  %d entries, root %s\n", l.TreeSize, l.Root)
 	fmt.Fprintf(a.stdout, "log     %d to %d, committed %d\n\n", l.FirstIndex, l.LastIndex, l.CommitIndex)
 	if len(l.Members) == 0 {
@@ -156,7 +157,7 @@ func (a *app) statusTable(v clusterView) error {
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\t"+regionCell(l.Members, "REGION")+"ROLE\tHEALTHY\tMATCH\tLAG\tAPPLIED\tHTTP\tRAFT\tSTATE")
 	for _, m := range l.Members {
-		applied, state := "-", display(cmp.Or(v.why[m.HTTPAddr], "no answer"))
+		applied, state := "-", plain.Key(cmp.Or(v.why[m.HTTPAddr], "no answer"))
 		if own := v.own[m.NodeID]; own != nil {
 			applied, state = fmt.Sprint(own.AppliedIndex), stateOf(own)
 		}
@@ -165,7 +166,7 @@ func (a *app) statusTable(v clusterView) error {
 			healthy, match, lag = yesNo(m.Healthy), fmt.Sprint(m.MatchIndex), fmt.Sprint(m.Lag)
 		}
 		fmt.Fprintf(w, "%d\t%s%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", m.NodeID, regionCell(l.Members, m.Region),
-			display(m.Role), healthy, match, lag, applied, address(m.HTTPAddr), address(m.RaftAddr), state)
+			plain.Key(m.Role), healthy, match, lag, applied, plain.Address(m.HTTPAddr), plain.Address(m.RaftAddr), state)
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -187,17 +188,9 @@ func (a *app) statusLoners(v clusterView) error {
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tSTATE")
 	for _, id := range slices.Sorted(maps.Keys(v.own)) {
-		fmt.Fprintf(w, "%d\t%s\t%s\n", id, address(v.own[id].Role), stateOf(v.own[id]))
+		fmt.Fprintf(w, "%d\t%s\t%s\n", id, plain.Address(v.own[id].Role), stateOf(v.own[id]))
 	}
 	return w.Flush()
-}
-
-// address is one as it may stand in a table; empty until the member has told it.
-func address(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return display(text)
 }
 
 func yesNo(b bool) string {
@@ -216,7 +209,7 @@ func stateOf(s *client.Status) string {
 	if state == "" {
 		return "-"
 	}
-	return display(state)
+	return plain.Key(state)
 }
 
 // statusJSON prints the leader's answer, or the first, with what each member said of itself.

@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/archive"
 	"github.com/scribe-ledger/scribe/audit"
 	"github.com/scribe-ledger/scribe/objstore/open"
+	"github.com/scribe-ledger/scribe/plain"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
 )
@@ -46,7 +47,7 @@ The ledger itself is only read.`,
 		if !keep {
 			defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 		}
-		d := &tampering{a: a, dir: filepath.ToSlash(dir), out: &printer{w: a.stdout}}
+		d := &tampering{a: a, dir: filepath.ToSlash(dir), out: &plain.Printer{W: a.stdout}}
 		if len(args) > 0 {
 			d.key = []byte(args[0])
 		}
@@ -60,7 +61,7 @@ type tampering struct {
 	a    *app
 	dir  string // of the copy
 	key  []byte // nil: any
-	out  *printer
+	out  *plain.Printer
 	keys []string // of the ledger
 
 	copied auditSource
@@ -85,14 +86,14 @@ func (d *tampering) run(ctx context.Context, bucket string) error {
 	if !r.Clean() {
 		return errors.Join(d.a.reportAudit(d.copied.name(), "", "", r), &statusError{exitDamage, "the ledger does not hold as it is; see scribe audit"})
 	}
-	d.say("audited", "the copy: all %d entries are the ones that %s has signed", r.Checkpoint.Size, display(r.Checkpoint.Origin))
+	d.say("audited", "the copy: all %d entries are the ones that %s has signed", r.Checkpoint.Size, plain.Key(r.Checkpoint.Origin))
 	f, file, err := d.forge()
 	if err != nil {
 		return err
 	}
 	d.say("changed", "one byte of %s, at offset %d, from %c to %c; then made all checksums right", file, f.Offset, f.From, f.To)
-	d.say("", "%s was   %s", display(string(f.Key)), f.Was)
-	d.say("", "%s is    %s", display(string(f.Key)), f.Now)
+	d.say("", "%s was   %s", plain.Key(string(f.Key)), f.Was)
+	d.say("", "%s is    %s", plain.Key(string(f.Key)), f.Now)
 	value, err := readCopied(file, f.Seq)
 	if err != nil {
 		return err
@@ -102,8 +103,8 @@ func (d *tampering) run(ctx context.Context, bucket string) error {
 		return err
 	}
 	d.say("audited", "the copy again\n")
-	if d.out.err != nil {
-		return d.out.err
+	if d.out.Err != nil {
+		return d.out.Err
 	}
 	if err := d.a.reportAudit(d.copied.name(), "", "", r); err != nil {
 		return err
@@ -118,7 +119,7 @@ func (d *tampering) run(ctx context.Context, bucket string) error {
 
 func (d *tampering) say(what, format string, args ...any) {
 	if !d.a.json {
-		d.out.printf("%-13s  %s\n", what, fmt.Sprintf(format, args...))
+		d.out.Printf("%-13s  %s\n", what, fmt.Sprintf(format, args...))
 	}
 }
 
@@ -203,7 +204,7 @@ func (d *tampering) forge() (*audit.Forgery, string, error) {
 		return f, name, err
 	}
 	if d.key != nil {
-		return nil, "", fmt.Errorf("%s has no short text for a value that one byte of the copy changes; name another key", display(string(d.key)))
+		return nil, "", fmt.Errorf("%s has no short text for a value that one byte of the copy changes; name another key", plain.Key(string(d.key)))
 	}
 	return nil, "", errNoText
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 // patient is for what takes as long as there is to upload, or to read.
@@ -58,12 +59,12 @@ func (a *app) tierRound(ctx context.Context, c *client.Client, evict bool) error
 	if a.json {
 		return json.NewEncoder(a.stdout).Encode(r)
 	}
-	p := &printer{w: a.stdout}
-	p.printf("uploaded  %s, %s\n", count(len(r.Uploaded), "segment", "segments"), sizeText(r.UploadedBytes))
-	p.printf("evicted   %s, %s\n", count(len(r.Evicted), "segment", "segments"), sizeText(r.EvictedBytes))
-	p.printf("waiting   %s\n", count(r.Waiting, "segment", "segments"))
-	p.printf("archive   %s\n", published(r.Published))
-	return p.err
+	p := &plain.Printer{W: a.stdout}
+	p.Printf("uploaded  %s, %s\n", plain.Count(len(r.Uploaded), "segment", "segments"), plain.Size(r.UploadedBytes))
+	p.Printf("evicted   %s, %s\n", plain.Count(len(r.Evicted), "segment", "segments"), plain.Size(r.EvictedBytes))
+	p.Printf("waiting   %s\n", plain.Count(r.Waiting, "segment", "segments"))
+	p.Printf("archive   %s\n", published(r.Published))
+	return p.Err
 }
 
 func (a *app) tierStatus() *cobra.Command {
@@ -84,27 +85,27 @@ uploaded or evicted at the moment. What waits is due and has no verified object 
 		if a.json {
 			return json.NewEncoder(a.stdout).Encode(s)
 		}
-		p := &printer{w: a.stdout}
-		p.printf("store     %s\n", printable(s.Store))
+		p := &plain.Printer{W: a.stdout}
+		p.Printf("store     %s\n", plain.Line(s.Store))
 		if s.Report != "" {
-			p.printf("report    %s\n", printable(s.Report))
+			p.Printf("report    %s\n", plain.Line(s.Report))
 		}
 		if s.Problem != "" {
-			p.printf("problem   %s\n", printable(s.Problem))
+			p.Printf("problem   %s\n", plain.Line(s.Problem))
 		}
-		p.printf("local     %s, %s\n", count(s.LocalSegments, "segment", "segments"), sizeText(s.LocalBytes))
-		p.printf("cold      %s, %s\n", count(s.ColdSegments, "segment", "segments"), sizeText(s.ColdBytes))
-		waiting := count(s.Waiting, "segment", "segments")
+		p.Printf("local     %s, %s\n", plain.Count(s.LocalSegments, "segment", "segments"), plain.Size(s.LocalBytes))
+		p.Printf("cold      %s, %s\n", plain.Count(s.ColdSegments, "segment", "segments"), plain.Size(s.ColdBytes))
+		waiting := plain.Count(s.Waiting, "segment", "segments")
 		if s.Waiting > 0 {
-			waiting += fmt.Sprintf(", %s, the oldest for %v", sizeText(s.WaitingBytes), s.WaitingAge().Round(time.Second))
+			waiting += fmt.Sprintf(", %s, the oldest for %v", plain.Size(s.WaitingBytes), s.WaitingAge().Round(time.Second))
 		}
-		p.printf("waiting   %s\n", waiting)
+		p.Printf("waiting   %s\n", waiting)
 		at := ""
 		if s.Published > 0 && s.PublishedAt != "" {
-			at = ", at " + printable(s.PublishedAt)
+			at = ", at " + plain.Line(s.PublishedAt)
 		}
-		p.printf("archive   %s%s\n", published(s.Published), at)
-		return p.err
+		p.Printf("archive   %s%s\n", published(s.Published), at)
+		return p.Err
 	})
 }
 
@@ -142,7 +143,7 @@ tier.scrub_bytes_per_second. Exit status: 5 when damage was found that could not
 			}
 		}
 		if bad > 0 {
-			return &statusError{exitDamage, count(bad, "copy is", "copies are") + " damaged and not repaired"}
+			return &statusError{exitDamage, plain.Count(bad, "copy is", "copies are") + " damaged and not repaired"}
 		}
 		return nil
 	})
@@ -152,8 +153,8 @@ func (a *app) printScrub(r client.ScrubResult) error {
 	if a.json {
 		return json.NewEncoder(a.stdout).Encode(r)
 	}
-	fmt.Fprintf(a.stdout, "%s and %s read, %s: %s\n", count(r.Segments, "file", "files"),
-		count(r.Objects, "object", "objects"), sizeText(r.Bytes), count(len(r.Findings), "finding", "findings"))
+	fmt.Fprintf(a.stdout, "%s and %s read, %s: %s\n", plain.Count(r.Segments, "file", "files"),
+		plain.Count(r.Objects, "object", "objects"), plain.Size(r.Bytes), plain.Count(len(r.Findings), "finding", "findings"))
 	if len(r.Findings) == 0 {
 		return nil
 	}
@@ -162,9 +163,9 @@ func (a *app) printScrub(r client.ScrubResult) error {
 	for _, f := range r.Findings {
 		repaired := "no"
 		if f.Repaired {
-			repaired = "from " + orDash(printable(f.From))
+			repaired = "from " + plain.OrDash(plain.Line(f.From))
 		}
-		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\n", printable(f.Segment), printable(f.File), f.Offset, printable(f.Reason), repaired)
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\n", plain.Line(f.Segment), plain.Line(f.File), f.Offset, plain.Line(f.Reason), repaired)
 	}
 	return w.Flush()
 }

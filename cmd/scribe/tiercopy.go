@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/objstore"
 	"github.com/scribe-ledger/scribe/objstore/open"
+	"github.com/scribe-ledger/scribe/plain"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -105,7 +106,7 @@ func (a *app) copyArchive(ctx context.Context, from, to objstore.Store, opts arc
 		return err
 	}
 	text := fmt.Sprintf("%s could not be copied, and %s names no new publication; when that is mended, copy again",
-		count(len(out.Failed), "object", "objects"), out.To)
+		plain.Count(len(out.Failed), "object", "objects"), out.To)
 	if damaged {
 		return &statusError{exitDamage, text}
 	}
@@ -118,17 +119,17 @@ func (a *app) printCopy(out *copyJSON) error {
 		encode.SetEscapeHTML(false)
 		return encode.Encode(out)
 	}
-	p := &printer{w: a.stdout}
+	p := &plain.Printer{W: a.stdout}
 	for _, f := range out.Failed {
-		p.printf("failed    %s: %s\n", display(f.Object), printable(f.Error))
+		p.Printf("failed    %s: %s\n", plain.Key(f.Object), plain.Line(f.Error))
 	}
-	p.printf("copied    %s, %s, to %s\n", count(out.Objects, "object", "objects"), sizeText(uint64(out.Bytes)), display(out.To))
-	p.printf("present   %s\n", count(out.Present, "object", "objects"))
+	p.Printf("copied    %s, %s, to %s\n", plain.Count(out.Objects, "object", "objects"), plain.Size(uint64(out.Bytes)), plain.Key(out.To))
+	p.Printf("present   %s\n", plain.Count(out.Present, "object", "objects"))
 	if out.Foreign > 0 {
-		p.printf("left out  %s that are not the ledger's\n", count(out.Foreign, "object", "objects"))
+		p.Printf("left out  %s that are not the ledger's\n", plain.Count(out.Foreign, "object", "objects"))
 	}
-	p.printf("archive   %s\n", published(out.TreeSize))
-	return p.err
+	p.Printf("archive   %s\n", published(out.TreeSize))
+	return p.Err
 }
 
 // scratch is a temporary file without a name, where the system lets an open file have none; else it goes when it is closed.

@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 
 	logcommand "github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/plain"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/wal"
 )
@@ -40,8 +41,8 @@ type logFileJSON struct {
 	Damaged bool   `json:"damaged"`
 }
 
-// recordJSON is one record of a log.
-type recordJSON struct {
+// RecordJSON is one record of a log.
+type RecordJSON struct {
 	Kind    string  `json:"kind"` // record
 	File    string  `json:"file"`
 	Offset  int64   `json:"offset"`
@@ -60,12 +61,12 @@ type recordJSON struct {
 
 // log shows a log's directory, or with a file name that file of it.
 func (in *inspection) log(dir, file string) error {
-	found, err := wal.Inspect(wal.InspectOptions{FS: in.fs, Dir: dir})
+	found, err := wal.Inspect(wal.InspectOptions{FS: in.FS, Dir: dir})
 	if err != nil {
 		return err
 	}
 	doc := logDoc(dir, file, found)
-	if in.json {
+	if in.JSON {
 		err = in.print(doc)
 	} else {
 		err = in.printLog(doc, file)
@@ -89,13 +90,13 @@ func (in *inspection) log(dir, file string) error {
 			return err
 		}
 	}
-	if !in.records {
+	if !in.Records {
 		return nil
 	}
-	if !in.json {
-		in.out.printf("\n%-16s  %10s  %7s  %10s  %6s  %s\n", "FILE", "OFFSET", "BYTES", "INDEX", "TERM", "RECORD")
+	if !in.JSON {
+		in.out.Printf("\n%-16s  %10s  %7s  %10s  %6s  %s\n", "FILE", "OFFSET", "BYTES", "INDEX", "TERM", "RECORD")
 	}
-	_, err = wal.Inspect(wal.InspectOptions{FS: in.fs, Dir: dir, Visit: func(r *wal.Record) error {
+	_, err = wal.Inspect(wal.InspectOptions{FS: in.FS, Dir: dir, Visit: func(r *wal.Record) error {
 		if file != "" && path.Base(r.File) != file {
 			return nil
 		}
@@ -122,18 +123,18 @@ func logDoc(dir, file string, found *wal.Inspection) *logJSON {
 func list(names []string) []string { return append([]string{}, names...) }
 
 func (in *inspection) printLog(d *logJSON, file string) error {
-	in.row("log", "%s", display(path.Join(d.Dir, file)))
+	in.row("log", "%s", plain.Key(path.Join(d.Dir, file)))
 	in.row("owner", "node %d of cluster %s", d.NodeID, d.ClusterID)
 	if file == "" {
-		in.row("holds", "%s", indexes(d.First, d.Last))
+		in.row("holds", "%s", plain.Indexes(d.First, d.Last))
 		in.row("hard state", "term %d, vote %d, commit %d", d.Term, d.Vote, d.Commit)
 		in.row("tail", "%s", tailText(d.Tail))
 		in.row("spares", "%d, and %d files to be recycled", len(d.Spares), len(d.Trimmed))
 	}
 	for _, name := range d.Foreign {
-		in.row("foreign", "%s", display(name))
+		in.row("foreign", "%s", plain.Key(name))
 	}
-	in.out.printf("\n")
+	in.out.Printf("\n")
 	return in.logTable(d.Files)
 }
 
@@ -149,7 +150,7 @@ func tailText(tail string) string {
 }
 
 func (in *inspection) logTable(files []logFileJSON) error {
-	w := tabwriter.NewWriter(in.out.w, 0, 0, 2, ' ', 0)
+	w := tabwriter.NewWriter(in.out.W, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "FILE\tBYTES\tUSED\tENTRIES\tSTATE")
 	for _, f := range files {
 		entries, state := "-", "ok"
@@ -169,7 +170,7 @@ func (in *inspection) logTable(files []logFileJSON) error {
 
 // record shows one record, if it is asked for.
 func (in *inspection) record(r *wal.Record) error {
-	doc := recordJSON{Kind: "record", File: path.Base(r.File), Offset: r.Offset, Bytes: r.Bytes, Batch: r.Batch, Type: r.Type,
+	doc := RecordJSON{Kind: "record", File: path.Base(r.File), Offset: r.Offset, Bytes: r.Bytes, Batch: r.Batch, Type: r.Type,
 		Torn: r.Torn, Index: r.Index, Last: r.Last, Term: r.Term}
 	switch r.Type {
 	case "hard":
@@ -184,13 +185,13 @@ func (in *inspection) record(r *wal.Record) error {
 			return nil
 		}
 	}
-	if in.byKey && r.Type != "entry" {
+	if in.ByKey && r.Type != "entry" {
 		return nil
 	}
 	if err := in.list(); err != nil {
 		return err
 	}
-	if in.json {
+	if in.JSON {
 		return in.print(doc)
 	}
 	index, term := "", ""
@@ -204,26 +205,26 @@ func (in *inspection) record(r *wal.Record) error {
 	if r.Torn {
 		text = "TORN " + text
 	}
-	in.out.printf("%-16s  %10d  %7d  %10s  %6s  %-7s %s\n", strings.TrimSuffix(doc.File, ".log"), r.Offset, r.Bytes, index, term, text,
-		printable(doc.Summary))
-	return in.out.err
+	in.out.Printf("%-16s  %10d  %7d  %10s  %6s  %-7s %s\n", strings.TrimSuffix(doc.File, ".log"), r.Offset, r.Bytes, index, term, text,
+		plain.Line(doc.Summary))
+	return in.out.Err
 }
 
 // describe says what an entry does; false when it is not about the key that was asked for.
-func (in *inspection) describe(r *wal.Record, doc *recordJSON) bool {
+func (in *inspection) describe(r *wal.Record, doc *RecordJSON) bool {
 	switch r.Kind {
 	case raft.EntryNormal:
 		info, err := logcommand.Describe(r.Data)
 		if err != nil {
 			doc.Command, doc.Summary = "unknown", err.Error()
-			return !in.byKey
+			return !in.ByKey
 		}
 		doc.Command, doc.Summary = info.Kind, info.Summary
-		if !in.byKey {
+		if !in.ByKey {
 			return true
 		}
 		for i := range info.Ops {
-			if string(info.Ops[i].Key) == in.key {
+			if string(info.Ops[i].Key) == in.Key {
 				return true
 			}
 		}
@@ -235,7 +236,7 @@ func (in *inspection) describe(r *wal.Record, doc *recordJSON) bool {
 	default:
 		doc.Command = fmt.Sprintf("kind %d", r.Kind)
 	}
-	return !in.byKey
+	return !in.ByKey
 }
 
 func describeMembers(data []byte) string {

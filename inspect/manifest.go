@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"errors"
@@ -11,13 +11,14 @@ import (
 	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/plain"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// manifestJSON describes a manifest.
-type manifestJSON struct {
+// ManifestJSON describes a manifest.
+type ManifestJSON struct {
 	Kind         string            `json:"kind"` // manifest
 	File         string            `json:"file"`
 	Version      uint64            `json:"version"`
@@ -32,7 +33,7 @@ type manifestJSON struct {
 	Members      []memberJSON      `json:"members"`
 	Idempotency  int               `json:"idempotency_keys"`
 	Access       *accessJSON       `json:"access,omitempty"` // none in a ledger that is open to everyone
-	Segments     []*segmentJSON    `json:"segments"`
+	Segments     []*SegmentJSON    `json:"segments"`
 	Settings     map[string]string `json:"settings"`
 }
 
@@ -58,22 +59,22 @@ func (in *inspection) manifest(name string) error {
 	if err != nil {
 		return err
 	}
-	if in.json {
+	if in.JSON {
 		return in.print(doc)
 	}
 	in.printManifest(doc)
 	for _, g := range doc.Segments {
 		if g.Object != "" {
-			in.row("object", "%s, %d bytes, SHA-256 %s", display(g.Object), g.ObjectBytes, g.ObjectSHA256)
+			in.row("object", "%s, %d bytes, SHA-256 %s", plain.Key(g.Object), g.ObjectBytes, g.ObjectSHA256)
 		}
 	}
-	in.out.printf("\n")
+	in.out.Printf("\n")
 	return in.segmentTable(doc.Segments)
 }
 
 // readManifest returns nil when the manifest is damaged, which it tells.
 func (in *inspection) readManifest(name string) (*manifest.State, error) {
-	b, err := vfs.ReadFile(in.fs, name, ledger.MaxSnapshotBytes)
+	b, err := vfs.ReadFile(in.FS, name, ledger.MaxSnapshotBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -85,10 +86,10 @@ func (in *inspection) readManifest(name string) (*manifest.State, error) {
 	return state, err
 }
 
-func (in *inspection) manifestDoc(name string, s *manifest.State) (*manifestJSON, error) {
-	doc := &manifestJSON{Kind: "manifest", File: name, Version: s.Version, ClusterID: s.ClusterID, AppliedIndex: s.AppliedIndex,
+func (in *inspection) manifestDoc(name string, s *manifest.State) (*ManifestJSON, error) {
+	doc := &ManifestJSON{Kind: "manifest", File: name, Version: s.Version, ClusterID: s.ClusterID, AppliedIndex: s.AppliedIndex,
 		AppliedTerm: s.AppliedTerm, LastTime: timeOf(s.LastTime), TreeSize: s.TreeSize, Recorded: []recordedJSON{},
-		Merges: []string{}, Members: []memberJSON{}, Segments: []*segmentJSON{}, Settings: map[string]string{}}
+		Merges: []string{}, Members: []memberJSON{}, Segments: []*SegmentJSON{}, Settings: map[string]string{}}
 	for _, r := range s.Recorded {
 		doc.Recorded = append(doc.Recorded, recordedJSON{tlog.SegmentID(r.FirstSeq, r.LastSeq), r.Root.String(), r.Object.Name})
 	}
@@ -96,7 +97,7 @@ func (in *inspection) manifestDoc(name string, s *manifest.State) (*manifestJSON
 		doc.Merges = append(doc.Merges, tlog.SegmentID(r.FirstSeq, r.LastSeq))
 	}
 	for _, g := range s.Segments {
-		seg := &segmentJSON{ID: tlog.SegmentID(g.FirstSeq, g.LastSeq), FirstSeq: g.FirstSeq, LastSeq: g.LastSeq,
+		seg := &SegmentJSON{ID: tlog.SegmentID(g.FirstSeq, g.LastSeq), FirstSeq: g.FirstSeq, LastSeq: g.LastSeq,
 			Entries: g.Entries, Bytes: g.Bytes, Root: g.Root.String(), FirstTime: timeOf(g.FirstTime),
 			LastTime: timeOf(g.LastTime), Tier: g.Tier.String(), Object: g.Object.Name}
 		if g.Object.Exists() {
@@ -137,27 +138,27 @@ func (in *inspection) manifestDoc(name string, s *manifest.State) (*manifestJSON
 	return doc, nil
 }
 
-func (in *inspection) printManifest(d *manifestJSON) {
-	in.row("manifest", "%s, version %d", display(d.File), d.Version)
-	in.row("cluster", "%s", display(d.ClusterID))
+func (in *inspection) printManifest(d *ManifestJSON) {
+	in.row("manifest", "%s, version %d", plain.Key(d.File), d.Version)
+	in.row("cluster", "%s", plain.Key(d.ClusterID))
 	in.row("as of", "raft index %d, term %d, %s", d.AppliedIndex, d.AppliedTerm, d.LastTime)
-	in.row("ledger", "%d entries in %s, root %s", d.TreeSize, count(len(d.Segments), "segment", "segments"), orDash(d.Root))
-	in.row("recorded", "%s", count(len(d.Recorded), "segment", "segments"))
+	in.row("ledger", "%d entries in %s, root %s", d.TreeSize, plain.Count(len(d.Segments), "segment", "segments"), plain.OrDash(d.Root))
+	in.row("recorded", "%s", plain.Count(len(d.Recorded), "segment", "segments"))
 	for _, id := range d.Merges {
 		in.row("to be merged", "%s", id)
 	}
 	for _, m := range d.Members {
-		in.row("member", "%d %s, raft %s, HTTP %s", m.NodeID, m.Role, address(m.RaftAddr), address(m.HTTPAddr))
+		in.row("member", "%d %s, raft %s, HTTP %s", m.NodeID, m.Role, plain.Address(m.RaftAddr), plain.Address(m.HTTPAddr))
 	}
-	in.row("idempotency", "%s", count(d.Idempotency, "key", "keys"))
+	in.row("idempotency", "%s", plain.Count(d.Idempotency, "key", "keys"))
 	in.printAccess(d.Access)
 	for _, name := range slices.Sorted(maps.Keys(d.Settings)) {
-		in.row("setting", "%s = %s", display(name), display(d.Settings[name]))
+		in.row("setting", "%s = %s", plain.Key(name), plain.Key(d.Settings[name]))
 	}
 }
 
-func (in *inspection) segmentTable(segments []*segmentJSON) error {
-	w := tabwriter.NewWriter(in.out.w, 0, 0, 2, ' ', 0)
+func (in *inspection) segmentTable(segments []*SegmentJSON) error {
+	w := tabwriter.NewWriter(in.out.W, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "SEGMENT\tENTRIES\tBYTES\tTIER\tROOT")
 	for _, s := range segments {
 		fmt.Fprintf(w, "%s\t%d\t%d\t%s\t%s\n", s.ID, s.Entries, s.Bytes, s.Tier, s.Root)

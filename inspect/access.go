@@ -1,6 +1,9 @@
-package main
+package inspect
 
-import "github.com/scribe-ledger/scribe/access"
+import (
+	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/plain"
+)
 
 // accessJSON is who may use the ledger. Nothing of the secrets is in it, not even their hashes.
 type accessJSON struct {
@@ -19,7 +22,7 @@ type clientKeyJSON struct {
 func (k *clientKeyJSON) describe() string {
 	text := k.Role
 	for i, p := range k.Prefixes {
-		text += [...]string{" of ", ", "}[min(i, 1)] + display(p)
+		text += [...]string{" of ", ", "}[min(i, 1)] + plain.Key(p)
 	}
 	if k.Expires != "" {
 		text += " until " + k.Expires
@@ -47,8 +50,8 @@ func (in *inspection) printAccess(a *accessJSON) {
 	if a == nil {
 		return
 	}
-	in.row("access", "%s; only the ledger writes below %s", count(len(a.Keys), "key", "keys"), display(a.ReservedPrefix))
+	in.row("access", "%s; only the ledger writes below %s", plain.Count(len(a.Keys), "key", "keys"), plain.Key(a.ReservedPrefix))
 	for i := range a.Keys {
-		in.row("key", "%s, %s", display(a.Keys[i].Name), a.Keys[i].describe())
+		in.row("key", "%s, %s", plain.Key(a.Keys[i].Name), a.Keys[i].describe())
 	}
 }

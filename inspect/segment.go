@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"errors"
@@ -7,11 +7,12 @@ import (
 	"path"
 	"time"
 
+	"github.com/scribe-ledger/scribe/plain"
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// segmentJSON describes a segment, as it does itself, or as the manifest does.
-type segmentJSON struct {
+// SegmentJSON describes a segment, as it does itself, or as the manifest does.
+type SegmentJSON struct {
 	Kind           string  `json:"kind,omitempty"` // segment; none within a manifest
 	File           string  `json:"file,omitempty"`
 	ID             string  `json:"id"`
@@ -35,11 +36,11 @@ type segmentJSON struct {
 }
 
 // setKeys takes a segment's smallest and largest key; nil when it holds records of the ledger only.
-func (s *segmentJSON) setKeys(smallest, largest []byte) {
+func (s *SegmentJSON) setKeys(smallest, largest []byte) {
 	if smallest == nil {
 		return
 	}
-	lo, hi := keyJSON(string(smallest)), keyJSON(string(largest))
+	lo, hi := plain.KeyJSON(string(smallest)), plain.KeyJSON(string(largest))
 	s.MinKey, s.MinKeyB64, s.MaxKey, s.MaxKeyB64 = lo.Key, lo.KeyB64, hi.Key, hi.KeyB64
 }
 
@@ -50,23 +51,23 @@ type entryJSON struct {
 	Seq     uint64  `json:"seq"`
 	Time    string  `json:"time"`
 	Op      string  `json:"op"`
-	jsonKey
+	plain.JSONKey
 	Size        uint64 `json:"size"`
 	ContentType string `json:"content_type,omitempty"`
 	Principal   string `json:"principal,omitempty"`
 	LeafHash    string `json:"leaf_hash,omitempty"`
 }
 
-func timeOf(micros int64) string { return time.UnixMicro(micros).UTC().Format(timeLayout) }
+func timeOf(micros int64) string { return time.UnixMicro(micros).UTC().Format(plain.TimeLayout) }
 
 func (in *inspection) segment(name string) error {
-	t, file, err := openSegment(in.fs, name)
+	t, file, err := openSegment(in.FS, name)
 	if err != nil {
 		return in.noSegment(name, err)
 	}
 	defer file.Close()
 	doc, info := segmentDoc(name, t), t.Info()
-	if in.json {
+	if in.JSON {
 		err = in.print(doc)
 	} else {
 		in.printSegment(doc, info)
@@ -74,7 +75,7 @@ func (in *inspection) segment(name string) error {
 		case isMetaTail(name):
 			in.row("here", "its index and hashes; the entries are in the object store")
 		case id != info.ID+".seg":
-			in.row("name", "%s, which is not that of this segment", display(id))
+			in.row("name", "%s, which is not that of this segment", plain.Key(id))
 		}
 	}
 	if err != nil || isMetaTail(name) {
@@ -85,16 +86,16 @@ func (in *inspection) segment(name string) error {
 
 // noSegment tells of a segment that cannot be opened.
 func (in *inspection) noSegment(name string, err error) error {
-	if !in.json {
-		in.row("segment", "%s", display(name))
+	if !in.JSON {
+		in.row("segment", "%s", plain.Key(name))
 	}
 	return in.corrupt(err)
 }
 
 // segmentDoc is what a segment says of itself.
-func segmentDoc(name string, t *sstable.Table) *segmentJSON {
+func segmentDoc(name string, t *sstable.Table) *SegmentJSON {
 	info, records, keys := t.Info(), t.SegmentEntries(), t.Keys()
-	doc := &segmentJSON{Kind: "segment", File: name, ID: info.ID, FirstSeq: info.FirstSeq, LastSeq: info.LastSeq,
+	doc := &SegmentJSON{Kind: "segment", File: name, ID: info.ID, FirstSeq: info.FirstSeq, LastSeq: info.LastSeq,
 		Entries: info.Entries, SegmentEntries: &records, Keys: &keys, Bytes: info.Bytes, Root: info.Root.String(),
 		FirstTime: timeOf(info.FirstTime), LastTime: timeOf(info.LastTime)}
 	doc.setKeys(info.MinKey, info.MaxKey)
@@ -103,36 +104,36 @@ func segmentDoc(name string, t *sstable.Table) *segmentJSON {
 
 // listSegment lists what was asked for of a segment.
 func (in *inspection) listSegment(t *sstable.Table) error {
-	if in.blocks {
+	if in.Blocks {
 		if err := in.listBlocks(t); err != nil {
 			return err
 		}
 	}
-	if !in.entries {
+	if !in.Entries {
 		return nil
 	}
-	if !in.json {
-		in.out.printf("\n%10s  %10s  %-27s  %-7s  %12s  %s\n", "ORDINAL", "SEQ", "TIME", "OP", "BYTES", "KEY")
+	if !in.JSON {
+		in.out.Printf("\n%10s  %10s  %-27s  %-7s  %12s  %s\n", "ORDINAL", "SEQ", "TIME", "OP", "BYTES", "KEY")
 	}
-	if in.byKey {
+	if in.ByKey {
 		return in.versions(t)
 	}
-	return t.Survey(sstable.ScanOptions{KeysOnly: true, Leaves: in.json}, in.entry, func(h sstable.Hole) error {
+	return t.Survey(sstable.ScanOptions{KeysOnly: true, Leaves: in.JSON}, in.entry, func(h sstable.Hole) error {
 		last := h.Ordinal + h.Entries - 1
 		return in.damage(h.Damage.File, h.Damage.Offset, fmt.Sprintf("the entries at ordinals %d to %d", h.Ordinal, last),
 			h.Damage.Reason)
 	})
 }
 
-func (in *inspection) printSegment(d *segmentJSON, info sstable.Info) {
+func (in *inspection) printSegment(d *SegmentJSON, info sstable.Info) {
 	in.row("segment", "%s", d.ID)
-	in.row("file", "%s, %s", display(d.File), sizeText(d.Bytes))
+	in.row("file", "%s, %s", plain.Key(d.File), plain.Size(d.Bytes))
 	in.row("seqs", "%d to %d", d.FirstSeq, d.LastSeq)
 	in.row("entries", "%d, of which %d records of segments", d.Entries, *d.SegmentEntries)
 	if info.MinKey == nil {
 		in.row("keys", "none")
 	} else {
-		in.row("keys", "%d, %s to %s", *d.Keys, display(string(info.MinKey)), display(string(info.MaxKey)))
+		in.row("keys", "%d, %s to %s", *d.Keys, plain.Key(string(info.MinKey)), plain.Key(string(info.MaxKey)))
 	}
 	in.row("times", "%s to %s", d.FirstTime, d.LastTime)
 	in.row("root", "%s", d.Root)
@@ -140,7 +141,7 @@ func (in *inspection) printSegment(d *segmentJSON, info sstable.Info) {
 
 // versions lists the versions of the key that was asked for.
 func (in *inspection) versions(t *sstable.Table) error {
-	it := t.Versions([]byte(in.key), math.MaxUint64, true)
+	it := t.Versions([]byte(in.Key), math.MaxUint64, true)
 	for it.Next() {
 		ordinal, err := t.Ordinal(it.Entry().Seq)
 		if err == nil {
@@ -160,14 +161,14 @@ func (in *inspection) entry(ordinal uint64, e *sstable.Entry) error {
 	if err := in.list(); err != nil {
 		return err
 	}
-	if !in.json {
-		in.out.printf("%10d  %10d  %s  %-7s  %12d  %s\n", ordinal, e.Seq, timeOf(e.Time), e.Op.String(), e.ValueSize,
-			display(string(e.Key)))
-		return in.out.err
+	if !in.JSON {
+		in.out.Printf("%10d  %10d  %s  %-7s  %12d  %s\n", ordinal, e.Seq, timeOf(e.Time), e.Op.String(), e.ValueSize,
+			plain.Key(string(e.Key)))
+		return in.out.Err
 	}
 	doc := entryJSON{Kind: "entry", Ordinal: &ordinal, Seq: e.Seq, Time: timeOf(e.Time), Op: e.Op.String(),
-		jsonKey: keyJSON(string(e.Key)), Size: e.ValueSize, ContentType: e.ContentType, Principal: e.Principal}
-	if !in.byKey {
+		JSONKey: plain.KeyJSON(string(e.Key)), Size: e.ValueSize, ContentType: e.ContentType, Principal: e.Principal}
+	if !in.ByKey {
 		doc.LeafHash = e.Leaf.String()
 	}
 	return in.print(doc)
@@ -175,38 +176,38 @@ func (in *inspection) entry(ordinal uint64, e *sstable.Entry) error {
 
 // blockJSON is one data block of a segment.
 type blockJSON struct {
-	Kind         string `json:"kind"` // block
-	Offset       uint64 `json:"offset"`
-	StoredBytes  uint64 `json:"stored_bytes"`
-	RawBytes     uint64 `json:"raw_bytes"`
-	FirstOrdinal uint64 `json:"first_ordinal"`
-	Entries      uint64 `json:"entries"`
-	jsonKey             // the first one
-	Damaged      bool   `json:"damaged,omitempty"`
+	Kind          string `json:"kind"` // block
+	Offset        uint64 `json:"offset"`
+	StoredBytes   uint64 `json:"stored_bytes"`
+	RawBytes      uint64 `json:"raw_bytes"`
+	FirstOrdinal  uint64 `json:"first_ordinal"`
+	Entries       uint64 `json:"entries"`
+	plain.JSONKey        // the first one
+	Damaged       bool   `json:"damaged,omitempty"`
 }
 
 // listBlocks lists the data blocks.
 func (in *inspection) listBlocks(t *sstable.Table) error {
-	if !in.json {
-		in.out.printf("\n%12s  %8s  %8s  %10s  %7s  %s\n", "OFFSET", "STORED", "RAW", "ORDINAL", "ENTRIES", "FIRST KEY")
+	if !in.JSON {
+		in.out.Printf("\n%12s  %8s  %8s  %10s  %7s  %s\n", "OFFSET", "STORED", "RAW", "ORDINAL", "ENTRIES", "FIRST KEY")
 	}
 	err := t.Blocks(func(b *sstable.BlockInfo) error {
 		if err := in.list(); err != nil {
 			return err
 		}
 		switch {
-		case in.json:
+		case in.JSON:
 			err := in.print(blockJSON{Kind: "block", Offset: b.Offset, StoredBytes: b.StoredBytes, RawBytes: b.RawBytes,
-				FirstOrdinal: b.FirstOrdinal, Entries: b.Entries, jsonKey: keyJSON(string(b.FirstKey)), Damaged: b.Damage != nil})
+				FirstOrdinal: b.FirstOrdinal, Entries: b.Entries, JSONKey: plain.KeyJSON(string(b.FirstKey)), Damaged: b.Damage != nil})
 			if err != nil || b.Damage == nil {
 				return err
 			}
 		case b.Damage == nil:
-			in.out.printf("%12d  %8d  %8d  %10d  %7d  %s\n", b.Offset, b.StoredBytes, b.RawBytes, b.FirstOrdinal, b.Entries,
-				display(string(b.FirstKey)))
-			return in.out.err
+			in.out.Printf("%12d  %8d  %8d  %10d  %7d  %s\n", b.Offset, b.StoredBytes, b.RawBytes, b.FirstOrdinal, b.Entries,
+				plain.Key(string(b.FirstKey)))
+			return in.out.Err
 		}
-		return in.damage(b.Damage.File, b.Damage.Offset, count(int(b.Entries), "entry", "entries"), b.Damage.Reason)
+		return in.damage(b.Damage.File, b.Damage.Offset, plain.Count(int(b.Entries), "entry", "entries"), b.Damage.Reason)
 	})
 	if errors.Is(err, errLimit) {
 		in.listed = 0

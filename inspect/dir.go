@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/founding"
 	"github.com/scribe-ledger/scribe/identity"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 // identityJSON says whose a data directory is.
@@ -32,13 +33,13 @@ type founderJSON struct {
 
 // founder shows the record of a founding that is not over.
 func (in *inspection) founder(dir string) error {
-	r, err := founding.ReadRecord(in.fs, dir)
+	r, err := founding.ReadRecord(in.FS, dir)
 	switch {
 	case err != nil:
 		return in.corrupt(err)
-	case in.json && r != nil:
+	case in.JSON && r != nil:
 		return in.print(founderJSON{"founder", dir, fmt.Sprintf("%016x", r.Instance), r.Cluster})
-	case in.json:
+	case in.JSON:
 		return nil
 	case r == nil:
 		in.row("identity", "is not there")
@@ -47,7 +48,7 @@ func (in *inspection) founder(dir string) error {
 	default:
 		in.row("founder", "instance %016x; the founders have agreed on cluster %s, which has not begun here", r.Instance, r.Cluster)
 	}
-	return in.out.err
+	return in.out.Err
 }
 
 // directoryJSON describes a data directory; its identity, manifest and log follow as documents of their own.
@@ -60,7 +61,7 @@ type directoryJSON struct {
 
 // directory shows the parts of a data directory one after the other.
 func (in *inspection) directory(dir string) error {
-	names, err := in.fs.List(dir)
+	names, err := in.FS.List(dir)
 	if err != nil {
 		return err
 	}
@@ -68,10 +69,10 @@ func (in *inspection) directory(dir string) error {
 	if err != nil {
 		return err
 	}
-	if in.json {
+	if in.JSON {
 		err = in.print(directoryJSON{Kind: "directory", Dir: dir, InUse: used, Names: list(names)})
 	} else {
-		in.row("directory", "%s", display(dir))
+		in.row("directory", "%s", plain.Key(dir))
 		if used {
 			in.row("in use", "by a node: this is the state of the moment")
 		}
@@ -89,13 +90,13 @@ func (in *inspection) directory(dir string) error {
 		{"MANIFEST", in.manifest},
 		{"wal", func(dir string) error { return in.log(dir, "") }},
 	} {
-		if !in.json {
-			in.out.printf("\n")
+		if !in.JSON {
+			in.out.Printf("\n")
 		}
 		err := part.show(path.Join(dir, part.name))
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			if !in.json {
+			if !in.JSON {
 				in.row(part.name, "is not there")
 			}
 		case errors.Is(err, errLimit):
@@ -103,7 +104,7 @@ func (in *inspection) directory(dir string) error {
 			return err
 		}
 	}
-	if !in.entries && !in.blocks {
+	if !in.Entries && !in.Blocks {
 		return nil
 	}
 	return in.allSegments(path.Join(dir, "segments"))
@@ -111,7 +112,7 @@ func (in *inspection) directory(dir string) error {
 
 // allSegments shows every segment file of a directory, listed in the manifest or not.
 func (in *inspection) allSegments(dir string) error {
-	names, err := in.fs.List(dir)
+	names, err := in.FS.List(dir)
 	if err != nil {
 		return err
 	}
@@ -119,8 +120,8 @@ func (in *inspection) allSegments(dir string) error {
 		if path.Ext(name) != ".seg" {
 			continue
 		}
-		if !in.json {
-			in.out.printf("\n")
+		if !in.JSON {
+			in.out.Printf("\n")
 		}
 		in.listed = 0
 		if err := in.segment(path.Join(dir, name)); err != nil && !errors.Is(err, errLimit) {
@@ -131,7 +132,7 @@ func (in *inspection) allSegments(dir string) error {
 }
 
 func (in *inspection) identity(dir string) error {
-	id, err := identity.Read(in.fs, dir)
+	id, err := identity.Read(in.FS, dir)
 	if err != nil {
 		return in.corrupt(err)
 	}
@@ -146,18 +147,18 @@ func (in *inspection) identity(dir string) error {
 	for _, f := range id.Founders() {
 		doc.Founders = append(doc.Founders, fmt.Sprintf("%d=%s", f.NodeID, f.RaftAddr))
 	}
-	if in.json {
+	if in.JSON {
 		return in.print(doc)
 	}
 	in.row("identity", "node %d of cluster %s, instance %s", doc.NodeID, doc.ClusterID, doc.Instance)
 	switch {
 	case len(doc.Former) > 0:
-		in.row("ledger", "%s: the cluster was recovered out of %s", display(doc.LedgerID), doc.Former[len(doc.Former)-1])
+		in.row("ledger", "%s: the cluster was recovered out of %s", plain.Key(doc.LedgerID), doc.Former[len(doc.Former)-1])
 	case doc.LedgerID != "":
-		in.row("ledger", "%s: the cluster was restored from its archive", display(doc.LedgerID))
+		in.row("ledger", "%s: the cluster was restored from its archive", plain.Key(doc.LedgerID))
 	}
 	for _, f := range doc.Founders {
-		in.row("founder", "%s", display(f))
+		in.row("founder", "%s", plain.Key(f))
 	}
-	return in.out.err
+	return in.out.Err
 }

@@ -1,6 +1,7 @@
-package main
+package inspect
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -11,13 +12,13 @@ import (
 	"github.com/scribe-ledger/scribe/archive"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/objstore/open"
+	"github.com/scribe-ledger/scribe/plain"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// archiveJSON describes what is published in a bucket; its manifest follows as a document of its own.
-type archiveJSON struct {
+// ArchiveJSON describes what is published in a bucket; its manifest follows as a document of its own.
+type ArchiveJSON struct {
 	Kind           string `json:"kind"` // archive
 	Store          string `json:"store"`
 	LedgerID       string `json:"ledger_id"`
@@ -39,21 +40,14 @@ type bucket struct {
 	ranges *objstore.Ranges
 }
 
-// bucket shows the archive that a URL names: what is published, or the segments that are named.
-func (in *inspection) bucket(ctx context.Context, url string, names []string) error {
-	store, err := in.openBucket(url)
-	if err != nil {
-		return err
-	}
+// Archive shows what is published in a store, or the segments that are named, and returns how many damages it has met.
+func Archive(ctx context.Context, store objstore.Store, names []string, o Options) (damages int, err error) {
+	in := newInspection(o)
 	ranges := objstore.NewRanges(store, objstore.RangesOptions{})
 	stop := context.AfterFunc(ctx, func() { ranges.Close() }) // so that reads under way end
 	err = in.published(ctx, &bucket{store: store, ranges: ranges}, names)
 	stop()
-	err = errors.Join(err, ranges.Close(), open.Close(store))
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	return err
+	return in.damages, cmp.Or(ctx.Err(), errors.Join(err, ranges.Close()), in.out.Err)
 }
 
 func (in *inspection) published(ctx context.Context, b *bucket, names []string) (err error) {
@@ -64,14 +58,14 @@ func (in *inspection) published(ctx context.Context, b *bucket, names []string) 
 	for i, name := range names {
 		if segments[i] = b.find(name); segments[i] == nil {
 			return fmt.Errorf("%s: the archive %s names no such segment; inspect it without a name to see those it has",
-				display(name), b.store.Name())
+				plain.Key(name), b.store.Name())
 		}
 	}
 	if len(names) == 0 {
 		if err := in.archive(b); err != nil {
 			return err
 		}
-		if !in.entries && !in.blocks {
+		if !in.Entries && !in.Blocks {
 			return nil
 		}
 		for i := range b.State.Segments {
@@ -79,8 +73,8 @@ func (in *inspection) published(ctx context.Context, b *bucket, names []string) 
 		}
 	}
 	for i, g := range segments {
-		if !in.json && (i > 0 || len(names) == 0) {
-			in.out.printf("\n")
+		if !in.JSON && (i > 0 || len(names) == 0) {
+			in.out.Printf("\n")
 		}
 		in.listed = 0
 		if err := in.object(b, g); err != nil && !errors.Is(err, errLimit) {
@@ -105,38 +99,38 @@ func (b *bucket) find(name string) *manifest.Segment {
 
 // archive shows what is published.
 func (in *inspection) archive(b *bucket) error {
-	doc := archiveJSON{Kind: "archive", Store: b.store.Name(), LedgerID: b.Identity.LedgerID, Origin: b.Identity.Origin,
+	doc := ArchiveJSON{Kind: "archive", Store: b.store.Name(), LedgerID: b.Identity.LedgerID, Origin: b.Identity.Origin,
 		Version: b.Version, Cluster: b.Owner.Cluster, ClusterSince: b.Owner.Since, Manifest: b.Name, ManifestSHA256: b.SHA256.String(), CheckpointSize: b.Checkpoint.Size,
 		CheckpointRoot: b.Checkpoint.Root.String(), Checkpoint: string(b.Note)}
 	state, err := in.manifestDoc(b.store.Name()+"/"+b.Name, b.State)
 	if err != nil {
 		return err
 	}
-	if in.json {
+	if in.JSON {
 		return errors.Join(in.print(doc), in.print(state))
 	}
-	in.row("archive", "%s, ledger %s", display(doc.Store), display(doc.LedgerID))
-	in.row("origin", "%s", display(doc.Origin))
+	in.row("archive", "%s, ledger %s", plain.Key(doc.Store), plain.Key(doc.LedgerID))
+	in.row("origin", "%s", plain.Key(doc.Origin))
 	if doc.Cluster == "" {
 		in.row("owner", "nobody")
 	} else {
-		in.row("owner", "cluster %s, since version %d", display(doc.Cluster), doc.ClusterSince)
+		in.row("owner", "cluster %s, since version %d", plain.Key(doc.Cluster), doc.ClusterSince)
 	}
 	in.row("published", "version %d, manifest of SHA-256 %s", doc.Version, doc.ManifestSHA256)
 	in.row("checkpoint", "%d entries, root %s", doc.CheckpointSize, doc.CheckpointRoot)
-	in.out.printf("\n")
+	in.out.Printf("\n")
 	in.printManifest(state)
-	in.out.printf("\n")
+	in.out.Printf("\n")
 	return in.objectTable(state.Segments)
 }
 
-func (in *inspection) objectTable(segments []*segmentJSON) error {
-	w := tabwriter.NewWriter(in.out.w, 0, 0, 2, ' ', 0)
+func (in *inspection) objectTable(segments []*SegmentJSON) error {
+	w := tabwriter.NewWriter(in.out.W, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "SEQS\tENTRIES\tBYTES\tOBJECT\tROOT")
 	for _, s := range segments {
-		fmt.Fprintf(w, "%d to %d\t%d\t%d\t%s\t%s\n", s.FirstSeq, s.LastSeq, s.Entries, s.ObjectBytes, display(s.Object), s.Root)
+		fmt.Fprintf(w, "%d to %d\t%d\t%d\t%s\t%s\n", s.FirstSeq, s.LastSeq, s.Entries, s.ObjectBytes, plain.Key(s.Object), s.Root)
 	}
-	return errors.Join(in.out.err, w.Flush())
+	return errors.Join(in.out.Err, w.Flush())
 }
 
 // object shows a segment in the store, which must be the one that the manifest names.
@@ -155,12 +149,12 @@ func (in *inspection) object(b *bucket, g *manifest.Segment) error {
 	doc := segmentDoc(src.Name(), t)
 	doc.Tier, doc.Object = g.Tier.String(), g.Object.Name
 	doc.ObjectBytes, doc.ObjectSHA256 = g.Object.Bytes, g.Object.SHA256.String()
-	if in.json {
+	if in.JSON {
 		err = in.print(doc)
 	} else {
 		in.printSegment(doc, t.Info())
-		in.row("object", "%s, SHA-256 %s", display(doc.Object), doc.ObjectSHA256)
-		err = in.out.err
+		in.row("object", "%s, SHA-256 %s", plain.Key(doc.Object), doc.ObjectSHA256)
+		err = in.out.Err
 	}
 	if err != nil {
 		return err
