@@ -11,6 +11,8 @@ OPS ?= 10000
 QUIET ?= 1h
 # More flags for `make bench-peers` and `make pgo`.
 PEERS ?=
+# The tests that need root, other programs or much time.
+TAGS := alerts,containers,netns,proxies,regions,runbook,upgrade
 # The module judges needs a newer Go than the ledger does. The go command fetches it.
 JUDGES_GO ?= GOTOOLCHAIN=go1.27.3 $(GO)
 
@@ -73,6 +75,7 @@ s3: $(BIN)/versitygw ## run an S3 server with buckets on 127.0.0.1:7070, data in
 .PHONY: test
 test: $(BIN)/versitygw ## all tests
 	$(GO) test -timeout 20m ./...
+	$(GO) test -C tools/dist .
 
 .PHONY: test-minio
 test-minio: $(BIN)/minio ## the tests of the S3 store once more, against MinIO (the first time it is built: minutes)
@@ -165,7 +168,7 @@ format:
 
 .PHONY: vet
 vet:
-	$(GO) vet -tags regions,containers,runbook,netns,upgrade,proxies,alerts ./...
+	$(GO) vet -tags $(TAGS) ./...
 	$(GO) vet -C bench/cold ./...
 	$(GO) vet -C tools/dist -tags packages .
 
@@ -176,7 +179,7 @@ portable: ## build the command-line client for Windows and macOS, without optimi
 
 .PHONY: staticcheck
 staticcheck: $(BIN)/staticcheck
-	$(BIN)/staticcheck ./...
+	$(BIN)/staticcheck -tags $(TAGS) ./...
 
 $(BIN)/staticcheck: tools/go.mod
 	@mkdir -p $(BIN)
