@@ -235,7 +235,7 @@ func TestStoreOfTheEnvironment(t *testing.T) {
 		name, value, _ := strings.Cut(variable, "=")
 		t.Run(variable, func(t *testing.T) {
 			t.Setenv(name, value)
-			if p := newProcess(options{data: "data"}, 1, ""); slices.Contains(p.env, ours) != want {
+			if p := newProcess(options{data: "data"}, 1); slices.Contains(p.env, ours) != want {
 				t.Errorf("the folder of the cluster: %v, want %v", !want, want)
 			}
 		})
