@@ -21,6 +21,7 @@ var floors = map[string]struct {
 	"buildinfo": {0, nil},
 	"clock":     {0, nil},
 	"dataset":   {0, nil},
+	"httpfield": {0, nil},
 	"inflight":  {0, nil},
 	"fileuse":   {0, nil},
 	"memlimit":  {0, nil},
@@ -77,7 +78,7 @@ var floors = map[string]struct {
 	"recovery":  {6, []string{"command", "founding", "identity", "ledger", "manifest", "merkle", "raft", "segfile", "vfs", "wal"}},
 	"node":      {6, []string{"roster", "clock", "access", "sign", "signer", "identity", "tier", "command", "catchup", "raft", "wal", "founding", "ledger", "archive", "tlog", "merkle", "vfs", "metricset", "wire", "member", "forward"}},
 
-	"httpapi":            {7, []string{"debuginfo", "runbook", "clock", "httpserver", "inflight", "walk", "payload", "quota", "access", "filter", "watch", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs"}},
+	"httpapi":            {7, []string{"debuginfo", "runbook", "clock", "httpserver", "inflight", "walk", "payload", "quota", "access", "filter", "watch", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs", "httpfield", "metricset"}},
 	"backup":             {7, []string{"archive", "identity", "ledger", "manifest", "merkle", "node", "objstore", "segfile", "tier", "tlog", "vfs"}},
 	"discovery/finder":   {7, []string{"config", "discovery", "member", "metricset", "transport"}},
 	"inspect":            {7, []string{"access", "archive", "command", "founding", "idempotency", "identity", "ledger", "manifest", "objstore", "plain", "raft", "sstable", "tlog", "vfs", "wal"}},

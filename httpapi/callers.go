@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/httpfield"
 	"github.com/scribe-ledger/scribe/quota"
 )
 
@@ -180,7 +181,7 @@ func (c *call) settle() {
 func (c *call) address() netip.Addr {
 	if !c.from.IsValid() {
 		remote, _ := netip.ParseAddrPort(c.r.RemoteAddr) // all sockets without addresses are one caller
-		c.from = clientAddress(remote.Addr().Unmap().WithZone(""), c.r.Header, c.api.opt.TrustedProxies)
+		c.from = httpfield.ClientAddress(remote.Addr().Unmap().WithZone(""), c.r.Header, c.api.opt.TrustedProxies)
 	}
 	return c.from
 }

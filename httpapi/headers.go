@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/httpfield"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -100,11 +101,11 @@ func (h *headers) addDigest(sum merkle.Hash) {
 }
 
 // addContentRange says which bytes of how many are sent (RFC 9110 §14.4).
-func (h *headers) addContentRange(part byteRange, size uint64) {
+func (h *headers) addContentRange(part httpfield.ByteRange, size uint64) {
 	h.buf = append(h.buf, "bytes "...)
-	h.buf = strconv.AppendInt(h.buf, int64(part.from), 10)
+	h.buf = strconv.AppendInt(h.buf, int64(part.From), 10)
 	h.buf = append(h.buf, '-')
-	h.buf = strconv.AppendInt(h.buf, int64(part.from+part.length-1), 10)
+	h.buf = strconv.AppendInt(h.buf, int64(part.From+part.Length-1), 10)
 	h.buf = append(h.buf, '/')
 	h.buf = strconv.AppendUint(h.buf, size, 10)
 	h.end("Content-Range")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/httpfield"
 	"github.com/scribe-ledger/scribe/payload"
 )
 
@@ -94,7 +95,7 @@ func (r *keyRequest) member(s *payload.Scanner, name string, made bool) (known b
 		}
 		if text, err = s.Text(); err == nil && text != "" {
 			var valid bool
-			if r.key.Expires, valid = parseTime(strings.ToUpper(text)); !valid {
+			if r.key.Expires, valid = httpfield.ParseTime(strings.ToUpper(text)); !valid {
 				err = s.Errorf("expires is an RFC 3339 time such as 2026-11-22T10:00:00Z")
 			}
 		}

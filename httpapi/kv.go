@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/httpfield"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/payload"
@@ -56,11 +57,11 @@ func (c *call) getKV() error {
 		}
 	}
 	size := int(e.ValueSize)
-	part := byteRange{length: size}
+	part := httpfield.ByteRange{Length: size}
 	// RFC 9110 §14.2: Range is defined for GET alone.
-	if field := h["Range"]; len(field) == 1 && c.r.Method == http.MethodGet && rangeApplies(h["If-Range"], e.Seq) {
+	if field := h["Range"]; len(field) == 1 && c.r.Method == http.MethodGet && httpfield.RangeApplies(h["If-Range"], e.Seq) {
 		var ok bool
-		if part, ok = pickRange(field[0], size); !ok {
+		if part, ok = httpfield.PickRange(field[0], size); !ok {
 			return &problem{status: http.StatusRequestedRangeNotSatisfiable, code: codeRange, size: size,
 				detail: "the value has " + strconv.Itoa(size) + " bytes"}
 		}
@@ -69,19 +70,19 @@ func (c *call) getKV() error {
 }
 
 // sendValue sends a version's value, or the part of it that was asked for. A large one is never held as a whole.
-func (c *call) sendValue(e *ledger.Entry, part byteRange) error {
-	large := e.Value == nil && part.length > 0 || len(e.Value) > wholeBytes
+func (c *call) sendValue(e *ledger.Entry, part httpfield.ByteRange) error {
+	large := e.Value == nil && part.Length > 0 || len(e.Value) > wholeBytes
 	if large && c.r.Method != http.MethodHead {
 		return c.stream(e, part)
 	}
-	if c.r.Method != http.MethodHead && part.length > smallBytes {
-		if err := c.hold(part.length); err != nil {
+	if c.r.Method != http.MethodHead && part.Length > smallBytes {
+		if err := c.hold(part.Length); err != nil {
 			return err
 		}
 	}
 	c.begin(c.valueHead(e, part))
 	if c.r.Method != http.MethodHead {
-		_, _ = c.Write(e.Value[part.from : part.from+part.length])
+		_, _ = c.Write(e.Value[part.From : part.From+part.Length])
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/scribe-ledger/scribe/httpfield"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/walk"
 )
@@ -20,7 +21,7 @@ const (
 // stream sends a part of a large value piece by piece, each verified before it goes. Damage in the first piece is answered
 // like any error. Later the status is out, and the length with it: then the connection is cut, so that nobody takes what
 // came for the whole.
-func (c *call) stream(e *ledger.Entry, part byteRange) error {
+func (c *call) stream(e *ledger.Entry, part httpfield.ByteRange) error {
 	if err := c.hold(readBytes); err != nil {
 		return err
 	}
@@ -29,7 +30,7 @@ func (c *call) stream(e *ledger.Entry, part byteRange) error {
 	defer value.Close()
 	buf, _ := c.api.pieces.Get().(*[readPiece]byte) // the pool's New makes nothing else
 	defer c.api.pieces.Put(buf)
-	at, end := int64(part.from), int64(part.from+part.length)
+	at, end := int64(part.From), int64(part.From+part.Length)
 	for first := true; at < end; first = false {
 		piece := buf[:min(int64(readPiece), end-at)]
 		if n, err := value.ReadAt(piece, at); n < len(piece) {
@@ -51,7 +52,7 @@ func (c *call) stream(e *ledger.Entry, part byteRange) error {
 }
 
 // valueHead prepares the headers of a value, or of a part of it, and returns the status.
-func (c *call) valueHead(e *ledger.Entry, part byteRange) (status int) {
+func (c *call) valueHead(e *ledger.Entry, part httpfield.ByteRange) (status int) {
 	c.versionHeaders(e)
 	contentType := e.ContentType
 	if contentType == "" {
@@ -60,9 +61,9 @@ func (c *call) valueHead(e *ledger.Entry, part byteRange) (status int) {
 	c.untyped = contentType == defaultContentType
 	c.head.add("Content-Type", contentType)
 	c.head.addDigest(valueSum(e))
-	c.contentLength(part.length)
+	c.contentLength(part.Length)
 	status = http.StatusOK
-	if part.partial {
+	if part.Partial {
 		status = http.StatusPartialContent
 		c.head.addContentRange(part, e.ValueSize)
 	}

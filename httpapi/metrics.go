@@ -6,6 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/scribe-ledger/scribe/metricset"
 )
 
 // metrics are the package's own. Labels are route class, method and class of status: never a key, an id or a path.
@@ -14,7 +16,7 @@ type metrics struct {
 	started   time.Time
 	requests  *prometheus.CounterVec
 	limited   *prometheus.CounterVec
-	latencies [numClasses]latency
+	latencies [numClasses]metricset.Latency
 	duration  *prometheus.Desc
 	inFlight  *prometheus.Desc
 	bytes     *prometheus.Desc
@@ -24,7 +26,7 @@ type metrics struct {
 
 // routeMetrics are the counters of one route, looked up once.
 type routeMetrics struct {
-	latency *latency
+	latency *metricset.Latency
 	codes   [codeClasses]prometheus.Counter
 }
 
@@ -72,7 +74,7 @@ func (m *metrics) prepare(rt *route) {
 }
 
 func (rm *routeMetrics) observe(status int, took time.Duration) {
-	rm.latency.observe(took)
+	rm.latency.Observe(took)
 	i := status / 100
 	if i >= codeClasses {
 		i = 0
@@ -91,7 +93,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	for cl := range numClasses {
-		h, err := m.latencies[cl].histogram(m.duration, cl.String())
+		h, err := m.latencies[cl].Histogram(m.duration, cl.String())
 		if err != nil {
 			h = prometheus.NewInvalidMetric(m.duration, err)
 		}
@@ -118,7 +120,7 @@ func (c *call) metricsDigest() error {
 	a := c.api
 	routes := make(map[string]latencyJSON)
 	for cl := range numClasses {
-		count, at := a.metrics.latencies[cl].quantiles(0.5, 0.95, 0.99)
+		count, at := a.metrics.latencies[cl].Quantiles(0.5, 0.95, 0.99)
 		if count > 0 {
 			routes[cl.String()] = latencyJSON{count, millis(at[0]), millis(at[1]), millis(at[2])}
 		}

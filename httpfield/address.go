@@ -1,4 +1,4 @@
-package httpapi
+package httpfield
 
 import (
 	"net/http"
@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// clientAddress is where a request comes from. Each proxy writes the address that it was asked from behind those that stand in
+// ClientAddress is where a request comes from. Each proxy writes the address that it was asked from behind those that stand in
 // X-Forwarded-For already, so the field is read from its right end, and only as long as the one that wrote is trusted: what stands
 // further left, the client may have made up.
-func clientAddress(remote netip.Addr, header http.Header, trusted []netip.Prefix) netip.Addr {
+func ClientAddress(remote netip.Addr, header http.Header, trusted []netip.Prefix) netip.Addr {
 	at := remote
 	lines := header["X-Forwarded-For"]
 	for i := len(lines) - 1; i >= 0; i-- {

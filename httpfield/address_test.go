@@ -1,4 +1,4 @@
-package httpapi
+package httpfield
 
 import (
 	"net/http"
@@ -32,7 +32,7 @@ func TestClientAddress(t *testing.T) {
 		if c.forwarded != "" {
 			h["X-Forwarded-For"] = strings.Split(c.forwarded, "|")
 		}
-		if got := clientAddress(netip.MustParseAddr(c.remote), h, proxies); got.String() != c.want {
+		if got := ClientAddress(netip.MustParseAddr(c.remote), h, proxies); got.String() != c.want {
 			t.Errorf("from %s with %q: %s, want %s", c.remote, c.forwarded, got, c.want)
 		}
 	}
@@ -43,7 +43,7 @@ func TestForgedAddress(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		forged := rapid.SliceOfN(rapid.StringOf(rapid.SampledFrom([]rune("10.,: []f%x"))), 0, 4).Draw(t, "forged")
 		h := http.Header{"X-Forwarded-For": append(forged, "192.0.2.7, 10.0.0.2")}
-		if got := clientAddress(netip.MustParseAddr("10.0.0.1"), h, proxies); got.String() != "192.0.2.7" {
+		if got := ClientAddress(netip.MustParseAddr("10.0.0.1"), h, proxies); got.String() != "192.0.2.7" {
 			t.Fatalf("%q: %s", forged, got)
 		}
 	})

@@ -1,4 +1,4 @@
-package httpapi
+package metricset
 
 import (
 	"math/bits"
@@ -8,9 +8,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// latency counts durations in buckets that grow by a sixteenth of a power of two, so that a quantile is known to about
+// Latency counts durations in buckets that grow by a sixteenth of a power of two, so that a quantile is known to about
 // 6 %. One atomic add counts a request; the Prometheus histogram and the JSON digest are both read from it.
-type latency struct {
+type Latency struct {
 	sum     atomic.Int64 // nanoseconds
 	buckets [latencyBuckets]atomic.Uint64
 }
@@ -26,7 +26,8 @@ const (
 	histogramMax = 34
 )
 
-func (l *latency) observe(d time.Duration) {
+// Observe counts one duration.
+func (l *Latency) Observe(d time.Duration) {
 	l.sum.Add(int64(max(d, 0)))
 	l.buckets[latencyBucket(d)].Add(1)
 }
@@ -56,8 +57,8 @@ func latencyUpper(bucket int) time.Duration {
 	return time.Duration(latencySteps+step+1) << (exp - 4)
 }
 
-// quantiles returns the count and, for each q of qs, a duration that a share q of the requests stayed below.
-func (l *latency) quantiles(qs ...float64) (count uint64, at []time.Duration) {
+// Quantiles returns the count and, for each q of qs, a duration that a share q of the requests stayed below.
+func (l *Latency) Quantiles(qs ...float64) (count uint64, at []time.Duration) {
 	var counts [latencyBuckets]uint64
 	for i := range counts {
 		counts[i] = l.buckets[i].Load()
@@ -77,8 +78,8 @@ func (l *latency) quantiles(qs ...float64) (count uint64, at []time.Duration) {
 	return count, at
 }
 
-// histogram makes the Prometheus form. Its bounds are bounds of the fine buckets, so it is exact.
-func (l *latency) histogram(desc *prometheus.Desc, label string) (prometheus.Metric, error) {
+// Histogram makes the Prometheus form. Its bounds are bounds of the fine buckets, so it is exact.
+func (l *Latency) Histogram(desc *prometheus.Desc, label string) (prometheus.Metric, error) {
 	cumulative := make(map[float64]uint64, (histogramMax-histogramMin)/2+1)
 	var count uint64
 	exp := histogramMin

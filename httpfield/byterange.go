@@ -1,4 +1,4 @@
-package httpapi
+package httpfield
 
 import (
 	"math"
@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// byteRange is the part of a value that is sent.
-type byteRange struct {
-	from, length int
-	partial      bool
+// ByteRange is the part of a value that is sent.
+type ByteRange struct {
+	From, Length int
+	Partial      bool
 }
 
-// pickRange reads a Range field against a value of size bytes (RFC 9110 §14.2). Anything but one well-formed range of
+// PickRange reads a Range field against a value of size bytes (RFC 9110 §14.2). Anything but one well-formed range of
 // bytes is ignored, several ranges too: the whole value is a correct answer to all of them. ok is false when the range
 // lies outside the value. An empty value has no parts, and is sent whatever is asked for.
-func pickRange(field string, size int) (r byteRange, ok bool) {
-	whole := byteRange{length: size}
+func PickRange(field string, size int) (r ByteRange, ok bool) {
+	whole := ByteRange{Length: size}
 	unit, spec, found := strings.Cut(field, "=")
 	if size == 0 || !found || !strings.EqualFold(unit, "bytes") {
 		return whole, true
@@ -34,7 +34,7 @@ func pickRange(field string, size int) (r byteRange, ok bool) {
 			return whole, false
 		}
 		n = min(n, size)
-		return byteRange{from: size - n, length: n, partial: true}, true
+		return ByteRange{From: size - n, Length: n, Partial: true}, true
 	}
 	from, valid := position(first)
 	if !valid {
@@ -49,7 +49,7 @@ func pickRange(field string, size int) (r byteRange, ok bool) {
 	if from >= size {
 		return whole, false
 	}
-	return byteRange{from: from, length: min(to, size-1) - from + 1, partial: true}, true
+	return ByteRange{From: from, Length: min(to, size-1) - from + 1, Partial: true}, true
 }
 
 // position reads a byte position. One that is larger than an int is as good as the largest.
@@ -69,9 +69,9 @@ func position(s string) (n int, valid bool) {
 	return n, true
 }
 
-// rangeApplies judges If-Range (RFC 9110 §13.1.5): only our own strong tag lets a part be sent. A date never does,
+// RangeApplies judges If-Range (RFC 9110 §13.1.5): only our own strong tag lets a part be sent. A date never does,
 // because two versions can share a second.
-func rangeApplies(ifRange []string, seq uint64) bool {
+func RangeApplies(ifRange []string, seq uint64) bool {
 	if len(ifRange) == 0 {
 		return true
 	}
