@@ -19,7 +19,7 @@ func (c *Client) attempt(ctx context.Context, endpoint string, spare []string, r
 		var leave context.CancelCauseFunc
 		ctx, leave = context.WithCancelCause(ctx)
 		defer leave(nil)
-		defer c.watchdog(ctx, endpoint, spare, leave)()
+		defer c.guard(ctx, endpoint, spare, r, leave)()
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, c.opts.AttemptTimeout, timeoutError("no complete answer within "+c.opts.AttemptTimeout.String()))
 	defer cancel()
@@ -51,7 +51,7 @@ func (c *Client) send(ctx context.Context, endpoint string, r *call) (*http.Resp
 	for name, values := range c.opts.Header {
 		req.Header[name] = values
 	}
-	if c.opts.Key != "" {
+	if c.opts.Key != "" && !r.probe {
 		req.Header.Set("Authorization", "Bearer "+c.opts.Key)
 	}
 	for name, v := range r.header {
@@ -74,6 +74,10 @@ func (c *Client) send(ctx context.Context, endpoint string, r *call) (*http.Resp
 	}
 	if err != nil {
 		return nil, withCause(ctx, endpoint, fmt.Errorf("client: %w", err))
+	}
+	if err := c.hear(endpoint, resp); err != nil && !r.probe {
+		resp.Body.Close()
+		return nil, err
 	}
 	if names := resp.Header.Get("X-Scribe-Ignored"); names != "" && c.opts.Ignored != nil {
 		c.opts.Ignored(names)

@@ -11,11 +11,13 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/route"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -36,6 +38,11 @@ type Options struct {
 	// KeyInClear sends the Key over plain HTTP to other machines, too. Default: New refuses such endpoints with ErrKeyInClear;
 	// those on loopback are none.
 	KeyInClear bool
+	// Regions are the regions to read from, the best first. Others serve while these are slow, dead or too far behind. It implies
+	// Measure. Default: the nearest.
+	Regions []string
+	// Measure has several endpoints measured before the first call. Default: once an answer has named a region.
+	Measure bool
 	// Header is added to every request.
 	Header http.Header
 	// Name is what errors call whoever answers, where its URL says nothing to people. Default: the endpoint.
@@ -84,6 +91,7 @@ type Client struct {
 	preferred atomic.Uint32
 	opts      Options
 
+	routing routing
 	history history
 	shared  shared
 
@@ -109,6 +117,8 @@ func New(endpoints []string, opts Options) (*Client, error) {
 		}
 		c.endpoints = append(c.endpoints, base)
 	}
+	c.routing.table = route.New(len(c.endpoints), slices.Clone(opts.Regions))
+	c.routing.ahead.Store(len(c.endpoints) > 1 && (opts.Measure || len(opts.Regions) > 0))
 	if err := errors.Join(c.useKey(), c.SetVerifiers(opts.Verifiers...)); err != nil {
 		return nil, err
 	}

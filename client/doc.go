@@ -19,6 +19,12 @@
 // after one that has met its deadline the next begins at the next endpoint. A watch or a download that has begun bears 30 seconds of silence.
 // A call that no other endpoint serves returns in its last round to one that it has left, if that answers again.
 //
+// # Regions
+//
+// Once an answer has named a region, a client with several endpoints measures them by /health, beside one call a second. Reads go to
+// the nearest that is fresh enough, or by Options.Regions, and writes to the leader's region. A call leaves a silent endpoint after
+// 1.4 seconds. A client that has seen the cluster of a fail-over sends the one before nothing but probes ([ErrOutdated]).
+//
 // # Keys
 //
 // A protected ledger takes a key with every request: Options.Key. It goes to the endpoints alone, not over plain HTTP to another

@@ -33,10 +33,7 @@ func (c *Client) watchdog(ctx context.Context, endpoint string, spare []string, 
 		return func() {}
 	}
 	interval := probeTime(ctx, len(spare))
-	ctx, end := context.WithCancel(ctx)
-	done := make(chan struct{})
-	timer := time.AfterFunc(interval, func() {
-		defer close(done)
+	return after(ctx, interval, func(ctx context.Context) {
 		answers := func(other string) bool { return c.probe(ctx, other, interval) == nil }
 		for ctx.Err() == nil {
 			// A refused probe is no hang: a node that has closed its port still finishes its requests.
@@ -46,6 +43,16 @@ func (c *Client) watchdog(ctx context.Context, endpoint string, spare []string, 
 			}
 			_ = sleep(ctx, interval) // the loop looks at the context
 		}
+	})
+}
+
+// after runs f once d has passed. stop ends f's context, and waits for f.
+func after(ctx context.Context, d time.Duration, f func(context.Context)) (stop func()) {
+	ctx, end := context.WithCancel(ctx)
+	done := make(chan struct{})
+	timer := time.AfterFunc(d, func() {
+		defer close(done)
+		f(ctx)
 	})
 	return func() {
 		if end(); !timer.Stop() {

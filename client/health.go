@@ -15,6 +15,8 @@ type Health struct {
 	Region string `json:"region,omitempty"`
 	Detail string `json:"detail,omitempty"`
 	Open   string `json:"open,omitempty"` // ports that are not protected as they should be
+
+	LeaderRegion string `json:"leader_region,omitempty"`
 }
 
 // Health asks a node how it is. One that cannot serve answers too.

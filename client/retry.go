@@ -24,6 +24,7 @@ type call struct {
 	limit  int64  // of the answer's body; 0 is MaxResponseBytes
 	status int    // that is an answer beside 2xx; 0 for none
 	unread bool   // the body of a 2xx is left to the caller
+	probe  bool   // it goes without the key, and any cluster may answer it
 	// check looks into an answer of 2xx. Its error is that of the attempt. nil takes every such answer.
 	check func(*answer) error
 
@@ -44,7 +45,8 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 	if err := r.sendable(ctx); err != nil {
 		return nil, err
 	}
-	start := c.preferred.Load()
+	defer c.measure(ctx, r)()
+	order := c.round(r, c.preferred.Load())
 	n := uint32(len(c.endpoints))
 	maybe := false         // an attempt may have been applied
 	strangers := uint32(0) // endpoints of this round with which no TLS connection comes about
@@ -53,7 +55,6 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 	var hanging []string      // endpoints that this call has left; never all of them
 	var err, said error
 	for attempt := uint32(0); attempt < rounds*n; attempt++ {
-		at := (start + attempt) % n
 		if attempt > 0 && attempt%n == 0 {
 			if strangers == n {
 				break // waiting mends no certificate
@@ -72,6 +73,14 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 				err = fmt.Errorf("client: %w, after %w", waitErr, err)
 				break
 			}
+			order = c.nextRound(ctx, r, order)
+		} else if attempt > 0 {
+			order = c.reorder(r, order, attempt%n)
+		}
+		at := order.at(attempt)
+		if outdated := c.admit(at); outdated != nil {
+			err = cmp.Or(err, outdated)
+			continue
 		}
 		endpoint := c.endpoints[at]
 		spare := c.spare(endpoint, hanging)
@@ -84,6 +93,7 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 		}
 		var a *answer
 		a, err = c.attempt(ctx, endpoint, spare, r)
+		c.record(ctx, at, r, err)
 		if err == nil {
 			c.preferred.Store(at)
 			return a, nil
@@ -107,6 +117,8 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 			strangers++
 		case errors.Is(err, errHangs):
 			hanging, err = append(hanging, endpoint), cmp.Or(said, err)
+		case errors.Is(err, errUnfit):
+			err = cmp.Or(said, err)
 		case errors.As(err, new(*Error)):
 			said = err
 		case isDial(err) && said != nil:

@@ -36,7 +36,7 @@ func (c *Client) attemptUnread(ctx context.Context, endpoint string, spare []str
 	ctx, cancel := context.WithCancelCause(ctx)
 	silent := time.AfterFunc(c.opts.AttemptTimeout, func() { cancel(timeoutError(name + " has sent nothing for too long")) })
 	defer silent.Stop()
-	stop := c.watchdog(ctx, endpoint, spare, cancel)
+	stop := c.guard(ctx, endpoint, spare, r, cancel)
 	resp, err := c.send(ctx, endpoint, r)
 	stop()
 	if err != nil {

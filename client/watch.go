@@ -57,8 +57,15 @@ type watch struct {
 
 func (w *watch) run(ctx context.Context) error {
 	c, n := w.c, len(w.c.endpoints)
-	for at := int(c.preferred.Load()); ; at++ {
-		err := w.follow(ctx, uint32(at%n))
+	c.measure(ctx, w.request())()
+	order := c.round(w.request(), c.preferred.Load())
+	for attempt := uint32(0); ; attempt++ {
+		if tried := attempt % order.n; tried > 0 {
+			order = c.reorder(w.request(), order, tried)
+		} else if attempt > 0 {
+			order = c.nextRound(ctx, w.request(), order)
+		}
+		err := w.follow(ctx, order.at(attempt))
 		if err == nil {
 			return nil
 		}
@@ -96,6 +103,9 @@ func (w *watch) request() *call {
 
 // follow watches one node. nil says that the caller wants no more.
 func (w *watch) follow(ctx context.Context, at uint32) error {
+	if err := w.c.admit(at); err != nil {
+		return err
+	}
 	endpoint := w.c.endpoints[at]
 	name := cmp.Or(w.c.opts.Name, endpoint)
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -103,7 +113,7 @@ func (w *watch) follow(ctx context.Context, at uint32) error {
 	silent := time.AfterFunc(watchSilence, func() { cancel(timeoutError(name + " has sent nothing for " + watchSilence.String())) })
 	defer silent.Stop()
 	r := w.request()
-	stop := w.c.watchdog(ctx, endpoint, w.c.spare(endpoint, nil), cancel)
+	stop := w.c.guard(ctx, endpoint, w.c.spare(endpoint, nil), r, cancel)
 	resp, err := w.c.send(ctx, endpoint, r)
 	if stop(); err != nil {
 		w.c.preferred.CompareAndSwap(at, (at+1)%uint32(len(w.c.endpoints))) // the next call begins elsewhere
@@ -122,6 +132,9 @@ func (w *watch) follow(ctx context.Context, at uint32) error {
 	lines.Buffer(nil, int(min(w.c.opts.MaxResponseBytes, math.MaxInt)))
 	lines.Split(func(b []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(b, false) }) // a line that is cut off is none
 	for lines.Scan() {
+		if err := w.c.admit(at); err != nil {
+			return err
+		}
 		if more, err := w.take(lines.Bytes(), name, resp.Header); !more {
 			return err
 		}

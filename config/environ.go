@@ -12,7 +12,7 @@ const configEnv = "SCRIBE_CONFIG"
 // clientEnv are read by the scribe command. A node that runs in the same environment leaves them alone.
 func clientEnv() []string {
 	return []string{"SCRIBE_ENDPOINT", "SCRIBE_CA_FILE", "SCRIBE_CERT_FILE", "SCRIBE_KEY_FILE", "SCRIBE_KEY", "SCRIBE_KEY_FROM",
-		"SCRIBE_CONTEXT", "SCRIBE_DETAILED_EXIT_CODES"}
+		"SCRIBE_CONTEXT", "SCRIBE_PREFER_REGIONS", "SCRIBE_DETAILED_EXIT_CODES"}
 }
 
 // serviceLink matches the names that Kubernetes makes of a Service called scribe or scribe-something, but for NAME_PORT. It is read only.

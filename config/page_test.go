@@ -68,8 +68,8 @@ Flags beat the environment, the environment beats the file, the file beats the d
 - 'scribe-node --check-config' checks all of it, and the files and paths that it names, without starting. It tries no port and
   no other machine. 'scribe-node config print' shows every value and where it
   comes from, as TOML. Secrets are never printed.
-- 'SCRIBE_ENDPOINT', 'SCRIBE_CA_FILE', 'SCRIBE_CERT_FILE', 'SCRIBE_KEY_FILE', 'SCRIBE_KEY', 'SCRIBE_KEY_FROM', 'SCRIBE_CONTEXT' and
-  'SCRIBE_DETAILED_EXIT_CODES' belong to the 'scribe' command; a node leaves them alone. So it does with what Kubernetes or a
+- 'SCRIBE_ENDPOINT', 'SCRIBE_CA_FILE', 'SCRIBE_CERT_FILE', 'SCRIBE_KEY_FILE', 'SCRIBE_KEY', 'SCRIBE_KEY_FROM', 'SCRIBE_CONTEXT',
+  'SCRIBE_PREFER_REGIONS' and 'SCRIBE_DETAILED_EXIT_CODES' belong to the 'scribe' command; a node leaves them alone. So it does with what Kubernetes or a
   Docker link makes of a service named 'scribe' or 'scribe-…': 'SCRIBE_PORT=tcp://…', 'SCRIBE_SERVICE_HOST' and their kin.
 - With less than 2 GiB of memory, [some defaults are smaller](machines.md#memory) than the tables below say.
 

@@ -100,6 +100,11 @@ func (c *call) resetHead() {
 	if region := c.api.opt.Region; region != "" {
 		c.head.add("X-Scribe-Region", region)
 	}
+	if node, ok := c.backend.(interface{ Generation() uint64 }); ok {
+		if generation := node.Generation(); generation > 0 {
+			c.head.addUint("X-Scribe-Generation", generation)
+		}
+	}
 }
 
 // answered is the panic that ends a handler when the request was answered in its place.

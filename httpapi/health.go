@@ -15,6 +15,8 @@ type vitalsJSON struct {
 	Role   string `json:"role"`
 	Leader uint64 `json:"leader"`
 	Region string `json:"region,omitempty"`
+
+	LeaderRegion string `json:"leader_region,omitempty"`
 }
 
 // healthJSON is the answer of /health and /readyz.
@@ -97,6 +99,11 @@ func (c *call) health() error {
 	s := c.backend.Status()
 	status, body := healthOf(s)
 	body.Region = c.api.opt.Region
+	for _, m := range s.Members {
+		if m.NodeID == s.Leader {
+			body.LeaderRegion = m.Region
+		}
+	}
 	access, signing := c.api.opt.Access(), c.backend.SigningStatus()
 	now := c.backend.Clock()
 	for _, problem := range []string{access.Audit, signing.Warning, now.Warning()} {

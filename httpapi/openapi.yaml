@@ -1412,6 +1412,7 @@ components:
         status: {type: string, enum: [ok, degraded, not_ready, failed]}
         node_id: {type: integer, format: int64, minimum: 0}
         region: {type: string}
+        leader_region: {type: string}
         role: {type: string}
         leader: {type: integer, format: int64, minimum: 0}
         term: {type: integer, format: int64, minimum: 0}

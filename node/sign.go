@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	mathrand "math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -162,4 +163,13 @@ func (n *Node) proposeSignatures() error {
 		n.signed.commands = n.signed.commands[1:]
 	}
 	return nil
+}
+
+// Generation grows with each fail-over (sign.State.Generation). It is 0 in a ledger without regions.
+func (n *Node) Generation() uint64 {
+	generation := n.ledger.Signing().Generation(n.ClusterID())
+	if generation == 0 || !slices.ContainsFunc(n.status.Load().Members.Members, func(m raft.Member) bool { return m.Region != "" }) {
+		return 0
+	}
+	return generation
 }

@@ -189,6 +189,14 @@ func ParseChange(text string, verifiers ...string) (c Change, signed []string, e
 	return c, signed, nil
 }
 
+// changesBefore reads Change.After from a note without checking anything; 0 where it has none.
+func changesBefore(text string) uint64 {
+	_, text, _ = strings.Cut(text, "\nafter ")
+	text, _, _ = strings.Cut(text, "\n")
+	n, _ := strconv.ParseUint(text, 10, 64)
+	return n
+}
+
 // signedBy says whether a note has a good signature of a key.
 func signedBy(text, verifier string) bool {
 	v, err := note.NewVerifier(verifier)

@@ -47,6 +47,18 @@ func (s *State) Verifiers(now int64) []string {
 // that were signed.
 func (s *State) Inherited(cluster string) bool { return s != nil && s.Cluster != cluster }
 
+// Generation orders the clusters that a ledger has had: it is 0 for the first, and for a later one the number of the change of keys with
+// which it has begun, or will. All members of a cluster come to the same.
+func (s *State) Generation(cluster string) uint64 {
+	switch {
+	case s.Inherited(cluster):
+		return s.Changes + 1
+	case s == nil || s.Restored == "":
+		return 0
+	}
+	return changesBefore(s.Restored) + 1
+}
+
 // WithCheckpoint returns the state after a signed checkpoint of a ledger with size entries has come through the log. shown says that
 // it is published. One that is not signed by the ledger, or is older than those that there are, changes nothing. Any other is given to
 // compare, which says whether this member has the same root; errors are those of compare.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,10 @@ const (
 	exitDamage  = 5 // fsck, scrub, and what does not hold against a key that was given
 )
 
-const endpointEnv = "SCRIBE_ENDPOINT"
+const (
+	endpointEnv = "SCRIBE_ENDPOINT"
+	preferEnv   = "SCRIBE_PREFER_REGIONS"
+)
 
 // app is one run of the command, with everything it has of the world.
 type app struct {
@@ -46,6 +50,7 @@ type app struct {
 
 	contextName string
 	endpoint    string
+	prefer      string
 	tls         certs.Files
 	keyFrom     string
 	keyInClear  bool
@@ -127,6 +132,8 @@ whose outcome is unknown.`,
 	flags := root.PersistentFlags()
 	flags.StringVar(&a.endpoint, "endpoint", "",
 		"URLs or HOST:PORT of the ledger's nodes, separated by commas (default $"+endpointEnv+", else "+client.DefaultEndpoint+")")
+	flags.StringVar(&a.prefer, "prefer-regions", "",
+		"`REGIONS` to read from, the best first, separated by commas (default $"+preferEnv+", else the nearest endpoint)")
 	flags.StringVar(&a.tls.CA, "ca-file", "",
 		"PEM `FILE` of the CA of the nodes' certificates (default $"+caFileEnv+", else the system's CAs)")
 	flags.StringVar(&a.tls.Cert, "cert-file", "", "PEM `FILE` of a certificate to show to nodes (default $"+certFileEnv+")")
@@ -192,6 +199,8 @@ func (a *app) client(o client.Options) (*client.Client, error) {
 	if o, err = r.options(o); err != nil {
 		return nil, err
 	}
+	o.Measure = true
+	o.Regions = strings.Fields(strings.ReplaceAll(cmp.Or(a.prefer, a.reachEnv(preferEnv)), ",", " "))
 	var warned sync.Once
 	o.Ignored = func(names string) {
 		warned.Do(func() {
