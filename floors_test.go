@@ -47,7 +47,7 @@ var floors = map[string]struct {
 	"tlog":        {1, []string{"merkle"}},
 	"manifest":    {1, []string{"merkle", "wire"}},
 
-	"sign":      {2, []string{"tlog"}},
+	"sign":      {2, []string{"merkle", "tlog"}},
 	"discovery": {2, []string{"founding", "raft", "vfs", "wire"}},
 	"identity":  {2, []string{"founding", "merkle", "raft", "vfs", "wal"}},
 	"debuginfo": {2, []string{"access"}},

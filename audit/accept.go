@@ -62,6 +62,11 @@ func (a *Auditor) accept(ctx context.Context, s Source, mayLag bool, r *Report) 
 	if problem, err = contradiction(ctx, p, was.Checkpoint); err != nil {
 		return nil, err
 	}
+	if was.Origin != "" && was.Origin != c.Origin {
+		if problem, err = acrossFailover(ctx, s, p, was.Checkpoint, slices.Concat(a.state.Keys, keys), problem); err != nil {
+			return nil, err
+		}
+	}
 	if problem != "" {
 		return refuse(KindHistory, problem+"; keep both checkpoints, they are the evidence")
 	}
@@ -73,7 +78,7 @@ func (a *Auditor) accept(ctx context.Context, s Source, mayLag bool, r *Report) 
 }
 
 // contradiction says why the checkpoint that p leads to does not continue an earlier one; it is empty when it does. The origin may be
-// another, as after a restore: only the caller can have given a key for it.
+// another, as after a restore or a fail-over.
 func contradiction(ctx context.Context, p *prefix, was tlog.Checkpoint) (string, error) {
 	c := p.to
 	switch {
@@ -94,4 +99,29 @@ func contradiction(ctx context.Context, p *prefix, was tlog.Checkpoint) (string,
 		return fmt.Sprintf("the first %d of its %d entries are others than those that were seen before", was.Size, c.Size), nil
 	}
 	return "", err
+}
+
+// acrossFailover adds to what contradiction has found what a trusted statement says about the end of the earlier checkpoint's origin.
+func acrossFailover(ctx context.Context, s Source, p *prefix, was tlog.Checkpoint, trusted []string, problem string) (string, error) {
+	changes, err := s.KeyChanges(ctx)
+	if err != nil && problem == "" {
+		return "", err
+	}
+	for _, text := range changes {
+		change, signed, err := sign.ParseChange(text, trusted...)
+		end, ok := change.End()
+		if err != nil || !ok || end.Origin != was.Origin || !slices.ContainsFunc(signed, func(k string) bool { return slices.Contains(trusted, k) }) {
+			continue
+		}
+		switch wrong, err := contradiction(ctx, p, end); {
+		case err != nil:
+			return "", err
+		case wrong != "":
+			return fmt.Sprintf("it does not continue the %d entries with root %s at which a fail-over has ended %s", end.Size, end.Root, end.Origin), nil
+		case problem != "" && was.Size > end.Size:
+			return fmt.Sprintf("it has failed over with the first %d entries of %s, and %d were seen before: scribe reconcile brings back "+
+				"what the lost region had, and the audit goes on with a new state", end.Size, end.Origin, was.Size), nil
+		}
+	}
+	return problem, nil
 }

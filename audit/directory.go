@@ -71,7 +71,8 @@ func (d *Directory) Keys() []string { return keysOf(d.signing) }
 
 // KeyChanges implements Source.
 func (d *Directory) KeyChanges(ctx context.Context) ([]string, error) {
-	return keyChangesIn(ctx, d, d.state)
+	notes, err := keyChangesIn(ctx, d, d.state)
+	return d.signing.WithUnlisted(notes), err
 }
 
 // Close closes what proofs have opened.

@@ -70,7 +70,7 @@ func (f *memoryFeed) Checkpoint(context.Context) (string, error) {
 	if size == 0 {
 		size = uint64(len(f.entries))
 	}
-	return sign.Checkpoint(&tlog.Checkpoint{Origin: "test", Size: size, Root: merkle.RootOf(f.leafTree[:size])}, f.key)
+	return sign.Checkpoint(&tlog.Checkpoint{Origin: f.key.Origin(), Size: size, Root: merkle.RootOf(f.leafTree[:size])}, f.key)
 }
 
 var errBroken = errors.New("the connection is gone")

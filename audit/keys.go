@@ -52,13 +52,20 @@ func successors(changes []string, note string, trusted []string) (keys []string,
 	origin, _, _ := strings.Cut(note, "\n")
 	if known, _, _ := strings.Cut(trusted[0], "+"); origin != known {
 		claim = "the trusted origin is " + known + ", and a restore or recovery gives a ledger a new one"
+		if sign.Descends(origin, known) {
+			claim = "the trusted origin is " + known + ", and this one is from before a fail-over or restore"
+		}
 	}
-	for _, text := range changes {
+	for _, text := range sign.InOrder(changes) { // an archive lists successions behind the changes that are entries
 		change, signed, err := sign.ParseChange(text, sign.VerifiersOf(signers)...)
 		if err != nil {
 			continue // clients of an open ledger can write anything there
 		}
 		next, ok := sign.HandOver(signers, &change, signed)
+		end, failedOver := change.End()
+		if failedOver {
+			next, ok = sign.Succeed(signers, &change, signed)
+		}
 		switch {
 		case ok:
 			// A key that was given an end is dropped at once: its successor signs beside it, and so no clock is needed.
@@ -69,6 +76,9 @@ func successors(changes []string, note string, trusted []string) (keys []string,
 			}
 		case change.Former.Origin != "" && !slices.ContainsFunc(trusted, func(k string) bool { return strings.HasPrefix(k, change.Origin+"+") }):
 			claim = fmt.Sprintf("it says that it was restored from the first %d entries of %s", change.Former.Size, change.Former.Origin)
+			if failedOver {
+				claim = fmt.Sprintf("it says that it has failed over with the first %d entries of %s, and no trusted key has signed that", end.Size, end.Origin)
+			}
 		case change.Reason == sign.Lost:
 			claim = "it says that a key was lost"
 		}

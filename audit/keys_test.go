@@ -5,9 +5,11 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -75,5 +77,41 @@ func TestDamagedKeyInState(t *testing.T) {
 	s.Keys = []string{"rubbish"}
 	if _, err := DecodeState(s.Encode()); !errors.Is(err, ErrState) {
 		t.Error(err)
+	}
+}
+
+func TestAuditAcrossFailover(t *testing.T) {
+	f := mergedLedger(t).feed(nil)
+	old := f.key
+	next, err := sign.NewKey("test/us", rand.NewChaCha8([32]byte{1}))
+	must(t, err)
+	last, rotation := rotate(t, next)
+	root := merkle.RootOf(f.leafTree[:10])
+	for _, c := range []struct {
+		seen    uint64
+		root    merkle.Hash
+		by      []*sign.Key
+		finding string
+	}{
+		{5, root, []*sign.Key{old, next}, ""},
+		{20, root, []*sign.Key{old, next}, "scribe reconcile"},
+		{5, merkle.Hash{1}, []*sign.Key{old, next}, "does not continue the 10 entries"},
+		{5, root, []*sign.Key{next}, "has failed over with the first 10 entries of test, and no trusted key"},
+	} {
+		f.key, f.size, f.changes = old, c.seen, nil
+		a := New(nil, Options{Keys: []string{old.Verifier()}})
+		clean(t, f.follow(a))
+		change := sign.Change{Origin: next.Origin(), Cluster: "d", Reason: sign.Restored,
+			Former: sign.Former{Origin: "test", Size: 10, Root: c.root}, Keys: []sign.Public{{Verifier: next.Verifier()}}}
+		text, err := change.Sign(c.by...)
+		must(t, err)
+		f.key, f.size, f.changes = last, 15, []string{rotation, text}
+		if r := f.follow(a); c.finding == "" {
+			clean(t, r)
+			f.key, f.size, f.changes = old, 20, nil
+			wantKind(t, f.follow(a), KindCheckpoint)
+		} else if len(r.Findings) != 1 || !strings.Contains(r.Findings[0].Problem, c.finding) {
+			t.Errorf("%+v, want %q", r.Findings, c.finding)
+		}
 	}
 }

@@ -95,9 +95,11 @@ type Client struct {
 	history history
 	shared  shared
 
-	signersMu sync.Mutex    // guards what is below
+	signersMu sync.Mutex    // guards what is below; taken before history.mu
 	signers   []sign.Public // keys that are trusted, and until when
 	policy    Policy
+	// successions are the origins that fail-overs have ended.
+	successions map[string]succession
 }
 
 // New makes a client of the ledger that the endpoints, base URLs of its nodes, belong to. With none it is that of

@@ -14,8 +14,13 @@ import (
 // mistake: a node may lag behind the one asked before.
 func (c *Client) consistent(ctx context.Context, pin, seen tlog.Checkpoint) error {
 	if pin.Origin != seen.Origin {
-		return &ForkError{Pinned: pin, Seen: seen, Err: refuse("history", "the origin is another")}
+		return c.consistentAcross(ctx, pin, seen)
 	}
+	return c.oneHistory(ctx, pin, seen)
+}
+
+// oneHistory compares the trees of two checkpoints, whatever their origins.
+func (c *Client) oneHistory(ctx context.Context, pin, seen tlog.Checkpoint) error {
 	from, to := pin, seen
 	if from.Size > to.Size {
 		from, to = to, from

@@ -90,6 +90,9 @@
 // A key that was lost has signed nothing, and a ledger that was restored may lack entries that it had signed, so it goes on under another
 // name. No client follows either by itself: its operator says which key to trust from then on. Old proofs take the key of their time.
 //
+// After a fail-over the old key, where a survivor has it, signs at which size and root its origin ends. The client follows that if its pin
+// is of the same history, and refuses checkpoints behind the end ([EndedError]). A pin behind the end is a [LostTailError].
+//
 // # Ownership
 //
 // No goroutine of a Client outlasts its call (net/http keeps its connections' own), and it is safe for concurrent use. Keys

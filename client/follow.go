@@ -38,6 +38,11 @@ func (c *Client) followKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return c.follow(changes)
+}
+
+// follow takes in the changes that count. Its error says that none does.
+func (c *Client) follow(changes []string) error {
 	c.signersMu.Lock()
 	defer c.signersMu.Unlock()
 	followed, why := false, errKeysLost
@@ -49,7 +54,12 @@ func (c *Client) followKeys(ctx context.Context) error {
 		if next, ok := sign.HandOver(c.signers, &change, signed); ok {
 			c.signers, followed = next, true
 		}
-		if change.Former.Origin != "" {
+		if c.succeed(&change, signed, text) {
+			followed = true
+		} else if end, ok := change.End(); ok {
+			why = fmt.Errorf("it says that it has failed over with the first %d entries of %s and goes on as %s, and no trusted key has signed "+
+				"that: ask its operator for the new key, which scribe checkpoint --key prints", end.Size, end.Origin, change.Origin)
+		} else if change.Former.Origin != "" {
 			why = fmt.Errorf("it says that it was restored, goes on as %s, and may lack some of what %s had behind its first %d entries: ask its operator",
 				change.Origin, change.Former.Origin, change.Former.Size)
 		}

@@ -1,9 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -88,7 +90,8 @@ func (h *history) add(note string, seen, pin tlog.Checkpoint, era uint64, signed
 	if h.era != era || h.pin != pin && !prefix {
 		return false
 	}
-	if !prefix {
+	succeeds := seen.Size == h.pin.Size && seen.Origin != h.pin.Origin && sign.Descends(h.pin.Origin, seen.Origin)
+	if !prefix || succeeds {
 		h.pin, h.note = seen, note
 	} else if h.pin == seen && h.note == "" {
 		h.note = note
@@ -121,7 +124,7 @@ func (c *Client) Accept(ctx context.Context, note string) (tlog.Checkpoint, erro
 		for {
 			pin, era := c.history.newest()
 			signed, err := c.checkSignature(ctx, note, seen)
-			if err != nil {
+			if err := cmp.Or(c.checkEnd(seen), err); err != nil {
 				return err
 			}
 			if pin.Origin != "" {
@@ -139,7 +142,7 @@ func (c *Client) Accept(ctx context.Context, note string) (tlog.Checkpoint, erro
 // withNotes gives a fork its evidence.
 func (c *Client) withNotes(err error, seen string) error {
 	if fork, ok := err.(*ForkError); ok {
-		fork.SeenNote, fork.PinnedNote = seen, c.PinNote()
+		fork.SeenNote, fork.PinnedNote = seen, cmp.Or(fork.PinnedNote, c.PinNote())
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func (c *Client) checkPolicy(note string, seen tlog.Checkpoint) error {
 	if policy == nil {
 		return nil
 	}
-	if _, err := policy.Open(note, c.Verifiers()...); err != nil {
+	if _, err := policy.Open(note, c.verifiersOf(seen.Origin)...); err != nil {
 		return &UnwitnessedError{Checkpoint: seen, Err: err}
 	}
 	return nil

@@ -40,7 +40,7 @@ func (c *Client) settle(ctx context.Context, e *Evidence) error {
 	case err != nil:
 		return err
 	case c.checks():
-		e.passed("signature", "by %s", strings.Join(trustedOf(note, c.Verifiers()), ", "))
+		e.passed("signature", "by %s", strings.Join(trustedOf(note, c.verifiersOf(e.Checkpoint.Origin)), ", "))
 	}
 	if c.checks() {
 		e.markSigned()

@@ -10,9 +10,10 @@ import (
 )
 
 // Refused says that err, or what it wraps, is about an answer that does not hold: a *ProofError, *UnsignedError, *SignatureError,
-// *UnwitnessedError, *ForkError, *RollbackError or *StaleError.
+// *UnwitnessedError, *ForkError, *RollbackError, *LostTailError, *EndedError or *StaleError.
 func Refused(err error) bool {
 	return errors.As(err, new(*ProofError)) || errors.As(err, new(*UnsignedError)) || errors.As(err, new(*SignatureError)) ||
+		errors.As(err, new(*LostTailError)) || errors.As(err, new(*EndedError)) ||
 		errors.As(err, new(*UnwitnessedError)) || errors.As(err, new(*ForkError)) || errors.As(err, new(*RollbackError)) || errors.As(err, new(*StaleError))
 }
 

@@ -34,7 +34,7 @@ func (c *Client) SetVerifiers(verifiers ...string) error {
 		return errors.New("client: Options.MaxAge and Options.Policy need Options.Verifiers: without a key anybody can say what the ledger is")
 	}
 	c.signersMu.Lock()
-	c.signers = signers
+	c.signers, c.successions = signers, map[string]succession{}
 	c.signersMu.Unlock()
 	c.history.mu.Lock()
 	defer c.history.mu.Unlock()
@@ -65,10 +65,12 @@ func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Chec
 	if !c.checks() {
 		return false, nil
 	}
-	err = openSigned(text, seen, c.Verifiers())
+	err = openSigned(text, seen, c.verifiersOf(seen.Origin))
 	if unsigned, ok := err.(*UnsignedError); ok && len(unsigned.By) > 0 {
-		if unsigned.Err = c.followKeys(ctx); unsigned.Err == nil {
-			err = openSigned(text, seen, c.Verifiers())
+		unsigned.Err = c.followKeys(ctx)
+		// Another call may have followed first, and left nothing to follow.
+		if again := openSigned(text, seen, c.verifiersOf(seen.Origin)); again == nil || unsigned.Err == nil {
+			err = again
 		}
 	}
 	if err == nil {

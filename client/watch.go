@@ -13,6 +13,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/scribe-ledger/scribe/sign"
 )
 
 const (
@@ -48,11 +50,12 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, er
 
 // watch is one walk over Client.Watch. Its o.From moves on with the entries.
 type watch struct {
-	c        *Client
-	o        WatchOptions
-	yield    func(*Entry) bool
-	begun    bool // a node has taken it
-	failures int  // attempts since the last entry or sign of life
+	c          *Client
+	o          WatchOptions
+	yield      func(*Entry) bool
+	begun      bool   // a node has taken it
+	failures   int    // attempts since the last entry or sign of life
+	generation uint64 // of the cluster that it has last watched
 }
 
 func (w *watch) run(ctx context.Context) error {
@@ -66,8 +69,8 @@ func (w *watch) run(ctx context.Context) error {
 			order = c.nextRound(ctx, w.request(), order)
 		}
 		err := w.follow(ctx, order.at(attempt))
-		if err == nil {
-			return nil
+		if err == nil || errors.Is(err, ErrWatchedLostTail) {
+			return err
 		}
 		w.failures++
 		again, _ := c.judge(ctx, err)
@@ -127,6 +130,9 @@ func (w *watch) follow(ctx context.Context, at uint32) error {
 		}
 		return err
 	}
+	if err := w.enter(ctx, generationOf(resp.Header)); err != nil {
+		return err
+	}
 	w.begun, w.o.From = true, cmp.Or(w.o.From, &from)
 	lines := bufio.NewScanner(impatient{resp.Body, silent})
 	lines.Buffer(nil, int(min(w.c.opts.MaxResponseBytes, math.MaxInt)))
@@ -144,6 +150,38 @@ func (w *watch) follow(ctx context.Context, at uint32) error {
 		return w.c.tooLarge(name, w.c.opts.MaxResponseBytes)
 	}
 	return fmt.Errorf("client: watching %s: %w", name, cmp.Or(context.Cause(ctx), lines.Err(), io.ErrUnexpectedEOF))
+}
+
+// ErrWatchedLostTail ends a watch that has passed entries which a fail-over has lost. Other entries have their seqs now.
+var ErrWatchedLostTail = errors.New("the watch has passed entries that only the lost region had")
+
+// enter checks that the watch can go on without a gap in the cluster of a generation.
+func (w *watch) enter(ctx context.Context, generation uint64) error {
+	if !w.begun || generation == w.generation {
+		w.generation = generation
+		return nil
+	}
+	if generation < w.generation {
+		return fmt.Errorf("client: %w", ErrOutdated)
+	}
+	changes, err := w.c.FetchKeyChanges(ctx)
+	if err != nil {
+		return err
+	}
+	for _, text := range changes {
+		change, _, err := sign.ParseChange(text)
+		if err != nil || change.After < w.generation {
+			continue
+		}
+		if end, ok := change.End(); ok && *w.o.From > end.Size {
+			return fmt.Errorf("client: the ledger has failed over, and %w: discard those from %d on, and watch from there", ErrWatchedLostTail, end.Size)
+		}
+		if change.After+1 >= generation {
+			w.generation = generation
+			return nil
+		}
+	}
+	return errors.New("client: the ledger has a new cluster, which has yet to say with which entries it began")
 }
 
 // take takes a line: a sign of life, an entry, or the last one.

@@ -23,8 +23,8 @@ type keyChange struct {
 }
 
 // KeyChanges returns how the keys that sign for the ledger have changed since the first one, as signed notes, the oldest entry first
-// (sign.ParseChange), and then that of its last restore. What clients have written there, while the ledger was open to everyone, is among
-// them if it passes for a change: a reader asks who has signed it.
+// (sign.ParseChange), with those of fail-overs and of its last restore. What clients have written there, while the ledger was open to
+// everyone, is among them if it passes for a change: a reader asks who has signed it.
 func (l *Ledger) KeyChanges() ([]string, error) {
 	own, open := command.SignersKey(l.Access().Prefix()), command.SignersKey("")
 	changes, err := l.keyChangesAt(own)
@@ -37,14 +37,12 @@ func (l *Ledger) KeyChanges() ([]string, error) {
 		return nil, err
 	}
 	slices.SortFunc(changes, func(a, b keyChange) int { return cmp.Compare(a.seq, b.seq) })
-	if s := l.Signing(); s != nil && s.Restored != "" {
-		changes = append(changes, keyChange{note: s.Restored})
-	}
 	out := make([]string, 0, len(changes))
-	for _, c := range changes[max(0, len(changes)-maxKeyChanges):] {
+	for _, c := range changes {
 		out = append(out, c.note)
 	}
-	return out, nil
+	out = l.Signing().WithUnlisted(out)
+	return out[max(0, len(out)-maxKeyChanges):], nil
 }
 
 // keyChangesAt returns what stands under a key and passes for a change.

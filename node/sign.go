@@ -21,8 +21,12 @@ import (
 // openSigner makes the daemon that has checkpoints signed.
 func (n *Node) openSigner() {
 	o := &n.opts
+	var failover signer.Failover
+	if f := n.identity.Failover; f != nil && f.Cluster == n.ClusterID() {
+		failover = signer.Failover{Former: f.Former, Size: f.Size, Root: f.Root}
+	}
 	n.signer = signer.New(&signer.Host{
-		NodeID: o.NodeID, ClusterID: n.ClusterID(), LedgerID: n.LedgerID(),
+		NodeID: o.NodeID, ClusterID: n.ClusterID(), LedgerID: n.LedgerID(), Failover: failover,
 		Now: o.Now, Logger: o.Logger, Registerer: o.Registerer, Manual: o.Manual, Heartbeat: o.Heartbeat,
 		TimeOfDay:   n.timeOfDay,
 		Random:      privateRandom(o),

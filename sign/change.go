@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/mod/sumdb/note"
 
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -35,7 +37,8 @@ type Change struct {
 // Former is a log that another one goes on from: entries that it has signed behind Size may be gone.
 type Former struct {
 	Origin string
-	Size   uint64 // entries that both have in common
+	Size   uint64      // entries that both have in common
+	Root   merkle.Hash // of these entries, in a succession; else zero
 }
 
 // Reason is why keys change.
@@ -80,6 +83,9 @@ func (c *Change) text() string {
 	if c.Former != (Former{}) {
 		fmt.Fprintf(&b, "former %s %d\n", c.Former.Origin, c.Former.Size)
 	}
+	if end, ok := c.End(); ok {
+		fmt.Fprintf(&b, "ends %s\n", end.Root)
+	}
 	for _, k := range c.Keys {
 		b.WriteString("key " + k.Verifier)
 		if k.Until != 0 {
@@ -98,6 +104,9 @@ func (c *Change) check() error {
 		if err := CheckOrigin(c.Former.Origin); err != nil {
 			return err
 		}
+	}
+	if end, ok := c.End(); ok && (c.Reason != Restored || end.Origin == c.Origin) {
+		return errors.New("sign: only a ledger that goes on under a new origin ends the former one")
 	}
 	switch c.Reason {
 	case Founded, Replaced, Lost, Restored:
@@ -150,6 +159,8 @@ func ParseChange(text string, verifiers ...string) (c Change, signed []string, e
 			origin, size, _ := strings.Cut(value, " ")
 			c.Former.Origin = origin
 			c.Former.Size, err = strconv.ParseUint(size, 10, 64)
+		case name == "ends":
+			c.Former.Root, err = merkle.ParseHash(value)
 		case name == "key" && len(c.Keys) < MaxKeys:
 			key, until, limited := strings.Cut(value, " until ")
 			k := Public{Verifier: key}
@@ -215,7 +226,11 @@ func (s *State) WithChange(text string) (*State, error) {
 	}
 	next := &State{Cluster: c.Cluster, Origin: c.Origin, First: cmp.Or(c.Former.Origin, c.Origin), Keys: c.Keys, Changes: c.After + 1}
 	if s != nil {
-		next.First, next.Restored = s.First, s.Restored
+		next.First, next.Restored, next.Successions = s.First, s.Restored, s.Successions
+	}
+	if _, ok := c.End(); ok {
+		kept := next.Successions[max(0, len(next.Successions)+1-MaxSuccessions):]
+		next.Successions = append(slices.Clone(kept), text)
 	}
 	if c.Reason == Restored {
 		next.Restored = text

@@ -21,6 +21,8 @@ type State struct {
 	Shown   Signed   // the newest one that is published as the ledger's; it lags Newest where witnesses sign, too
 	// Restored is the note of the change by which the ledger went on after its last restore or recovery; empty for none.
 	Restored string
+	// Successions are the notes of the changes by which it went on after fail-overs, the oldest first; at most MaxSuccessions.
+	Successions []string
 }
 
 // Public is a public key of the ledger.
@@ -102,6 +104,8 @@ type stateText struct {
 	Newest   string       `json:"newest,omitempty"`
 	Shown    string       `json:"shown,omitempty"`
 	Restored string       `json:"restored,omitempty"`
+
+	Successions []string `json:"successions,omitempty"`
 }
 
 type publicText struct {
@@ -117,7 +121,7 @@ func (s *State) Encode() string {
 		return ""
 	}
 	t := stateText{Version: stateVersion, Cluster: s.Cluster, Origin: s.Origin, Changes: s.Changes, Newest: s.Newest.Note, Shown: s.Shown.Note,
-		Restored: s.Restored}
+		Restored: s.Restored, Successions: s.Successions}
 	if s.First != s.Origin {
 		t.First = s.First
 	}
@@ -142,7 +146,8 @@ func Decode(text string) (*State, error) {
 	if err := d.Decode(&t); err != nil || t.Version != stateVersion {
 		return nil, fmt.Errorf("%w: the state of signatures, version %d", tlog.ErrMalformed, t.Version)
 	}
-	s := &State{Cluster: t.Cluster, Origin: t.Origin, First: cmp.Or(t.First, t.Origin), Changes: t.Changes, Restored: t.Restored}
+	s := &State{Cluster: t.Cluster, Origin: t.Origin, First: cmp.Or(t.First, t.Origin), Changes: t.Changes, Restored: t.Restored,
+		Successions: t.Successions}
 	for _, k := range t.Keys {
 		s.Keys = append(s.Keys, Public(k))
 	}
@@ -168,5 +173,6 @@ func Decode(text string) (*State, error) {
 // Equal says whether two states are the same.
 func (s *State) Equal(t *State) bool {
 	return s == t || s != nil && t != nil && s.Cluster == t.Cluster && s.Origin == t.Origin && s.First == t.First && s.Changes == t.Changes &&
-		slices.Equal(s.Keys, t.Keys) && s.Newest == t.Newest && s.Shown == t.Shown && s.Restored == t.Restored
+		slices.Equal(s.Keys, t.Keys) && s.Newest == t.Newest && s.Shown == t.Shown && s.Restored == t.Restored &&
+		slices.Equal(s.Successions, t.Successions)
 }

@@ -35,7 +35,7 @@ func (d *Daemon) answer(now time.Time) bool {
 func (d *Daemon) flags(state *sign.State, now time.Time) (f flags, err error) {
 	if state == nil || state.Inherited(d.host.ClusterID) {
 		c, _, err := d.change(state)
-		if c != nil {
+		if c != nil || err == nil && d.makeSuccessor(state, now) {
 			f = begins
 		}
 		return f, err

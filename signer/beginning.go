@@ -49,11 +49,14 @@ func (d *Daemon) begin(state *sign.State, st *raft.Status, now time.Time) (worke
 			return false
 		}
 		b.proposed = now
-		d.propose(c, key)
+		d.propose(c, key, d.vouching(state, c))
 		return true
 	}
 	if st.Role != raft.Leader {
 		return false
+	}
+	if d.makeSuccessor(state, now) {
+		return true
 	}
 	if b.term != st.Term {
 		b.term, b.since, b.asked = st.Term, now, time.Time{}
@@ -114,8 +117,8 @@ func (d *Daemon) makeKey(state *sign.State, now time.Time) bool {
 	return true
 }
 
-func (d *Daemon) propose(c *sign.Change, key *sign.Key) {
-	text, err := c.Sign(key)
+func (d *Daemon) propose(c *sign.Change, key *sign.Key, vouching []*sign.Key) {
+	text, err := c.Sign(append(vouching, key)...)
 	var data []byte
 	if err == nil {
 		data, err = command.EncodeSigners(command.Signers{Note: text})
@@ -151,6 +154,9 @@ func (d *Daemon) change(state *sign.State) (*sign.Change, *sign.Key, error) {
 		c.Reason, c.Former.Origin = sign.Restored, before
 		if state != nil {
 			c.Former.Size = state.Newest.Size
+		}
+		if d.succeeds(state) {
+			c.Former.Size, c.Former.Root = d.host.Failover.Size, d.host.Failover.Root
 		}
 		switch key, err := d.goesOn(state, before); {
 		case err != nil:

@@ -17,6 +17,7 @@ import (
 type Host struct {
 	NodeID              uint64
 	ClusterID, LedgerID string
+	Failover            Failover // that this cluster came of; zero for none
 
 	Now        func() time.Time // measures durations
 	TimeOfDay  func() time.Time // the cluster's time, by which keys end

@@ -28,6 +28,9 @@ type verdict struct {
 // the tree or the archive cannot be read now.
 func (d *Daemon) goesOn(state *sign.State, origin string) (*sign.Key, error) {
 	v, now := &d.beginning.verdict, d.host.Now()
+	if d.succeeds(state) {
+		return nil, nil // the lost region may still sign, whatever a setting from an earlier restore says
+	}
 	if d.opts.LastCheckpoint == "" || !v.at.IsZero() && (v.err == nil || now.Sub(v.at) < proposeAgain) {
 		return v.key, v.err
 	}

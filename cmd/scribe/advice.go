@@ -29,6 +29,8 @@ func (a *app) advice(err error) string {
 		return storeAdvice
 	case secure != "":
 		return secure
+	case errors.As(err, new(*client.LostTailError)):
+		return ": move the file of --state aside"
 	case errors.Is(err, archive.ErrNothingPublished):
 		return "; name another bucket, or have scribe tier publish what is sealed"
 	case errors.Is(err, objstore.ErrNoBucket):

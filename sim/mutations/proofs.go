@@ -81,7 +81,7 @@ func trust() []Mutation {
 		one("another-log", "a ledger that was restored under another name is taken for the one before", "sign/handover.go",
 			"func HandOver(", "change.Origin+\"+\"", "\"\""),
 		one("rollback-is-lag", "an older checkpoint passes without a proof that the newer one continues it", "client/consistency.go",
-			"func (c *Client) consistent(", "	from, to := pin, seen\n", "	from, to := pin, seen\n	if seen.Size < pin.Size {\n		return nil\n	}\n"),
+			"func (c *Client) oneHistory(", "	from, to := pin, seen\n", "	from, to := pin, seen\n	if seen.Size < pin.Size {\n		return nil\n	}\n"),
 		one("two-heads", "two readers accept checkpoints that each continue the pin, and not each other", "client/history.go",
 			"func (h *history) add(", "h.era != era || h.pin != pin && !prefix", "h.era != era"),
 		one("frozen-view", "an old checkpoint counts as new because the client has seen newer entries", "client/age.go",
