@@ -48,6 +48,9 @@ func (p probe) pending() bool { return !p.answered && !p.failed }
 // Begin begins a survey. suspect is the endpoint at which the request waits already, or Nobody.
 func (t *Table) Begin(w Want, suspect int, now time.Time) *Survey {
 	t.surveyed = now
+	if suspect != Nobody {
+		t.surveyed = time.Time{} // this survey ends with its request, perhaps too early to tell: the next request makes another
+	}
 	return &Survey{t: t, want: w, suspect: suspect, began: now, probes: make([]probe, len(t.endpoints))}
 }
 
@@ -77,9 +80,12 @@ func (s *Survey) Patience(now time.Time) time.Duration {
 		if p.answered && !s.t.regional {
 			return 0
 		}
-		if p.answered && s.t.standing(at, s.want, now) == fit {
-			// The extra half is for a nearer endpoint that has to connect first.
-			best, grace = min(best, s.t.rank(at, s.want)), min(grace, p.after+p.after/2)
+		if !p.answered || s.t.standing(at, s.want, now) != fit {
+			continue
+		}
+		// The extra half is for its neighbours, and for a nearer endpoint that has to connect first.
+		if rank, until := s.t.rank(at, s.want), min(Limit, p.after+p.after/2); rank < best || rank == best && until < grace {
+			best, grace = rank, until
 		}
 	}
 	var wait time.Duration
