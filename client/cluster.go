@@ -27,6 +27,7 @@ type Status struct {
 	Level        uint16      `json:"level"` // of formats and messages that the cluster uses
 	Members      []Member    `json:"members"`
 	Upgrade      *Upgrade    `json:"upgrade,omitempty"` // nil from an older node, and from one that knows no members
+	Regions      *Regions    `json:"regions,omitempty"` // nil where no member names one
 }
 
 // Member is one member of the cluster. How the others are only the leader knows: in a follower's answer the health, match

@@ -14,8 +14,8 @@ func Diagnose(f Facts) Report {
 	// Causes come before their effects: a check passes over the nodes that an earlier one has explained, and findings of equal
 	// urgency stay in this order.
 	for _, check := range []func(){
-		d.checkClusters, d.checkAddresses, d.checkLocal, d.checkAccess, d.checkSilence, d.checkDetails, d.checkMajority, d.checkMembers,
-		d.checkSections, d.checkUpgrade,
+		d.checkClusters, d.checkAddresses, d.checkLocal, d.checkAccess, d.checkSilence, d.checkDetails, d.checkMajority, d.checkRegions,
+		d.checkMembers, d.checkSections, d.checkUpgrade,
 	} {
 		check()
 	}

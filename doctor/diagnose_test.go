@@ -53,8 +53,17 @@ func (f *Facts) damaged(cluster string) {
 	f.Local = &Local{Dir: "/d", NodeID: 3, ClusterID: cluster, Stopped: true, Damage: []string{"a", "b"}}
 }
 
+// abroad puts nodes into a region, which node 1 sees so.
+func (f *Facts) abroad(r client.Region, ids ...int) {
+	r.Name, r.Voters = "us", len(ids)
+	for _, id := range ids {
+		f.Nodes[0].Status.Members[id-1].Region = r.Name
+	}
+	f.Nodes[0].Status.Regions = &client.Regions{List: []client.Region{r}, Notices: []client.RegionNotice{{Kind: "majority"}}}
+}
+
 func TestDiagnose(t *testing.T) {
-	destructive := regexp.MustCompile(`\b(recover|restore|leave|confirm|rm|mv)\b`)
+	destructive := regexp.MustCompile(`\b(recover|failover|restore|leave|confirm|rm|mv)\b`)
 	for _, c := range []struct {
 		name   string
 		change func(*Facts)
@@ -72,6 +81,11 @@ func TestDiagnose(t *testing.T) {
 			f.leaderless(1)
 			f.Nodes[0].Status.Members[1].Liveness = "alive"
 		}, "critical A majority is lost;"},
+		{"a far region", func(f *Facts) { f.abroad(client.Region{Heard: 1, Lag: &client.RegionLag{Seconds: 1}}, 3) }, "notice Votes and regions;"},
+		{"a region lags", func(f *Facts) { f.abroad(client.Region{Heard: 1, Lag: &client.RegionLag{Seconds: 31}}, 3) },
+			"warning A region is behind;notice Votes and regions;"},
+		{"a region is cut off", func(f *Facts) { f.leaderless(3); f.abroad(client.Region{}, 3) }, "warning A region is behind;notice Votes and regions;"},
+		{"the voters' region is lost", func(f *Facts) { f.down(2, 3); f.leaderless(1); f.abroad(client.Region{}, 2, 3) }, "critical A majority is lost;failover"},
 		{"an upgrade waits", func(f *Facts) { f.Nodes[0].Status.Upgrade = &client.Upgrade{State: "unconfirmed"} }, "notice An upgrade is not finished;confirm"},
 		{"all run without a leader", func(f *Facts) { f.leaderless(1, 2, 3) }, "critical A majority is lost;"},
 		{"nobody answers", func(f *Facts) { f.silent(1, 2, 3) }, "critical A node cannot be asked;"},

@@ -52,24 +52,25 @@ func (c *call) clusterStatus() error {
 	s := c.backend.Status()
 	_, health := healthOf(s)
 	return c.sendValueJSON(http.StatusOK, struct {
-		NodeID       uint64       `json:"node_id"`
-		ClusterID    string       `json:"cluster_id"`
-		Status       string       `json:"status"`
-		Detail       string       `json:"detail,omitempty"`
-		Role         string       `json:"role"`
-		Leader       uint64       `json:"leader"`
-		Term         uint64       `json:"term"`
-		CommitIndex  uint64       `json:"commit_index"`
-		AppliedIndex uint64       `json:"applied_index"`
-		FirstIndex   uint64       `json:"first_index"`
-		LastIndex    uint64       `json:"last_index"`
-		TreeSize     uint64       `json:"tree_size"`
-		Root         string       `json:"root"`
-		Level        uint16       `json:"level"`
-		Upgrade      upgradeJSON  `json:"upgrade,omitzero"`
-		Members      []memberJSON `json:"members"`
+		NodeID       uint64          `json:"node_id"`
+		ClusterID    string          `json:"cluster_id"`
+		Status       string          `json:"status"`
+		Detail       string          `json:"detail,omitempty"`
+		Role         string          `json:"role"`
+		Leader       uint64          `json:"leader"`
+		Term         uint64          `json:"term"`
+		CommitIndex  uint64          `json:"commit_index"`
+		AppliedIndex uint64          `json:"applied_index"`
+		FirstIndex   uint64          `json:"first_index"`
+		LastIndex    uint64          `json:"last_index"`
+		TreeSize     uint64          `json:"tree_size"`
+		Root         string          `json:"root"`
+		Level        uint16          `json:"level"`
+		Upgrade      upgradeJSON     `json:"upgrade,omitzero"`
+		Regions      *member.Regions `json:"regions,omitempty"`
+		Members      []memberJSON    `json:"members"`
 	}{s.NodeID, s.ClusterID, health.Status, health.Detail, s.Role, s.Leader, s.Term, s.CommitIndex, s.AppliedIndex, s.FirstIndex, s.LastIndex,
-		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), membersJSON(s.Members)})
+		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), s.Regions, membersJSON(s.Members)})
 }
 
 // clusterMembers answers /cluster/members.

@@ -1365,6 +1365,56 @@ components:
         level: {type: integer, format: int64, minimum: 0}
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         upgrade: {$ref: '#/components/schemas/Upgrade'}
+        regions: {$ref: '#/components/schemas/Regions'}
+    Regions:
+      type: object
+      required: [list]
+      properties:
+        preferred: {type: array, items: {type: string}}
+        held_seconds: {type: number, format: double}
+        list: {type: array, items: {$ref: '#/components/schemas/Region'}}
+        notices:
+          type: array
+          items:
+            type: object
+            required: [kind, text]
+            properties:
+              kind: {type: string}
+              text: {type: string}
+    Region:
+      type: object
+      required: [name, members, voters, heard, silent_seconds, leads]
+      properties:
+        name: {type: string}
+        members: {type: integer, format: int64, minimum: 0}
+        voters: {type: integer, format: int64, minimum: 0}
+        heard: {type: integer, format: int64, minimum: 0}
+        silent_seconds: {type: number, format: double}
+        leads: {type: boolean}
+        lag:
+          type: object
+          required: [entries, bytes, seconds]
+          properties:
+            entries: {type: integer, format: int64, minimum: 0}
+            bytes: {type: integer, format: int64, minimum: 0}
+            seconds: {type: number, format: double}
+            at_least: {type: boolean}
+        checkpoint:
+          type: object
+          required: [size, age_seconds]
+          properties:
+            size: {type: integer, format: int64, minimum: 0}
+            age_seconds: {type: number, format: double}
+        link:
+          type: object
+          required: [connected, broken, sent_bytes, received_bytes]
+          properties:
+            connected: {type: integer, format: int64, minimum: 0}
+            round_trip_seconds: {type: number, format: double}
+            variation_seconds: {type: number, format: double}
+            broken: {type: integer, format: int64, minimum: 0}
+            sent_bytes: {type: integer, format: int64, minimum: 0}
+            received_bytes: {type: integer, format: int64, minimum: 0}
     Leader:
       type: object
       required: [leader, term, raft_addr, http_addr]

@@ -26,6 +26,7 @@ type Status struct {
 	Warning      string // what fails, and is tried again, while nothing is refused yet; empty when nothing does
 	Members      []View
 	Upgrade      Upgrade
+	Regions      *Regions // nil where no member names one
 	Damaged      []Damage
 	Failover     *Failover // that the cluster came of; nil if it came of none
 	Fenced       *Failover // by which the ledger went on without this member, which only keeps its ledger open to be read; else nil

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -97,8 +98,9 @@ func (n *Node) workTransfer(c *change, st *raft.Status) (ended bool, err error) 
 	case c.NodeID != 0 && !st.Members.IsVoter(c.NodeID):
 		return true, &member.ChangeError{Problem: member.Conflict, Reason: fmt.Sprintf("node %d is a %s and cannot lead", c.NodeID, m.Role)}
 	}
-	switch err := n.core.Transfer(c.NodeID); {
+	switch err := n.core.Transfer(cmp.Or(c.NodeID, n.regions.Successor(st))); {
 	case err == nil:
+		n.regions.Asked(st.Term)
 		c.started, c.tried, c.led = true, true, st.Term
 	case errors.Is(err, raft.ErrOverloaded), errors.Is(err, raft.ErrNotLeader): // it is tried again
 	default:

@@ -106,6 +106,7 @@ func (n *Node) Tick() error {
 		n.copier.WakeFetch()
 	}
 	n.yield()
+	n.tickRegions(now)
 	n.tickChanges()
 	n.tickHold()
 	n.roots.due.Store(true)

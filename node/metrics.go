@@ -5,6 +5,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/metricset"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/regions"
 	"github.com/scribe-ledger/scribe/roster"
 )
 
@@ -20,6 +21,7 @@ type metrics struct {
 	droppedFrames   prometheus.Counter
 	refusedMessages prometheus.Counter
 	replaced        prometheus.Counter
+	regionTransfers prometheus.Counter
 	spaceRefusals   prometheus.Counter
 }
 
@@ -45,6 +47,8 @@ func newMetrics(n *Node) *metrics {
 	m.spaceRefusals = counter("scribe_node_disk_refused_writes_total",
 		"Writes that this node, as the leader, refused for want of disk space.")
 	m.replaced = counter("scribe_members_replaced_total", "Removals of dead members that this node has proposed, by cluster.replace_after.")
+	m.regionTransfers = counter("scribe_region_transfers_total", "Transfers of the lead that this node has begun, by regions.preferred.")
+	m.set.Add(regions.NewMetrics(n.opts.Region, n.regionView))
 	m.set.Add(roster.NewMetrics(func() raft.Membership {
 		if st := n.status.Load(); st != nil && !st.Removed {
 			return st.Members

@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/regions"
 	"github.com/scribe-ledger/scribe/roster"
 	"github.com/scribe-ledger/scribe/signer"
 	"github.com/scribe-ledger/scribe/tier"
@@ -63,6 +64,7 @@ type Node struct {
 	space      space
 	shortages  shortages
 	detector   roster.Detector
+	regions    *regions.Monitor
 	pulses     pulses
 
 	life

@@ -5,6 +5,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/regions"
 )
 
 // open opens the parts, in the order in which they depend on each other.
@@ -67,6 +68,7 @@ func (n *Node) open() error {
 	}
 	n.openCopier()
 	n.openSigner()
+	n.regions = regions.New(opts.Regions, opts.Heartbeat)
 	n.metrics = newMetrics(n)
 	n.tier.Register()
 	n.signer.Register()

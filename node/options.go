@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/founding"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/regions"
 	"github.com/scribe-ledger/scribe/roster"
 	"github.com/scribe-ledger/scribe/signer"
 	"github.com/scribe-ledger/scribe/tier"
@@ -47,6 +48,8 @@ type Options struct {
 
 	// Roster is what this node does to the members by itself while it leads.
 	Roster roster.Policy
+	// Regions says where the leader shall stand.
+	Regions regions.Options
 
 	// Network carries messages between members. Default none, until Connect.
 	Network Network

@@ -14,6 +14,7 @@ const retirePoll = 2 * time.Millisecond
 // here is answered, as long as the context lasts and no longer than two election timeouts each. The node goes on serving
 // meanwhile; Close comes after it. Not in manual mode.
 func (n *Node) Retire(ctx context.Context) {
+	n.Drain()
 	patience := time.Duration(noLeaderTimeouts*2*n.opts.ElectionTicks) * n.opts.Heartbeat
 	if st := n.status.Load(); st.Role == raft.Leader && !st.Members.SoleVoter(st.ID) && n.Err() == nil {
 		limited, cancel := context.WithTimeout(ctx, patience)

@@ -51,6 +51,7 @@ func (n *Node) Status() member.Status {
 		Ready:        n.isReady(),
 		Fault:        n.fault(),
 		Level:        st.Members.Level,
+		Regions:      n.regionView(),
 	}
 	out.WritesFault, out.Warning, out.Damaged = n.writesFault(), n.warning(), n.damagedNow()
 	if len(st.Members.Members) > 0 {

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/regions"
 )
 
 // Turn is the step of the raft loop: it takes in what has arrived, proposes what waits and hands the core's work out.
@@ -182,6 +184,9 @@ func (n *Node) handOut() (some bool, err error) {
 			n.applier.push(batch{rd.Install, rd.Committed})
 			wake(n.applier.poke)
 		}
+		if len(rd.Committed) > 0 && n.caughtUp.Load() && n.status.Load().Members.HasRegions() {
+			n.regions.Committed(rd.Committed, time.Duration(n.now()))
+		}
 		for _, s := range rd.ReadStates {
 			n.answerReads(s)
 		}
@@ -249,6 +254,8 @@ func (n *Node) takeRequest(from uint64, payload []byte) error {
 		return n.takeClock(from, payload)
 	case requestReport:
 		return n.takeReport(from, payload)
+	case regions.KindNote, regions.KindSurvey:
+		return n.regions.Take(from, payload, n.status.Load())
 	case requestPutBack:
 		return n.takePutBack(from, payload)
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 )
 
@@ -101,4 +102,18 @@ func Address(text string) string {
 		return "-"
 	}
 	return Key(text)
+}
+
+// Seconds is a duration with as many digits as a reader wants: 400µs, 82ms, 2.5s, 1m30s.
+func Seconds(s float64) string {
+	d, unit := time.Duration(s*float64(time.Second)), time.Second
+	switch {
+	case d < 10*time.Millisecond:
+		unit = 100 * time.Microsecond
+	case d < time.Second:
+		unit = time.Millisecond
+	case d < 10*time.Second:
+		unit = 100 * time.Millisecond
+	}
+	return d.Round(unit).String()
 }

@@ -35,6 +35,7 @@ type watched struct {
 	since        time.Duration            // from when the Detector knows of the member
 	heard        map[uint64]time.Duration // when each other member has last heard it
 	missed       time.Duration            // of its silence, how much this node has ticked through as the leader of this term
+	alone        time.Duration            // of that, how much without a break while another member of its region was heard
 
 	reported time.Duration // when its last report came, which has told the next two
 	version  string
@@ -75,12 +76,29 @@ func (d *Detector) Tick(now, heartbeat time.Duration, st *raft.Status) (report b
 		}
 		last, _ := w.last()
 		w.missed = min(w.missed, now-last)
+		if w.alone = min(w.alone+heartbeat, w.missed); w.alone > 0 && !d.hearsRegion(st.Members, st.Members.Members[i].Region) {
+			w.alone = 0
+		}
 	}
 	d.term = st.Term
 	if report = now >= d.reportAt; report {
 		d.reportAt = now + reportEvery
 	}
 	return report
+}
+
+// hearsRegion says whether a member of a region has just been heard. Members that are cut off together were last heard up to a report
+// apart, so the bound is well below the limit: the last of them must not vouch for the line when the first counts as silent.
+func (d *Detector) hearsRegion(members raft.Membership, region string) bool {
+	for i, m := range members.Members {
+		if region == "" || m.Region != region {
+			continue
+		}
+		if last, ever := d.members[i].last(); m.ID == d.self || ever && d.now-last < d.limit/2 {
+			return true
+		}
+	}
+	return false
 }
 
 // setMembers forgets who has left, and begins anew with other data under an id.
@@ -169,10 +187,13 @@ func (d *Detector) Liveness(id uint64, wall time.Time) (l member.Liveness, versi
 func (d *Detector) Evidence(needsKey bool) Evidence {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	e := Evidence{Term: d.term, Missed: make(map[uint64]time.Duration), NeedsKey: needsKey}
+	e := Evidence{Term: d.term, Missed: make(map[uint64]time.Duration), Alone: make(map[uint64]time.Duration), NeedsKey: needsKey}
 	for _, w := range d.members {
 		if w.id != d.self && w.missed >= d.limit {
 			e.Missed[w.id] = w.missed
+		}
+		if w.id != d.self && w.alone >= d.limit {
+			e.Alone[w.id] = w.alone
 		}
 		if w.hasKeys && d.now-w.reported < d.limit {
 			e.Holders = append(e.Holders, w.id)

@@ -47,6 +47,43 @@ func TestEvidence(t *testing.T) {
 	})
 }
 
+// TestRegionThatIsCutOffStays: nodes 4 and 5 fall silent, and come back, a moment apart. Only one that stays silent alone is replaced.
+func TestRegionThatIsCutOffStays(t *testing.T) {
+	const heartbeat = 100 * time.Millisecond
+	st := &raft.Status{ID: 1, Term: 1, Role: raft.Leader}
+	for i, region := range []string{"eu", "eu", "eu", "us", "us"} {
+		st.Members.Members = append(st.Members.Members, raft.Member{ID: uint64(i + 1), Instance: 1, Role: raft.Voter, Region: region})
+	}
+	var d Detector
+	var now time.Duration
+	for i, phase := range []struct {
+		lasts time.Duration
+		heard []uint64
+		want  uint64
+	}{
+		{time.Second, []uint64{2, 3, 4, 5}, 0},
+		{time.Second, []uint64{2, 3, 4}, 0},
+		{time.Minute, []uint64{2, 3}, 0},
+		{2 * time.Second, []uint64{2, 3, 4}, 0},
+		{2 * time.Second, []uint64{2, 3, 4}, 5},
+		{4 * time.Second, []uint64{4, 5}, 2},
+	} {
+		var gone uint64
+		for end := now + phase.lasts; now < end && gone == 0; now += heartbeat {
+			d.Tick(now, heartbeat, st)
+			st.Peers = nil
+			for _, id := range phase.heard {
+				d.Hear(id)
+				st.Peers = append(st.Peers, raft.PeerStatus{ID: id, Active: true, Match: 1})
+			}
+			_, gone = Policy{ReplaceAfter: time.Second}.Replaced(st, d.Evidence(false))
+		}
+		if gone != phase.want {
+			t.Fatalf("phase %d: node %d goes, want %d", i, gone, phase.want)
+		}
+	}
+}
+
 func TestReportRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := Report{Version: rapid.StringN(0, -1, maxVersionBytes).Draw(t, "version"), HasKeys: rapid.Bool().Draw(t, "keys")}

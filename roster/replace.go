@@ -15,6 +15,7 @@ const leastVoters = 3
 type Evidence struct {
 	Term     uint64                   // in which it was gathered
 	Missed   map[uint64]time.Duration // of silent members: for how long of this term no member has heard them
+	Alone    map[uint64]time.Duration // of the same: for how long of that their regions were heard
 	NeedsKey bool                     // the ledger has a signing key that the leader lacks
 	Holders  []uint64                 // the members that have just said that they have it
 }
@@ -74,6 +75,9 @@ func (p Policy) overdue(st *raft.Status, e Evidence, m raft.Member) bool {
 func (p Policy) replace(st *raft.Status, e Evidence, dead raft.Member, awaited bool) (next raft.Membership, obstacle string) {
 	if e.NeedsKey && !slices.ContainsFunc(e.Holders, func(id uint64) bool { return present(st, id) }) {
 		return st.Members, "no member that is up is known to have the ledger's signing key; start it again, or give another member the key"
+	}
+	if dead.Region != "" && !awaited && e.Alone[dead.ID] < p.ReplaceAfter {
+		return st.Members, "all of region " + dead.Region + " was silent with it, and may only be cut off; if it is gone for good, use scribe leave"
 	}
 	next = without(st.Members, dead.ID)
 	if dead.Role == raft.Voter && voters(next) < cmp.Or(p.Voters, leastVoters) {

@@ -20,6 +20,8 @@ const (
 	Refused          Heading = "The cluster refuses a node"
 	TwoClusters      Heading = "Two clusters answer"
 	Upgrade          Heading = "An upgrade is not finished"
+	RegionBehind     Heading = "A region is behind"
+	RegionLayout     Heading = "Votes and regions"
 	OpenFiles        Heading = "Too many open files"
 	NotSigned        Heading = "Checkpoints are not signed"
 	Certificate      Heading = "A certificate expires"

@@ -1,6 +1,8 @@
 package signer
 
 import (
+	"time"
+
 	"github.com/scribe-ledger/scribe/member"
 )
 
@@ -36,4 +38,12 @@ func (d *Daemon) HasKeys() (all bool) {
 		_, all = d.signers(state)
 	}
 	return all
+}
+
+// LastSigned is the size of the newest signed checkpoint, and when this node learned of it; zero when it knows of none.
+func (d *Daemon) LastSigned() (size uint64, at time.Time) {
+	if state, at := d.host.Ledger().Signing(), d.signedAt.Load(); state != nil && at != nil {
+		return state.Newest.Size, *at
+	}
+	return 0, time.Time{}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/node"
+	"github.com/scribe-ledger/scribe/regions"
 	"github.com/scribe-ledger/scribe/roster"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -25,6 +26,7 @@ func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry pr
 		FS: vfs.NewOS(), Dir: c.Node.DataDir, NodeID: c.Node.ID, RaftAddr: a.tellRaft, HTTPAddr: a.tellHTTP, Region: c.Node.Region,
 		Bootstrap: c.Cluster.Bootstrap,
 		Roster:    roster.Policy{Voters: c.Cluster.Voters, ReplaceAfter: c.Cluster.ReplaceAfter, AutoConfirm: c.Cluster.AutoConfirm},
+		Regions:   regions.Options{Preferred: c.Regions.Preferred, ReturnAfter: c.Regions.ReturnAfter},
 		Version:   version(),
 		Heartbeat: c.Raft.Heartbeat,
 		WAL:       wal.Options{FileBytes: c.Storage.WALFileBytes, Method: wal.ByPwrite},

@@ -296,6 +296,9 @@ const leastStop = time.Second
 func (p *process) shutdown(serves bool) error {
 	p.notifier.Stop()
 	began := time.Now()
+	if p.node != nil {
+		p.node.Drain()
+	}
 	if serves {
 		p.drain()
 	}

@@ -2,26 +2,126 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/plain"
 )
 
 func (a *app) regionStatus() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "region",
-		Short: "Tell how the regions are",
-		Long:  `Region lists the members with their regions.`,
+		Short: "Tell how far each region is behind, and how its line is",
+		Long: `Region asks one node how the regions are. ENTRIES, BYTES and LAG are what is committed and no member there has
+acknowledged, as the leader tells it; a + marks a lower bound. CHECKPOINT is when the region last saw a new signed
+one. ROUND TRIP and BROKEN, the connections that have ended, are of the lines from the node that is asked.`,
 		Example: `  scribe region
-  scribe region --json`,
+  scribe region --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
 	return a.commandWith(cmd, impatient(), func(ctx context.Context, c *client.Client, _ []string) error {
-		members, err := c.Members(ctx)
-		if err != nil {
+		s, err := c.Status(ctx)
+		switch {
+		case err != nil:
 			return err
+		case a.json:
+			return a.regionJSON(s)
+		case s.Regions != nil:
+			return a.regionTable(s)
+		case s.Status == "failed" || len(s.Members) == 0:
+			return fmt.Errorf("the node that was asked can tell of no regions; its state is %s", stateOf(s))
 		}
-		return a.memberList(members)
+		fmt.Fprintln(a.stdout, "No member is known to stand in a region; node.region names one.")
+		if s.Upgrade != nil && s.Upgrade.State != "done" {
+			fmt.Fprintln(a.stdout, upgradeSummary(s))
+		}
+		return nil
 	})
+}
+
+func (a *app) regionJSON(s *client.Status) error {
+	if s.Regions == nil {
+		s.Regions = &client.Regions{List: []client.Region{}}
+	}
+	return json.NewEncoder(a.stdout).Encode(struct {
+		NodeID uint64 `json:"node_id"`
+		Leader uint64 `json:"leader"`
+		*client.Regions
+	}{s.NodeID, s.Leader, s.Regions})
+}
+
+func (a *app) regionTable(s *client.Status) error {
+	head := "no leader, so no lag is known"
+	if s.Leader != 0 {
+		head = fmt.Sprint("leader ", s.Leader)
+	}
+	if len(s.Regions.Preferred) > 0 {
+		head += "; preferred: " + plain.Line(strings.Join(s.Regions.Preferred, ", "))
+	}
+	fmt.Fprintf(a.stdout, "as node %d sees it: %s\n\n", s.NodeID, head)
+	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "REGION\tVOTES\tHEARD\tENTRIES\tBYTES\tLAG\tCHECKPOINT\tROUND TRIP\tBROKEN\tSTATE")
+	for _, r := range s.Regions.List {
+		seen := "-"
+		if r.Checkpoint != nil {
+			seen = plain.Seconds(r.Checkpoint.AgeSeconds) + " ago"
+		}
+		fmt.Fprintf(w, "%s\t%d\t%d of %d\t%s\t%s\t%s\t%s\n", plain.Key(r.Name), r.Voters, r.Heard, r.Members, lagCells(r.Lag), seen,
+			linkCells(r.Link), regionState(r))
+	}
+	err := w.Flush()
+	a.regionNotes(s.Regions)
+	return err
+}
+
+func lagCells(l *client.RegionLag) string {
+	if l == nil {
+		return "-\t-\t-"
+	}
+	more := ""
+	if l.AtLeast {
+		more = "+"
+	}
+	return strings.Join([]string{fmt.Sprint(l.Entries), plain.Size(l.Bytes), plain.Seconds(l.Seconds)}, more+"\t") + more
+}
+
+func linkCells(l *client.RegionLink) string {
+	switch {
+	case l == nil:
+		return "-\t-"
+	case l.RoundTripSeconds == 0:
+		return fmt.Sprint("-\t", l.Broken)
+	}
+	return fmt.Sprintf("%s ±%s\t%d", plain.Seconds(l.RoundTripSeconds), plain.Seconds(l.VariationSeconds), l.Broken)
+}
+
+func regionState(r client.Region) string {
+	switch {
+	case r.Heard == 0:
+		return "silent for " + plain.Seconds(r.SilentSeconds)
+	case r.Leads:
+		return "leads"
+	case r.Lag == nil:
+		return "-"
+	}
+	return "follows"
+}
+
+// regionNotes prints below a table what follows from the layout of the regions, if there are any.
+func (a *app) regionNotes(r *client.Regions) {
+	if r == nil || len(r.Notices) == 0 && r.HeldSeconds == 0 {
+		return
+	}
+	fmt.Fprintln(a.stdout)
+	for _, n := range r.Notices {
+		fmt.Fprintf(a.stdout, "Note: %s.\n", plain.Line(n.Text))
+	}
+	if r.HeldSeconds > 0 {
+		fmt.Fprintf(a.stdout, "Note: an operator has chosen this leader; regions.preferred applies again in %s.\n", plain.Seconds(r.HeldSeconds))
+	}
 }

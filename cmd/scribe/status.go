@@ -176,6 +176,7 @@ func (a *app) statusTable(v clusterView) error {
 	}
 	s := v.informed()
 	a.memberNotes(s.Members)
+	a.regionNotes(s.Regions)
 	if s.Upgrade != nil && s.Upgrade.State != "done" {
 		fmt.Fprintf(a.stdout, "\n%s\n", upgradeSummary(s))
 	}
