@@ -75,7 +75,7 @@ func (d *drill) respond(alert string, p *peer, says string, byHand func()) {
 	d.t.Helper()
 	d.awaitAlert(alert)
 	d.shell.env = append(d.shell.env, "NODE="+p.url(""), "DATA="+p.dir, fmt.Sprint("MEMBER=", p.id), fmt.Sprint("PID=", p.pid()))
-	looks := regexp.MustCompile(`^(curl|journalctl|df|ls|date|scribe (status|tier status|audit|checkpoint|export))\b|^scribe upgrade$`)
+	looks := regexp.MustCompile(`^(curl|journalctl|df|ls|date|scribe (status|tier status|audit|checkpoint|export))\b|^scribe upgrade$|^scribe region($| --)`)
 	printed := ""
 	for _, line := range alertSteps(d.t, alert) {
 		if byHand != nil && !looks.MatchString(line) {

@@ -25,7 +25,7 @@ func TestNoAlertUnderOrdinaryLoad(t *testing.T) {
 	for _, p := range c.nodes {
 		// On a shared file system the forecast would be about what other programs write.
 		p.dir = mountSmallDisk(t, "50g").outside("data")
-		p.start(append(p.certify(certs, "365"), "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)...)
+		p.start(append(p.certify(certs, "365"), "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft, fmt.Sprint("SCRIBE_NODE_REGION=r", p.id/3))...)
 	}
 	c.awaitReady(c.nodes...)
 	m := startMonitor(t, repositoryFile(t, rulesFile), "15s", map[string][]string{"quiet": addressesOf(c)})

@@ -79,7 +79,7 @@ func TestMonitoringCoversEveryAlert(t *testing.T) {
 // TestMonitoringQueriesWhatExists: a leader with all features, or its auditor, has every metric and label value that is asked for.
 func TestMonitoringQueriesWhatExists(t *testing.T) {
 	certs := newCA(t)
-	c := newCluster(t, clusterOptions{env: append(onFolder(t), newCosigner(t).env)})
+	c := newCluster(t, clusterOptions{env: append(onFolder(t), newCosigner(t).env, "SCRIBE_NODE_REGION=eu")})
 	for _, p := range c.nodes {
 		p.start(append(p.certify(certs, "365"), "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)...)
 	}

@@ -37,10 +37,14 @@ func TestLagOfARegion(t *testing.T) {
 	next := w.except(first)[0]
 	shows := func(code int, command, want string) {
 		t.Helper()
-		out := next.cli(code, command)
-		if t.Logf("scribe %s\n%s", command, out); !regexp.MustCompile(want).MatchString(out) {
-			t.Errorf("scribe %s does not say %s", command, want)
-		}
+		eventually(t, func() string {
+			got, out, stderr := run(t, nil, "scribe", command, "--endpoint", next.addr)
+			if got != code || !regexp.MustCompile(want).MatchString(out) {
+				return fmt.Sprintf("scribe %s: exit %d, want %d and %s\n%s%s", command, got, code, want, out, stderr)
+			}
+			t.Logf("scribe %s\n%s", command, out)
+			return ""
+		})
 	}
 	first.put("k", "v")
 	next.awaitRegion("us", func(r client.Region) bool { return upToDate(r) && r.Checkpoint != nil && r.Link.RoundTripSeconds > 0 })

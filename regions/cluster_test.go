@@ -10,7 +10,7 @@ import (
 
 const (
 	beat        = 500 * time.Millisecond
-	returnAfter = 5 * time.Second
+	returnAfter = 3 * time.Second
 )
 
 type failer interface{ Fatalf(string, ...any) }

@@ -37,7 +37,7 @@ func TestLeadComesToRest(t *testing.T) {
 			n.cut, n.sick, n.lonely = false, false, false
 		}
 		c.transfers = nil
-		if c.run(2 * backoffFactor * returnAfter); len(c.transfers) > 3 {
+		if c.run((backoffFactor + 10) * returnAfter); len(c.transfers) > 3 {
 			t.Fatalf("the lead went to %v", c.transfers)
 		}
 		for _, m := range c.members.Members {

@@ -128,6 +128,28 @@ groups:
           summary: "The upgrade of {{ or $labels.cluster $labels.job }} began over three days ago, and is not confirmed."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeupgradeunfinished
 
+  - name: scribe-regions
+    rules:
+      # A region that is cut off misses all the others, so the leader's word counts. Without a leader, all who answer must agree.
+      - alert: ScribeRegionUnreachable
+        expr: |
+          max by (job, namespace, cluster, peer_region)
+            (scribe_region_heard_members and on (job, namespace, cluster, instance) scribe_health_leading == 1) == 0
+          or max by (job, namespace, cluster, peer_region) (scribe_region_heard_members) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ or $labels.cluster $labels.job }} hears no member in region {{ $labels.peer_region }}."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scriberegionunreachable
+
+      - alert: ScribeRegionBehind
+        expr: max by (job, namespace, cluster, peer_region) (scribe_region_lag_seconds and scribe_region_heard_members > 0) > 30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Region {{ $labels.peer_region }} of {{ or $labels.cluster $labels.job }} is {{ $value | humanizeDuration }} behind."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scriberegionbehind
+
   - name: scribe-storage
     rules:
       - alert: ScribeDiskFull

@@ -359,3 +359,39 @@ tests:
         eval_time: 60m
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
+
+  - name: ScribeRegionUnreachable
+    interval: 1m
+    input_series:
+      - {series: 'scribe_health_leading{job="scribe", cluster="bad-cut", instance="bad-cut-1"}', values: 1x60}
+      - {series: 'scribe_health_leading{job="scribe", cluster="bad-cut", instance="bad-cut-2"}', values: 0x60}
+      - {series: 'scribe_region_heard_members{job="scribe", cluster="bad-cut", instance="bad-cut-1", peer_region="us"}', values: 2x57 0x2}
+      - {series: 'scribe_region_heard_members{job="scribe", cluster="bad-cut", instance="bad-cut-2", peer_region="us"}', values: 2x60}
+      - {series: 'scribe_region_heard_members{job="scribe", cluster="bad-cut", instance="bad-cut-1", peer_region="eu"}', values: 3x60}
+      - {series: 'scribe_region_heard_members{job="scribe", cluster="bad-cut", instance="bad-cut-2", peer_region="eu"}', values: 3x57 0x2}
+      - {series: 'scribe_region_heard_members{job="scribe", cluster="bad-voters-lost", instance="bad-voters-lost-2", peer_region="eu"}', values: 3x57 0x2}
+      - {series: 'scribe_region_heard_members{job="scribe", cluster="brief", instance="brief-1", peer_region="us"}', values: 2x58 0x1}
+      - {series: 'scribe_region_heard_members{job="scribe", cluster="one-left", instance="one-left-1", peer_region="us"}', values: 1x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeRegionUnreachable", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad-cut"}', value: 1}
+          - {labels: '{cluster="bad-voters-lost"}', value: 1}
+
+  - name: ScribeRegionBehind
+    interval: 1m
+    input_series:
+      - {series: 'scribe_region_lag_seconds{job="scribe", cluster="bad", instance="bad-1", peer_region="us"}', values: 0x54 31x5}
+      - {series: 'scribe_region_heard_members{job="scribe", cluster="bad", instance="bad-1", peer_region="us"}', values: 2x60}
+      - {series: 'scribe_region_lag_seconds{job="scribe", cluster="brief", instance="brief-1", peer_region="us"}', values: 0x55 31x4}
+      - {series: 'scribe_region_heard_members{job="scribe", cluster="brief", instance="brief-1", peer_region="us"}', values: 2x60}
+      - {series: 'scribe_region_lag_seconds{job="scribe", cluster="far", instance="far-1", peer_region="us"}', values: 0.3x60}
+      - {series: 'scribe_region_heard_members{job="scribe", cluster="far", instance="far-1", peer_region="us"}', values: 2x60}
+      - {series: 'scribe_region_lag_seconds{job="scribe", cluster="unreachable", instance="unreachable-1", peer_region="us"}', values: 0+60x60}
+      - {series: 'scribe_region_heard_members{job="scribe", cluster="unreachable", instance="unreachable-1", peer_region="us"}', values: 0x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeRegionBehind", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
