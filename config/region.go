@@ -10,6 +10,7 @@ import (
 type Regions struct {
 	Preferred   []string      // where the leader shall stand, the best first; empty for anywhere
 	ReturnAfter time.Duration // how long a voter there must have kept up before it gets the lead
+	FenceAfter  time.Duration // how long a leader takes writes without an answer from other regions; 0 for ever
 }
 
 func defaultRegions() Regions {
@@ -24,6 +25,8 @@ func regionFields(c *Regions) []field {
 			help: "regions in which the leader shall stand, the best first, the same on each voter; empty is anywhere"},
 		{key: "regions.return_after", to: durationValue{&c.ReturnAfter, time.Second, 24 * time.Hour},
 			help: "how long a voter of a better region must have kept up before it gets the lead; 20 times as long after a transfer"},
+		{key: "regions.fence_after", to: durationValue{&c.FenceAfter, 0, 20 * time.Second},
+			help: "a leader that the other regions have not answered for so long refuses writes, the same on each member; 0 is never"},
 	}
 }
 

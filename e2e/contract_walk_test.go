@@ -145,6 +145,7 @@ func (c *contract) walkOperations(self uint64) {
 	c.ask(200, fmt.Sprintf(`POST /cluster/join {"node_id":9,"raft_addr":%q,"learner":true}`, freePorts(c.t, 1)[0]))
 	c.ask(200, `POST /cluster/leave {"node_id":9}`)
 	c.ask(200, "POST /cluster/upgrade/confirm")
+	c.ask(200, `POST /cluster/failover {"abort":true,"confirm":true}`)
 	c.ask(404, `POST /cluster/promote {"node_id":8}`)
 	c.ask(200, fmt.Sprintf(`POST /cluster/promote {"node_id":%d}`, self))
 	c.ask(200, fmt.Sprintf(`POST /cluster/transfer {"node_id":%d}`, self))

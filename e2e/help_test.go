@@ -84,6 +84,8 @@ func (s *sample) prepare(command string) {
 		s.must("mkdir -p /var/lib; mv scribe-data /var/lib/scribe")
 	case "tier copy":
 		s.must("scribe seal; scribe tier; mkdir -p /mnt/archive")
+	case "region failover":
+		s.loseRegion()
 	case "transfer":
 		s.addMember(2, false)
 	case "leave":

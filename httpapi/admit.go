@@ -21,11 +21,11 @@ func (c *call) admit() error {
 		return nil
 	}
 	c.backend.AwaitLeader(c.r.Context())
-	keys, err := c.backend.Access()
+	keys, err := c.access(c.route.offline)
 	if err != nil {
 		return err
 	}
-	if keys == nil && c.route.operates && !c.route.mends && !c.api.heard(c.backend) {
+	if keys == nil && c.route.operates && !c.route.mends && !c.route.offline && !c.api.heard(c.backend) {
 		// A node that has just started may not know yet that the ledger is protected. Writes are judged once more when they are
 		// applied, and reads before they are answered, but what an operator has done is done.
 		wait, cancel := c.patience()
@@ -42,6 +42,17 @@ func (c *call) admit() error {
 	c.keys = keys
 	c.who, err = c.judge(keys)
 	return err
+}
+
+// access returns the keys to judge by. With offline, those that a node without a leader knew last are good enough.
+func (c *call) access(offline bool) (*access.Table, error) {
+	keys, err := c.backend.Access()
+	if node, ok := c.backend.(Failovers); err != nil && offline && ok && c.backend.Status().Leader == 0 {
+		if last := node.LastAccess(); last.Protected() {
+			return last, nil
+		}
+	}
+	return keys, err
 }
 
 // heard says whether a node has known the newest state of the ledger since it was started.
@@ -103,7 +114,7 @@ func (c *call) rejudge() error {
 	if c.route.public {
 		return nil
 	}
-	keys, err := c.backend.Access()
+	keys, err := c.access(c.route.offline)
 	if err != nil || keys == c.keys && (keys == nil || time.Since(c.start) < time.Second) { // else the key may have expired
 		return err
 	}
@@ -120,7 +131,7 @@ func (c *call) rejudge() error {
 
 // operator says whether who asks may know what only operators do. It is for routes that everybody may ask.
 func (c *call) operator() bool {
-	keys, err := c.backend.Access()
+	keys, err := c.access(c.backend.Status().Fenced != nil)
 	if err != nil || keys == nil {
 		return err == nil
 	}

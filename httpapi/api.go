@@ -60,6 +60,7 @@ type route struct {
 	path    string // as the router has it; empty for what has no route
 	probe   bool   // is always answered, whoever has asked how often
 	mends   bool   // changes nothing but copies that are damaged, and so may go on without a majority
+	offline bool   // is for a node without a leader, and so goes by the keys that the node knew last
 
 	params []string // of the query
 
@@ -154,6 +155,7 @@ func (a *API) routes() {
 	} {
 		a.add(path, &route{class: classCluster, method: http.MethodPost, handler: handler, writes: true})
 	}
+	a.add("/cluster/failover", &route{class: classCluster, method: http.MethodPost, handler: (*call).failover, offline: true})
 	get("/checkpoint", classCheckpoint, (*call).checkpoint)
 	get("/checkpoint/key", classCheckpoint, (*call).checkpointKey)
 	get("/checkpoint/key/changes", classCheckpoint, (*call).keyChanges)

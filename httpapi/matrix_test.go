@@ -83,6 +83,7 @@ var outsiders = []struct{ request, body, in string }{
 	{"GET /cluster/leader", "", "operator admin"},
 	{"POST /cluster/join", `{"node_id":4,"raft_addr":"h:1"}`, "operator admin"},
 	{"POST /cluster/leave", `{"node_id":4}`, "operator admin"},
+	{"POST /cluster/failover", "", "admin"},
 	{"POST /cluster/upgrade/confirm", "", "operator admin"},
 	{"POST /cluster/promote", `{"node_id":4}`, "operator admin"},
 	{"POST /cluster/transfer", `{"node_id":4}`, "operator admin"},

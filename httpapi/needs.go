@@ -57,6 +57,7 @@ func routeNeeds() map[string][]access.Need {
 		"DELETE /v1/admin/keys/:name":      {access.Administer},
 		"POST /v1/admin/keys/:name/rotate": {access.Administer},
 		"POST /v1/admin/backup":            {access.Administer}, // it has all values, and the hashes of all secrets
+		"POST /cluster/failover":           {access.Administer},
 		"POST /v1/admin/signing/rotate":    {access.Administer},
 
 		"GET /v1/openapi.yaml":        {access.AnyKey},

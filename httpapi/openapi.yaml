@@ -635,6 +635,29 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/Changed'}}
         default: {$ref: '#/components/responses/Problem'}
+  /cluster/failover:
+    post:
+      operationId: failover
+      summary: Plan a fail-over to the surviving regions, or take it a step further
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                region: {type: string, description: Whose members are to vote. The default is that of this node.}
+                cluster: {type: string, description: The cluster that the plan has named.}
+                confirm: {type: boolean, description: Without it nothing is changed.}
+                force: {type: boolean}
+                finish: {type: boolean, description: Never replace a fail-over that is decided.}
+                abort: {type: boolean}
+      responses:
+        '200':
+          description: How far it is. A confirmed request is repeated until it is done.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/FailoverPlan'}}
+        default: {$ref: '#/components/responses/Problem'}
   /health:
     get:
       operationId: health
@@ -1441,6 +1464,35 @@ components:
       type: object
       properties:
         node_id: {type: integer, format: int64, minimum: 0}
+    FailoverPlan:
+      type: object
+      required: [state, region, cluster, tree_size, survivors, lost]
+      properties:
+        state: {type: string, enum: [planned, decided, done, aborted]}
+        region: {type: string}
+        cluster: {type: string}
+        new_cluster: {type: string}
+        head: {type: integer}
+        tree_size: {type: integer}
+        root: {type: string}
+        survivors: {type: array, items: {$ref: '#/components/schemas/FailoverMember'}}
+        lost: {type: array, items: {$ref: '#/components/schemas/FailoverMember'}}
+        warnings: {type: array, items: {type: string}}
+    FailoverMember:
+      type: object
+      required: [node_id, raft_addr, http_addr, voter]
+      properties:
+        node_id: {type: integer}
+        raft_addr: {type: string}
+        http_addr: {type: string}
+        region: {type: string}
+        voter: {type: boolean}
+        tree_size: {type: integer}
+        newest: {type: string, format: date-time}
+        signed_size: {type: integer}
+        signed_at: {type: string, format: date-time}
+        heard_at: {type: string, format: date-time}
+        behind: {type: integer}
     Changed:
       type: object
       required: [cluster_id, ledger_id, leader, members]

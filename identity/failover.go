@@ -21,8 +21,10 @@ type Failover struct {
 	Root merkle.Hash `json:"-"`
 	// Index is the last entry of the raft log that the new cluster took over.
 	Index uint64 `json:"index"`
+	Term  uint64 `json:"term"` // of the entry behind it, higher than any survivor had
+	Head  uint64 `json:"head"` // the member whose log that was
 
-	Members []RegionMember `json:"members"` // of the new cluster, with the roles that they began with
+	Members []RegionMember `json:"members"` // of the new cluster, with the roles that they were given
 	Lost    []RegionMember `json:"lost"`    // the other members of the former cluster, with the roles that they had
 }
 

@@ -19,7 +19,7 @@ const (
 	// MaxLedgerIDBytes bounds the name of a ledger, which is the id of the cluster in which it began.
 	MaxLedgerIDBytes = 64
 	// maxFileBytes bounds what is read as an identity.
-	maxFileBytes = 64 << 10
+	maxFileBytes = 1 << 20
 )
 
 // Record is the content of IDENTITY.
@@ -46,6 +46,12 @@ type Record struct {
 	Failover *Failover `json:"failover,omitempty"`
 	// Fenced is the fail-over by which the ledger went on without this member; nil unless the member has learnt of one.
 	Fenced *Failover `json:"fenced,omitempty"`
+	// EarlierFailovers are the last ones before Failover, the newest first. Their lost members may still come back.
+	EarlierFailovers []*Failover `json:"earlier_failovers,omitempty"`
+	// Promise is this member's word on a fail-over out of its cluster.
+	Promise Promise `json:"promise,omitzero"`
+	// Interim is the head of Failover for as long as it has a vote only to hand its log over; else 0.
+	Interim uint64 `json:"interim_voter,omitempty"`
 
 	// Agreed has the instance of each founding member. It stands in the file FOUNDING, from which ReadAgreed takes it; nil where
 	// there was one founder, or a version that recorded none.
@@ -108,7 +114,7 @@ func Read(fsys vfs.FS, dir string) (*Record, error) {
 		return nil, &vfs.CorruptError{File: name, Offset: d.InputOffset(), Reason: "not an identity: " + err.Error()}
 	}
 	if _, err := raft.ParseClusterID(r.ClusterID); err != nil || r.NodeID == 0 || len(r.FirstCluster) > MaxLedgerIDBytes ||
-		!r.Recovered.wellFormed() {
+		!r.Recovered.wellFormed() || !r.Promise.Decision.WellFormed() {
 		return nil, &vfs.CorruptError{File: name, Reason: "node id or cluster id is not valid"}
 	}
 	return &r, nil

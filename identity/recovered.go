@@ -86,6 +86,7 @@ func (r *Recovered) Settled(committed raft.Membership) *Recovered {
 // members, those of an earlier recovery stay, so that the node starts with the list that it had.
 func (r *Record) Recover(cluster string, members []MovedMember, due *MembersEntry) *Record {
 	next := *r
+	next.leaveFailovers()
 	next.Format = max(r.Format, FormatOf(levelRecovered))
 	next.FirstCluster, next.ClusterID = r.LedgerID(), cluster
 	next.Recovered = &Recovered{Former: []string{r.ClusterID}, Entry: due, Members: members}
@@ -124,6 +125,11 @@ func (r *Record) FinishRecovery(fsys vfs.FS, dir string, log *wal.Log) error {
 		}
 		hs := raft.HardState{Term: e.Term, Vote: r.NodeID, Commit: e.Index}
 		entry := raft.Entry{Index: e.Index, Term: e.Term, Kind: raft.EntryMembers, Data: e.Members}
+		if log.Room() < wal.BatchBytes([]raft.Entry{entry}) {
+			if err := log.Prepare(); err != nil {
+				return fmt.Errorf("finish the recovery of %s: %w", dir, err)
+			}
+		}
 		if err := log.Append(&hs, []raft.Entry{entry}); err != nil {
 			return fmt.Errorf("finish the recovery of %s: %w", dir, err)
 		}

@@ -261,7 +261,7 @@ func (n *Node) settle(entries []raft.Entry, wants []ledger.WantKey) []ledger.Wan
 			if p.want != nil {
 				wants = append(wants, *p.want)
 			}
-			p.resolve(outcome{result: result})
+			p.resolve(outcome{result: result, err: n.failover.Withheld()})
 		}
 		for _, p := range lost {
 			n.retry(p)

@@ -212,6 +212,9 @@ func (n *Node) changeUnasked() error {
 	if target.Equal(st.Members) {
 		target = n.withoutLost(&st)
 	}
+	if target.Equal(st.Members) {
+		target = n.failover.NextMembers(&st)
+	}
 	var gone uint64
 	if target.Equal(st.Members) && n.promoteAt <= n.ticks {
 		n.promoteAt = n.ticks + 1

@@ -125,6 +125,9 @@ func (n *Node) handSnapshot(rd *raft.Ready) {
 
 // restoreStaged tells the core of a snapshot whose content has come whole. For the raft loop.
 func (n *Node) restoreStaged() error {
+	if n.withdrawn {
+		return nil
+	}
 	unwanted, err := n.copier.HandOver(n.core.Restore)
 	if unwanted != nil {
 		n.overtake(*unwanted)

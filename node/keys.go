@@ -85,6 +85,9 @@ func (n *Node) Access() (*access.Table, error) {
 	return keys, nil
 }
 
+// LastAccess returns the keys that this node has, however old they are.
+func (n *Node) LastAccess() *access.Table { return n.ledger.Access() }
+
 // AwaitLeader gives a node that has just started the moment that it needs to find its leader, and so the newest keys.
 func (n *Node) AwaitLeader(ctx context.Context) {
 	if n.caughtUp.Load() || n.opts.Manual || n.restoring.Load() {
@@ -113,6 +116,8 @@ func (n *Node) doubtKeys(keys *access.Table) error {
 	now, heard, behind := k.since(n.opts.Now()), k.heard.Load(), k.behind.Load()
 	lags := keys.Basis() < k.newest.Load()
 	switch {
+	case n.failover.Fenced() != nil:
+		return refuse(member.NotReady, "this node is fenced: the ledger went on without it; /health tells an operator where")
 	case heard == 0:
 		return refuse(member.NoLeader, "this node has heard of no leader since it was started, and does not know which keys still hold")
 	case now-heard > int64(n.opts.OfflineGrace):

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/clock"
+	"github.com/scribe-ledger/scribe/failover"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
@@ -94,7 +95,9 @@ func (n *Node) fail(err error) {
 	n.failOnce.Do(func() {
 		n.failure.Store(&err)
 		n.updateLinear()
-		n.opts.Logger.Error("this node stops serving", "error", err)
+		if !errors.Is(err, failover.ErrReopen) {
+			n.opts.Logger.Error("this node stops serving", "error", err)
+		}
 		n.giveUp(err)
 		close(n.failed)
 		n.end()
@@ -140,6 +143,7 @@ func (n *Node) release() error {
 	if n.copier != nil {
 		n.copier.Close()
 	}
+	n.failover.Close()
 	n.tier.Close()
 	n.signer.Close()
 	if n.scrubber != nil {

@@ -64,6 +64,9 @@ func (n *Node) runLoop() {
 // tickCore ticks the core. For an eager founder that has seen no election, each of the first ticks lasts an election timeout. All
 // that comes of it is a pre-vote, which disturbs nobody.
 func (n *Node) tickCore() error {
+	if n.failover.Passive() {
+		return nil
+	}
 	if n.opts.Eager && n.ticks < uint64(n.opts.ElectionTicks) && n.core.Status().Term == 0 {
 		for range n.opts.ElectionMaxTicks {
 			if err := n.core.Tick(); err != nil {
@@ -93,6 +96,7 @@ func (n *Node) Tick() error {
 	}
 	n.tickKeys(n.core.SoftState())
 	n.publishStatus()
+	n.tickFailover()
 	n.introduce()
 	n.tickRoster(now)
 	n.surveyClocks()

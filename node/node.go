@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/catchup"
+	"github.com/scribe-ledger/scribe/failover"
 	"github.com/scribe-ledger/scribe/forward"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -49,6 +50,7 @@ type Node struct {
 	tier     *tier.Daemon // nil without Options.Tier
 	scrubber *tier.Scrubber
 	signer   *signer.Daemon
+	failover *failover.Agent
 	signed   signed
 
 	view
@@ -102,6 +104,7 @@ type loop struct {
 	firstRead *barrier // the node's own, by which it gets ready
 	yieldAt   uint64   // the tick before which a leader without space does not try again to hand over
 	newLedger bool     // this process has begun the ledger, and no older program has a part in it
+	withdrawn bool     // the core gets nothing from other members (halt)
 	promoteAt uint64   // the tick in which a leader looks next for members that have caught up
 }
 

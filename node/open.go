@@ -66,6 +66,7 @@ func (n *Node) open() error {
 			return &RefusedError{Dir: opts.Dir, Reason: problem}
 		}
 	}
+	n.openFailover()
 	n.openCopier()
 	n.openSigner()
 	n.regions = regions.New(opts.Regions, opts.Heartbeat)
@@ -124,7 +125,7 @@ func (n *Node) openCore() error {
 	n.newLedger = n.log.LastIndex() == index && n.asFounded(members) // a restored log begins at its seal point
 	n.undecided.through.Store(n.log.LastIndex())
 	n.publishStatus()
-	if n.status.Load().Members.SoleVoter(n.opts.NodeID) {
+	if n.status.Load().Members.SoleVoter(n.opts.NodeID) && !n.failover.Passive() {
 		return n.core.Campaign() // it need not wait for its first tick
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/archive"
+	"github.com/scribe-ledger/scribe/failover"
 	"github.com/scribe-ledger/scribe/founding"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
@@ -50,6 +51,8 @@ type Options struct {
 	Roster roster.Policy
 	// Regions says where the leader shall stand.
 	Regions regions.Options
+	// Failover says how a leader guards against a fail-over that it has not heard of.
+	Failover failover.Options
 
 	// Network carries messages between members. Default none, until Connect.
 	Network Network

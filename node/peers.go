@@ -33,6 +33,9 @@ func (n *Node) Admit(from, instance uint64) error {
 // none is known: a node whose data was replaced, or that was removed while it was down, hears nothing else of its cluster.
 // For the transport, from any goroutine.
 func (n *Node) Refused(_ uint64, reason string) {
+	if f := n.identity.Failover; n.failover.Passive() || f != nil && n.status.Load().Term <= f.Term {
+		return // the survivors change their cluster one after the other
+	}
 	if st := n.status.Load(); st != nil && st.Leader == 0 && n.refused.Load() == nil { // the others will say the same
 		n.refuse(reason)
 	}
@@ -51,6 +54,9 @@ func (n *Node) updatePeers(st *raft.Status) {
 		for _, c := range n.identity.Contacts {
 			peers = append(peers, raft.Member{ID: c.NodeID, Role: raft.Learner, RaftAddr: c.RaftAddr})
 		}
+	}
+	if n.failover.Fenced() != nil {
+		peers = nil
 	}
 	if slices.Equal(peers, n.peers) {
 		return

@@ -133,6 +133,9 @@ func (n *Node) propose(batch []*proposal) error {
 
 // admit says whether writes must wait for the flusher, or why none can be taken in at all.
 func (n *Node) admit() (wait bool, refusal *member.Unavailable) {
+	if wait, refusal = n.failover.Admit(); wait || refusal != nil {
+		return wait, refusal
+	}
 	full, cause := n.ledger.Backlog()
 	switch {
 	case full && vfs.IsNoSpace(cause):

@@ -48,6 +48,9 @@ func (n *Node) fault() string {
 	if err := n.Err(); err != nil {
 		return err.Error()
 	}
+	if fault := n.failover.Fault(); fault != "" {
+		return fault
+	}
 	if n.removed.Load() {
 		return "this node was removed from the cluster"
 	}

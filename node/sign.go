@@ -86,7 +86,7 @@ func (n *Node) SignStep() (worked bool, err error) {
 	if err := n.Err(); err != nil {
 		return false, err
 	}
-	return !n.restoring.Load() && n.signer.Step(), nil
+	return !n.restoring.Load() && !n.failover.Halted() && n.signer.Step(), nil
 }
 
 // runSigner is the goroutine of the daemon that has checkpoints signed.
@@ -115,6 +115,8 @@ func (n *Node) SigningStatus() member.SigningStatus { return n.signer.Status() }
 
 func (n *Node) canSign() error {
 	switch {
+	case n.failover.Halted():
+		return &member.Unavailable{Reason: member.NotReady, Detail: n.failover.Fault()}
 	case n.restoring.Load():
 		return &member.Unavailable{Reason: member.NotReady, Detail: "this node rebuilds its state"}
 	case n.Err() != nil:

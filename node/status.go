@@ -53,6 +53,7 @@ func (n *Node) Status() member.Status {
 		Level:        st.Members.Level,
 		Regions:      n.regionView(),
 	}
+	out.Failover, out.Fenced = n.failover.Failover(), n.fenced(st)
 	out.WritesFault, out.Warning, out.Damaged = n.writesFault(), n.warning(), n.damagedNow()
 	if len(st.Members.Members) > 0 {
 		out.Upgrade = n.levels().Upgrade(st.Members)

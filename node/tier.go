@@ -92,7 +92,7 @@ func (n *Node) TierStep() (worked bool, err error) {
 	if err := n.Err(); err != nil {
 		return false, err
 	}
-	return n.tier != nil && !n.restoring.Load() && n.tier.Step(), nil
+	return n.tier != nil && !n.restoring.Load() && !n.failover.Halted() && n.tier.Step(), nil
 }
 
 // Tier has the leader upload every recorded segment that has no object, whatever its age, and publish the archive; with
@@ -110,6 +110,8 @@ func (n *Node) BeginTier(evict bool, deadline time.Time) *tier.Pending {
 	switch {
 	case n.tier == nil:
 		return tier.Refused(ledger.ErrNoCold)
+	case n.failover.Halted():
+		return tier.Refused(&member.Unavailable{Reason: member.NotReady, Detail: n.failover.Fault()})
 	case n.restoring.Load():
 		return tier.Refused(&member.Unavailable{Reason: member.NotReady, Detail: "this node rebuilds its state"})
 	case n.Err() != nil:

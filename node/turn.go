@@ -28,6 +28,7 @@ func (n *Node) turn() (worked bool, err error) {
 	}
 	n.inbox.swap(&n.mail)
 	worked = !n.mail.empty()
+	n.halt()
 	progressed, err := n.takeProgress()
 	if err != nil {
 		return false, err
@@ -107,6 +108,7 @@ func (n *Node) takeFrames() error {
 			}
 			continue
 		}
+		n.failover.Hear(&f.message)
 		err := n.core.Step(f.message)
 		switch {
 		case errors.Is(err, raft.ErrRefused), errors.Is(err, raft.ErrUnsupported):

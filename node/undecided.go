@@ -32,6 +32,9 @@ type undecided struct {
 // Undecided says, of the keys from start up to but without end, that this node has writes to one of them that are in the log
 // from before it was started, and may be committed or not. A nil end is no bound. The error is an *Unavailable, or nil.
 func (n *Node) Undecided(start, end []byte) error {
+	if n.failover.Fenced() != nil {
+		return &member.Unavailable{Reason: member.NotReady, Detail: n.failover.Fault()}
+	}
 	u := &n.undecided
 	if n.caughtUp.Load() || n.applier.applied.Load() >= u.through.Load() {
 		return nil

@@ -188,6 +188,9 @@ func (n *Node) awaitReadyFor(ctx context.Context, grace time.Duration) {
 		return
 	default:
 	}
+	if n.failover.Halted() {
+		return
+	}
 	timer := time.NewTimer(grace)
 	defer timer.Stop()
 	select {

@@ -15,3 +15,17 @@ func (m Membership) Alone(self Member) Membership {
 	})
 	return next
 }
+
+// Only is Alone for several survivors: members of m, by ascending id, with the roles that they get.
+func (m Membership) Only(survivors []Member) Membership {
+	next := m
+	next.Members = survivors
+	next.Removed = m.removedOnTheWayTo(next)
+	return next
+}
+
+// Withdraw makes this node a follower of nobody. It stays one for as long as it gets no tick and no message.
+func (c *Core) Withdraw() { c.becomeFollower(c.term, 0) }
+
+// CommitAll has all durable entries applied. No majority has decided them, so the node must never take part in this cluster again.
+func (c *Core) CommitAll() { c.log.commitTo(c.log.durable) }

@@ -65,15 +65,8 @@ func (t *Transport) greet(ctx context.Context, conn net.Conn, s *stream) (*link,
 	if err := conn.SetDeadline(time.Now().Add(t.o.HandshakeTimeout)); err != nil {
 		return nil, err
 	}
-	if tc, ok := conn.(*tls.Conn); ok {
-		if err := tc.HandshakeContext(ctx); err != nil {
-			return nil, fmt.Errorf("TLS handshake (does the peer speak TLS?): %w", err)
-		}
-		if t.o.VerifyPeer != nil {
-			if err := t.o.VerifyPeer(id, tc.ConnectionState()); err != nil {
-				return nil, refuse(refusedCert, "certificate of node %d: %v", id, err)
-			}
-		}
+	if err := t.verifyDialled(ctx, conn, id); err != nil {
+		return nil, err
 	}
 	h := hello{
 		class: s.class, cluster: t.o.Cluster, from: t.o.ID, to: id, instance: t.o.Instance,
@@ -96,6 +89,21 @@ func (t *Transport) greet(ctx context.Context, conn net.Conn, s *stream) (*link,
 	}
 	return &link{conn: conn, r: r, out: newSalt(h.nonce, a.nonce), back: newSalt(a.nonce, h.nonce), instance: a.instance,
 		mutual: t.mutual(conn), level: a.level, opened: time.Now()}, nil
+}
+
+// verifyDialled does the handshake of a connection with TLS, and checks that the certificate is of the node with that id.
+func (t *Transport) verifyDialled(ctx context.Context, conn net.Conn, id uint64) error {
+	if tc, ok := conn.(*tls.Conn); ok {
+		if err := tc.HandshakeContext(ctx); err != nil {
+			return fmt.Errorf("TLS handshake (does the peer speak TLS?): %w", err)
+		}
+		if t.o.VerifyPeer != nil {
+			if err := t.o.VerifyPeer(id, tc.ConnectionState()); err != nil {
+				return refuse(refusedCert, "certificate of node %d: %v", id, err)
+			}
+		}
+	}
+	return nil
 }
 
 // judgeAnswer says why the node that answered must not be talked to, if so.

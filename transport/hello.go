@@ -107,7 +107,7 @@ func readHello(r io.Reader) (hello, error) {
 		addr:     string(b[helloHeader:n]),
 		answers:  b[12]&flagAnswers != 0,
 	}
-	if !slices.Contains(classes[:], h.class) || h.from == 0 || b[12]&^flagAnswers|b[13]|b[14]|b[15] != 0 {
+	if !slices.Contains(classes[:], h.class) && h.class != classCall || h.from == 0 || b[12]&^flagAnswers|b[13]|b[14]|b[15] != 0 {
 		return hello{}, refuse(refusedMagic, "its hello makes no sense: class %d, node %d", h.class, h.from)
 	}
 	return h, nil

@@ -30,6 +30,7 @@ type Transport struct {
 	conns    map[*inbound]struct{} // all that were accepted and are not gone
 	accepted uint64                // counts them
 	current  map[source]*inbound   // those whose hello was accepted
+	calls    map[string]int        // that are under way, by address
 }
 
 // New makes a transport. With Options.Handler it accepts connections from now on. Until SetPeers it dials nobody.

@@ -42,7 +42,7 @@ func (in *inbound) secure() (net.Conn, error) {
 	return conn, nil
 }
 
-// errGuest ends the connection of a guest that has been served.
+// errGuest ends the connection of a guest, or of a call, that has been served.
 var errGuest = errors.New("it was a guest")
 
 // welcome reads the hello and judges it. When it is refused, the other side has been told.
@@ -50,6 +50,14 @@ func (in *inbound) welcome(conn net.Conn) (hello, error) {
 	h, err := readHello(conn)
 	if t := in.t; err == nil && h.isGuest() && t.o.Guest != nil {
 		return h, errors.Join(errGuest, t.o.Guest.serve(t.ctx, conn, h, t.answer(h, refusedCluster, "")))
+	}
+	if err == nil && h.class == classCall {
+		var no *refusedError
+		if err := in.t.judgeHello(h, conn); errors.As(err, &no) {
+			in.refuse(conn, h, no)
+			return h, err
+		}
+		return h, errors.Join(errGuest, in.t.answerCall(conn, h))
 	}
 	if err != nil {
 		err = slow(err)
@@ -74,7 +82,7 @@ func (t *Transport) judgeHello(h hello, conn net.Conn) error {
 	case h.cluster == raft.ClusterID{}:
 		return &refusedError{reason: refusedCluster, asked: true,
 			text: fmt.Sprintf("node %d belongs to cluster %s, node %d to none yet", t.o.ID, t.o.Cluster, h.from)}
-	case h.cluster != t.o.Cluster:
+	case h.cluster != t.o.Cluster && h.class != classCall:
 		return refuse(refusedCluster, "node %d belongs to cluster %s, node %d to cluster %s",
 			t.o.ID, t.o.Cluster, h.from, h.cluster)
 	case h.to != t.o.ID:
@@ -86,6 +94,9 @@ func (t *Transport) judgeHello(h hello, conn net.Conn) error {
 		if err := t.o.VerifyPeer(h.from, tc.ConnectionState()); err != nil {
 			return refuse(refusedCert, "certificate of node %d: %v", h.from, err)
 		}
+	}
+	if h.class == classCall {
+		return nil // it is how a node that was removed by a fail-over learns of that
 	}
 	return t.admit(h.from, h.instance)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/failover"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -40,6 +41,7 @@ func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry pr
 		ScrubBytesPerSecond:    orNone(c.Tier.ScrubBytesPerSecond),
 		ScrubInterval:          c.Tier.ScrubInterval,
 		OfflineGrace:           c.Access.OfflineGrace,
+		Failover:               failover.Options{FenceAfter: c.Regions.FenceAfter},
 		Logger:                 logger, Registerer: registry,
 	}
 	fitNode(&opts, c.Memory)

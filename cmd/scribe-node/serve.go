@@ -15,6 +15,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/discovery/finder"
+	"github.com/scribe-ledger/scribe/failover"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/readonly"
@@ -118,7 +119,12 @@ func (p *process) prepareJoin() (*joiner, error) {
 		return nil, err
 	}
 	if cluster != "" {
-		return nil, checkJoined(p.config, cluster, p.addrs.tellHTTP)
+		err := checkJoined(p.config, cluster, p.addrs.tellHTTP)
+		if err != nil && p.config.Node.Region != "" {
+			p.logs.Warn("cluster.join is not used; after a fail-over it may name a node of the other side", "problem", err)
+			return nil, nil
+		}
+		return nil, err
 	}
 	if p.config.Seeks() {
 		return nil, nil
@@ -148,7 +154,7 @@ func (p *process) run(join *joiner) error {
 	}
 	p.setID(opts.NodeID)
 	wait := rebuildMinWait / 2
-	for first := true; ; first = false {
+	for first, failedOver := true, false; ; first = false {
 		var err error
 		if !first {
 			opts.Signing.Keys = p.rereadKeys(opts.Signing.Keys)
@@ -162,8 +168,8 @@ func (p *process) run(join *joiner) error {
 				return err
 			}
 		}
+		p.announce(&opts)
 		if first {
-			p.announce(&opts)
 			p.warnOfWeakSync()
 			if err := p.rememberStore(); err != nil {
 				p.logs.Warn("a start that names no object store will not find this one", "error", err)
@@ -174,7 +180,12 @@ func (p *process) run(join *joiner) error {
 				"data_dir", p.config.Node.DataDir, "raft_addr", p.addrs.tellRaft, "version", version())
 		}
 		opened := time.Now()
-		if err = p.watch(first); !p.node.WantsRebuild() {
+		err = p.watch(first, failedOver)
+		if failedOver = errors.Is(err, failover.ErrReopen); failedOver {
+			p.closeNode(&absent{why: err.Error()})
+			continue
+		}
+		if !p.node.WantsRebuild() {
 			return err
 		}
 		if wait = min(2*wait, rebuildMaxWait); time.Since(opened) > rebuildMaxWait {
@@ -197,10 +208,17 @@ const (
 	rebuildMaxWait = 30 * time.Second
 )
 
+// failoverWait is how long a survivor waits for its new leader before it answers as a restarted node does: an operator must reach it.
+const failoverWait = 5 * time.Second
+
 // watch returns when the node's work ends: errStop for a signal, or why it failed. It tells when the node is ready; one
 // that is not the first of the process serves from then on.
-func (p *process) watch(first bool) error {
-	if !first {
+func (p *process) watch(first, failedOver bool) error {
+	var leaderless <-chan time.Time
+	if failedOver {
+		p.slot.empty(&absent{why: failover.ErrReopen.Error(), rebuilt: p.node.Node})
+		leaderless = time.After(failoverWait)
+	} else if !first {
 		p.slot.empty(&absent{why: "this node is being rebuilt from the other members", failed: true, rebuilt: p.node.Node})
 	}
 	ready := p.node.Ready()
@@ -218,7 +236,13 @@ func (p *process) watch(first bool) error {
 				continue
 			}
 			p.slot.fill(p.opened())
-			p.logs.Info("rebuilt: serving again")
+			if failedOver {
+				p.logs.Info("failed over: serving again")
+			} else {
+				p.logs.Info("rebuilt: serving again")
+			}
+		case <-leaderless:
+			p.slot.fill(p.opened())
 		case <-keyed:
 			keyed = nil
 			p.banner()
@@ -237,13 +261,18 @@ func (p *process) watch(first bool) error {
 // takeOut closes a node that has failed and is to be opened again, after a wait.
 func (p *process) takeOut(why error, wait time.Duration) error {
 	p.logs.Error("this node is taken out and rebuilt from the other members", "reason", why)
-	p.slot.empty(&absent{why: why.Error(), failed: true})
+	p.closeNode(&absent{why: why.Error(), failed: true})
+	return p.during(func(ctx context.Context) error { return pause(ctx, wait) })
+}
+
+// closeNode closes a node that has ended, and has another answer in its place.
+func (p *process) closeNode(instead *absent) {
+	p.slot.empty(instead)
 	m := p.node
 	p.node = nil
 	if err := m.close(); err != nil {
 		p.logs.Warn("closing what failed", "error", err)
 	}
-	return p.during(func(ctx context.Context) error { return pause(ctx, wait) })
 }
 
 // during does work that may take long, while signals are heard. A signal that ends the process ends the work first.

@@ -11,6 +11,7 @@ import (
 
 func (a *app) region() *cobra.Command {
 	cmd := a.regionStatus()
+	cmd.AddCommand(a.regionFailover())
 	return cmd
 }
 

@@ -1,0 +1,42 @@
+//go:build regions
+
+package e2e
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+var failovers = flag.Int("failovers", 20, "runs of TestRegionsFailover for each fault")
+
+// TestRegionsFailover loses one of three regions in each way. Every second run has regions.fence_after, and so no window at all.
+func TestRegionsFailover(t *testing.T) {
+	for _, fault := range []string{"cut off", "slow", "flapping", "lost for good"} {
+		var took, windows []time.Duration
+		t.Run(fault, func(t *testing.T) {
+			results := make(chan [2]time.Duration, *failovers)
+			t.Cleanup(func() {
+				close(results)
+				for r := range results {
+					took, windows = append(took, r[0]), append(windows, r[1])
+				}
+			})
+			for i := range *failovers {
+				t.Run(fmt.Sprint(i), func(t *testing.T) {
+					t.Parallel()
+					served, window := loseRegion(t, fault, i%2 == 1, site{"eu", 3}, site{"us", 2}, site{"ap", 2})
+					if results <- [2]time.Duration{served, window}; served > 10*time.Second {
+						t.Errorf("the first write came %v after the command", served)
+					}
+				})
+			}
+		})
+		if slices.Sort(took); len(took) > 0 {
+			t.Logf("%s, %d runs: a write %v after the command at the median, %v at most; the lost side acknowledged for at most %v after "+
+				"the line was back", fault, len(took), quantile(took, 0.5), slices.Max(took), slices.Max(windows))
+		}
+	}
+}
