@@ -227,7 +227,7 @@ func (c *copier) publish(ctx context.Context, latest, now Latest, etag string) e
 }
 
 func isPointer(name string) bool {
-	return name == objstore.LedgerName || name == objstore.LatestName || name == objstore.CheckpointName
+	return name == objstore.LedgerName || name == objstore.LatestName || name == objstore.CheckpointName || name == objstore.TimeName
 }
 
 // madeOnce says whether a name is that of an object of an archive which never changes.

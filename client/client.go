@@ -74,6 +74,9 @@ type Options struct {
 	// MaxAge bounds how old the ledger that is read may be, by the time of its newest entry and Now: something must be written more often
 	// than that. It needs Verifiers. Default: any age.
 	MaxAge time.Duration
+	// RequireSignedTime says that the ledger has regions: a read with MaxStaleness is refused unless it comes with a signed time. Set it
+	// wherever the first server that is asked is not trusted. It needs Verifiers. Default: so it is once a signed time was seen.
+	RequireSignedTime bool
 
 	// Sleep waits for d or until ctx is done. Default: a timer.
 	Sleep func(ctx context.Context, d time.Duration) error
@@ -94,6 +97,8 @@ type Client struct {
 	routing routing
 	history history
 	shared  shared
+	times   signedTimes
+	bundles provenBundles
 
 	signersMu sync.Mutex    // guards what is below; taken before history.mu
 	signers   []sign.Public // keys that are trusted, and until when
@@ -112,6 +117,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 		return nil, errors.New("client: Options.TLS has no effect on an HTTPClient; set it in that one's Transport")
 	}
 	c := &Client{opts: opts.withDefaults(), history: history{pin: opts.Pin}, policy: opts.Policy}
+	c.times.seen.Store(opts.RequireSignedTime)
 	for _, e := range endpoints {
 		base, err := parseEndpoint(e)
 		if err != nil {

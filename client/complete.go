@@ -32,13 +32,18 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 		if claim.End != "" && claim.Start >= claim.End {
 			return
 		}
+		ctx, err := c.within(ctx, o.Consistency)
+		if err != nil {
+			yield(nil, err)
+			return
+		}
 		var p *Complete
 		x, err := c.extend(ctx, func(atLeast uint64) (_ string, _ uint64, err error) {
 			if p, err = c.completePart(ctx, &o, &claim, "", atLeast); err != nil {
 				return "", 0, err
 			}
 			return p.note, p.AsOf, nil
-		}, o.AsOf, o.SealedOnly)
+		}, span{claim.Start, claim.End}, o.AsOf, o.SealedOnly)
 		for err == nil {
 			rest, cursor := CompleteClaim{Start: p.End, End: claim.End, AsOf: p.AsOf}, p.Next
 			p.AsOf, p.Checkpoint = x.asOf, x.checkpoint
@@ -64,7 +69,7 @@ func (c *Client) completePart(ctx context.Context, o *CompleteOptions, claim *Co
 		}
 	}
 	q.addUint("limit", o.PageSize)
-	q.addAsOf(asOf)
+	q.addAsOf(ctx, asOf)
 	o.addTo(&q)
 	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/range" + q.String(), limit: maxAnswerBytes})
 	if err != nil {

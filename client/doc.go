@@ -57,7 +57,8 @@
 //
 // Not proven:
 //
-//   - that the version which Get or Verify returns is the key's newest, and that History leaves none out. A server can hold back what is new;
+//   - that the version which Get or Verify returns is the key's newest, and that History leaves none out. A server can hold back what is new,
+//     except from a read with MaxStaleness in a ledger with regions;
 //   - that other clients are shown the same history: whoever has the key could sign two. Options.Policy wants witnesses to have
 //     cosigned what is shown, who do that for one history only. Without them, [Client.Accept] compares with a checkpoint that somebody
 //     else was shown, and the signed notes in a ForkError are evidence;
@@ -70,6 +71,12 @@
 // sent, and from then on against the pin.
 //
 // # How old an answer may be
+//
+// A ledger with regions signs times: "all that was acknowledged before this time is among these entries". With Verifiers and
+// [Consistency].MaxStaleness, Get of the newest version, Range, VerifyLatest, VerifyRange and the first version of History are proven as of
+// a signed time within the bound, by a replica alone. That is as exact as the clocks of the leader and of this machine, and takes a
+// caller who may read all keys. Once the client has seen a signed time, an answer without one is refused. Before, it cannot tell a ledger that
+// has none from a server that hides them, unless Options.RequireSignedTime says so.
 //
 // A checkpoint has no time, but the entries that it covers have one each, which the leader gave them and which never goes back. A
 // checkpoint was signed after its newest entry was written. So with Options.MaxAge an answer holds if its checkpoint covers an entry that

@@ -170,6 +170,8 @@ type Value struct {
 	Time        time.Time
 	ContentType string
 	Principal   string // the name of the key that wrote it, as far as reads are checked; empty in an open ledger
+	// NewestAt is the signed time before which no newer version was acknowledged; zero where that is not proven.
+	NewestAt time.Time
 }
 
 // Get reads a version of a key. A key that has none is an *Error with CodeKeyNotFound or CodeVersionNotFound. A value

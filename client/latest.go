@@ -162,11 +162,15 @@ type LatestOptions struct {
 // The result is as of all entries of the pin, and of the checkpoint that the server first answers with; for that the server may have to
 // seal. Options.MaxAge is held against the entries that the result is as of.
 func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
+	ctx, err := c.within(ctx, o.Consistency)
+	if err != nil {
+		return nil, err
+	}
 	var l *Latest
 	x, err := c.extend(ctx, func(atLeast uint64) (string, uint64, error) {
 		var q query
 		o.addTo(&q)
-		q.addAsOf(atLeast)
+		q.addAsOf(ctx, atLeast)
 		a, err := c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxAnswerBytes})
 		if err != nil {
 			return "", 0, err
@@ -175,7 +179,7 @@ func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) 
 			return "", 0, err
 		}
 		return l.note, l.AsOf, nil
-	}, o.AsOf, o.SealedOnly)
+	}, span{key, key + "\x00"}, o.AsOf, o.SealedOnly)
 	if err != nil {
 		return nil, err
 	}

@@ -85,6 +85,13 @@ const anyBytes = "application/octet-stream"
 
 // getProven is Get where reads are checked.
 func (c *Client) getProven(ctx context.Context, key string, o GetOptions) (*Value, error) {
+	ctx, err := c.within(ctx, o.Consistency)
+	if err != nil {
+		return nil, err
+	}
+	if read := localOf(ctx); read != nil && o.Version.name == "" {
+		return c.getNewest(ctx, key, read)
+	}
 	v, err := c.get(ctx, key, o)
 	if isNotFound(err) {
 		var seq uint64
@@ -112,12 +119,10 @@ func (c *Client) checkVersion(ctx context.Context, key string, o GetOptions, v *
 		return err
 	}
 	r := &e.Record
-	switch {
-	case r.Time != v.Time.UnixMicro():
-		return refuse("record", "its time is %d µs, the answer says %d", r.Time, v.Time.UnixMicro())
-	case r.ContentType != v.ContentType && (r.ContentType != "" || v.ContentType != anyBytes):
-		return refuse("record", "its content type is %q, the answer says %q", r.ContentType, v.ContentType)
-	case !o.Version.allows(r):
+	if err := v.agrees(r); err != nil {
+		return err
+	}
+	if !o.Version.allows(r) {
 		return refuse("record", "entry %d of %s is not the version that was asked for", r.Seq, v.Time.Format(timeLayout))
 	}
 	if !o.Version.exact() {
@@ -126,6 +131,17 @@ func (c *Client) checkVersion(ctx context.Context, key string, o GetOptions, v *
 		}
 	}
 	v.Principal = r.Principal
+	return nil
+}
+
+// agrees compares what an answer says of a version with its proven record.
+func (v *Value) agrees(r *tlog.Record) error {
+	switch {
+	case r.Time != v.Time.UnixMicro():
+		return refuse("record", "its time is %d µs, the answer says %d", r.Time, v.Time.UnixMicro())
+	case r.ContentType != v.ContentType && (r.ContentType != "" || v.ContentType != anyBytes):
+		return refuse("record", "its content type is %q, the answer says %q", r.ContentType, v.ContentType)
+	}
 	return nil
 }
 

@@ -52,6 +52,10 @@ func (c *Client) provenRange(ctx context.Context, o RangeOptions, yield func(*En
 	if o.Reverse || o.AsOfSeq != nil {
 		return fmt.Errorf("%w: proofs of a range go forwards and show the newest versions, so they have no Reverse or AsOfSeq", ErrUnprovable)
 	}
+	ctx, err := c.within(ctx, o.Consistency)
+	if err != nil {
+		return err
+	}
 	count := uint64(0)
 	for p, err := range c.VerifyRange(ctx, CompleteOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, PageSize: o.PageSize,
 		Consistency: o.Consistency}) {
@@ -62,7 +66,7 @@ func (c *Client) provenRange(ctx context.Context, o RangeOptions, yield func(*En
 		if o.Limit > 0 {
 			live = live[:min(uint64(len(live)), o.Limit-count)]
 		}
-		for e, err := range c.entriesOf(ctx, live, p.AsOf, !o.KeysOnly) {
+		for e, err := range c.entriesOf(needing(ctx, p.AsOf), live, p.AsOf, !o.KeysOnly) {
 			if err != nil {
 				return unproven("the values of the range", err)
 			}
@@ -104,6 +108,13 @@ func (c *Client) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64,
 
 // provenHistory proves each version by itself, or that the key has none.
 func (c *Client) provenHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
+	ctx, err := c.within(ctx, o.Consistency)
+	if err != nil {
+		return err
+	}
+	if localOf(ctx) != nil && o.Before == nil {
+		return c.historyFromNewest(ctx, key, o, yield)
+	}
 	listed, err := c.provenVersions(ctx, key, o, yield)
 	if listed || err != nil && !isNotFound(err) || err == nil && o.Before != nil {
 		return unproven("the history of the key", err)
@@ -117,6 +128,27 @@ func (c *Client) provenHistory(ctx context.Context, key string, o HistoryOptions
 	}
 	o.Consistency = Consistency{} // the key may have been written in between
 	if listed, err = c.provenVersions(ctx, key, o, yield); !listed && err == nil && o.Before == nil {
+		return refuse("record", "the list leaves out entry %d", l.Newest.Seq)
+	}
+	return unproven("the history of a key that has a version", err)
+}
+
+// historyFromNewest is provenHistory in a localRead: the list must begin with the version that is proven to be the newest.
+func (c *Client) historyFromNewest(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
+	l, err := c.VerifyLatest(ctx, key, LatestOptions{Consistency: o.Consistency})
+	if err != nil {
+		return unproven("which version is the newest", err)
+	}
+	if l.Newest == nil {
+		return localOf(ctx).absent(nil)
+	}
+	o.Before, o.Consistency = new(l.Newest.Seq+1), Consistency{}
+	begun := false
+	_, err = c.provenVersions(needing(ctx, *o.Before), key, o, func(e *Entry) bool {
+		begun = begun || e.Seq == l.Newest.Seq
+		return begun && yield(e)
+	})
+	if err == nil && !begun {
 		return refuse("record", "the list leaves out entry %d", l.Newest.Seq)
 	}
 	return unproven("the history of a key that has a version", err)
@@ -144,6 +176,9 @@ func (c *Client) provenVersions(ctx context.Context, key string, o HistoryOption
 
 // provenEntries compares the list with the records of entry bundles. The list must reach the checkpoint that was the newest when it began.
 func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func(*Entry) bool) error {
+	if _, err := c.within(ctx, o.Consistency); err != nil {
+		return err
+	}
 	begun, err := c.awaitCheckpoint(ctx, 0)
 	if err == nil {
 		err = c.fresh(ctx, begun)

@@ -93,17 +93,21 @@ func (e *RollbackError) Error() string {
 
 func (e *RollbackError) Unwrap() error { return e.Err }
 
-// StaleError says that an answer may be older than Options.MaxAge: the newest entry that its checkpoint is known to cover is.
+// StaleError says that an answer may be older than Options.MaxAge: the newest entry that its checkpoint is known to cover is. Or it
+// may be older than MaxStaleness, by its signed time.
 type StaleError struct {
 	Checkpoint tlog.Checkpoint
 	Newest     time.Time // of that entry, by the ledger's clock; the zero Time when there is none to be seen
+	Signed     time.Time // the signed time; zero where Options.MaxAge is the bound
 	MaxAge     time.Duration
 	Err        error // why no newer one could be looked for; nil when there is none
 }
 
 func (e *StaleError) Error() string {
 	text := fmt.Sprintf("the answer may be older than %v: ", e.MaxAge)
-	if e.Newest.IsZero() {
+	if !e.Signed.IsZero() {
+		text += "its signed time is " + e.Signed.Format(timeLayout)
+	} else if e.Newest.IsZero() {
 		text += fmt.Sprintf("the checkpoint of %d entries has none that shows its time", e.Checkpoint.Size)
 	} else {
 		text += fmt.Sprintf("the newest entry of the checkpoint of %d is from %s", e.Checkpoint.Size, e.Newest.Format(timeLayout))

@@ -42,6 +42,9 @@ type answer struct {
 
 // do sends a call until an endpoint gives a final answer, which is a 2xx or an *Error, or the rounds are used up.
 func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
+	if read := localOf(ctx); read != nil {
+		return c.doLocally(ctx, r, read)
+	}
 	if err := r.sendable(ctx); err != nil {
 		return nil, err
 	}

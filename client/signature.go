@@ -33,6 +33,9 @@ func (c *Client) SetVerifiers(verifiers ...string) error {
 	if (c.opts.MaxAge > 0 || c.opts.Policy != nil) && len(signers) == 0 {
 		return errors.New("client: Options.MaxAge and Options.Policy need Options.Verifiers: without a key anybody can say what the ledger is")
 	}
+	if c.opts.RequireSignedTime && len(signers) == 0 {
+		return errors.New("client: Options.RequireSignedTime needs Options.Verifiers")
+	}
 	c.signersMu.Lock()
 	c.signers, c.successions = signers, map[string]succession{}
 	c.signersMu.Unlock()

@@ -111,7 +111,7 @@ func (s Selector) addTo(q *query) {
 type Consistency struct {
 	// Stale reads the answering node's applied state, whatever the others have. The default is linearizable.
 	Stale bool
-	// MaxStaleness bounds how far behind that state may be; 0 does not.
+	// MaxStaleness bounds how far behind that state may be; 0 does not. With Options.Verifiers a signed time proves it (see the package).
 	MaxStaleness time.Duration
 }
 

@@ -17,12 +17,15 @@ type extent struct {
 	unsealed   []tlog.Record // the proven entries from the end of the segments to asOf
 }
 
+// span are the keys in [start, end). An empty end is no bound.
+type span struct{ start, end string }
+
 // sealedProof fetches and checks a proof that is as of atLeast entries or more. It returns the proof's checkpoint and its as_of.
 type sealedProof func(atLeast uint64) (note string, asOf uint64, err error)
 
 // extend has a proof fetched, accepts its checkpoint and, unless sealedOnly is set, makes it reach the pin. The result is held against
 // Options.MaxAge, and belongs to the proof that was fetched last.
-func (c *Client) extend(ctx context.Context, fetch sealedProof, atLeast uint64, sealedOnly bool) (x extent, err error) {
+func (c *Client) extend(ctx context.Context, fetch sealedProof, keys span, atLeast uint64, sealedOnly bool) (x extent, err error) {
 	var note string
 	if note, x.asOf, err = fetch(atLeast); err != nil {
 		return x, err
@@ -30,13 +33,20 @@ func (c *Client) extend(ctx context.Context, fetch sealedProof, atLeast uint64, 
 	if x.checkpoint, err = c.acceptCosigned(ctx, note); err != nil {
 		return x, err
 	}
-	if pin := c.Pin(); !sealedOnly && x.asOf < pin.Size {
+	if pin := c.Pin(); localOf(ctx) != nil {
+		if pin.Size > x.asOf+maxUnsealed {
+			return c.extend(ctx, fetch, keys, pin.Size, true)
+		}
+		if err := c.reachPin(ctx, &x, keys); err != nil {
+			return x, err
+		}
+	} else if !sealedOnly && x.asOf < pin.Size {
 		if pin.Size-x.asOf > maxRun {
-			return c.extend(ctx, fetch, pin.Size, true)
+			return c.extend(ctx, fetch, keys, pin.Size, true)
 		}
 		x.unsealed, err = c.provenRecords(ctx, pin, x.asOf, pin.Size)
 		if IsCode(err, CodeNoRoute) { // tiles are served for signed checkpoints only
-			return c.extend(ctx, fetch, pin.Size, true)
+			return c.extend(ctx, fetch, keys, pin.Size, true)
 		}
 		if err != nil {
 			return x, err
@@ -62,9 +72,9 @@ func isVersionIn(r *tlog.Record, start, end string) bool {
 	return r.Op != tlog.OpSegment && string(r.Key) >= start && (end == "" || string(r.Key) < end)
 }
 
-// addAsOf asks for a proof that is as of so many entries at least.
-func (q *query) addAsOf(size uint64) {
-	if size > 0 {
+// addAsOf asks for a proof that is as of so many entries at least. In a localRead, 0 tells the server to seal nothing.
+func (q *query) addAsOf(ctx context.Context, size uint64) {
+	if size > 0 || localOf(ctx) != nil {
 		q.addUint("as_of", size)
 	}
 }

@@ -44,7 +44,7 @@ func (c *contract) walkValues(route string) {
 	key := route + "v"
 	put := c.ask(201, "PUT "+key+"?wait=checkpoint hello", "Content-Type", "text/plain", "If-None-Match", "*", "Idempotency-Key", key)
 	seq, tag := put.header.Get("X-Scribe-Seq"), put.header.Get("ETag")
-	for _, query := range []string{"seq=" + seq, "as_of_seq=" + seq, "as_of_time=" + walkLater, walkFresh} {
+	for _, query := range []string{"seq=" + seq, "as_of_seq=" + seq, "as_of_time=" + walkLater, walkFresh, "proof=1"} {
 		c.ask(200, "GET "+key+"?"+query).wantBody("hello")
 	}
 	c.ask(206, "GET "+key, "Range", "bytes=1-2").wantBody("el")

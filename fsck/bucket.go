@@ -140,7 +140,7 @@ func (b *bucketChecker) list() error {
 func (b *bucketChecker) place(o *objstore.Object) {
 	s := &b.seen
 	switch {
-	case o.Key == objstore.LedgerName || o.Key == objstore.LatestName || o.Key == objstore.CheckpointName:
+	case o.Key == objstore.LedgerName || o.Key == objstore.LatestName || o.Key == objstore.CheckpointName || o.Key == objstore.TimeName:
 		s.names[o.Key] = o.Size
 	case strings.HasPrefix(o.Key, objstore.SegmentPrefix):
 		if _, err := objstore.ParseSegmentName(o.Key); err != nil {

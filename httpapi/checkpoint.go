@@ -24,8 +24,15 @@ func (c *call) checkpoint() error {
 		}
 		return unsigned("this server knows of no signed checkpoint yet")
 	}
+	shown, err := c.dated(&q, state.Shown)
+	if err != nil {
+		return err
+	}
 	c.w.Header()["Cache-Control"] = c.caching().second
-	c.sendText(state.Shown.Note)
+	if c.age.Measured && !c.alone { // a second in a cache could break max_staleness
+		c.w.Header()["Cache-Control"] = c.api.fixed.noCache
+	}
+	c.sendText(shown.Note)
 	return nil
 }
 

@@ -20,7 +20,7 @@ func (q *query) awaitsCheckpoint() (bool, error) {
 // appendProven puts the proof of an entry that was written just now into its receipt, which dst ends with. The entry is durable whether
 // there is a proof or not, so what keeps one from coming is told, and is no error.
 func (c *call) appendProven(dst []byte, key []byte, seq uint64) []byte {
-	text, err := c.portable(key, seq)
+	text, err := c.portable(key, seq, c.covering)
 	return c.appendLate(dst, "proof", text, err)
 }
 
@@ -49,8 +49,8 @@ func (c *call) appendLate(dst []byte, name, text string, err error) []byte {
 }
 
 // portable returns the proof of an entry as C2SP tlog-proof has it, with the entry's record.
-func (c *call) portable(key []byte, seq uint64) (string, error) {
-	p, err := c.backend.Prove(key, ledger.Selector{Kind: ledger.BySeq, Seq: seq}, c.covering)
+func (c *call) portable(key []byte, seq uint64, cover ledger.Cover) (string, error) {
+	p, err := c.backend.Prove(key, ledger.Selector{Kind: ledger.BySeq, Seq: seq}, cover)
 	if err != nil {
 		return "", err
 	}

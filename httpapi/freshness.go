@@ -14,19 +14,17 @@ func (c *call) barrier(q *query) error {
 	if err != nil {
 		return err
 	}
-	if want.stale && !want.bounded {
-		c.alone = true
-		return c.applied()
+	if !want.stale {
+		return c.backend.Barrier(c.unhurried())
 	}
-	// No node can tell how old its state is: one that leads may have been paused, and be followed by another leader. But
-	// it can ask, and then its state is not old at all.
-	if err := c.backend.Barrier(c.unhurried()); err != nil {
-		return err
+	c.age, c.alone = c.staleness(), !want.bounded
+	if want.bounded {
+		if err := c.keep(want.maxStaleness); err != nil {
+			return err
+		}
 	}
-	if want.stale {
-		return c.applied()
-	}
-	return nil
+	c.ageHeader()
+	return c.applied()
 }
 
 // applied tells how far the state is that a stale read is about to see. It is called before the read, so what is read is
@@ -53,7 +51,7 @@ type Archive interface{ Archived() }
 // mayLag says whether a read may miss writes that were acknowledged before it began.
 func (c *call) mayLag() bool {
 	_, archive := c.backend.(Archive)
-	return c.alone || archive
+	return c.alone || archive || c.age.AtMost > 0
 }
 
 // undecided says that what a read finds between two keys may lack what this node answered with before it was started again.

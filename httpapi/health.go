@@ -17,6 +17,8 @@ type vitalsJSON struct {
 	Region string `json:"region,omitempty"`
 
 	LeaderRegion string `json:"leader_region,omitempty"`
+	// Staleness is how old the state is at most, where that is known.
+	Staleness *float64 `json:"staleness_seconds,omitempty"`
 }
 
 // healthJSON is the answer of /health and /readyz.
@@ -103,6 +105,9 @@ func (c *call) health() error {
 		if m.NodeID == s.Leader {
 			body.LeaderRegion = m.Region
 		}
+	}
+	if age := c.staleness(); age.Known {
+		body.Staleness = new(age.Seconds())
 	}
 	access, signing := c.api.opt.Access(), c.backend.SigningStatus()
 	now := c.backend.Clock()

@@ -44,6 +44,9 @@ func (c *call) getKV() error {
 	if err != nil {
 		return c.missing(key, sel, err)
 	}
+	if err := c.proofHeaders(&q, key, e.Seq); err != nil {
+		return err
+	}
 	h := c.r.Header
 	if conditional(h) {
 		notModified, err := evaluate(h, e)

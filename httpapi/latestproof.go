@@ -33,7 +33,7 @@ func (c *call) provable(q *query, start, end []byte, pinned uint64) (size uint64
 	if size = max(size, pinned); pinned > 0 {
 		end = start // what came since does not matter
 	}
-	if c.alone && size == 0 {
+	if (c.alone || c.takesAnyExtent(q)) && size == 0 {
 		return 0, nil
 	}
 	wait, cancel := c.patience()
@@ -78,6 +78,10 @@ func (c *call) latestProof() error {
 		return err
 	}
 	p, err := c.backend.ProveLatest(key, c.cover)
+	if errors.Is(err, ledger.ErrUnrecorded) && c.takesAnyExtent(&q) {
+		p = &ledger.LatestProof{}
+		p.Checkpoint, err = c.covering(0)
+	}
 	if err == nil && p.AsOf < size {
 		err = merkle.ErrRange
 	}

@@ -28,6 +28,7 @@ paths:
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/Range'
+        - $ref: '#/components/parameters/proof'
       responses:
         '200':
           description: The value with its stored content type.
@@ -36,8 +37,11 @@ paths:
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
             Last-Modified: {$ref: '#/components/headers/Last-Modified'}
+            X-Scribe-Proof: {$ref: '#/components/headers/X-Scribe-Proof'}
+            X-Scribe-Signed-Time: {$ref: '#/components/headers/X-Scribe-Signed-Time'}
             Repr-Digest: {$ref: '#/components/headers/Repr-Digest'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             "*/*": {schema: {type: string, format: binary}}
         '206':
@@ -48,6 +52,7 @@ paths:
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
             Content-Range: {$ref: '#/components/headers/Content-Range'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             "*/*": {schema: {type: string, format: binary}}
         '304':
@@ -57,6 +62,7 @@ paths:
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
         default: {$ref: '#/components/responses/Problem'}
     put:
       operationId: putValue
@@ -149,6 +155,7 @@ paths:
           description: A page; as NDJSON one entry a line.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/List'}}
             application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
@@ -179,6 +186,7 @@ paths:
           headers:
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/List'}}
             application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
@@ -205,6 +213,7 @@ paths:
           headers:
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/List'}}
             application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
@@ -231,6 +240,7 @@ paths:
             X-Scribe-From: {$ref: '#/components/headers/X-Scribe-From'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             text/event-stream: {schema: {$ref: '#/components/schemas/WatchEvent'}}
             application/x-ndjson: {schema: {$ref: '#/components/schemas/WatchEvent'}}
@@ -251,6 +261,7 @@ paths:
           description: The proof.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/Proof'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -268,6 +279,7 @@ paths:
           description: The proof of RFC 6962.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/ConsistencyProof'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -288,6 +300,7 @@ paths:
           description: The proof.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/LatestProof'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -311,6 +324,7 @@ paths:
           description: The proof.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/RangeProof'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -325,7 +339,9 @@ paths:
         '200':
           description: A C2SP signed note.
           headers:
+            X-Scribe-Signed-Time: {$ref: '#/components/headers/X-Scribe-Signed-Time'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             text/plain: {schema: {type: string}}
         default: {$ref: '#/components/responses/Problem'}
@@ -352,6 +368,7 @@ paths:
           description: The last 256 as signed notes.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/KeyChanges'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -368,6 +385,7 @@ paths:
           description: As C2SP tlog-tiles has it.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/octet-stream: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
@@ -483,6 +501,7 @@ paths:
           description: Without their secrets.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/AccessKeys'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -757,6 +776,7 @@ paths:
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/Range'
+        - $ref: '#/components/parameters/proof'
       responses:
         '200':
           description: The value with its stored content type.
@@ -765,8 +785,11 @@ paths:
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
             Last-Modified: {$ref: '#/components/headers/Last-Modified'}
+            X-Scribe-Proof: {$ref: '#/components/headers/X-Scribe-Proof'}
+            X-Scribe-Signed-Time: {$ref: '#/components/headers/X-Scribe-Signed-Time'}
             Repr-Digest: {$ref: '#/components/headers/Repr-Digest'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             "*/*": {schema: {type: string, format: binary}}
         '206':
@@ -777,6 +800,7 @@ paths:
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
             Content-Range: {$ref: '#/components/headers/Content-Range'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             "*/*": {schema: {type: string, format: binary}}
         '304':
@@ -786,6 +810,7 @@ paths:
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
         default: {$ref: '#/components/responses/Problem'}
     put:
       operationId: putShort
@@ -838,6 +863,7 @@ components:
         ETag: {description: Of 412; the newest version., schema: {type: string}}
         X-Scribe-Seq: {description: The newest version or the tombstone., schema: {type: integer}}
         X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+        X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
         Retry-After: {description: Seconds., schema: {type: integer}}
       content:
         application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}
@@ -850,6 +876,9 @@ components:
     X-Scribe-Seq: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq of the version.}
     X-Scribe-Time: {required: true, schema: {type: string, format: date-time}, description: The time of the version.}
     X-Scribe-From: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq at which the watch begins.}
+    X-Scribe-Staleness: {schema: {type: number, minimum: 0}, description: Of a stale read in a ledger with regions; its age in seconds at most.}
+    X-Scribe-Signed-Time: {schema: {type: string}, description: In a ledger with regions; base64 of a signed time that the checkpoint covers.}
+    X-Scribe-Proof: {schema: {type: string}, description: With proof=1; base64 of the version's C2SP tlog-proof.}
     X-Scribe-Applied: {schema: {type: integer, format: int64, minimum: 0}, description: Of a stale read; the last seq that this node has applied.}
     X-Scribe-Filtered: {schema: {type: string, enum: ['1']}, description: Entries may be left out.}
   parameters:
@@ -877,6 +906,8 @@ components:
     consistency:
       {name: consistency, in: query, schema: {type: string, enum: [linearizable, stale]},
        description: A stale read asks no other member. The default is linearizable.}
+    proof:
+      {name: proof, in: query, schema: {type: boolean}, description: Adds X-Scribe-Proof and X-Scribe-Signed-Time.}
     max_staleness:
       {name: max_staleness, in: query, schema: {type: string},
        description: Bounds the age of a stale read; such as 5s.}
@@ -1512,6 +1543,7 @@ components:
       required: [status, node_id, role, leader]
       properties:
         status: {type: string, enum: [ok, degraded, not_ready, failed]}
+        staleness_seconds: {type: number, minimum: 0}
         node_id: {type: integer, format: int64, minimum: 0}
         region: {type: string}
         leader_region: {type: string}

@@ -33,7 +33,7 @@ func paramsOf(method, path string) []string {
 		method = http.MethodGet
 	}
 	return strings.Fields(map[string]string{
-		"GET /v1/kv/*key":             version + fresh,
+		"GET /v1/kv/*key":             "proof" + version + fresh,
 		"PUT /v1/kv/*key":             "wait",
 		"DELETE /v1/kv/*key":          "wait",
 		"POST /v1/batch":              "wait",

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"errors"
 	"net/http"
 	"strconv"
 
@@ -31,6 +32,10 @@ func (c *call) rangeProof() error {
 	}
 	opts.Bytes = page / 3
 	p, err := c.backend.ProveRange(opts, c.cover)
+	if errors.Is(err, ledger.ErrUnrecorded) && c.takesAnyExtent(&q) {
+		p = &ledger.RangeProof{Start: opts.Start, End: opts.End}
+		p.Checkpoint, err = c.covering(0)
+	}
 	if err == nil && p.AsOf < size {
 		err = merkle.ErrRange
 	}

@@ -49,7 +49,21 @@ func (l *Ledger) WantedSeals(now time.Time) []Want {
 	if active.Bytes() < l.opts.SealBytes && !old {
 		return nil
 	}
-	return []Want{{Key: WantKey{Kind: command.KindSeal, First: active.First()}, Data: command.EncodeSeal(active.First())}}
+	return sealWant(active.First())
+}
+
+// WantedEarlySeals returns the seal of an active memtable that has both so many entries and such an age.
+func (l *Ledger) WantedEarlySeals(now time.Time, entries uint64, age time.Duration) []Want {
+	active := l.peek().active
+	seq, micros, clients := active.Oldest()
+	if !clients || l.NextSeq() < active.First()+entries || l.opts.Overdue(now, seq, micros, age) < 0 {
+		return nil
+	}
+	return sealWant(active.First())
+}
+
+func sealWant(first uint64) []Want {
+	return []Want{{Key: WantKey{Kind: command.KindSeal, First: first}, Data: command.EncodeSeal(first)}}
 }
 
 // SealNow returns the command that seals the active memtable whatever its size. Its receipt's FirstSeq is the size of the

@@ -16,6 +16,7 @@ type barrier struct {
 	done     chan error // capacity 1
 	deadline instant    // when the raft loop gives up for the caller; 0 never
 	since    uint64     // the tick in which the raft loop took it
+	notify   func()     // is called once done has its value; may be nil
 }
 
 func newBarrier() *barrier { return &barrier{done: make(chan error, 1)} }
@@ -127,6 +128,9 @@ func (n *Node) answer(group []*barrier, err error) {
 	n.waitingReads.Add(-int64(len(group)))
 	for _, r := range group {
 		r.done <- err
+		if r.notify != nil {
+			r.notify()
+		}
 	}
 }
 

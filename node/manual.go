@@ -46,12 +46,15 @@ func (n *Node) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
 }
 
 // BeginBarrier is Barrier without the wait, for the owner of a node in manual mode. A zero deadline is none.
-func (n *Node) BeginBarrier(deadline time.Time) *Pending {
+func (n *Node) BeginBarrier(deadline time.Time) *Pending { return n.beginBarrier(deadline, nil) }
+
+func (n *Node) beginBarrier(deadline time.Time, notify func()) *Pending {
 	out := &Pending{n: n, done: n.linear.Load()}
 	if out.done {
 		return out
 	}
 	out.r = newBarrier()
+	out.r.notify = notify
 	if !deadline.IsZero() {
 		out.r.deadline = n.deadlineOf(deadline)
 	}

@@ -170,6 +170,7 @@ func (n *Node) proposeWants() error {
 		wants = append(wants, n.ledger.Unsettled()...)
 	}
 	wants = append(wants, n.tier.Wants()...)
+	wants = append(wants, n.earlySeals()...)
 	for _, w := range n.withoutHeld(wants) {
 		if _, ok := n.underWay[w.Key]; ok {
 			continue

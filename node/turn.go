@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/freshness"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/regions"
@@ -261,7 +262,7 @@ func (n *Node) takeRequest(from uint64, payload []byte) error {
 	case requestPutBack:
 		return n.takePutBack(from, payload)
 	}
-	if kind := requestKind(payload[0]); kind >= firstSigning && kind <= lastSigning {
+	if kind := requestKind(payload[0]); kind >= firstSigning && kind <= lastSigning || freshness.IsKind(payload[0]) {
 		return n.signer.Take(from, payload)
 	}
 	return fmt.Errorf("%w: kind %d", errRequest, payload[0])

@@ -21,11 +21,13 @@ import (
 //	checkpoints/<size, 20 digits>           checkpoints; made once each
 //	checkpoint                              the newest checkpoint; replaced
 //	latest                                  names the newest manifest; replaced
+//	time                                    the signed time, in a ledger with regions; replaced
 //	scratch/…                               what a preflight tries things with; swept
 const (
 	LedgerName     = "ledger.json"
 	CheckpointName = "checkpoint"
 	LatestName     = "latest"
+	TimeName       = "time"
 
 	SegmentPrefix    = "segments/"
 	TilePrefix       = "tiles/"

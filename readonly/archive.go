@@ -48,6 +48,9 @@ type Archive struct {
 	current atomic.Pointer[edition] // never nil
 	trouble atomic.Pointer[trouble] // why the last look failed; nil when it did not
 
+	time       atomic.Pointer[signedTime] // nil in a ledger without signed times
+	timeUnread atomic.Bool                // the last look could not tell whether it has any
+
 	looking sync.Mutex     // held through Refresh
 	latest  archive.Latest // what names the current edition; guarded by looking
 
@@ -89,6 +92,7 @@ func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, er
 		a.cancel()
 		return nil, errors.Join(err, a.endReads())
 	}
+	a.refreshTime(ctx)
 	a.metrics = newMetrics(a, opts.Registerer)
 	if opts.Interval > 0 {
 		a.follow.Go(a.run)
@@ -147,6 +151,9 @@ func (a *Archive) Refresh(ctx context.Context) (bool, error) {
 		return false, errClosed
 	}
 	changed, err := a.refresh(ctx)
+	if err == nil {
+		a.refreshTime(ctx)
+	}
 	a.metrics.looked(err)
 	switch before := a.trouble.Load(); {
 	case err == nil:

@@ -3,6 +3,7 @@ package readonly
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/freshness"
 	"github.com/scribe-ledger/scribe/metricset"
 )
 
@@ -30,6 +31,7 @@ func newMetrics(a *Archive, r prometheus.Registerer) *metrics {
 			}
 			return 0
 		})
+	m.GaugeFunc(freshness.MetricName, freshness.MetricHelp, func() float64 { return a.Staleness().Gauge() })
 	m.MustRegister(r)
 	return m
 }

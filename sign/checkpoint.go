@@ -60,25 +60,33 @@ func Open(text string, verifiers ...string) (tlog.Checkpoint, error) {
 	case signatures == "":
 		return tlog.Checkpoint{}, ErrUnsigned
 	}
+	if err := checkSignatures(text, c.Origin, verifiers); err != nil {
+		return tlog.Checkpoint{}, err
+	}
+	return c, nil
+}
+
+// checkSignatures checks that one of the keys for an origin has signed a note.
+func checkSignatures(text, origin string, verifiers []string) error {
 	known := make([]note.Verifier, 0, len(verifiers))
 	for i, text := range verifiers {
 		v, err := note.NewVerifier(strings.TrimSpace(text))
 		if err != nil {
-			return tlog.Checkpoint{}, fmt.Errorf("%w: %w", ErrKey, err)
+			return fmt.Errorf("%w: %w", ErrKey, err)
 		}
 		twice := slices.ContainsFunc(verifiers[:i], func(other string) bool { return strings.TrimSpace(other) == strings.TrimSpace(text) })
-		if v.Name() == c.Origin && !twice {
+		if v.Name() == origin && !twice {
 			known = append(known, v)
 		}
 	}
 	n, err := note.Open([]byte(text), note.VerifierList(known...))
 	if err != nil {
-		return tlog.Checkpoint{}, fmt.Errorf("%w: %w", ErrUnsigned, err)
+		return fmt.Errorf("%w: %w", ErrUnsigned, err)
 	}
 	for _, s := range n.Sigs { // package note ignores the padding bits of base64, so one byte could be changed unnoticed
 		if _, err := base64.StdEncoding.Strict().DecodeString(s.Base64); err != nil {
-			return tlog.Checkpoint{}, fmt.Errorf("%w: %w", ErrUnsigned, &note.InvalidSignatureError{Name: s.Name, Hash: s.Hash})
+			return fmt.Errorf("%w: %w", ErrUnsigned, &note.InvalidSignatureError{Name: s.Name, Hash: s.Hash})
 		}
 	}
-	return c, nil
+	return nil
 }

@@ -38,6 +38,7 @@ type Daemon struct {
 	inbox   inbox
 	waiting waiting
 	past    past
+	times   times
 
 	// What follows belongs to whoever calls Step.
 	asked     mail // the newest question of a leader, until it is answered; kind 0 for none
@@ -136,7 +137,10 @@ func (d *Daemon) Step() (worked bool) {
 	if unsigned && d.pause == 0 {
 		d.pause = d.opts.Interval
 	}
-	d.hungry.Store(!unsigned || d.asked.kind != 0)
+	if SignsTimes(st.Members) {
+		d.stepTimes(st, now)
+	}
+	d.hungry.Store(!unsigned || d.asked.kind != 0 || d.times.tracker.Waits())
 	return worked
 }
 

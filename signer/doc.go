@@ -10,6 +10,8 @@
 //
 // The ledger's first key, and that of a ledger that was restored or recovered, come about in beginning.go; later ones in replace.go.
 //
+// In a ledger with regions the leader signs times, too, outside the log (times.go, package freshness).
+//
 // # Goroutines
 //
 // One goroutine calls Step. The raft loop gives the daemon what other members send (Take), the apply loop tells it of what was

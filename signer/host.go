@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/clock"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -34,6 +35,12 @@ type Host struct {
 	AppliedTerm func() uint64
 	// Published reads size and root of what the ledger's archive has; the zero checkpoint for none.
 	Published func(context.Context) (tlog.Checkpoint, error)
+
+	// Reading reads this machine's own clocks. Incarnation is a random number that tells this process from earlier ones.
+	Reading     func() clock.Reading
+	Incarnation func() uint64
+	// Confirm begins the barrier of a linearizable read, and wakes the daemon once outcome is done.
+	Confirm func(deadline time.Time) (outcome func() (err error, done bool))
 
 	// Propose has a command put into the log, by whoever leads. It may get lost; what became of it shows in the ledger.
 	Propose func(data []byte) error

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scribe-ledger/scribe/freshness"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -14,7 +15,8 @@ const maxMail = 256
 type mail struct {
 	message
 	from uint64
-	key  *sign.Key // of KindSecret
+	key  *sign.Key          // of KindSecret
+	time *freshness.Message // in place of message
 }
 
 // inbox is what waits for Step.
@@ -40,10 +42,15 @@ func (b *inbox) takeAll() []mail {
 }
 
 // Take takes a message that another member has sent with Host.Send. For the raft loop. An error says that it is malformed.
-func (d *Daemon) Take(from uint64, payload []byte) error {
-	m, err := parseMessage(payload)
+func (d *Daemon) Take(from uint64, payload []byte) (err error) {
+	m := mail{from: from}
+	if len(payload) > 0 && freshness.IsKind(payload[0]) {
+		m.time, err = freshness.Parse(payload)
+	} else {
+		m.message, err = parseMessage(payload)
+	}
 	if err == nil {
-		d.inbox.add(mail{message: m, from: from})
+		d.inbox.add(m)
 		d.Wake()
 	}
 	return err
@@ -65,6 +72,10 @@ func (d *Daemon) TakeSecret(from uint64, payload []byte) error {
 
 // handle acts on a message.
 func (d *Daemon) handle(m *mail, now time.Time) {
+	if m.time != nil {
+		d.takeTime(m.from, m.time)
+		return
+	}
 	switch m.kind {
 	case KindAsk:
 		if m.term >= d.asked.term {

@@ -3,6 +3,7 @@ package signer
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/freshness"
 	"github.com/scribe-ledger/scribe/metricset"
 )
 
@@ -41,5 +42,6 @@ func newMetrics(d *Daemon) *metrics {
 		}
 		return 0
 	})
+	m.set.GaugeFunc(freshness.MetricName, freshness.MetricHelp, func() float64 { return d.Staleness().Gauge() })
 	return m
 }

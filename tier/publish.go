@@ -54,6 +54,9 @@ func (t *Daemon) nextPublication(now time.Time) *work {
 // publish publishes the newest state that is complete, and records what is published then.
 func (t *Daemon) publish(ctx context.Context, was published, known bool, candidate *manifest.State, term uint64) {
 	now, candidate, err := t.publishNewest(ctx, was, known, candidate)
+	if err == nil && now.size > 0 && t.host.SignedTime != nil {
+		t.publishTime(ctx, now.size)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a := &t.archive
@@ -84,6 +87,17 @@ func (t *Daemon) publish(ctx context.Context, was published, known bool, candida
 		now.term = term
 		a.published, a.known = now, true
 		t.announced.Store(&now)
+	}
+}
+
+// publishTime tells readers how old the published entries are. A failure holds up nothing else.
+func (t *Daemon) publishTime(ctx context.Context, size uint64) {
+	note, wanted, err := t.host.SignedTime(size)
+	if wanted {
+		err = errors.Join(err, archive.PublishTime(ctx, t.opts.Store, note))
+	}
+	if err != nil && ctx.Err() == nil {
+		t.host.Logger.Warn("the archive's signed time could not be published; it is tried again in the next round", "error", err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -16,15 +17,20 @@ import (
 
 func (a *app) get() *cobra.Command {
 	var output, seq, asOfSeq, asOfTime string
-	var stale bool
+	var fresh client.Consistency
+	var trust verifying
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Write a key's value to standard output",
 		Long: `Get writes the bytes of the newest version of KEY, or of an earlier one, to standard output or to a file. With --json it
-prints an object with seq, time, key, size, content type and, unless that goes to a file, the value.`,
+prints an object with seq, time, key, size, content type and, unless that goes to a file, the value.
+
+With --key the value is proven, and so is that there is none. With --max-staleness as well, a time that the ledger has signed proves that
+no newer version was written longer ago than that. Only a ledger with regions signs times.`,
 		Example: `  scribe get greeting
   scribe get docs/plan.pdf --output plan.pdf
   scribe get greeting --seq 12
+  scribe get greeting --max-staleness 5s
   scribe get greeting --as-of-time 2026-11-22T10:00:00Z
   scribe get greeting --bucket s3://archive/ledger`,
 		Args: cobra.ExactArgs(1),
@@ -33,14 +39,26 @@ prints an object with seq, time, key, size, content type and, unless that goes t
 	cmd.Flags().StringVar(&seq, "seq", "", "exactly the version with this seq")
 	cmd.Flags().StringVar(&asOfSeq, "as-of-seq", "", "the newest version at or before this seq")
 	cmd.Flags().StringVar(&asOfTime, "as-of-time", "", "the newest version at or before this `TIME`: "+timeForms)
-	cmd.Flags().BoolVar(&stale, "stale", false, "read the answering node's state, even if it lags behind")
+	cmd.Flags().BoolVar(&fresh.Stale, "stale", false, "read the answering node's state, even if it lags behind")
+	cmd.Flags().DurationVar(&fresh.MaxStaleness, "max-staleness", 0, "like --stale, but the state may be at most so old")
+	cmd.Flags().StringArrayVar(&trust.keys, "key", nil, "check the answer by the ledger's `VERIFIER_OR_FILE`, as scribe verify does")
 	cmd.MarkFlagsMutuallyExclusive("seq", "as-of-seq", "as-of-time")
 	return a.reading(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		version, err := a.selector(seq, asOfSeq, asOfTime)
 		if err != nil {
 			return err
 		}
-		v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: client.Consistency{Stale: stale}})
+		if cmd.Flags().Changed("max-staleness") {
+			if fresh.MaxStaleness <= 0 {
+				return &usageError{"--max-staleness takes a duration above 0, such as 5s; without it the read is linearizable"}
+			}
+			fresh.Stale = true
+			c.RequireSignedTime()
+		}
+		if _, err := a.bind(c, &trust); err != nil {
+			return err
+		}
+		v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: fresh})
 		if err != nil {
 			return fmt.Errorf("%s: %w", plain.Key(args[0]), err)
 		}
@@ -61,11 +79,12 @@ func (a *app) printVersion(key string, v *client.Value, output string) error {
 		Seq  uint64 `json:"seq"`
 		Time string `json:"time"`
 		plain.JSONKey
-		Value       *string `json:"value,omitempty"`
-		ValueB64    []byte  `json:"value_b64,omitempty"`
-		Size        int     `json:"size"`
-		ContentType string  `json:"content_type,omitempty"`
-	}{Seq: v.Seq, Time: v.Time.Format(plain.TimeLayout), JSONKey: plain.KeyJSON(key), Size: len(v.Data), ContentType: v.ContentType}
+		Value       *string   `json:"value,omitempty"`
+		ValueB64    []byte    `json:"value_b64,omitempty"`
+		Size        int       `json:"size"`
+		ContentType string    `json:"content_type,omitempty"`
+		NewestAt    time.Time `json:"newest_at,omitzero"`
+	}{Seq: v.Seq, Time: v.Time.Format(plain.TimeLayout), JSONKey: plain.KeyJSON(key), Size: len(v.Data), ContentType: v.ContentType, NewestAt: v.NewestAt}
 	switch {
 	case output != "":
 		if err := writeOutput(output, v.Data); err != nil {

@@ -1,0 +1,119 @@
+package e2e
+
+import (
+	"bytes"
+	"encoding/base64"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// alteration changes a replica's answers, by the beginning of their paths.
+type alteration map[string]func(*answer)
+
+// alteredReplica serves what s answers, after the alteration that is in force.
+func alteredReplica(t *testing.T, s *scribe, now *atomic.Pointer[alteration]) string {
+	direct := plain()
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		a, err := s.try(direct, r.Method, r.RequestURI, nil)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadGateway)
+			return
+		}
+		for prefix, alter := range *now.Load() {
+			if strings.HasPrefix(r.URL.Path, prefix) {
+				alter(a)
+			}
+		}
+		maps.Copy(w.Header(), a.header)
+		w.Header().Del("Content-Length")
+		w.Header().Del("Repr-Digest")
+		w.WriteHeader(a.status)
+		_, _ = w.Write(a.body)
+	}))
+	t.Cleanup(proxy.Close)
+	t.Cleanup(direct.CloseIdleConnections)
+	return proxy.URL
+}
+
+func TestAlteredReplicaIsCaughtAtOnce(t *testing.T) {
+	t.Parallel()
+	w := formWorld(t, nil, site{"eu", 1}, site{"us", 1})
+	eu, us := w.nodes[0], w.nodes[1]
+	key := eu.publicKey()
+	replay := func(target string) func(*answer) {
+		kept := us.get(target)
+		return func(a *answer) { a.status, a.header, a.body = kept.status, kept.header.Clone(), kept.body }
+	}
+	missing := replay("/v1/kv/a/1")
+	eu.put("a/1", "oldest")
+	eu.seal()
+	us.awaitSignedTime(key)
+	oldValue, oldProof, oldLatest := replay("/v1/kv/a/1"), replay("/verify/a/1"), replay("/v1/proof/latest/a/1")
+	oldCheckpoint := replay("/checkpoint" + withinAnHour)
+	frozenAt := time.Now()
+	eu.writeAccounts()
+	us.awaitSignedTime(key)
+
+	const header = "X-Scribe-Signed-Time"
+	frozen := func(shownTime func(old, newest string) string) alteration {
+		return alteration{"/v1/kv/": oldValue, "/verify/": oldProof, "/v1/proof/latest/": oldLatest, "/checkpoint": func(a *answer) {
+			newest := a.header.Get(header)
+			oldCheckpoint(a)
+			a.header.Del("X-Scribe-Staleness")
+			a.header.Set(header, shownTime(a.header.Get(header), newest))
+		}}
+	}
+	redated := func(old, _ string) string {
+		note, _ := base64.StdEncoding.DecodeString(old)
+		return base64.StdEncoding.EncodeToString(bytes.Replace(note, []byte("\ntime "), []byte("\ntime 1"), 1))
+	}
+	timeless := frozen(func(_, _ string) string { return "" })
+	hideKey := func(a *answer) { a.body = bytes.ReplaceAll(a.body, []byte("a/1"), []byte("b/1")) }
+
+	var now atomic.Pointer[alteration]
+	url := alteredReplica(t, us.scribe, &now)
+	// By this clock the frozen state has just become too old, and the present one has not.
+	o := client.Options{RequireSignedTime: true, Now: func() time.Time { return frozenAt.Add(time.Hour) }}
+	for name, lie := range map[string]struct {
+		alteration
+		why string
+	}{
+		"old version with its proofs": {alteration{"/v1/kv/": oldValue, "/verify/": oldProof, "/v1/proof/latest/": oldLatest}, "the newest version is"},
+		"new version hidden":          {alteration{"/tile/entries/": hideKey}, "refused: ledger"},
+		"frozen, time replayed":       {frozen(func(old, _ string) string { return old }), "may be older than"},
+		"frozen, newest time":         {frozen(func(_, newest string) string { return newest }), "entries then"},
+		"frozen, time changed":        {frozen(redated), "no time that a trusted key"},
+		"frozen, time left out":       {timeless, "shows no signed time"},
+		"wrong value":                 {alteration{"/v1/kv/": func(a *answer) { a.body = []byte("wen") }}, "does not hash"},
+		"missing key":                 {alteration{"/v1/kv/": missing, "/verify/": missing}, "proven to be a put"},
+		"range without its first key": {alteration{"/v1/range": replay("/v1/range?start=a/2")}, "not what the record"},
+		"range without its last key":  {alteration{"/v1/range": replay("/v1/range?end=a/3")}, "leaves out"},
+	} {
+		now.Store(&lie.alteration)
+		var err error
+		if c := checkingClient(t, url, key, o); strings.HasPrefix(name, "range") {
+			_, err = listAccounts(t, c)
+		} else {
+			_, err = c.Get(t.Context(), "a/1", client.GetOptions{Consistency: anHourOld})
+		}
+		if !client.Refused(err) || !strings.Contains(err.Error(), lie.why) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+
+	o.RequireSignedTime = false
+	c := checkingClient(t, url, key, o)
+	now.Store(&alteration{})
+	provesAccounts(t, c)
+	now.Store(&timeless)
+	if _, err := c.Get(t.Context(), "a/1", client.GetOptions{Consistency: anHourOld}); !client.Refused(err) {
+		t.Errorf("a client that has seen a signed time does without: %v", err)
+	}
+}

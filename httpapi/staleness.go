@@ -1,0 +1,120 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/scribe-ledger/scribe/freshness"
+	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+// Replica is a Backend that may know how old its state is.
+type Replica interface {
+	Staleness() freshness.Age
+	// SignedTime returns the newest signed time that a checkpoint of size entries covers.
+	SignedTime(size uint64) freshness.Signed
+}
+
+const (
+	leaderPatience = 700 * time.Millisecond // how long a replica that is too old for a read waits for the leader
+	cutOffAge      = 3 * time.Second        // from this age on it refuses at once
+)
+
+func (c *call) staleness() freshness.Age {
+	if r, ok := c.backend.(Replica); ok {
+		return r.Staleness()
+	}
+	return freshness.Age{}
+}
+
+// keep sees to it that the state is no older than bound.
+func (c *call) keep(bound time.Duration) error {
+	if !c.age.Measured { // without signed times a node can only ask, and then its state is not old at all
+		return c.backend.Barrier(c.unhurried())
+	}
+	if c.age.Within(bound) {
+		return nil
+	}
+	if _, archive := c.backend.(Archive); !archive && c.age.AtMost < cutOffAge {
+		wait, cancel := c.briefly()
+		defer cancel()
+		if c.backend.Barrier(wait) == nil {
+			c.age = freshness.Age{Measured: true, Known: true}
+			return nil
+		}
+	}
+	return tooOld("state", c.age, bound)
+}
+
+func (c *call) briefly() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(c.unhurried(), min(leaderPatience, c.api.opt.RequestTimeout))
+}
+
+func tooOld(what string, age freshness.Age, bound time.Duration) error {
+	return &member.Unavailable{Reason: member.NotReady, Detail: fmt.Sprintf(
+		"this node's %s is %v, and max_staleness is %v; ask another node, or allow more", what, age, bound)}
+}
+
+func (c *call) ageHeader() {
+	if c.age.Known {
+		c.head.buf = strconv.AppendFloat(c.head.buf, c.age.Seconds(), 'f', 3, 64)
+		c.head.end("X-Scribe-Staleness")
+	}
+}
+
+// dated returns a checkpoint with a signed time that keeps max_staleness: the given one, or one that is signed for this request. The time
+// goes into the answer's headers.
+func (c *call) dated(q *query, under sign.Signed) (sign.Signed, error) {
+	want, err := q.consistency()
+	r, ok := c.backend.(Replica)
+	if err != nil || !ok {
+		return under, err
+	}
+	t := r.SignedTime(under.Size)
+	if want.bounded && c.age.Measured && !t.Age.Within(want.maxStaleness) {
+		newest := r.SignedTime(math.MaxUint64)
+		if !newest.Age.Within(want.maxStaleness) {
+			return under, tooOld("signed time", newest.Age, want.maxStaleness)
+		}
+		wait, cancel := c.briefly()
+		defer cancel()
+		if under, err = c.backend.Covering(wait, newest.Size); err != nil {
+			return under, tooOld("signed checkpoint", t.Age, want.maxStaleness)
+		}
+		t = newest
+	}
+	if t.Note != "" {
+		c.head.add("X-Scribe-Signed-Time", base64.StdEncoding.EncodeToString([]byte(t.Note)))
+	}
+	return under, nil
+}
+
+// proofHeaders gives the answer with a version its portable proof and a signed time, if the query asks for them.
+func (c *call) proofHeaders(q *query, key []byte, seq uint64) error {
+	if wanted, err := q.flag("proof"); err != nil || !wanted {
+		return err
+	}
+	under, err := c.cover(seq)
+	if err == nil {
+		under, err = c.dated(q, under)
+	}
+	if err != nil {
+		return err
+	}
+	text, err := c.portable(key, seq, func(uint64) (sign.Signed, error) { return under, nil })
+	if err == nil {
+		c.head.add("X-Scribe-Proof", base64.StdEncoding.EncodeToString([]byte(text)))
+	}
+	return err
+}
+
+// takesAnyExtent says that the client reads the entries behind a proof's segments itself, so that nothing need be sealed: as_of=0.
+func (c *call) takesAnyExtent(q *query) bool {
+	size, given, _ := q.number("as_of")
+	return given && size == 0 && c.age.Measured
+}
