@@ -64,6 +64,8 @@ type ScrubResult struct {
 	Objects  int            `json:"objects"`  // objects read
 	Bytes    uint64         `json:"bytes"`
 	Findings []ScrubFinding `json:"findings"`
+	// SkippedObjects were not checked: only the leader reads objects, and only in its own cluster's archive.
+	SkippedObjects int `json:"skipped_objects,omitempty"`
 }
 
 // ScrubFinding is one damaged copy of a segment.

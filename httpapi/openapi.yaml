@@ -1291,6 +1291,7 @@ components:
         objects: {type: integer, format: int64, minimum: 0}
         bytes: {type: integer, format: int64, minimum: 0}
         findings: {type: array, items: {$ref: '#/components/schemas/Finding'}}
+        skipped_objects: {type: integer, format: int64, minimum: 0, description: Objects that were not checked. Only the leader reads them.}
     Finding:
       type: object
       required: [segment, file, offset, reason, repaired]

@@ -124,7 +124,8 @@ func (c *call) scrub() error {
 		Objects  int           `json:"objects"`
 		Bytes    uint64        `json:"bytes"`
 		Findings []findingJSON `json:"findings"`
-	}{r.Segments, r.Objects, r.Bytes, findings})
+		Skipped  int           `json:"skipped_objects,omitempty"`
+	}{r.Segments, r.Objects, r.Bytes, findings, r.SkippedObjects})
 }
 
 // list is ids as JSON has them: never null.

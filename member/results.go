@@ -20,6 +20,8 @@ type ScrubResult struct {
 	Objects  int    // that were read
 	Bytes    uint64 // that were read
 	Findings []ScrubFinding
+	// SkippedObjects are recorded, and not for this node to read: it does not lead, or has no archive of its cluster.
+	SkippedObjects int
 }
 
 // ScrubFinding is a damaged copy of a segment.

@@ -151,7 +151,7 @@ func TestScrubOfHealthyNodes(t *testing.T) {
 		}
 		gets := c.store.Count(objstore.OpGet)
 		r := c.scrub(n)
-		if r.Segments != len(copies) || r.Objects != len(recorded) || len(r.Findings) != 0 {
+		if r.Segments != len(copies) || r.Objects != len(recorded) || r.Objects+r.SkippedObjects != len(n.ledger.Objects()) || len(r.Findings) != 0 {
 			t.Fatalf("node %d: %+v of %d copies and %d objects", m.id, r, len(copies), len(recorded))
 		}
 		if r.Bytes < local+objects || r.Bytes > 4*local+objects { // what a table keeps is read twice

@@ -75,6 +75,7 @@ func (p *scrubPass) readFiles(ctx context.Context) error {
 
 func (p *scrubPass) readObjects(ctx context.Context) error {
 	if p.store == nil || !p.ReadsObjects() {
+		p.out.SkippedObjects = len(p.host.Ledger().Objects())
 		return nil
 	}
 	var unread []passFinding

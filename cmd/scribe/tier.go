@@ -121,7 +121,7 @@ func (a *app) scrub() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "scrub",
 		Short: "Read all segments again and check them",
-		Long: `Scrub has a node read every copy of every segment that it has, in files and in the object store, against their hashes, and
+		Long: `Scrub has a node read its files of segments, and the leader also the objects in the store, against their hashes, and
 repair a damaged one from another copy: a peer's, the store's, its own. Nodes also do this by themselves, at
 tier.scrub_bytes_per_second. Exit status: 5 when damage was found that could not be repaired.`,
 		Example: `  scribe scrub
@@ -155,6 +155,10 @@ func (a *app) printScrub(r client.ScrubResult) error {
 	}
 	fmt.Fprintf(a.stdout, "%s and %s read, %s: %s\n", plain.Count(r.Segments, "file", "files"),
 		plain.Count(r.Objects, "object", "objects"), plain.Size(r.Bytes), plain.Count(len(r.Findings), "finding", "findings"))
+	if r.SkippedObjects > 0 {
+		fmt.Fprintf(a.stdout, "%s NOT checked: only the leader reads objects, while it has the use of the store; "+
+			"run scribe scrub with its --endpoint (scribe status)\n", plain.Count(r.SkippedObjects, "object was", "objects were"))
+	}
 	if len(r.Findings) == 0 {
 		return nil
 	}
