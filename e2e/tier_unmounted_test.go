@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -25,6 +26,50 @@ func TestUnmountedStoreGetsNoSegments(t *testing.T) {
 	must(os.RemoveAll(store))
 	must(os.Rename(store+".volume", store))
 	s.awaitLine("segment uploaded and read back")
+	s.evict()
+	s.get("/v1/kv/k").want(200).wantBody("v")
+}
+
+// TestStartOnAnEmptyMountPoint: neither a restart, a scrub nor a new member takes it for the store, until the operator says so.
+func TestStartOnAnEmptyMountPoint(t *testing.T) {
+	store := filepath.Join(t.TempDir(), "store")
+	o := options{dir: t.TempDir(), env: append(onFolder(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0")}
+	s := start(t, o)
+	s.put("k", "v")
+	s.seal()
+	s.do("POST", "/v1/admin/tier", nil).want(200)
+	s.stop()
+	if err := os.RemoveAll(store); err != nil {
+		t.Fatal(err)
+	}
+	s = start(t, o)
+	s.awaitLine("mount the folder")
+	s.get("/v1/kv/k").want(200)
+	s.do("POST", "/v1/admin/scrub", nil).want(502)
+	joined := start(t, options{env: append(o.env, "SCRIBE_CLUSTER_LEARNER=true"), args: []string{"--join", s.url("")}})
+	joined.awaitLine("mount the folder")
+	joined.get("/v1/kv/k").want(200)
+	if out := joined.cli(0, "scrub"); !strings.Contains(out, "1 object was NOT checked") {
+		t.Errorf("a follower's scrub says: %s", out)
+	}
+	joined.stop()
+	s.stop()
+	if put, _ := filepath.Glob(filepath.Join(store, "[a-z]*")); len(put) > 0 {
+		t.Fatalf("the mount point has got %q", put)
+	}
+
+	name := filepath.Join(o.dir, "STORE")
+	b, err := os.ReadFile(name)
+	if err == nil {
+		err = os.WriteFile(name, append([]byte(`{"claim": "new",`), b[1:]...), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	s = start(t, o)
+	s.awaitLine("the object store is ready")
+	s.get("/v1/kv/k").want(200)
+	s.do("POST", "/v1/admin/scrub", nil).want(200)
 	s.evict()
 	s.get("/v1/kv/k").want(200).wantBody("v")
 }

@@ -19,6 +19,10 @@ type Options struct {
 	// Moved says that the store may have been replaced since the last start. A node does not open with a store that lacks its
 	// evicted segments.
 	Moved bool
+	// Claim says what to make of a folder without this ledger's claim; default ClaimNew. Claimed, if set, is called when the store has
+	// the claim, and before it is used. From then on Claim returns ClaimMade, also after a restart.
+	Claim   func() Claim
+	Claimed func()
 
 	// MinAge is the least age of a segment's newest entry for the segment to be uploaded, or evicted. Default 0: none.
 	MinAge time.Duration

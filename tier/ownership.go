@@ -40,6 +40,9 @@ func (t *Daemon) claim(ctx context.Context) error {
 	if err := archive.Claim(ctx, t.opts.Store, t.archiveIdentity()); err != nil {
 		return err
 	}
+	if t.opts.Claimed != nil {
+		t.opts.Claimed()
+	}
 	_, err := t.checkOwner(ctx)
 	if vfs.IsCorrupt(err) { // the next publication reports it
 		return nil

@@ -111,6 +111,9 @@ func (s *Scrubber) confirmDamage(ctx context.Context, o manifest.Object, pace pa
 	if first == nil || err != nil {
 		return nil, err
 	}
+	if err := s.checkMounted(ctx); err != nil {
+		return nil, err
+	}
 	damage, err = s.readObject(ctx, o, pace)
 	if damage != nil && damage.Reason != first.Reason {
 		return nil, changingDamage(o, first, damage)

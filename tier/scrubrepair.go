@@ -95,7 +95,7 @@ func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *mem
 		s.updateDamaged(r, func(b *damagedObject) { b.retryAt = s.host.Now().Add(trialValidity) })
 		s.log.Error("the store refuses what it takes to repair a damaged object; it is tried again", "segment", id, "error", err,
 			"retry_in", trialValidity)
-	case again || ctx.Err() != nil:
+	case again || errors.Is(err, errUnmounted) || ctx.Err() != nil:
 		s.updateDamaged(r, func(b *damagedObject) { b.retryAt = s.host.Now().Add(scrubPause) })
 		s.log.Warn("a damaged object cannot be repaired now; it is tried again", "segment", id, "error", err,
 			"retry_in", scrubPause)
@@ -113,6 +113,9 @@ func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *mem
 func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known *vfs.CorruptError, pace pacer) error {
 	if s.daemon.fenced.Load() {
 		return errFenced
+	}
+	if err := s.checkMounted(ctx); err != nil {
+		return err
 	}
 	file, g, cold, err := s.host.Ledger().OpenOriginal(r)
 	if cold {
@@ -188,7 +191,7 @@ func (s *Scrubber) reuploadObject(ctx context.Context, file io.ReaderAt, g manif
 	if made.SHA256 != sum {
 		return fmt.Errorf("put the object again: %w: %s stands there", objstore.ErrChanged, made.Name)
 	}
-	return nil
+	return s.checkMounted(ctx)
 }
 
 // checkOriginal checks that a file has the SHA-256 that is recorded of the object.

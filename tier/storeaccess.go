@@ -77,6 +77,9 @@ func (t *Daemon) preflight(ctx context.Context, token string) (objstore.Report, 
 	if _, err := t.checkOwner(ctx); isForeign(err) {
 		return objstore.Report{}, err
 	}
+	if err := t.checkClaimable(ctx); err != nil {
+		return objstore.Report{}, err
+	}
 	return objstore.PreflightIn(ctx, t.opts.Store, token, t.opts.LockWanted, t.retry.Sleep)
 }
 

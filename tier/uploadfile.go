@@ -3,10 +3,8 @@ package tier
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/manifest"
@@ -41,23 +39,6 @@ func (t *Daemon) uploadFile(ctx context.Context, g *manifest.Segment) (o objstor
 		return o, made, err
 	}
 	return o, made, t.checkMounted(ctx)
-}
-
-// checkMounted fails when the store is a folder that has lost this ledger's claim. An empty mount point takes objects and gives them
-// back, but they are out of reach once the volume is mounted again, so the log must not record them.
-func (t *Daemon) checkMounted(ctx context.Context) error {
-	if !strings.HasPrefix(t.opts.Store.Name(), "dir:") {
-		return nil
-	}
-	_, err := t.opts.Store.Head(ctx, objstore.LedgerName)
-	if errors.Is(err, objstore.ErrNotFound) {
-		return fmt.Errorf("%w: %s has no %s any more; mount the folder, or put it back", objstore.ErrNoBucket, t.opts.Store.Name(),
-			objstore.LedgerName)
-	}
-	if vfs.IsCorrupt(err) {
-		return nil // the claim is there, and publishing reports its damage
-	}
-	return err
 }
 
 // SegmentFile describes a segment's file, whose meta tail begins at metaOffset, for an upload.

@@ -20,6 +20,7 @@ import (
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/readonly"
 	"github.com/scribe-ledger/scribe/systemd"
+	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/witness"
 )
@@ -158,6 +159,9 @@ func (p *process) run(join *joiner) error {
 		var err error
 		if !first {
 			opts.Signing.Keys = p.rereadKeys(opts.Signing.Keys)
+		}
+		if first && opts.Join != nil && p.tier != nil {
+			p.tier.setClaim(tier.ClaimJoined)
 		}
 		if p.node, err = p.openNode(opts, first); err != nil {
 			return err

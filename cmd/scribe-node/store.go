@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/identity"
+	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -27,6 +28,8 @@ type knownStore struct {
 	Region    string `json:"region,omitempty"`
 	PathStyle bool   `json:"path_style,omitempty"`
 	Backup    bool   `json:"backup,omitempty"` // the ledger was restored from it, and only reads it
+
+	Claim tier.Claim `json:"claim,omitempty"` // until this node has seen the ledger's claim there
 }
 
 // storeOf describes the store of a configuration; false for one that every start finds by itself, and for none.
@@ -83,6 +86,10 @@ func (p *process) openStore() error {
 	}
 	if p.tier, err = openTier(p.config, p.logs.Logger, p.registry); err == nil && p.tier != nil {
 		p.tier.backup, p.tier.moved = backup, moved
+		p.tier.claimed = p.rememberClaim
+		if known, _ := readStore(p.config.Node.DataDir); known != nil && !moved { // findStore has reported an error that matters
+			p.tier.claim = known.Claim
+		}
 	}
 	return err
 }
@@ -120,13 +127,23 @@ func (p *process) findStore() (backup, moved bool, err error) {
 	return known.Backup && restores && !goesOn, now.Store != known.Store, nil
 }
 
+// rememberClaim notes that the store has the ledger's claim. A failure does not stop the tier, which may be what frees a full disk.
+func (p *process) rememberClaim() {
+	p.tier.setClaim(tier.ClaimMade)
+	if err := p.rememberStore(); err != nil {
+		p.logs.Warn("the next start cannot tell an empty mount point from a new store", "error", err)
+	}
+}
+
 // rememberStore notes which store the ledger is in.
 func (p *process) rememberStore() error {
 	now, ok := storeOf(p.config.Tier)
 	if !ok || p.tier == nil {
 		return nil
 	}
-	now.Backup = p.tier.backup
+	p.tier.mu.Lock()
+	defer p.tier.mu.Unlock()
+	now.Backup, now.Claim = p.tier.backup, p.tier.claim
 	dir, fsys := p.config.Node.DataDir, vfs.NewOS()
 	if known, err := readStore(dir); err == nil && known != nil && *known == now {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -24,7 +25,23 @@ type coldTier struct {
 	cache  *objstore.RangeCache // nil for none
 	lock   io.Closer            // of the cache's folder; nil without a cache
 
-	backup, moved bool // see tier.Options
+	backup, moved bool   // see tier.Options
+	claimed       func() // nil where no data directory remembers the store
+
+	mu    sync.Mutex // guards claim, and the file storeName
+	claim tier.Claim
+}
+
+func (t *coldTier) setClaim(c tier.Claim) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.claim = c
+}
+
+func (t *coldTier) currentClaim() tier.Claim {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.claim
 }
 
 // openTier opens the store that the configuration names, without a word to it; nil for none. What is wrong with the
@@ -42,7 +59,7 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 	if store == nil {
 		return nil, nil
 	}
-	t := &coldTier{store: store}
+	t := &coldTier{store: store, claim: tier.ClaimNew}
 	if c.Tier.CacheBytes > 0 {
 		if err := t.openCache(c, logger, registry); err != nil {
 			logger.Warn("what is read of the object store is not kept on disk", "error", err)
@@ -109,6 +126,9 @@ func (t *coldTier) options(c config.Config) *tier.Options {
 		MaxLocalBytes: c.Tier.Policy.MaxLocalBytes, Interval: c.Tier.Policy.Interval, DeleteAfter: c.Tier.Policy.DeleteAfter,
 		UploadBytesPerSecond: c.Tier.UploadBytesPerSecond, Uploads: c.Tier.Uploads,
 		FetchReads: orNone(c.Tier.Policy.FetchReads), LockWanted: c.Tier.Backend == "s3" && c.Tier.S3.ObjectLock}
+	if t.claimed != nil {
+		o.Claim, o.Claimed = t.currentClaim, t.claimed
+	}
 	for _, prefix := range c.Tier.Policy.Pins {
 		o.Pins = append(o.Pins, []byte(prefix))
 	}
