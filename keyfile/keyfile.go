@@ -18,6 +18,9 @@ const (
 	// maxKeys bounds the keys in a file. One is enough, and two while it is replaced; older ones serve to go on after a restore.
 	maxKeys      = 64
 	maxFileBytes = 32 << 10
+
+	groupWrites = 0o020
+	othersUse   = 0o007
 )
 
 // Error says in one line what is wrong with a file.
@@ -31,6 +34,10 @@ func (e *Error) Error() string { return e.File + " " + e.Problem }
 // Read returns the keys in a file, of which there is at least one. A byte-order mark, and white space around a key, mean nothing. The
 // error is an *Error.
 func Read(fsys vfs.FS, name string) ([]*sign.Key, error) {
+	return read(fsys, name, groupWrites|othersUse) // a group may read it, as secret stores mount it
+}
+
+func read(fsys vfs.FS, name string, refused fs.FileMode) ([]*sign.Key, error) {
 	wrong := func(format string, args ...any) error { return &Error{name, fmt.Sprintf(format, args...)} }
 	if strings.Contains(name, "PRIVATE+KEY+") {
 		return nil, &Error{"the name of the file", "is a private key itself: put the key into a file of mode 0600, and name that"}
@@ -43,7 +50,7 @@ func Read(fsys vfs.FS, name string) ([]*sign.Key, error) {
 		return nil, wrong("cannot be read: %v", reason(err))
 	case info.IsDir:
 		return nil, wrong("is a directory")
-	case info.Perm&0o027 != 0: // a group may read it, as secret stores mount it
+	case info.Perm&refused != 0:
 		return nil, wrong("holds a private key that others can read or change (mode %04o): chmod 600 it, and give the ledger a new key if "+
 			"they may have read it", info.Perm)
 	}
@@ -88,13 +95,29 @@ func reason(err error) error {
 	return err
 }
 
-// Own returns the keys that a node keeps in its data directory; none where it has no file for them. The error is an *Error.
+// Own returns the keys that a node keeps in its data directory; none where it has no file for them. A mode that Tighten mends is
+// no error. The error is an *Error.
 func Own(fsys vfs.FS, dir string) ([]*sign.Key, error) {
 	name := path.Join(dir, Name)
 	if _, err := fsys.Stat(name); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return Read(fsys, name)
+	return read(fsys, name, othersUse)
+}
+
+// Tighten makes a node's own file private again when its group may write to it, as Kubernetes' fsGroup leaves a volume at each mount.
+// A file that everybody could read stays as it is, and is refused. The error is an *Error.
+func Tighten(fsys vfs.FS, dir string, chmod func(string, fs.FileMode) error) (changed bool, err error) {
+	name := path.Join(dir, Name)
+	info, _ := fsys.Stat(name) // Own reports what is wrong
+	if info.Perm&(groupWrites|othersUse) != groupWrites {
+		return false, nil
+	}
+	if err := chmod(name, 0o600); err != nil {
+		return false, &Error{name, fmt.Sprintf("holds a private key that its group can change (mode %04o), and chmod 600 fails: %v; "+
+			"give it to the node's user", info.Perm, reason(err))}
+	}
+	return true, nil
 }
 
 // Add puts a key behind those that a node has in its data directory. Two calls for one directory must not run at once.

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -43,6 +44,18 @@ func signingOptions(c config.Config) (o signer.Options, err error) {
 	return o, err
 }
 
+// readSigning is signingOptions for a node that may write to its directory.
+func (p *process) readSigning() (signer.Options, error) {
+	changed, err := keyfile.Tighten(vfs.NewOS(), p.config.Node.DataDir, os.Chmod)
+	if err != nil {
+		return signer.Options{}, err
+	}
+	if changed {
+		p.logs.Warn("the group could change the ledger's private key; its mode is 0600 again", "file", keyfile.Name)
+	}
+	return signingOptions(p.config)
+}
+
 // readCheckpoint reads a signed checkpoint that somebody has kept. Who has signed it is judged by the ledger's keys.
 func readCheckpoint(fsys vfs.FS, file string) (string, error) {
 	b, err := vfs.ReadFile(fsys, file, tlog.MaxCheckpointBytes)
@@ -59,7 +72,7 @@ func readCheckpoint(fsys vfs.FS, file string) (string, error) {
 // prepareSigning has the options say what the node signs with, and which origin a new ledger has: the one that is chosen, else that of
 // the key that is given.
 func (p *process) prepareSigning(opts *node.Options) (err error) {
-	if opts.Signing, err = signingOptions(p.config); err != nil {
+	if opts.Signing, err = p.readSigning(); err != nil {
 		return err
 	}
 	opts.Ledger.Origin = p.config.Signing.Origin
@@ -73,7 +86,7 @@ func (p *process) prepareSigning(opts *node.Options) (err error) {
 
 // rereadKeys returns the private keys that this node has by now. Files that are wrong by now change nothing.
 func (p *process) rereadKeys(before []*sign.Key) []*sign.Key {
-	now, err := signingOptions(p.config)
+	now, err := p.readSigning()
 	if err != nil {
 		p.logs.Error("the ledger's keys cannot be read again, so those before stay", "error", err)
 		return before

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -83,5 +85,29 @@ func TestKeysOfANode(t *testing.T) {
 	}
 	if keys, err := keyfile.Read(fsys, c.Signing.KeyFile); err != nil || len(keys) != 1 {
 		t.Errorf("the given file has %v, %v", keys, err)
+	}
+}
+
+// TestOwnKeyIsTightened: a start mends what fsGroup does, a check passes it unchanged, and both refuse a key that everybody could read.
+func TestOwnKeyIsTightened(t *testing.T) {
+	p := &process{config: config.Default(), logs: &logging{Logger: slog.New(slog.DiscardHandler)}}
+	p.config.Node.DataDir = t.TempDir()
+	name := filepath.Join(p.config.Node.DataDir, keyfile.Name)
+	key, err := sign.NewKey("example.com/ledger", rand.NewChaCha8([32]byte{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for mode, want := range map[os.FileMode]os.FileMode{0o660: 0o600, 0o640: 0o640, 0o664: 0o664} {
+		if err := errors.Join(keyfile.Write(vfs.NewOS(), p.config.Node.DataDir, keyfile.Name, key), os.Chmod(name, mode)); err != nil {
+			t.Fatal(err)
+		}
+		_, err := signingOptions(p.config)
+		if info, _ := vfs.NewOS().Stat(name); (err != nil) != (mode == 0o664) || info.Perm != mode {
+			t.Errorf("a check of mode %o: %o, %v", mode, info.Perm, err)
+		}
+		err = p.prepareSigning(&node.Options{FS: vfs.NewOS(), Dir: p.config.Node.DataDir})
+		if info, _ := vfs.NewOS().Stat(name); (err != nil) != (mode == 0o664) || info.Perm != want {
+			t.Errorf("a start with mode %o: %o, %v", mode, info.Perm, err)
+		}
 	}
 }

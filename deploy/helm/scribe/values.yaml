@@ -47,7 +47,7 @@ podSecurityContext:
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
-  # With Always, each mount would let the group write to the ledger's private key, and the node would refuse that file.
+  # With Always, each mount would let the group write to the ledger's private key until the node starts.
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 
