@@ -92,7 +92,19 @@ func (m *Members) DialAny(ctx context.Context, addr string) (net.Conn, error) {
 	return m.dial(ctx, addr, false)
 }
 
+var errHungUp = errors.New("it hangs up in the handshake")
+
+// dial tries twice where the other side hangs up: a process that is ending does that once, and one without TLS every time.
 func (m *Members) dial(ctx context.Context, addr string, checkHost bool) (net.Conn, error) {
+	for range 2 {
+		if conn, err := m.dialOnce(ctx, addr, checkHost); !errors.Is(err, errHungUp) {
+			return conn, err
+		}
+	}
+	return nil, &Refusal{Reason: "it hangs up on TLS, which this node requires (cluster.tls), or it is going down, or is down behind a proxy"}
+}
+
+func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, err
@@ -134,7 +146,7 @@ func (m *Members) dial(ctx context.Context, addr string, checkHost bool) (net.Co
 			return d.DialContext(ctx, "tcp", addr)
 		}
 		if hungUp {
-			return nil, &Refusal{Reason: "it hangs up on TLS, which this node requires (cluster.tls)"}
+			return nil, errHungUp
 		}
 	case !asked:
 		err = &Refusal{Reason: "it asks for no certificate, which members do (cluster.tls_ca_file)"}

@@ -3,6 +3,7 @@ package certs
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"strings"
@@ -150,6 +151,34 @@ func TestMemberCertificates(t *testing.T) {
 		"scribe://a/node/1?x", "scribe://u@a/node/1", "scribe://a:1/node/1", "scribe://a/1"} {
 		if _, err := i.ca.Issue(Node, "wrong", []string{name}, day, time.Now(), true); err == nil {
 			t.Errorf("%s is taken", name)
+		}
+	}
+}
+
+// TestKilledPeerIsNoRefusal: a process that ends in the handshake is not said to lack TLS.
+func TestKilledPeerIsNoRefusal(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		if conn, err := l.Accept(); err == nil {
+			_, _ = conn.Read(make([]byte, 1))
+			l.Close()
+			conn.Close()
+		}
+	}()
+	if _, err := member(t, newIssuer(t), "a", 1, false).Dial(t.Context(), l.Addr().String()); err == nil || errors.As(err, new(*Refusal)) {
+		t.Fatal(err)
+	}
+}
+
+// TestCommentIsNoSecret: without certificates, whoever guessed the comment would be a member.
+func TestCommentIsNoSecret(t *testing.T) {
+	const random = "#6f1c0e9a47d2b8355ac07e1d9b24f68a"
+	for text, refused := range map[string]bool{random: false, "# This file is generated. Do not edit it.\n" + random: true} {
+		if _, err := NewMembers(MembersOptions{Secret: text}); (err != nil) != refused {
+			t.Errorf("%q: %v", text, err)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"slices"
 	"time"
 )
 
@@ -36,6 +37,13 @@ func (opt *MembersOptions) complete(m *material) (err error) {
 	}
 	if opt.Files.Cert != "" {
 		return nil
+	}
+	if slices.ContainsFunc(m.secrets, secret.isComment) {
+		const problem = "holds a comment; every line is a secret that lets a node join, so take that line out"
+		if opt.Secret != "" {
+			return &Error{Part: SecretText, File: "the setting", Problem: problem}
+		}
+		return &Error{Part: Secret, File: opt.Files.Secret, Problem: problem}
 	}
 	if m.certificate, err = selfSigned(); err == nil {
 		m.expires = m.certificate.Leaf.NotAfter

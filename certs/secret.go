@@ -40,6 +40,9 @@ func secrets(data []byte) (all []secret, problem string) {
 	return all, ""
 }
 
+// isComment says that a line looks like the head that a tool gives to each of its files, which anybody can guess.
+func (s secret) isComment() bool { return s[0] == '#' && bytes.ContainsRune(s, ' ') }
+
 // side is one end of a connection.
 type side string
 
