@@ -57,3 +57,16 @@ func TestReplaceAfter(t *testing.T) {
 	dead.start()
 	dead.awaitFault("was removed")
 }
+
+// TestEmptiedMachineWaits: --join at the address of a dead voter waits for cluster.replace_after.
+func TestEmptiedMachineWaits(t *testing.T) {
+	c := formCluster(t, clusterOptions{env: []string{"SCRIBE_CLUSTER_REPLACE_AFTER=3s"}})
+	c.leader().signedAll()
+	emptied := c.joiner(c.except(c.leader())[0])
+	emptied.start()
+	c.awaitMembers(c.up(), c.up()...)
+	emptied.kill()
+	emptied.wipe()
+	emptied.start()
+	c.awaitReady(emptied)
+}

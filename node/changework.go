@@ -119,7 +119,7 @@ func (n *Node) workMembers(c *change, st *raft.Status) (ended bool, err error) {
 	case gone != 0:
 		target, c.started = vacated, true
 	case err != nil:
-		return true, err
+		return true, n.opts.Roster.Postponed(st, c.Change, err)
 	case st.MembersPending: // also when it is this change
 		return false, nil
 	case target.Equal(st.Members):

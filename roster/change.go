@@ -54,8 +54,9 @@ func (c Change) KnownTo(leader uint64, level uint16) error {
 		return conflict("the upgrade is not confirmed: the leader, node %d, runs an older version; upgrade it first", leader)
 	}
 	if level < Level && c.Op == Join && c.NodeID == 0 {
-		return conflict("the leader, node %d, runs a version that gives out no node ids; upgrade it, or set node.id on the node "+
-			"that joins", leader)
+		// Invalid is what that leader would answer. The node then asks for id 1, as older ones do.
+		return &member.ChangeError{Problem: member.Invalid, Reason: fmt.Sprintf("the leader, node %d, runs a version that gives out no "+
+			"node ids; upgrade it, or set node.id on the node that joins", leader)}
 	}
 	return nil
 }

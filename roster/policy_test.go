@@ -2,6 +2,7 @@ package roster
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -134,5 +135,36 @@ func TestJoinWithoutID(t *testing.T) {
 func TestNewestLevelHasAName(t *testing.T) {
 	if featureOf(identity.Level) == unknownFeature {
 		t.Error("featureOf does not say what the newest level brings")
+	}
+}
+
+func TestOnlyAJoinThatTimeHelpsIsPostponed(t *testing.T) {
+	st := &raft.Status{ID: 1, Peers: []raft.PeerStatus{{ID: 2, Active: true, Match: 1}, {ID: 3}}}
+	for id := uint64(1); id <= 3; id++ {
+		st.Members.Members = append(st.Members.Members, raft.Member{ID: id, Instance: id, Role: raft.Voter, RaftAddr: fmt.Sprint(id)})
+	}
+	for _, c := range []struct {
+		id    uint64
+		addr  string
+		after time.Duration
+		waits bool
+	}{
+		{0, "3", time.Hour, true}, {3, "new", time.Hour, true}, {2, "2", time.Hour, true},
+		{0, "3", 0, false}, {2, "new", time.Hour, false}, {0, "1", time.Hour, false}, {2, "3", time.Hour, false},
+	} {
+		join := joinOf(99, c.addr)
+		join.NodeID = c.id
+		_, err := join.Target(st)
+		if err = (Policy{ReplaceAfter: c.after}).Postponed(st, join, err); err == nil || errors.As(err, new(*member.Unavailable)) != c.waits {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+// A follower answers a join without an id as its older leader would, upon which the node asks for id 1.
+func TestOlderLeaderNeedsAnID(t *testing.T) {
+	var refusal *member.ChangeError
+	if err := joinOf(99, "new").KnownTo(2, Level-1); !errors.As(err, &refusal) || refusal.Problem != member.Invalid {
+		t.Fatal(err)
 	}
 }

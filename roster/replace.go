@@ -2,9 +2,11 @@ package roster
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -49,6 +51,25 @@ func (p Policy) Vacated(st *raft.Status, e Evidence, c Change) (next raft.Member
 		}
 	}
 	return st.Members, 0
+}
+
+// Postponed turns the refusal of a join into a *member.Unavailable where Vacated will make room in time, so that the node asks again.
+// A voter at the node's own address may still count as present: it has only just gone.
+func (p Policy) Postponed(st *raft.Status, c Change, refusal error) error {
+	if p.ReplaceAfter <= 0 || c.Op != Join || c.Instance == 0 || c.Learner {
+		return refusal
+	}
+	for _, m := range st.Members.Members {
+		wanted := m.RaftAddr == c.RaftAddr || m.ID == c.NodeID && !present(st, m.ID)
+		if !wanted || m.Role != raft.Voter || m.ID == st.ID || m.Instance == c.Instance {
+			continue
+		}
+		if _, err := c.Target(&raft.Status{Members: without(st.Members, m.ID)}); err == nil {
+			return &member.Unavailable{Reason: member.NotReady, Detail: fmt.Sprintf("node %d has this id or address, with other data; it can "+
+				"be replaced after %v of silence (cluster.replace_after), or be removed now (scribe leave %[1]d)", m.ID, p.ReplaceAfter)}
+		}
+	}
+	return refusal
 }
 
 // Obstacle says why a member that is dead for long stays; empty when it is not, or is about to go.

@@ -124,6 +124,9 @@ func (j *joiner) join(ctx context.Context) (*node.JoinInfo, error) {
 			if answer.Code == client.CodeUnauthenticated || answer.Code == client.CodeForbidden {
 				advice = "; name a file with the key of an operator or admin by --join-key-file"
 			}
+			if answer.Status == http.StatusConflict && as.NodeID != j.as.NodeID {
+				advice = "; members of an older version give out no ids, so set node.id to a free one"
+			}
 			if as.NodeID == 0 {
 				return nil, fmt.Errorf("%s refuses to let this node join: %w%s", j.endpoint, err, advice)
 			}
