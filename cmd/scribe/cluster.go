@@ -145,9 +145,7 @@ func (a *app) memberList(members []client.Member) error {
 		fmt.Fprintf(w, "%d\t%s%s\t%s\t%s\t%s\t%s\n", m.NodeID, regionCell(members, m.Region),
 			plain.Key(m.Role), yesNo(m.Voter), plain.Address(m.HTTPAddr), plain.Address(m.RaftAddr), heard(m))
 	}
-	err := w.Flush()
-	a.memberNotes(members)
-	return err
+	return w.Flush() // no notes follow: scripts take each line for a member
 }
 
 // heard says when any member has last heard this one.
