@@ -50,7 +50,7 @@ var floors = map[string]struct {
 	"sign":      {2, []string{"merkle", "tlog"}},
 	"discovery": {2, []string{"founding", "raft", "vfs", "wire"}},
 	"identity":  {2, []string{"founding", "merkle", "raft", "vfs", "wal"}},
-	"debuginfo": {2, []string{"access"}},
+	"debuginfo": {2, []string{"access", "vfs"}},
 	"partition": {2, []string{"manifest", "merkle"}},
 	"filter":    {2, []string{"tlog"}},
 	"memtable":  {2, []string{"tlog", "merkle"}},

@@ -46,6 +46,14 @@ func Loopback(addr string) bool {
 	return err == nil && (host == "localhost" || net.ParseIP(host).IsLoopback())
 }
 
+// Dialable puts loopback in place of "every interface".
+func Dialable(addr string) string {
+	if host, port, _ := net.SplitHostPort(addr); host == "" || net.ParseIP(host).IsUnspecified() {
+		return net.JoinHostPort("127.0.0.1", port)
+	}
+	return addr
+}
+
 func discoveryFields(c *Discovery) []field {
 	return []field{
 		{key: "discovery.seeds", flag: "seeds", to: seedsValue{listValue{&c.Seeds}},

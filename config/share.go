@@ -16,9 +16,17 @@ func (f *field) secret() string {
 	return ""
 }
 
-// Secrets returns what is to be taken out of texts that leave the machine: the values of all secret settings, and the credentials that
-// the AWS SDK finds in environ.
-func (c Config) Secrets(environ []string) (secrets []string) {
+// Secrets returns what is to be taken out of texts that leave the machine: the values of all secret settings, each of the members'
+// secrets, and the credentials that the AWS SDK finds in environ.
+func (c Config) Secrets(environ []string, readFile func(name string) ([]byte, error)) (secrets []string) {
+	members := c.Cluster.Secret.Reveal()
+	if c.Cluster.SecretFile != "" {
+		b, _ := readFile(c.Cluster.SecretFile) // whoever needs the file reports what is wrong with it
+		members = string(b)
+	}
+	for line := range strings.Lines(members) {
+		secrets = append(secrets, strings.TrimSpace(line))
+	}
 	for _, f := range fields(&c) {
 		if s := f.secret(); s != "" {
 			secrets = append(secrets, s)

@@ -16,11 +16,11 @@ func TestSecretsAreMarked(t *testing.T) {
 			continue
 		}
 		planted := "planted in " + f.key
-		if !f.to.set(planted) || !slices.Contains(c.Secrets(nil), planted) || strings.Contains(c.Shareable(), planted) {
+		if !f.to.set(planted) || !slices.Contains(c.Secrets(nil, nil), planted) || strings.Contains(c.Shareable(), planted) {
 			t.Errorf("%s would be in the file of scribe debug; make it a secretValue", f.key)
 		}
 	}
-	if got := Default().Secrets([]string{"AWS_SESSION_TOKEN=t", "AWS_REGION=r"}); !slices.Equal(got, []string{"t"}) {
+	if got := Default().Secrets([]string{"AWS_SESSION_TOKEN=t", "AWS_REGION=r"}, nil); !slices.Equal(got, []string{"t"}) {
 		t.Errorf("of the environment: %q", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 const redacted = "[redacted]"
@@ -17,6 +18,17 @@ var (
 	privateKey = regexp.MustCompile(`PRIVATE\+KEY\+[^\s"\\]+|-----BEGIN [A-Z ]*PRIVATE KEY-----[^-"]*`)
 	urlUser    = regexp.MustCompile(`://[^/\s"]+@`)
 )
+
+const maxSecretFileBytes = 64 << 10
+
+// ReadSecrets reads a file of secrets. A pipe or a device has no size, and is not opened.
+func ReadSecrets(name string) ([]byte, error) {
+	fsys := vfs.NewOS()
+	if info, err := fsys.Stat(name); err != nil || info.Size == 0 {
+		return nil, err
+	}
+	return vfs.ReadFile(fsys, name, maxSecretFileBytes)
+}
 
 // Scrubber takes secrets out of texts.
 type Scrubber struct{ known *strings.Replacer }

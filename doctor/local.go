@@ -12,6 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/certs"
 	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/debuginfo"
 	"github.com/scribe-ledger/scribe/founding"
 	"github.com/scribe-ledger/scribe/identity"
 )
@@ -30,7 +31,7 @@ func ReadLocal(ctx context.Context, w Where) *Local {
 	l := &Local{ConfigFile: w.ConfigFile, Dir: w.Dir}
 	c, loaded := l.readConfig(w)
 	if loaded {
-		l.Dir, l.settings, l.logFile, l.secrets = c.Node.DataDir, c.Shareable(), c.Log.File, c.Secrets(w.Environ)
+		l.Dir, l.settings, l.logFile, l.secrets = c.Node.DataDir, c.Shareable(), c.Log.File, c.Secrets(w.Environ, debuginfo.ReadSecrets)
 		l.readCertificate(certs.Files{Cert: c.TLS.CertFile, Key: c.TLS.KeyFile, CA: c.TLS.ClientCAFile})
 		if c.Cluster.TLS != "off" {
 			l.readCertificate(certs.Files{Cert: c.Cluster.TLSCertFile, Key: c.Cluster.TLSKeyFile, CA: c.Cluster.TLSCAFile})
@@ -47,7 +48,7 @@ func ReadLocal(ctx context.Context, w Where) *Local {
 	if record != nil && loaded && l.Stopped {
 		l.compare(c, record)
 	}
-	if own := dialable(cmp.Or(c.Network.AdvertiseHTTP, c.Network.ListenAddr)); len(addrs) == 0 || w.ConfigFile != "" || isSet(c, "network.listen_addr") {
+	if own := config.Dialable(cmp.Or(c.Network.AdvertiseHTTP, c.Network.ListenAddr)); len(addrs) == 0 || w.ConfigFile != "" || isSet(c, "network.listen_addr") {
 		addrs = slices.Insert(addrs, 0, own)
 	}
 	scheme := "http://"
@@ -148,12 +149,4 @@ func isElsewhere(addr string) bool {
 		network, ok := a.(*net.IPNet)
 		return ok && network.IP.Equal(ip)
 	})
-}
-
-// dialable puts loopback in place of "every interface".
-func dialable(addr string) string {
-	if host, port, _ := net.SplitHostPort(addr); host == "" || net.ParseIP(host).IsUnspecified() {
-		return net.JoinHostPort("127.0.0.1", port)
-	}
-	return addr
 }

@@ -1,10 +1,14 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/config"
+)
 
 // banner tells a person at a terminal where things are and what to try.
 func (p *process) banner() {
-	url, try := p.url(p.addrs.http.Addr().String()), "Try:"
+	url, try := p.url(config.Dialable(p.addrs.http.Addr().String())), "Try:"
 	fmt.Fprintf(p.stderr, `
   Scribe Ledger, node %d
   API      %s/

@@ -48,7 +48,9 @@ func newLogging(all config.Config, stderr io.Writer) (*logging, error) {
 }
 
 // record notes the settings in effect, and their secrets.
-func (l *logging) record(c config.Config) { l.recent.Configure(c.Shareable(), c.Secrets(os.Environ())) }
+func (l *logging) record(c config.Config) {
+	l.recent.Configure(c.Shareable(), c.Secrets(os.Environ(), debuginfo.ReadSecrets))
+}
 
 func tryFile(name string) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {

@@ -88,7 +88,7 @@ func (p *process) read(addr string) error {
 	p.logs.Info("serving an archive", "url", p.url(addr), "store", p.tier.store.Name(), "ledger", at.Identity.LedgerID,
 		"entries", at.Checkpoint.Size, "root", at.Checkpoint.Root, "version", version())
 	fmt.Fprintf(p.stderr, "\n  Scribe Ledger, reader of %s\n  API      %s/\n  entries  %d, root %s\n",
-		p.tier.store.Name(), p.url(addr), at.Checkpoint.Size, at.Checkpoint.Root)
+		p.tier.store.Name(), p.url(config.Dialable(addr)), at.Checkpoint.Size, at.Checkpoint.Root)
 	p.sayOpen()
 	p.bannerOpen()
 	fmt.Fprintln(p.stderr)
