@@ -250,6 +250,7 @@ type clusterStatus struct {
 	Level        int      `json:"level"`
 	Members      []member `json:"members"`
 	Upgrade      any      `json:"upgrade"`
+	Regions      any      `json:"regions"`
 }
 
 type member struct {
