@@ -70,7 +70,7 @@ var floors = map[string]struct {
 	"config":    {4, []string{"founding", "memlimit", "objstore", "sign"}},
 	"roster":    {4, []string{"identity", "member", "raft", "wire"}},
 	"payload":   {4, []string{"command", "tlog"}},
-	"transport": {4, []string{"socket", "raft"}},
+	"transport": {4, []string{"socket", "ratelimit", "raft"}},
 	"catchup":   {5, []string{"member", "raft", "ledger", "manifest", "merkle", "metricset", "ratelimit", "vfs", "wire"}},
 	"tier":      {5, []string{"archive", "ledger", "manifest", "member", "merkle", "metricset", "objstore", "raft", "ratelimit", "segfile", "sstable", "tlog", "vfs", "wire"}},
 	"forward":   {5, []string{"ledger", "member", "merkle", "raft", "sign", "wire"}},

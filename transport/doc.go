@@ -4,7 +4,8 @@
 // It knows who the members are (SetPeers) and what a raft message looks like; what a request or a bulk payload means is
 // the node's business. For each peer it keeps three connections, dialled by the sender: for messages and small
 // requests, for entries and large requests, and for bulk, so that nothing large delays a heartbeat. A connection carries
-// frames one way; the other way goes only the sign that they arrive.
+// frames one way; the other way goes only the sign that they arrive. What goes to another region is compressed and
+// metered (region.go).
 //
 // # Goroutines
 //
@@ -24,8 +25,8 @@
 //   - Nothing blocks a caller. Queues are bounded by frames and bytes; what finds no room is dropped and counted. The
 //     message and its entries must not change after they were handed over: they are encoded later.
 //   - Memory that a stranger can take is bounded: the number of connections, the hello, and for a payload no more than
-//     what has arrived of it and as much again.
-//   - What SendSecret sends goes only over TLS on which both sides have shown certificates.
+//     what has arrived of it, once decompressed, and as much again.
+//   - What SendSecret sends goes only over TLS on which both sides have shown certificates, and is never compressed.
 //
 // The checksums find accidents, not forgery: whoever can write to the network can speak for a member unless TLS with
 // certificates on both sides is configured. Options.TLS never falls back to plain TCP; whether Secure and Dial do is up to the caller.

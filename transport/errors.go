@@ -18,6 +18,7 @@ type badReason string
 const (
 	badHeader  badReason = "header"  // its header's checksum does not hold
 	badPayload badReason = "payload" // its payload's checksum does not hold
+	badChunk   badReason = "chunk"   // it cannot be decompressed
 	badNumber  badReason = "number"  // replayed or skipped
 	badKind    badReason = "kind"    // unknown, or of another class
 	badLength  badReason = "length"  // over the limit of its kind
@@ -27,7 +28,7 @@ const (
 )
 
 var badReasons = [...]badReason{
-	badHeader, badPayload, badNumber, badKind, badLength, badHalf, badMessage, badSender,
+	badHeader, badPayload, badNumber, badKind, badLength, badHalf, badMessage, badSender, badChunk,
 }
 
 // frameError is a frame that ends its connection.

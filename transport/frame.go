@@ -22,15 +22,16 @@ const frameHeader = 32
 type kind uint8
 
 const (
-	kindMessage kind = 1 // a raft message
-	kindRequest kind = 2 // a payload of SendRequest
-	kindBulk    kind = 3 // a payload of SendBulk
-	kindPing    kind = 4 // empty; asks for a pong
-	kindPong    kind = 5 // empty; goes against the stream
-	kindAnswers kind = 6 // as kindPing, of a sender to which the receiver is no member: it only answers
-	kindSecret  kind = 7 // a payload of SendSecret; only where both sides have shown certificates
-	kindProbe   kind = 8 // asks for its payload back
-	kindEcho    kind = 9 // the payload of a probe; goes against the stream
+	kindMessage  kind = 1  // a raft message
+	kindRequest  kind = 2  // a payload of SendRequest
+	kindBulk     kind = 3  // a payload of SendBulk
+	kindPing     kind = 4  // empty; asks for a pong
+	kindPong     kind = 5  // empty; goes against the stream
+	kindAnswers  kind = 6  // as kindPing, of a sender to which the receiver is no member: it only answers
+	kindSecret   kind = 7  // a payload of SendSecret; only where both sides have shown certificates
+	kindProbe    kind = 8  // asks for its payload back
+	kindEcho     kind = 9  // the payload of a probe; goes against the stream
+	kindCompress kind = 10 // empty; all that follows is in chunks
 )
 
 // Class is what a connection is for.

@@ -160,6 +160,9 @@ func (in *inbound) read(conn net.Conn, out, back salt) error {
 	if from.class == Messages && t.mutual(conn) {
 		lim[kindSecret] = MaxSecretBytes
 	}
+	if t.o.Level >= levelRegions {
+		lim[kindCompress] = 0
+	}
 	r := &reader{
 		r: bufio.NewReaderSize(conn, readBuffer), salt: out, limits: lim,
 		arm: func(within bool) error {

@@ -84,7 +84,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descSent, descSentFrames, descReceived, descFrames, descDropped, descConnects, descQueue, descConnected,
 		descRefused, descRefusing, descBad, descInbound,
-		descRoundTrip, descVariation, descLinkBroken, descLinkSent, descLinkReceived,
+		descRoundTrip, descVariation, descLinkBroken, descLinkSent, descLinkReceived, descPlain, descExcess, descThrottled,
 	} {
 		ch <- d
 	}

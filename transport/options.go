@@ -39,6 +39,8 @@ type Options struct {
 	Advertise string
 	// Handler receives what arrives. Default: nothing is accepted until Serve is called.
 	Handler Handler
+	// Regions say how to send to other regions. Default: as to any peer.
+	Regions Regions
 
 	// TLS secures all connections, both those accepted and those dialled; it has the certificates and, for mutual
 	// authentication, ClientAuth, ClientCAs and RootCAs. TLS 1.3 unless its MinVersion says otherwise. Default: plain TCP.

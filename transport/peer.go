@@ -30,16 +30,6 @@ type counts struct {
 
 func (p *peer) stream(c Class) *stream { return p.streams[c-Messages] }
 
-// place is where a peer stands.
-type place struct{ region string }
-
-func (p *peer) place() place {
-	if at := p.where.Load(); at != nil {
-		return *at
-	}
-	return place{}
-}
-
 // told notes the level that the peer has told.
 func (p *peer) told(level uint16) {
 	if now := uint32(level) + 1; p.level.Swap(now) != now {

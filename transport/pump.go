@@ -60,7 +60,7 @@ func (s *stream) write(ctx context.Context, l *link, dead chan error) error {
 		}
 		batch = s.permitted(batch, l)
 		s.large.Store(bytesOf(batch) >= raft.LargeBytes)
-		err := s.writeBatch(w, l, batch, ping)
+		err := s.writeBatch(ctx, w, l, batch, ping)
 		s.large.Store(false)
 		s.queue.done(batch)
 		if err != nil {
@@ -79,12 +79,18 @@ func bytesOf(batch []item) (sum int) {
 	return sum
 }
 
-func (s *stream) writeBatch(w *writer, l *link, batch []item, ping bool) error {
+func (s *stream) writeBatch(ctx context.Context, w *writer, l *link, batch []item, ping bool) error {
+	if err := s.goFar(ctx, w, l); err != nil {
+		return err
+	}
 	for i := range batch {
 		var err error
-		if it := &batch[i]; it.kind == kindMessage {
+		switch it := &batch[i]; it.kind {
+		case kindMessage:
 			err = w.message(it.message)
-		} else {
+		case kindSecret:
+			err = w.secret(it.payload)
+		default:
 			err = w.payload(it.kind, it.payload)
 		}
 		if err != nil {

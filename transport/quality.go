@@ -26,6 +26,11 @@ type Link struct {
 	Broken               uint64 // connections to the peer that were open and have ended, of all classes
 	SentBytes            uint64 // of frames as they are on the wire
 	ReceivedBytes        uint64
+
+	// The rest is counted only for a peer in another region.
+	PlainBytes  uint64        // sent, before compression
+	ExcessBytes uint64        // sent beyond Regions.BytesPerSecond
+	Throttled   time.Duration // the sum of its connections' waits for that bound
 }
 
 // Links tells the quality of the line to each peer, by ascending id.
@@ -42,6 +47,9 @@ func (p *peer) quality() Link {
 	q := Link{Peer: p.id, Region: p.place().region}
 	for i, s := range p.streams {
 		q.Broken += s.breaks.Load()
+		q.PlainBytes += s.plain.Load()
+		q.ExcessBytes += s.excess.Load()
+		q.Throttled += time.Duration(s.throttled.Load())
 		q.SentBytes += s.sent.bytes.Load()
 		q.ReceivedBytes += p.received[i].bytes.Load()
 	}
@@ -94,6 +102,9 @@ var (
 	descLinkBroken   = desc("link_broken_total", "Connections to a peer that were open and have ended.", byRegion...)
 	descLinkSent     = desc("link_sent_bytes_total", "Bytes written to a peer that has a region.", byRegion...)
 	descLinkReceived = desc("link_received_bytes_total", "Bytes read from a peer that has a region.", byRegion...)
+	descPlain        = desc("link_plain_bytes_total", "Bytes for a peer in another region, before compression.", byRegion...)
+	descExcess       = desc("link_excess_bytes_total", "Bytes that could not wait, and went beyond regions.bytes_per_second.", byRegion...)
+	descThrottled    = desc("link_throttled_seconds_total", "Time that connections waited for regions.bytes_per_second.", byRegion...)
 )
 
 // collect gives the metrics of a link to a peer that has a region.
@@ -113,4 +124,7 @@ func (q Link) collect(ch chan<- prometheus.Metric) {
 	value(descLinkBroken, prometheus.CounterValue, float64(q.Broken))
 	value(descLinkSent, prometheus.CounterValue, float64(q.SentBytes))
 	value(descLinkReceived, prometheus.CounterValue, float64(q.ReceivedBytes))
+	value(descPlain, prometheus.CounterValue, float64(q.PlainBytes))
+	value(descExcess, prometheus.CounterValue, float64(q.ExcessBytes))
+	value(descThrottled, prometheus.CounterValue, q.Throttled.Seconds())
 }

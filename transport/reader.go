@@ -56,6 +56,10 @@ func (r *reader) next() (kind, []byte, error) {
 	if xxhash.Sum64(payload) != h.sum {
 		return 0, nil, badFrame(badPayload, "checksum of the payload of frame %d does not hold", r.number-1)
 	}
+	if h.kind == kindCompress {
+		r.decompress()
+		return r.next()
+	}
 	return h.kind, payload, nil
 }
 

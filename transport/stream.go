@@ -30,6 +30,10 @@ type stream struct {
 	breaks   atomic.Uint64
 	dropped  [dropReasons]atomic.Uint64
 
+	// Counts of the farWriter.
+	plain, excess atomic.Uint64 // bytes
+	throttled     atomic.Int64  // nanoseconds
+
 	mu        sync.Mutex
 	addr      string // where SetPeers says the peer listens
 	said      string // where the peer itself says so

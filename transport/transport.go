@@ -94,7 +94,7 @@ func (t *Transport) SetPeers(members []raft.Member) {
 		} else {
 			t.addPeer(m.ID, true, m.RaftAddr, "")
 		}
-		t.table()[m.ID].where.Store(&place{region: m.Region})
+		t.table()[m.ID].where.Store(t.placeOf(m))
 		t.readmit(m.ID)
 	}
 	for id, p := range t.table() {

@@ -24,6 +24,7 @@ type writer struct {
 	number  uint64
 	buf     []byte
 	bytes   *atomic.Uint64
+	far     *farWriter // takes the place of conn and bytes, unless it is nil
 }
 
 // message gathers a message, which it encodes straight into the buffer.
@@ -64,6 +65,10 @@ func (w *writer) flushFrom(bytes int) error {
 
 // write writes what has gathered and p behind it, piece by piece.
 func (w *writer) write(p []byte) error {
+	defer w.reset()
+	if w.far != nil {
+		return w.far.write(w.buf, p)
+	}
 	for rest := (net.Buffers{w.buf, p}); len(rest) > 0; {
 		if w.timeout > 0 {
 			if err := w.conn.SetWriteDeadline(time.Now().Add(w.timeout)); err != nil {
@@ -76,10 +81,13 @@ func (w *writer) write(p []byte) error {
 			return err
 		}
 	}
+	return nil
+}
+
+func (w *writer) reset() {
 	if w.buf = w.buf[:0]; cap(w.buf) > keepBytes {
 		w.buf = nil
 	}
-	return nil
 }
 
 // send writes a piece with one system call. Package socket makes that of a single buffer cheaper.

@@ -1,0 +1,134 @@
+package transport
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+func (n *testNode) awaitStreams(t *testing.T) {
+	for _, p := range n.table() {
+		for _, s := range p.streams {
+			eventually(t, "a connection of each class", s.up)
+		}
+	}
+}
+
+func appendFor(to uint64, data []byte) raft.Message {
+	return raft.Message{Kind: raft.MsgAppend, ClusterID: testCluster, From: 1, To: to, Term: 1,
+		Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryNormal, Data: data}}}
+}
+
+// TestWhatIsCompressed sends appends one at a time, each too small to shrink by itself, on connections older than the peer's region.
+func TestWhatIsCompressed(t *testing.T) {
+	for name, c := range map[string]struct {
+		region        string
+		level         uint16
+		compress, got bool
+	}{
+		"another region": {"us", levelRegions, true, true}, "switched off": {"us", levelRegions, false, false},
+		"the same region": {"eu", levelRegions, true, false}, "no region": {"", levelRegions, true, false},
+		"an older program": {"us", levelRegions - 1, true, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := start(t, 1, func(o *Options) { o.Regions = Regions{Own: "eu", Compress: c.compress} })
+			b := start(t, 2, func(o *Options) { o.Level = c.level })
+			introduce(a, b)
+			a.awaitStreams(t)
+			a.SetPeers([]raft.Member{b.in(c.region, raft.Learner)})
+			var values uint64
+			for i := range 100 {
+				a.Send(appendFor(2, order(i)))
+				if g := b.inbox.next(t); !bytes.Equal(g.message.Entries[0].Data, order(i)) {
+					t.Fatalf("got %+v", g)
+				}
+				values += uint64(len(order(i)))
+			}
+			if wire := b.received(source{1, Entries}).bytes.Load(); wire < values/2 != c.got {
+				t.Errorf("%d bytes of values took %d", values, wire)
+			}
+		})
+	}
+}
+
+func TestSecretsAreNotCompressed(t *testing.T) {
+	ca := newAuthority(t)
+	secure := func(o *Options) {
+		o.TLS, o.VerifyPeer, o.Level, o.Regions = ca.config(t, o.ID), verifyName, levelRegions, Regions{Own: "eu", Compress: true}
+	}
+	a, b := start(t, 1, secure), start(t, 2, secure)
+	a.SetPeers([]raft.Member{b.in("us", raft.Learner)})
+	a.awaitStreams(t)
+	secret := randomBytes(MaxSecretBytes, 1)
+	// Neither the same secret again nor a right guess of it is shorter. A guess that is repeated is.
+	for i, send := range []func(uint64, []byte) bool{a.SendSecret, a.SendSecret, a.SendRequest, a.SendRequest} {
+		wire := &b.received(source{1, Messages}).bytes
+		before := wire.Load()
+		if !send(2, secret) || !bytes.Equal(b.inbox.next(t).payload, secret) {
+			t.Fatalf("frame %d does not arrive", i)
+		}
+		if took := wire.Load() - before; took < MaxSecretBytes != (i == 3) {
+			t.Errorf("frame %d took %d bytes", i, took)
+		}
+	}
+}
+
+// TestWhatWaitsForTheBound has a bound under which no payload would arrive within minutes.
+func TestWhatWaitsForTheBound(t *testing.T) {
+	a := start(t, 1, func(o *Options) { o.Regions = Regions{Own: "eu", BytesPerSecond: 200} })
+	replica, voter, near, other := start(t, 2, knowsRegions), start(t, 3, knowsRegions), start(t, 4, knowsRegions), start(t, 5, knowsRegions)
+	members := []raft.Member{replica.in("us", raft.Learner), voter.in("us", raft.Voter), near.in("eu", raft.Learner), other.in("ap", raft.Learner)}
+	a.SetPeers(members)
+	a.awaitStreams(t)
+	if m := a.table(); m[2].place().meter != m[3].place().meter || m[2].place().meter == m[5].place().meter {
+		t.Error("there is not one meter for each region")
+	}
+	data := make([]byte, 60<<10)
+	for _, n := range []*testNode{replica, voter, near} {
+		a.Send(appendFor(n.id, data))
+		a.SendBulk(n.id, data)
+	}
+	a.SendRequest(2, data)
+	a.Send(heartbeat(1, 2, 7))
+	for _, n := range []*testNode{voter, voter, near, near, replica} {
+		n.inbox.next(t)
+	}
+	if g := replica.inbox.next(t); g.message.Kind != raft.MsgHeartbeat || len(replica.inbox) > 0 || a.Links()[1].ExcessBytes == 0 {
+		t.Errorf("the replica got a frame of kind %d and %d more; links: %+v", g.kind, len(replica.inbox), a.Links())
+	}
+	eventually(t, "the wait is counted", func() bool { return a.Links()[0].Throttled > 0 })
+	members[0].Role = raft.Voter
+	a.SetPeers(members)
+	replica.inbox.next(t)
+	replica.inbox.next(t)
+}
+
+// TestABoundIsNoSilence: one chunk takes longer than IdleTimeout.
+func TestABoundIsNoSilence(t *testing.T) {
+	t.Parallel()
+	const rate = 15 << 10
+	a := start(t, 1, func(o *Options) { o.Regions = Regions{Own: "eu", Compress: true, BytesPerSecond: rate} })
+	b := start(t, 2, knowsRegions)
+	a.SetPeers([]raft.Member{b.in("us", raft.Learner)})
+	data := randomBytes(4*rate, 1)
+	began := time.Now()
+	a.SendBulk(2, data)
+	if g := b.inbox.next(t); !bytes.Equal(g.payload, data) || time.Since(began) < a.o.IdleTimeout {
+		t.Errorf("%d bytes arrived after %v", len(g.payload), time.Since(began))
+	}
+}
+
+// TestMeterBoundsEveryWait: neither a flood that cannot wait nor the most connections keep one of them silent for long.
+func TestMeterBoundsEveryWait(t *testing.T) {
+	m, now := newMeter(1_000_000, 500*time.Millisecond), time.Unix(1, 0)
+	if excess := m.charge(now, 100_000_000); excess != 99_500_000 {
+		t.Errorf("the excess is %d bytes", excess)
+	}
+	for i := range 2 * raft.MaxMembers {
+		if wait, want := m.book(now, m.sliceBytes), time.Duration(450+10*i)*time.Millisecond; wait != want {
+			t.Fatalf("connection %d waits %v, want %v", i, wait, want)
+		}
+	}
+}
