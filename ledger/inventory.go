@@ -1,10 +1,12 @@
 package ledger
 
 import (
+	"bytes"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sstable"
 )
 
 // SegmentInfo describes a sealed segment for people and tools.
@@ -86,6 +88,27 @@ func (l *Ledger) Placed() []Placed {
 		out[i] = Placed{Segment: g, Cold: t.cold(), Reads: t.reads.Load()}
 	}
 	return out
+}
+
+// HasPrefix says whether a segment has a put or a delete of a key with one of the prefixes. It reads about one block for each, and does
+// not count as a read. The error is ErrNoSegment when no segment has exactly these seqs.
+func (l *Ledger) HasPrefix(r manifest.Range, prefixes [][]byte) (bool, error) {
+	v, err := l.acquire()
+	if err != nil {
+		return false, err
+	}
+	defer v.release()
+	t := v.tableOf(r.FirstSeq)
+	if t == nil || t.first != r.FirstSeq || t.last != r.LastSeq {
+		return false, ErrNoSegment
+	}
+	it := t.Iter(sstable.IterOptions{KeysOnly: true, NoFill: true})
+	for _, prefix := range prefixes {
+		if it.SeekGE(prefix) && bytes.HasPrefix(it.Entry().Key, prefix) {
+			return true, nil
+		}
+	}
+	return false, it.Err()
 }
 
 // Recorded returns the recorded segments by ascending seq, as of the last applied command. The caller must not change them.

@@ -21,6 +21,7 @@ const (
 // and of a restart, and for merges. The node falls short when less is free than that, and has space again when an eighth
 // of the reserve is free beyond it. Before it falls short the log gives back what it does not need.
 type space struct {
+	known   atomic.Bool // the file system has told its free space
 	free    atomic.Int64
 	reserve atomic.Int64
 	short   atomic.Bool
@@ -42,6 +43,14 @@ func (s *space) outgrown() bool {
 	return s.written.Load() >= min(max(margin, minLookBytes), maxLookBytes)
 }
 
+// spare is the free space beyond the reserve. A disk that has not told is not taken for a full one, which would lose its files.
+func (s *space) spare() uint64 {
+	if !s.known.Load() {
+		return ^uint64(0)
+	}
+	return uint64(max(0, s.free.Load()-s.reserve.Load()))
+}
+
 // look asks the file system for its free space, when that is due, and notes whether this node is short of it. A file
 // system that does not tell is taken for one with space: what fails then is tried again.
 func (n *Node) look() {
@@ -61,6 +70,7 @@ func (n *Node) look() {
 	}
 	s.free.Store(free)
 	s.reserve.Store(need)
+	s.known.Store(true)
 	short := free < need+more
 	if s.short.Swap(short) == short {
 		return

@@ -29,7 +29,7 @@ func (n *Node) openTier() {
 		Status:         n.status.Load,
 		AppliedIndex:   n.applier.applied.Load,
 		AppliedTerm:    n.applier.term.Load,
-		FreeBytes:      func() uint64 { return uint64(max(0, n.space.free.Load()-n.space.reserve.Load())) },
+		FreeBytes:      n.space.spare,
 		NumberedNames:  func() bool { return n.status.Load().Members.Level >= levelSegmentNames },
 		RestoredFrom:   n.restoredFrom,
 		MayTakeOver:    n.inherits,

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/scribe-ledger/scribe/archive"
+	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/objstore"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -61,6 +62,8 @@ type Daemon struct {
 	excessBytes      uint64              // bytes of files beyond Options.MaxLocalBytes
 	evictionFailures map[string]*failure // files whose last eviction failed, by segment id
 	fetches          []placement         // objects to fetch, the first to come first
+	// verdicts are those of Options.Region, as far as they are decided. A survey replaces the map, and nothing changes it.
+	verdicts map[manifest.Range]verdict
 
 	archive archiveState
 	sweep   sweepState

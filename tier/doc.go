@@ -10,7 +10,7 @@
 //	Daemon.Step → open the store → check who owns the archive → upload → evict → fetch → publish → sweep
 //
 // Members learn from the log alone what is in the store. The leader uploads, publishes, sweeps, and scrubs the objects. Every
-// member scrubs its own files, and decides which of them it keeps.
+// member scrubs its own files, and decides which of them it keeps: by size and reads, or by its RegionRule.
 //
 // # Goroutines
 //

@@ -38,6 +38,9 @@ func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, now time.Tim
 // planRequestedEvictions checks who owns the archive, then lists every file that a request is to evict.
 func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 	_, err := t.checkOwnerRetrying(ctx)
+	if err == nil {
+		t.survey(ctx)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r.evictionsUnplanned = false
@@ -47,6 +50,9 @@ func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 		r.err = errors.Join(r.err, &member.TierError{Problem: t.problems[jobCheckOwner], Err: err})
 	default:
 		for _, p := range t.evictable(t.host.Ledger().Placed()) {
+			if t.opts.Region != nil && t.verdictOn(p) != released {
+				continue
+			}
 			e := t.placement(p, t.host.Now())
 			if s := t.evictionFailures[e.id]; s != nil {
 				e.failures = s.failures
@@ -61,12 +67,15 @@ func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 // pinned.
 func (t *Daemon) evictable(placed []ledger.Placed) (out []*ledger.Placed) {
 	for i := range placed {
-		if p := &placed[i]; !p.Cold && p.Object.Exists() && !t.pinned(p) &&
-			!t.scrubber.HasDamagedObject(tlog.SegmentID(p.FirstSeq, p.LastSeq)) {
+		if p := &placed[i]; t.mayEvict(p) {
 			out = append(out, p)
 		}
 	}
 	return out
+}
+
+func (t *Daemon) mayEvict(p *ledger.Placed) bool {
+	return !p.Cold && p.Object.Exists() && !t.pinned(p) && !t.scrubber.HasDamagedObject(tlog.SegmentID(p.FirstSeq, p.LastSeq))
 }
 
 // pinned says whether a segment may contain keys with one of the pinned prefixes.

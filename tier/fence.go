@@ -12,6 +12,9 @@ import (
 // startRound checks who owns the archive, then plans a round. When the check fails nothing is evicted in this round.
 func (t *Daemon) startRound(ctx context.Context) {
 	_, err := t.checkOwnerRetrying(ctx)
+	if err == nil {
+		t.survey(ctx)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.recordOwnerCheck(ctx, err) {

@@ -38,9 +38,12 @@ func (t *Daemon) planMoves(now time.Time) {
 		}
 	}
 	limit := uint64(max(0, t.opts.MaxLocalBytes))
-	if limit > 0 && local > limit {
+	switch {
+	case t.opts.Region != nil:
+		t.planRegionMoves(placed, now)
+	case limit > 0 && local > limit:
 		t.planEvictions(placed, local-limit, now)
-	} else {
+	default:
 		room := ^uint64(0)
 		if limit > 0 {
 			room = limit - local
@@ -62,9 +65,13 @@ func (t *Daemon) LocalPolicy() (localBytes uint64, keep func(*manifest.Segment) 
 	if t == nil {
 		return 0, nil
 	}
-	return uint64(max(0, t.opts.MaxLocalBytes)), func(g *manifest.Segment) bool {
+	keep = func(g *manifest.Segment) bool {
 		return t.fenced.Load() || t.pinned(&ledger.Placed{Segment: *g})
 	}
+	if t.opts.Region != nil {
+		return t.regionPolicy(keep)
+	}
+	return uint64(max(0, t.opts.MaxLocalBytes)), keep
 }
 
 // fetchWait bounds the fetch of one object. The part that has arrived by then is kept for the next try.
@@ -122,7 +129,7 @@ func (t *Daemon) fetch(ctx context.Context, p placement) {
 		t.streaks[jobFetch] = nil
 		return
 	}
-	t.host.Logger.Warn("a segment that is read often cannot be fetched; it is tried again", "segment", p.id, "reads",
+	t.host.Logger.Warn("a segment's file cannot be fetched; it is tried again", "segment", p.id, "reads",
 		p.reads, "error", err)
 	if t.streaks[jobFetch].failed(p.id, err) {
 		t.streaks[jobFetch], t.fetches = nil, nil

@@ -56,5 +56,8 @@ func newMetrics(t *Daemon) *metrics {
 	})
 	gauge("scribe_tier_published_entries", "Entries in the newest published state of the archive, as far as this node knows.",
 		func(st *member.TierStatus) float64 { return float64(st.Published) })
+	if t.opts.Region != nil {
+		m.addRegionGauges(t)
+	}
 	return m
 }

@@ -35,6 +35,9 @@ type Options struct {
 	DeleteAfter time.Duration
 	// Pins are prefixes of keys. The files of segments that may contain such keys are not evicted.
 	Pins [][]byte
+	// Region decides which files are evicted and fetched, in place of MinAge and FetchReads. Pins and MaxLocalBytes still hold.
+	// Default: no rule.
+	Region *RegionRule
 	// UploadBytesPerSecond bounds what is sent to the store and, by itself, what is read back. Default 0: no bound. In manual
 	// mode there is none.
 	UploadBytesPerSecond int64
