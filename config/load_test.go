@@ -101,6 +101,8 @@ func samples() map[string][2]string {
 			m[f.key] = [2]string{`["10.0.0.7", "192.168.0.0/16"]`, "10.0.0.7, 192.168.0.0/16"}
 		case originsValue:
 			m[f.key] = [2]string{`["http://a", "https://b:77"]`, "http://a, https://b:77"}
+		case placementValue:
+			m[f.key] = [2]string{`["eu=*", "us=a/"]`, "eu=*,us=a/"}
 		case idsValue:
 			m[f.key] = [2]string{`"3, 2"`, "3, 2"}
 		default:

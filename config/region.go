@@ -11,10 +11,15 @@ type Regions struct {
 	Preferred   []string      // where the leader shall stand, the best first; empty for anywhere
 	ReturnAfter time.Duration // how long a voter there must have kept up before it gets the lead
 	FenceAfter  time.Duration // how long a leader takes writes without an answer from other regions; 0 for ever
+
+	Compress       bool     // what goes to other regions
+	BytesPerSecond int64    // to each other region; 0 is no bound
+	Placement      []string // region=prefix; see Kept
 }
 
 func defaultRegions() Regions {
 	return Regions{
+		Compress:    true,
 		ReturnAfter: 30 * time.Second,
 	}
 }
@@ -27,6 +32,11 @@ func regionFields(c *Regions) []field {
 			help: "how long a voter of a better region must have kept up before it gets the lead; 20 times as long after a transfer"},
 		{key: "regions.fence_after", to: durationValue{&c.FenceAfter, 0, 20 * time.Second},
 			help: "a leader that the other regions have not answered for so long refuses writes, the same on each member; 0 is never"},
+		{key: "regions.compress", to: boolValue{&c.Compress}, help: "compress what this node sends to members in other regions"},
+		{key: "regions.bytes_per_second", to: sizeValue{&c.BytesPerSecond, 0, unbounded},
+			help: "what this node sends to each other region, at least 256KiB; heartbeats and voters count but never wait; 0 is no limit"},
+		{key: "regions.placement", to: placementValue{listValue{&c.Placement}},
+			help: "region=prefix: a region that is named keeps in files only the segments with keys of its prefixes"},
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 // validate checks what no single value shows: the combinations that cannot work.
 func (l *loader) validate() error {
 	for _, check := range []func() error{l.checkCluster, l.checkAddrs, l.checkTLS, l.checkAccess, l.checkLimits, l.checkRaft, l.checkArchive,
-		l.checkDiscovery, l.checkTier, l.checkPlace, l.checkWitness} {
+		l.checkDiscovery, l.checkTier, l.checkRegionTraffic, l.checkPlace, l.checkWitness} {
 		if err := check(); err != nil {
 			return err
 		}

@@ -145,12 +145,25 @@ func (l *links) carry(d direction, target string, near net.Conn, hello []byte) {
 			return
 		}
 		defer w.end()
-		_, _ = io.Copy(near, far) // the signs of life; their delay would change nothing
+		_, _ = io.Copy(wayBack{l, w}, far)
 	})
 	pumps.Wait()
 	l.mu.Lock()
 	delete(l.conns, w)
 	l.mu.Unlock()
+}
+
+// wayBack carries a node's signs of life. They are delayed only on an ocean, whose round trip the nodes measure by them.
+type wayBack struct {
+	l *links
+	w *wire
+}
+
+func (b wayBack) Write(p []byte) (int, error) {
+	if c := b.l.of(b.w.direction); c.jitter > 0 {
+		time.Sleep(c.travel()) // the length of the wire
+	}
+	return b.w.near.Write(p)
 }
 
 // admit takes a connection into the books, unless its link is cut.

@@ -18,6 +18,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/transport"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -88,7 +89,7 @@ func TestSlotChangesHands(t *testing.T) {
 	defer a.close()
 	opts := nodeOptions(c, a, nil, prometheus.NewRegistry())
 	opts.FS = vfs.NewMem()
-	m, err := openConnected(opts, a.raft, nil, nil, nil, nil)
+	m, err := openConnected(opts, transport.Regions{}, a.raft, nil, nil, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

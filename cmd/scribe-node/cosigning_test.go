@@ -25,6 +25,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/transport"
 )
 
 // willing is a witness that cosigns whatever it is sent, or nothing.
@@ -93,7 +94,7 @@ func TestRequiredWitness(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.witnesses.close()
-	if p.node, err = openConnected(opts, a.raft, nil, nil, nil, nil); err != nil {
+	if p.node, err = openConnected(opts, transport.Regions{}, a.raft, nil, nil, nil, nil); err != nil {
 		t.Fatal(err)
 	}
 	defer p.node.close()

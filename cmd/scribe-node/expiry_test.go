@@ -19,6 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/transport"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -101,7 +102,7 @@ func TestAllCertificatesExpire(t *testing.T) {
 		founding.Go(func() {
 			err := p.found(&opts)
 			if err == nil {
-				nodes[i], err = openConnected(opts, l, m, nil, p.logs.Logger, nil)
+				nodes[i], err = openConnected(opts, transport.Regions{}, l, m, nil, p.logs.Logger, nil)
 			}
 			if err != nil {
 				t.Error(err)

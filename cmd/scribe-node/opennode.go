@@ -26,12 +26,13 @@ type openNode struct {
 
 // openNode opens a node of the process. One that follows another takes the raft port anew, and waits out a want of file descriptors.
 func (p *process) openNode(o node.Options, first bool) (n *openNode, err error) {
+	regions := transport.Regions{Own: o.Region, Compress: p.config.Regions.Compress, BytesPerSecond: p.config.Regions.BytesPerSecond}
 	for {
 		if !first {
 			err = p.addrs.relistenRaft()
 		}
 		if err == nil {
-			if n, err = openConnected(o, p.addrs.raft, p.access.members, p.guest(), p.logs.Logger, p.registry); err != nil {
+			if n, err = openConnected(o, regions, p.addrs.raft, p.access.members, p.guest(), p.logs.Logger, p.registry); err != nil {
 				err = explain(p.config, err)
 			}
 		}
@@ -57,13 +58,13 @@ func maxStrangers() int {
 
 // openConnected opens the node first: only its data knows its cluster and instance, which the transport tells its peers. The
 // listener is the member's from now on, in failure too.
-func openConnected(o node.Options, listener net.Listener, members *certs.Members, guest transport.Guest, logger *slog.Logger,
-	reg prometheus.Registerer) (*openNode, error) {
+func openConnected(o node.Options, regions transport.Regions, listener net.Listener, members *certs.Members,
+	guest transport.Guest, logger *slog.Logger, reg prometheus.Registerer) (*openNode, error) {
 	n, err := node.Open(o)
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	t, err := newTransport(n, o, listener, members, guest, logger, reg)
+	t, err := newTransport(n, o, regions, listener, members, guest, logger, reg)
 	if err != nil {
 		return nil, errors.Join(err, n.Close(), listener.Close())
 	}
@@ -74,15 +75,15 @@ func openConnected(o node.Options, listener net.Listener, members *certs.Members
 	return &openNode{n, t}, nil
 }
 
-func newTransport(n *node.Node, o node.Options, listener net.Listener, members *certs.Members, guest transport.Guest, logger *slog.Logger,
-	reg prometheus.Registerer) (*transport.Transport, error) {
+func newTransport(n *node.Node, o node.Options, regions transport.Regions, listener net.Listener, members *certs.Members,
+	guest transport.Guest, logger *slog.Logger, reg prometheus.Registerer) (*transport.Transport, error) {
 	cluster, err := raft.ParseClusterID(n.ClusterID())
 	if err != nil {
 		return nil, err
 	}
 	opts := transport.Options{ID: o.NodeID, Cluster: cluster, Instance: n.Instance(), Level: identity.Level,
 		Listener: listener, Advertise: o.RaftAddr, Admit: n.Admit, Refused: n.Refused, Broken: n.Broken, Moving: n.Moving,
-		Guest: guest, MaxStrangers: maxStrangers(), QueueBytes: int(o.MaxPendingBytes),
+		Guest: guest, Regions: regions, MaxStrangers: maxStrangers(), QueueBytes: int(o.MaxPendingBytes),
 		Logger: logger, Registerer: reg}
 	if members != nil {
 		opts.Dial, opts.Secure, opts.VerifyPeer = members.Dial, members.Secure, members.Verify

@@ -129,6 +129,9 @@ func (t *coldTier) options(c config.Config) *tier.Options {
 	if t.claimed != nil {
 		o.Claim, o.Claimed = t.currentClaim, t.claimed
 	}
+	if prefixes, named := c.Regions.Kept(c.Node.Region); named {
+		o.Region = &tier.RegionRule{Prefixes: prefixes}
+	}
 	for _, prefix := range c.Tier.Policy.Pins {
 		o.Pins = append(o.Pins, []byte(prefix))
 	}

@@ -1,0 +1,58 @@
+package config
+
+import "strings"
+
+// maxPlacements bounds the items of regions.placement: each may cost a read in every segment.
+const maxPlacements = 256
+
+// Kept returns the prefixes of keys whose segments a region keeps in files; the empty prefix stands for all. False: regions.placement
+// does not name the region.
+func (r Regions) Kept(region string) (prefixes [][]byte, named bool) {
+	for _, item := range r.Placement {
+		name, prefix, _ := strings.Cut(item, "=")
+		if name != region {
+			continue
+		}
+		named = true
+		if prefix != "" {
+			prefixes = append(prefixes, []byte(strings.TrimSuffix(prefix, "*")))
+		}
+	}
+	return prefixes, named
+}
+
+// placementValue is a list of region=prefix.
+type placementValue struct{ listValue }
+
+func (v placementValue) set(s string) bool {
+	var list []string
+	if !(listValue{&list}).set(s) || len(list) > maxPlacements {
+		return false
+	}
+	for i, item := range list {
+		region, prefix, ok := strings.Cut(item, "=")
+		if !ok || !(regionValue{&region}).set(region) || region == "" {
+			return false
+		}
+		list[i] = region + "=" + strings.TrimSpace(prefix)
+	}
+	*v.p = list
+	return true
+}
+func (v placementValue) want() string {
+	return `a list of at most 256 region=prefix, such as "eu=*,us=orders/us/,ap=", where * keeps all and nothing keeps none`
+}
+
+// leastRegionRate leaves room beside the heartbeats, and lets a piece of a segment arrive before it is asked for again.
+const leastRegionRate = 256 << 10
+
+func (l *loader) checkRegionTraffic() error {
+	r, t := &l.c.Regions, &l.c.Tier
+	switch {
+	case r.BytesPerSecond > 0 && r.BytesPerSecond < leastRegionRate:
+		return l.blame("is too little for a replica to catch up: give at least 256KiB, or 0 for no limit", "regions.bytes_per_second")
+	case len(r.Placement) > 0 && (t.Backend == "none" || t.Private()):
+		return l.blame("needs a store that all members share: set tier.backend to s3, or tier.dir to a shared folder", "regions.placement")
+	}
+	return nil
+}
