@@ -30,7 +30,7 @@ func regionFields(c *Regions) []field {
 			help: "regions in which the leader shall stand, the best first, the same on each voter; empty is anywhere"},
 		{key: "regions.return_after", to: durationValue{&c.ReturnAfter, time.Second, 24 * time.Hour},
 			help: "how long a voter of a better region must have kept up before it gets the lead; 20 times as long after a transfer"},
-		{key: "regions.fence_after", to: durationValue{&c.FenceAfter, 0, 20 * time.Second},
+		{key: "regions.fence_after", to: optionalDuration{durationValue{&c.FenceAfter, time.Second, 20 * time.Second}},
 			help: "a leader that the other regions have not answered for so long refuses writes, the same on each member; 0 is never"},
 		{key: "regions.compress", to: boolValue{&c.Compress}, help: "compress what this node sends to members in other regions"},
 		{key: "regions.bytes_per_second", to: sizeValue{&c.BytesPerSecond, 0, unbounded},
@@ -44,6 +44,14 @@ const (
 	maxRegionBytes = 63 // as package raft has it
 	maxRegions     = 64 // in a list: one for each member
 )
+
+// optionalDuration is a duration within its bounds, or 0.
+type optionalDuration struct{ durationValue }
+
+func (v optionalDuration) set(s string) bool {
+	return v.durationValue.set(s) || durationValue{p: v.p}.set(s)
+}
+func (v optionalDuration) want() string { return v.durationValue.want() + ", or 0" }
 
 // regionValue is the name of a region, or empty. Letter case makes no other region.
 type regionValue struct{ p *string }

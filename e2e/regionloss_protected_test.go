@@ -66,3 +66,13 @@ func (s *sample) loseRegion() {
 	awaitNoLeader(w.nodes[1])
 	s.env = append(s.env, "SCRIBE_ENDPOINT="+w.nodes[1].url(""))
 }
+
+func TestFailOverByThePage(t *testing.T) {
+	t.Parallel()
+	s := newSample(t)
+	s.loseRegion()
+	for _, line := range commands(t, "docs/regions.md", "failover") {
+		s.must(line)
+	}
+	s.must("scribe put after 1")
+}

@@ -33,6 +33,7 @@ func (n *Node) openTier() {
 		NumberedNames:  func() bool { return n.status.Load().Members.Level >= levelSegmentNames },
 		RestoredFrom:   n.restoredFrom,
 		MayTakeOver:    n.inherits,
+		FailedOver:     n.identity.Failover != nil,
 		Checkpoint:     n.ArchiveCheckpoint,
 		SignedTime:     func(size uint64) (string, bool, error) { return n.signer.TimeForArchive(size) },
 		WakeRaftLoop:   func() { wake(n.wake) },

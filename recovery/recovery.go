@@ -61,6 +61,10 @@ func Prepare(opts Options) (_ *Recovery, err error) {
 	r.id = &id
 	r.Survivor.fromCopy = opts.FromCopy
 	r.Plan, err = makePlan(r.Survivor, founding.NewPlan(opts.Members, merkle.Hash{}).Founders, identity.DrawCluster(identity.SystemRand()))
+	if f := id.Fenced; f != nil && err == nil {
+		r.Plan.Notes = append(r.Plan.Notes, fmt.Sprintf("this node is fenced, and a recovery lifts that: the ledger went on as cluster %s; "+
+			"unless that is lost too, use scribe region failback", f.Cluster))
+	}
 	return r, err
 }
 

@@ -22,6 +22,7 @@ const (
 	Upgrade          Heading = "An upgrade is not finished"
 	RegionBehind     Heading = "A region is behind"
 	RegionLayout     Heading = "Votes and regions"
+	Failover         Heading = "A fail-over"
 	OpenFiles        Heading = "Too many open files"
 	NotSigned        Heading = "Checkpoints are not signed"
 	Certificate      Heading = "A certificate expires"
@@ -51,6 +52,7 @@ func OfDetail(detail string) Heading {
 		heading Heading
 		phrases []string
 	}{
+		{Failover, []string{"this node is fenced", "promised to a fail-over", "cluster of a fail-over", "regions.fence_after"}},
 		{TwoClusters, []string{"two ledgers have the name"}},
 		{AuditGaps, []string{"the audit file cannot be written"}},
 		{NotSigned, []string{"does not agree with this ledger", "the witness policy", "no newer checkpoint"}},

@@ -44,6 +44,8 @@ type Host struct {
 	// RestoredFrom says whether this ledger was restored from this publication. MayTakeOver says whether this cluster may
 	// take over the archive whose newest publication this is.
 	RestoredFrom, MayTakeOver func(*archive.Latest) bool
+	// FailedOver says that the cluster came of a fail-over.
+	FailedOver bool
 
 	// Checkpoint returns the checkpoint of the ledger's first size entries, signed unless nobody can sign.
 	Checkpoint func(ctx context.Context, size uint64) (string, error)

@@ -104,7 +104,9 @@ func (t *Daemon) takeOver(ctx context.Context, now archive.Latest) (archive.Late
 		if !t.Leads() {
 			return now, errNotTakenOver
 		}
-		if known, err := t.extends(now.Manifest, now.TreeSize, now.Root); err != nil || !known {
+		// A region that is cut off may have published more. It loses the archive all the same, or it would sweep what is read here.
+		known, err := t.extends(now.Manifest, now.TreeSize, now.Root)
+		if !known || err != nil && !t.host.FailedOver {
 			return now, cmp.Or(err, errNotTakenOver)
 		}
 		taken, err := archive.TakeOver(ctx, t.opts.Store, func(now archive.Latest) string {

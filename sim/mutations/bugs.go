@@ -124,5 +124,6 @@ func Bugs() []Bug {
 		{Number: 108, What: "a second ledger founded by discovery"},
 		{Number: 109, What: "a founding by discovery that never ends"},
 		{Number: 110, What: "a datagram believed that is forged or replayed"},
+		{Number: 111, What: "two ledgers after a fail-over"},
 	}
 }

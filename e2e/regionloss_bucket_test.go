@@ -1,0 +1,51 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestFailOverBesideASharedStore: the region that is cut off has published more than the survivor has. It loses the archive all the same,
+// so that it deletes nothing there. The new cluster publishes once the other history is moved aside.
+func TestFailOverBesideASharedStore(t *testing.T) {
+	t.Parallel()
+	store, aside := t.TempDir(), t.TempDir()
+	w := formWorld(t, []string{"SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=" + store, "SCRIBE_TIER_POLICY_INTERVAL=100ms"},
+		site{"eu", 1}, site{"us", 1})
+	eu, us := w.nodes[0], w.nodes[1]
+	awaitTier := func(p *peer, status int, text string) {
+		t.Helper()
+		eventually(t, func() string {
+			if a := p.do("POST", "/v1/admin/tier?evict=1", nil); a.status != status || !strings.Contains(string(a.body), text) {
+				return string(a.body)
+			}
+			return ""
+		})
+	}
+	eu.put("common", "1")
+	eu.seal()
+	awaitTier(us, 200, "")
+	w.around("eu", condition{cut: true})
+	eu.put("lost", "2")
+	eu.seal()
+	awaitTier(eu, 200, "")
+	awaitNoLeader(us)
+	f := parseFailedOver(t, us.cli(0, "region", "failover", "--yes", "--json"))
+	us.put("new", "3")
+	us.seal()
+	awaitTier(us, 502, "they have parted")
+	awaitTier(eu, 502, "belongs to cluster "+f.NewCluster)
+	us.get("/v1/kv/common").want(200)
+
+	eu.kill()
+	for _, name := range []string{"tiles", "checkpoints", "manifests", "checkpoint", "latest"} {
+		if err := os.Rename(filepath.Join(store, name), filepath.Join(aside, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	awaitTier(us, 200, "")
+	us.get("/v1/kv/common").want(200)
+	us.cli(0, "fsck", "--bucket", "file://"+store)
+}
