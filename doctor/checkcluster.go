@@ -22,6 +22,9 @@ const farBehind = 100_000
 
 func (d *diagnosis) checkClusters() {
 	for _, n := range d.strangers {
+		if d.reportFailover(n) {
+			continue
+		}
 		if runbook.OfDetail(n.Health.Detail) == runbook.Refused {
 			d.report(Warning, runbook.Refused, n, n.Health.Detail)
 			continue

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/runbook"
 )
@@ -50,7 +51,8 @@ func (d *diagnosis) checkLocal() {
 		d.add(Notice, runbook.DamagedDisk, "the data directory was not searched for damage to its end", l.Dir,
 			Step{"If the node does not start, check all of it", "scribe fsck " + word(l.Dir)})
 	}
-	if d.best != nil && l.ClusterID != "" && !d.isOfCluster() {
+	fenced := slices.ContainsFunc(d.strangers, func(n *Node) bool { return isFenced(n) && n.cluster() == l.ClusterID })
+	if d.best != nil && l.ClusterID != "" && !d.isOfCluster() && !fenced {
 		d.add(Warning, runbook.TwoClusters, "the data directory is of another cluster than the nodes that answer",
 			fmt.Sprintf("%s is of cluster %s, and %s of %s", l.Dir, l.ClusterID, d.best.URL, d.best.cluster()),
 			Step{"See what it holds", "scribe inspect " + word(l.Dir)})

@@ -25,6 +25,9 @@ func (d *diagnosis) checkDetails() {
 			continue
 		case heading == runbook.WrongClock && h.Clock.Problem != "":
 			continue
+		case d.reportFailover(n):
+			d.explained[h.NodeID] = true
+			continue
 		case heading == runbook.TwoClusters:
 			urgency = Critical
 		case h.Status != "degraded":

@@ -86,6 +86,12 @@ func TestDiagnose(t *testing.T) {
 			"warning A region is behind;notice Votes and regions;"},
 		{"a region is cut off", func(f *Facts) { f.leaderless(3); f.abroad(client.Region{}, 3) }, "warning A region is behind;notice Votes and regions;"},
 		{"the voters' region is lost", func(f *Facts) { f.down(2, 3); f.leaderless(1); f.abroad(client.Region{}, 2, 3) }, "critical A majority is lost;failover"},
+		{"a fenced node, on its machine", func(f *Facts) {
+			f.Nodes = append(f.Nodes, healthy().Nodes[0])
+			f.says(4, "failed", "this node is fenced")
+			f.Nodes[3].Status.ClusterID, f.Local = "x", &Local{Dir: "/d", NodeID: 1, ClusterID: "x"}
+		}, "warning A fail-over;"},
+		{"a fail-over was cut short", func(f *Facts) { f.says(3, "failed", "this node is promised to a fail-over") }, "warning A fail-over;failover"},
 		{"an upgrade waits", func(f *Facts) { f.Nodes[0].Status.Upgrade = &client.Upgrade{State: "unconfirmed"} }, "notice An upgrade is not finished;confirm"},
 		{"all run without a leader", func(f *Facts) { f.leaderless(1, 2, 3) }, "critical A majority is lost;"},
 		{"nobody answers", func(f *Facts) { f.silent(1, 2, 3) }, "critical A node cannot be asked;"},

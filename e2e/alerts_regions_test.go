@@ -10,7 +10,7 @@ import (
 
 func TestDrillRegions(t *testing.T) {
 	t.Parallel()
-	w := formWorld(t, append(small(), calmElections()...), site{"eu", 1}, site{"us", 2})
+	w := formWorld(t, append(onFolder(t), calmElections()...), site{"eu", 1}, site{"us", 2})
 	far := func() { w.apart("eu", "us", ocean(150*time.Millisecond)) }
 	far()
 	d, leader := newDrill(t, w.cluster), w.leader()
@@ -26,6 +26,7 @@ func TestDrillRegions(t *testing.T) {
 	if delete(fired, "ScribeDiskFillingUp"); len(fired) > 0 { // other programs write to that disk too
 		t.Errorf("for healthy replicas fired: %v", fired)
 	}
+	t.Logf("mean puts: %v", d.monitor.query(`scribe_http_request_duration_seconds_sum{route="kv_put"} / scribe_http_request_duration_seconds_count`))
 	variables := strings.NewReplacer("$job", "scribe", "$namespace", "", "$cluster", "drill", "$__rate_interval", "1m")
 	for _, expr := range dashboardQueries(t) {
 		if strings.Contains(expr, "peer_region") && len(d.monitor.query(variables.Replace(expr))) == 0 {
@@ -39,4 +40,28 @@ func TestDrillRegions(t *testing.T) {
 	w.around("us", condition{rate: 32 << 10})
 	d.provoke = func() { leader.put("k", string(noise(400<<10, time.Now().String()))) }
 	d.respond("ScribeRegionBehind", leader, `(?m)^us .* MiB .* follows`, far)
+}
+
+func TestDrillFenced(t *testing.T) {
+	t.Parallel()
+	w := formWorld(t, onFolder(t), site{"eu", 1}, site{"us", 1})
+	d, lost, survivor := newDrill(t, w.cluster), w.nodes[0], w.nodes[1]
+	w.around("eu", condition{cut: true})
+	lost.put("only-there", "v")
+	lost.kill()
+	d.awaitAlert("ScribeRegionUnreachable")
+	if _, out := d.shell.try("scribe doctor"); !strings.Contains(out, "scribe region failover") {
+		t.Errorf("scribe doctor does not lead to the fail-over:\n%s", out)
+	}
+	survivor.cli(0, "region", "failover", "--yes")
+	w.links.heal()
+	lost.start()
+	d.awaitAlert("ScribeMemberFenced")
+	for _, line := range []string{"scribe doctor", "scribe doctor --endpoint " + lost.addr, "scribe region --endpoint " + lost.addr} {
+		_, out := d.shell.try(line)
+		if t.Logf("$ %s\n%s", line, out); !strings.Contains(out, "scribe region failback") || strings.Contains(out, "different clusters") {
+			t.Errorf("%s does not lead to the fail-back", line)
+		}
+	}
+	d.respond("ScribeMemberFenced", lost, `(?s)is fenced.*only-there`, nil)
 }

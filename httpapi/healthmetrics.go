@@ -46,7 +46,6 @@ func (m *healthMetrics) Collect(ch chan<- prometheus.Metric) {
 	backend := m.api.opt.Backend()
 	s := backend.Status()
 	flag(m.problem, s.Fault != "" || !s.Ready, "serving")
-	flag(m.problem, s.Fenced != nil, "fenced")
 	flag(m.problem, backend.TierStatus().Problem != "", "tier")
 	flag(m.problem, backend.SigningStatus().Problem != "", "signing")
 	flag(m.problem, backend.Clock().Warning() != "", "clock")

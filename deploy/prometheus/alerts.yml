@@ -36,8 +36,14 @@ groups:
           summary: "{{ $labels.instance }} {{ with $labels.route }}fails over 5% of its {{ . }} requests{{ else }}refuses connections{{ end }}."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scriberequestsfailing
 
+      # Outside the leader's region a write takes round trips between regions, so more is allowed there.
       - alert: ScribeWritesSlow
-        expr: histogram_quantile(0.5, rate(scribe_http_request_duration_seconds_bucket{route=~"kv_put|kv_delete"}[5m])) > 0.5
+        expr: |
+          histogram_quantile(0.5, rate(scribe_http_request_duration_seconds_bucket{route=~"kv_put|kv_delete"}[5m])) > 0.5
+            unless on (job, namespace, cluster, instance) (
+              label_replace(scribe_region_info, "peer_region", "$1", "node_region", "(.*)")
+                and ignoring (node_region) scribe_region_leads == 0)
+          or histogram_quantile(0.5, rate(scribe_http_request_duration_seconds_bucket{route=~"kv_put|kv_delete"}[5m])) > 2
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -149,6 +155,14 @@ groups:
         annotations:
           summary: "Region {{ $labels.peer_region }} of {{ or $labels.cluster $labels.job }} is {{ $value | humanizeDuration }} behind."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scriberegionbehind
+
+      - alert: ScribeMemberFenced
+        expr: scribe_failover_fenced == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is fenced: the ledger has failed over without it."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribememberfenced
 
   - name: scribe-storage
     rules:

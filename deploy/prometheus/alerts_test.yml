@@ -395,3 +395,36 @@ tests:
         eval_time: 60m
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
+
+  - name: ScribeMemberFenced
+    interval: 1m
+    input_series:
+      - {series: 'scribe_failover_fenced{job="scribe", cluster="bad", instance="bad-1"}', values: 0x58 1x1}
+      - {series: 'scribe_failover_fenced{job="scribe", cluster="brief", instance="brief-1"}', values: 0x59 1x0}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeMemberFenced", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
+
+  - name: ScribeWritesSlow with regions
+    interval: 1m
+    input_series:
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="far", instance="far-1", route="kv_put", le="1.073741824"}', values: 0+100x60}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="far", instance="far-1", route="kv_put", le="+Inf"}', values: 0+100x60}
+      - {series: 'scribe_region_info{job="scribe", cluster="far", instance="far-1", node_region="us"}', values: 1x60}
+      - {series: 'scribe_region_leads{job="scribe", cluster="far", instance="far-1", peer_region="us"}', values: 0x60}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="bad-near", instance="bad-near-1", route="kv_put", le="1.073741824"}', values: 0+100x60}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="bad-near", instance="bad-near-1", route="kv_put", le="+Inf"}', values: 0+100x60}
+      - {series: 'scribe_region_info{job="scribe", cluster="bad-near", instance="bad-near-1", node_region="eu"}', values: 1x60}
+      - {series: 'scribe_region_leads{job="scribe", cluster="bad-near", instance="bad-near-1", peer_region="us"}', values: 0x60}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="bad-far", instance="bad-far-1", route="kv_put", le="4.294967296"}', values: 0+100x60}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="bad-far", instance="bad-far-1", route="kv_put", le="+Inf"}', values: 0+100x60}
+      - {series: 'scribe_region_info{job="scribe", cluster="bad-far", instance="bad-far-1", node_region="us"}', values: 1x60}
+      - {series: 'scribe_region_leads{job="scribe", cluster="bad-far", instance="bad-far-1", peer_region="us"}', values: 0x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeWritesSlow", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad-far"}', value: 1}
+          - {labels: '{cluster="bad-near"}', value: 1}
