@@ -28,6 +28,8 @@ type Goal struct {
 	From  uint64 // the member that offers it, and is asked for the manifest first
 	Index uint64
 	Peers []uint64 // the other members, by ascending id
+	// Relayed says that From is this member's relay, which may still be fetching the snapshot, or an earlier one.
+	Relayed bool
 
 	repair bool // the snapshot is this member's own, and a damaged segment of it is to be replaced
 	beyond bool // the snapshot must have an entry that this member cannot apply (Options.Stuck)
@@ -47,6 +49,7 @@ type Copier struct {
 
 	phase        phase
 	current      Goal
+	fromAfar     bool            // the current goal is a snapshot of a member in another region
 	nextID       uint64          // of requests
 	requests     []*pieceRequest // under way, oldest first
 	sources      []*source
@@ -66,6 +69,9 @@ type mailbox struct {
 	mu    sync.Mutex // guards all fields
 	goal  *Goal      // the newest one that the fetcher has not begun; may be nil
 	inbox []bulkAnswer
+
+	withdrawn bool // the goal that the fetcher has begun is of no use any more
+	share     share
 
 	// staged is a snapshot that has arrived whole, and stagedAs its place in the log. handed says that the raft core was told
 	// of it, and claimed that the core goes on from it. Then it is installed; otherwise it is closed.
@@ -96,7 +102,7 @@ func New(o Options) *Copier {
 	s := &Copier{opts: o, fetchWoken: make(chan struct{}, 1), serveWoken: make(chan struct{}, 1),
 		nextID: o.FirstRequest, rate: rateOf(&o)}
 	s.metrics = newMetrics(s)
-	s.server = server{opts: &s.opts, metrics: s.metrics, rate: rateOf(&o)}
+	s.server = server{opts: &s.opts, metrics: s.metrics, shareWith: s.shareWith, rate: rateOf(&o)}
 	return s
 }
 

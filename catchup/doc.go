@@ -9,7 +9,8 @@
 //	    Receive → ServeStep: pieces of the manifest and of the segments
 //
 // What has arrived survives a restart. A segment is used only once its Merkle root proves to be that of the manifest
-// (ledger.Staging). Segments that have an object may come from the object store instead (object.go).
+// (ledger.Staging). Segments that have an object may come from the object store instead (object.go). A snapshot crosses the
+// line between two regions once: neighbours copy it from the member that fetches it, as it arrives (region.go, share.go).
 //
 // # Goroutines
 //

@@ -56,6 +56,10 @@ func (s *Copier) Progress() string {
 
 // FetchStep does the next piece of work of the fetcher, and says whether there was one.
 func (s *Copier) FetchStep() (worked bool) {
+	if s.isOutdated() {
+		s.reset()
+		return true
+	}
 	if s.handleAnswer() {
 		return true
 	}
@@ -94,6 +98,7 @@ func (s *Copier) FetchStep() (worked bool) {
 func (s *Copier) pauseAfter(err error) {
 	s.opts.Logger.Warn("fetching a snapshot failed; it is tried again", "error", err, "retry_in", fetchPause)
 	s.cancelRequests()
+	s.updateShare(func(sh *share) { sh.until = time.Time{} })
 	s.retryAt = s.opts.Now().Add(fetchPause)
 }
 
@@ -102,7 +107,7 @@ func (s *Copier) pauseAfter(err error) {
 func (s *Copier) beginGoal() bool {
 	s.mu.Lock()
 	g, damaged := s.goal, s.damaged
-	s.goal = nil
+	s.goal, s.withdrawn = nil, false
 	s.mu.Unlock()
 	switch {
 	case g != nil:
@@ -133,8 +138,11 @@ func (s *Copier) goalBeyond() *Goal {
 func (s *Copier) setCurrent(g Goal) {
 	s.current = g
 	s.sources = s.sources[:0]
+	home, far := s.opts.Region(g.From)
+	s.fromAfar = far && !g.repair && !g.Relayed
 	for _, id := range g.Peers {
-		s.sources = append(s.sources, &source{id: id})
+		region, far := s.opts.Region(id)
+		s.sources = append(s.sources, &source{id: id, far: far, besideLeader: region == home})
 	}
 }
 
@@ -155,6 +163,7 @@ func (s *Copier) startOver() {
 func (s *Copier) beginManifest() {
 	s.reset()
 	s.phase = phaseManifest
+	s.renewShare()
 	s.setProgress("asking for the manifest")
 }
 
@@ -165,6 +174,7 @@ func (s *Copier) reset() {
 	}
 	s.phase, s.staging, s.segments, s.manifest = phaseIdle, nil, nil, manifestCopy{}
 	s.cancelRequests()
+	s.updateShare(func(sh *share) { *sh = share{} })
 	s.setProgress("")
 }
 

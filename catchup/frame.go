@@ -20,6 +20,7 @@ import (
 //	chunk request      first seq u64 · last seq u64 · root 32 · bytes u64 · offset u64 · length u32
 //	chunk              offset u64 · data
 //	refusal            nothing
+//	later              nothing
 //
 // An answer bears the id of its request. The sum is the xxhash64 of the whole encoded manifest.
 type bulkKind uint8
@@ -30,6 +31,7 @@ const (
 	bulkChunkRequest    bulkKind = 3
 	bulkChunk           bulkKind = 4
 	bulkRefusal         bulkKind = 5
+	bulkLater           bulkKind = 6 // the sender is still fetching it; only to members that have a region
 )
 
 // maxChunkBytes bounds the data of a bulk frame.
@@ -112,7 +114,7 @@ func parseBulk(b []byte) (bulkFrame, error) {
 	case bulkChunk:
 		f.offset = d.BE64()
 		f.data = d.Take(uint64(d.Left()))
-	case bulkRefusal:
+	case bulkRefusal, bulkLater:
 	default:
 		fits = false
 	}

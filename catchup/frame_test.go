@@ -12,7 +12,7 @@ import (
 )
 
 func drawBulk(t *rapid.T) bulkFrame {
-	f := bulkFrame{kind: rapid.SampledFrom([]bulkKind{1, 2, 3, 4, 5}).Draw(t, "kind"), id: rapid.Uint64().Draw(t, "id")}
+	f := bulkFrame{kind: rapid.SampledFrom([]bulkKind{1, 2, 3, 4, 5, 6}).Draw(t, "kind"), id: rapid.Uint64().Draw(t, "id")}
 	data := func() []byte { return rapid.SliceOfN(rapid.Byte(), 0, 300).Draw(t, "data") }
 	number := func(most uint64) uint64 { return rapid.Uint64Range(0, most).Draw(t, "number") }
 	switch f.kind {
@@ -73,7 +73,7 @@ func TestBulkBounds(t *testing.T) {
 		"manifest too long":       {kind: bulkManifest, total: ledger.MaxSnapshotBytes + 1},
 		"manifest beyond its end": {kind: bulkManifest, total: 10, offset: 5, data: make([]byte, 6)},
 		"manifest that overflows": {kind: bulkManifest, total: 10, offset: 1<<64 - 1, data: make([]byte, 6)},
-		"unknown":                 {kind: 6},
+		"unknown":                 {kind: 7},
 		"zero":                    {},
 	} {
 		if _, err := parseBulk(f.encode()); err == nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // requestManifest asks for the next piece of the manifest. The member that offered the snapshot is asked first, then any
-// other.
+// other. In another region, the member that is to give the segments is asked first.
 func (s *Copier) requestManifest(now time.Time) bool {
 	m := &s.manifest
 	if len(s.requests) > 0 {
@@ -24,8 +24,14 @@ func (s *Copier) requestManifest(now time.Time) bool {
 		s.reset()
 		return true
 	}
+	if relay := s.relay(); relay != nil && now.Before(relay.notBefore) {
+		return false
+	}
 	if m.from == nil || now.Before(m.from.notBefore) {
 		*m = manifestCopy{from: s.idleSource(now, func(o *source) bool { return o.id == s.current.From })}
+		if s.fromAfar {
+			m.from = s.farSource(func(o *source) bool { return !now.Before(o.notBefore) })
+		}
 		if m.from == nil {
 			m.from = s.idleSource(now, func(*source) bool { return true })
 		}
@@ -52,11 +58,14 @@ func (s *Copier) handleManifest(r *pieceRequest, f bulkFrame) bool {
 		return false
 	}
 	retry := func() {
-		m.from.notBefore = now.Add(fetchPause)
+		m.from.fail(now)
 		s.startOver()
 	}
 	switch {
-	case f.kind == bulkRefusal:
+	case f.kind == bulkLater && r.to == s.relay():
+		r.to.notBefore = now.Add(laterPause)
+		return true
+	case f.kind == bulkRefusal || f.kind == bulkLater:
 		retry()
 		return true
 	case f.kind != bulkManifest || f.offset != r.offset || len(f.data) == 0 ||
@@ -84,6 +93,9 @@ func (s *Copier) stage() error {
 		return fmt.Errorf("its checksum is %016x, computed %016x", m.sum, sum)
 	}
 	least := max(s.opts.MinIndex(), s.current.Index)
+	if m.from == s.relay() {
+		least = s.opts.MinIndex() // the relay's log goes on from its snapshot, whichever that is
+	}
 	staging, err := s.opts.Ledger.Stage(m.data, ledger.StageOptions{SyncBytes: s.syncBytes(), LocalBytes: s.opts.LocalBytes,
 		Keep: s.opts.Keep})
 	if err != nil {
@@ -100,6 +112,7 @@ func (s *Copier) stage() error {
 		return err
 	}
 	s.staging, s.phase = staging, phaseExamine
+	s.updateShare(func(sh *share) { sh.manifest = &keptManifest{index: m.index, sum: m.sum, encoded: m.data} })
 	m.data = nil
 	s.opts.Logger.Info("fetching a snapshot: the manifest is here", "from", m.from.id, "index", index)
 	s.setProgress(fmt.Sprintf("looking at which segments of the snapshot at %d are here", index))
@@ -115,19 +128,23 @@ func (s *Copier) syncBytes() uint64 { return fetchWindow / 2 * uint64(s.opts.Chu
 func (s *Copier) examine(now time.Time) error {
 	before := s.staging.BytesRead()
 	done, err := s.staging.Examine()
+	s.renewShare()
 	s.rate.Take(now, int64((s.staging.BytesRead()-before)/readDiscount))
 	if err != nil || !done {
 		return err
 	}
 	var bytes, here uint64
 	s.segments = nil
+	missing := make(map[ledger.SegmentPart]bool)
 	for _, part := range s.staging.Missing() {
 		c := &segmentCopy{part: part}
 		c.rewind(s.offset(c))
 		s.segments = append(s.segments, c)
+		missing[part] = true
 		bytes += part.Bytes
 		here += c.next
 	}
+	s.updateShare(func(sh *share) { sh.missing = missing })
 	s.phase, s.fetched = phaseCopy, 0
 	s.opts.Logger.Info("fetching a snapshot: what is missing is known", "segments", len(s.segments), "bytes", bytes,
 		"bytes_here", here)

@@ -12,6 +12,7 @@ type metrics struct {
 	installed       prometheus.Counter
 	fetchedBytes    prometheus.Counter
 	fetchedSegments prometheus.Counter
+	farBytes        prometheus.Counter
 	storeBytes      prometheus.Counter
 	storeSegments   prometheus.Counter
 	refetches       prometheus.Counter
@@ -29,6 +30,7 @@ func newMetrics(s *Copier) *metrics {
 		"Bytes of manifests and segments that came from other members.")
 	m.fetchedSegments = counter("scribe_node_snapshot_fetched_segments_total",
 		"Segments that came from other members and were verified.")
+	m.farBytes = counter("scribe_node_snapshot_far_bytes_total", "Bytes of segments that came from members in other regions.")
 	m.storeBytes = counter("scribe_node_snapshot_store_bytes_total",
 		"Bytes of segments that came from the object store, for a snapshot or in the place of damaged files.")
 	m.storeSegments = counter("scribe_node_snapshot_store_segments_total",

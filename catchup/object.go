@@ -41,17 +41,22 @@ const (
 // chooseProvider returns who gives the next piece of a segment that has no source yet. If a member other than the leader can
 // give it, that one becomes the segment's source.
 func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
+	if relay := s.relay(); relay != nil && !c.storeBegun && !slices.Contains(c.excluded, relay.id) {
+		c.from = relay
+		return memberProvides
+	}
 	if c.objectDamaged || !s.staging.HasObject(c.part) {
 		return memberProvides
 	}
 	if !c.storeBegun {
+		mayGive := s.mayGive(c, now)
 		suits := func(o *source) bool {
-			return (s.current.repair || o.id != s.current.From) && !slices.Contains(c.excluded, o.id)
+			return (s.current.repair || o.id != s.current.From && !o.far) && mayGive(o)
 		}
 		if c.from = s.idleSource(now, suits); c.from != nil {
 			return memberProvides
 		}
-		if slices.ContainsFunc(s.sources, func(o *source) bool { return suits(o) && !now.Before(o.notBefore) }) {
+		if slices.ContainsFunc(s.sources, suits) {
 			return nobodyProvides // it is busy, and may have the segment
 		}
 	}
@@ -71,6 +76,9 @@ func (s *Copier) fetchObject(c *segmentCopy, now time.Time) error {
 	n, done, err := s.staging.FetchObject(ctx, c.part, storePieceBytes)
 	s.rate.Take(now, int64(n))
 	s.fetched += n
+	if n > 0 {
+		s.renewShare()
+	}
 	s.metrics.storeBytes.Add(float64(n))
 	var cold *ledger.ColdError
 	switch {

@@ -22,6 +22,8 @@ type Options struct {
 	Send func(to uint64, payload []byte) bool
 	// Peers returns the ids of the other members.
 	Peers func() []uint64
+	// Region returns the region of a member, and whether it is another one than this member's. Default: none, and no.
+	Region func(id uint64) (name string, far bool)
 	// MinIndex returns the least index of a snapshot that is of use to this member: beyond its own state, and not before the
 	// start of its log.
 	MinIndex func() uint64
@@ -55,6 +57,9 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
+	if o.Region == nil {
+		o.Region = func(uint64) (string, bool) { return "", false }
+	}
 	if o.Stuck == nil {
 		o.Stuck = func() bool { return false }
 	}

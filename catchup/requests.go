@@ -26,6 +26,11 @@ type source struct {
 	id        uint64
 	underWay  int       // requests
 	notBefore time.Time // it is asked nothing before
+
+	far          bool // it stands in another region
+	besideLeader bool // it stands in the region of the member that offers the snapshot
+	failures     int  // since it last gave a piece of a segment
+	timeouts     int
 }
 
 // send sends a request to a source; false when the network does not take it now.
@@ -33,13 +38,13 @@ func (s *Copier) send(to *source, f bulkFrame, c *segmentCopy, now time.Time) bo
 	s.nextID++
 	f.id = s.nextID
 	if !s.opts.Send(to.id, f.encode()) {
-		to.notBefore = now.Add(fetchPause)
+		to.fail(now)
 		return false
 	}
 	to.underWay++
 	s.rate.Take(now, int64(f.length))
 	s.requests = append(s.requests, &pieceRequest{id: f.id, to: to, segment: c, offset: f.offset, length: f.length,
-		deadline: now.Add(fetchTimeout)})
+		deadline: now.Add(to.timeout())})
 	return true
 }
 
@@ -48,6 +53,7 @@ func (s *Copier) endRequest(from, id uint64) *pieceRequest {
 	for i, r := range s.requests {
 		if r.id == id && r.to.id == from {
 			s.removeRequest(i)
+			s.extendDeadlines(r)
 			return r
 		}
 	}
@@ -81,7 +87,7 @@ func (s *Copier) expireRequests(now time.Time) (some bool) {
 		}
 		some = true
 		s.removeRequest(i)
-		r.to.notBefore = now.Add(fetchPause)
+		s.timeOut(r.to, now)
 		s.metrics.timeouts.Inc()
 		if r.segment != nil {
 			s.releaseSource(r.segment)
@@ -111,7 +117,7 @@ func (s *Copier) handleAnswer() bool {
 	default:
 		ok, err = s.handleChunk(r, a.frame)
 	}
-	if !ok && err == nil {
+	if !ok && err == nil && a.frame.kind != bulkLater { // the first of these ends the requests behind it
 		s.metrics.dropped.WithLabelValues("not asked for").Inc()
 	}
 	if err != nil {
@@ -124,7 +130,7 @@ func (s *Copier) handleAnswer() bool {
 func (s *Copier) idleSource(now time.Time, suits func(*source) bool) *source {
 	var best *source
 	for _, o := range s.sources {
-		if o.underWay < fetchWindow && !now.Before(o.notBefore) && suits(o) && (best == nil || o.underWay < best.underWay) {
+		if o.underWay < o.window() && !now.Before(o.notBefore) && suits(o) && (best == nil || o.underWay < best.underWay) {
 			best = o
 		}
 	}

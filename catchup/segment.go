@@ -17,13 +17,14 @@ type segmentCopy struct {
 	part          ledger.SegmentPart
 	from          *source
 	next          uint64            // offset of the first byte that was not asked for
-	outOfOrder    map[uint64][]byte // pieces that arrived before an earlier one, by offset; fetchWindow at most
+	outOfOrder    map[uint64][]byte // pieces that arrived before an earlier one, by offset; farWindow at most
 	sentBy        []uint64          // members that gave parts of it
 	excluded      []uint64          // members that do not have it, or gave damaged parts
 	refusals      int               // how many of these do not have it
 	damagedCopies int               // how often it arrived damaged
 	storeBegun    bool              // its object is being fetched from the store
 	objectDamaged bool              // its object is damaged
+	notBefore     time.Time         // when the relay, which was still fetching it, is asked again
 }
 
 // rewind has all pieces from this offset on asked for again, of any source.
@@ -54,9 +55,16 @@ func (s *Copier) copy(now time.Time) (some bool, err error) {
 	if len(s.segments) == 0 {
 		return true, s.finish()
 	}
-	for _, c := range s.segments[:min(fetchSegments, len(s.segments))] {
+	atOnce := fetchSegments
+	if s.fromAfar {
+		atOnce = farWindow // small segments must fill the line, too
+	}
+	for _, c := range s.segments[:min(atOnce, len(s.segments))] {
 		if s.offset(c) == c.part.Bytes {
 			return true, s.verifySegment(c)
+		}
+		if now.Before(c.notBefore) {
+			break // the relay fetches in the same order
 		}
 		asked, err := s.requestChunks(c, now)
 		if err != nil {
@@ -84,13 +92,14 @@ func (s *Copier) requestChunks(c *segmentCopy, now time.Time) (some bool, err er
 			return true, nil
 		}
 		if c.from == nil {
-			c.from = s.idleSource(now, func(o *source) bool { return !slices.Contains(c.excluded, o.id) })
+			c.from = s.idleSource(now, s.mayGive(c, now))
 		}
 		if c.from == nil {
 			return s.handleUnanswered(c, now), nil
 		}
 	}
-	for c.next < c.part.Bytes && c.from.underWay < fetchWindow && !now.Before(c.from.notBefore) && s.rate.Wait(now) == 0 {
+	end := min(c.part.Bytes, s.offset(c)+farWindow*uint64(s.opts.ChunkBytes))
+	for c.next < end && c.from.underWay < c.from.window() && !now.Before(c.from.notBefore) && s.rate.Wait(now) == 0 {
 		length := uint32(min(uint64(s.opts.ChunkBytes), c.part.Bytes-c.next))
 		if !s.send(c.from, bulkFrame{kind: bulkChunkRequest, part: c.part, offset: c.next, length: length}, c, now) {
 			s.releaseSource(c)
@@ -158,18 +167,27 @@ func (s *Copier) handleChunk(r *pieceRequest, f bulkFrame) (ok bool, err error) 
 		return false, nil
 	}
 	switch {
-	case f.kind == bulkRefusal:
+	case f.kind == bulkLater && r.to == s.relay():
+		r.to.failures, c.notBefore = 0, s.opts.Now().Add(laterPause)
+		s.releaseSource(c)
+		return true, nil
+	case f.kind == bulkRefusal || f.kind == bulkLater:
 		c.excluded = append(c.excluded, r.to.id)
 		c.refusals++
 		s.releaseSource(c)
 		return true, nil
 	case f.kind != bulkChunk || f.offset != r.offset || len(f.data) != int(r.length):
-		r.to.notBefore = s.opts.Now().Add(fetchPause)
+		r.to.fail(s.opts.Now())
 		s.releaseSource(c)
 		return false, nil
 	}
 	if !slices.Contains(c.sentBy, r.to.id) {
 		c.sentBy = append(c.sentBy, r.to.id)
+	}
+	r.to.failures = 0
+	s.renewShare()
+	if r.to.far {
+		s.metrics.farBytes.Add(float64(len(f.data)))
 	}
 	s.fetched += uint64(len(f.data))
 	s.metrics.fetchedBytes.Add(float64(len(f.data)))

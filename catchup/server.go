@@ -30,9 +30,10 @@ const (
 // server answers members that copy a snapshot from this node, with pieces of its manifest and of its segments, at a bounded
 // rate. One goroutine calls step; any may call enqueue.
 type server struct {
-	opts    *Options
-	metrics *metrics
-	rate    ratelimit.Limiter
+	opts      *Options
+	metrics   *metrics
+	rate      ratelimit.Limiter
+	shareWith func(id uint64) (sh share, neighbour bool)
 
 	mu    sync.Mutex
 	queue []serveRequest // guarded by mu
@@ -109,7 +110,7 @@ func (s *server) step() (worked bool) {
 	if s.rate.Wait(now) > 0 {
 		return false
 	}
-	payload, bytes, err := s.answer(r.frame, now)
+	payload, bytes, err := s.answer(r.from, r.frame, now)
 	if vfs.IsNoDescriptor(err) {
 		s.pop() // a refusal would mean that this member lacks the segment; the other side asks again
 		return true
@@ -146,9 +147,13 @@ func (s *server) step() (worked bool) {
 }
 
 // answer returns the frame that answers a request, and how many bytes of the snapshot it has.
-func (s *server) answer(f bulkFrame, now time.Time) (payload []byte, bytes int, err error) {
+func (s *server) answer(from uint64, f bulkFrame, now time.Time) (payload []byte, bytes int, err error) {
+	sh, neighbour := s.shareWith(from) // first: it ends only after its segments are installed
 	if f.kind == bulkManifestRequest {
-		piece, err := s.manifest(f, now)
+		piece, shared := sh.answerManifest(f, now)
+		if !shared {
+			piece, err = s.manifest(f, now)
+		}
 		if err != nil {
 			return nil, 0, err
 		}
@@ -156,6 +161,11 @@ func (s *server) answer(f bulkFrame, now time.Time) (payload []byte, bytes int, 
 		return piece.encode(), len(piece.data), nil
 	}
 	file, err := s.segment(f.part, now)
+	if neighbour && errors.Is(err, ledger.ErrNoSegment) {
+		if payload, bytes, ok := s.readIncoming(sh, f, now); ok {
+			return payload, bytes, nil
+		}
+	}
 	if s.opts.Private && errors.Is(err, ledger.ErrNoSegment) {
 		return s.readEvicted(f)
 	}

@@ -47,13 +47,18 @@ func (s *server) manifest(f bulkFrame, now time.Time) (bulkFrame, error) {
 		}
 	}
 	k.used = now
+	return k.piece(f.offset)
+}
+
+// piece returns the frame with the manifest's bytes from an offset on.
+func (k *keptManifest) piece(offset uint64) (bulkFrame, error) {
 	total := uint64(len(k.encoded))
-	if f.offset > total {
-		return bulkFrame{}, fmt.Errorf("offset %d in a manifest of %d bytes: %w", f.offset, total, fs.ErrInvalid)
+	if offset > total {
+		return bulkFrame{}, fmt.Errorf("offset %d in a manifest of %d bytes: %w", offset, total, fs.ErrInvalid)
 	}
-	end := min(total, f.offset+maxChunkBytes)
-	return bulkFrame{kind: bulkManifest, index: k.index, sum: k.sum, total: total, offset: f.offset,
-		data: k.encoded[f.offset:end]}, nil
+	end := min(total, offset+maxChunkBytes)
+	return bulkFrame{kind: bulkManifest, index: k.index, sum: k.sum, total: total, offset: offset,
+		data: k.encoded[offset:end]}, nil
 }
 
 // keptManifest returns the kept manifest with this checksum; nil when there is none.

@@ -16,7 +16,7 @@ func (s *Copier) finish() error {
 		return err
 	} else if err != nil {
 		s.opts.Logger.Warn("the snapshot does not fit together; it is asked for anew", "error", err)
-		s.manifest.from.notBefore = s.opts.Now().Add(fetchPause)
+		s.manifest.from.fail(s.opts.Now())
 		s.startOver()
 		return nil
 	}

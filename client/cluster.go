@@ -103,6 +103,8 @@ type NewMember struct {
 	// Instance is the number, in hex, that tells the node's data from any other under its id. A node started with --join tells
 	// its own. Empty: the first new directory that comes with this id is meant.
 	Instance string `json:"instance,omitempty"`
+	// Region is where the node stands. With it, the node's first copy comes from a neighbour there.
+	Region string `json:"region,omitempty"`
 }
 
 // The changes of the membership. Any endpoint takes them, the leader does them, and they return once the change is

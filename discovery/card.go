@@ -17,6 +17,7 @@ type Card struct {
 	NodeID  uint64 `json:"node_id,omitempty"` // 0 while it has none
 	Expect  int    `json:"expect,omitempty"`
 	Learner bool   `json:"learner,omitempty"`
+	Region  string `json:"region,omitempty"`
 	// Cluster is the one that the node is a member of; empty for none.
 	Cluster string `json:"cluster_id,omitempty"`
 	State
@@ -43,7 +44,7 @@ type Founder struct {
 // Check refuses a card that no node would show.
 func (c *Card) Check() error {
 	if !validAddr(c.Addr) || c.Expect < 0 || c.Expect > founding.MaxFounders || len(c.Peers) > maxPeers || !c.State.valid() ||
-		!validCluster(c.Cluster) {
+		!validCluster(c.Cluster) || !raft.ValidRegion(c.Region) {
 		return errors.New("discovery: malformed card")
 	}
 	return nil

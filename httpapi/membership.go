@@ -97,6 +97,8 @@ func decodeChange(body []byte, join bool) (m member.JoinRequest, err error) {
 			m.RaftAddr, err = s.Text()
 		case join && name == "http_addr":
 			m.HTTPAddr, err = s.Text()
+		case join && name == "region":
+			m.Region, err = s.Text()
 		case join && name == "learner":
 			m.Learner, err = s.Boolean()
 		case join && name == "instance":

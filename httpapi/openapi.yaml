@@ -1486,6 +1486,7 @@ components:
         raft_addr: {type: string}
         http_addr: {type: string}
         learner: {type: boolean}
+        region: {type: string, maxLength: 63}
         instance: {type: string}
     Node:
       type: object

@@ -28,8 +28,27 @@ type incomingFile struct {
 // openIncoming opens the incoming file of a part, with what an earlier try has left of it.
 func (d *directory) openIncoming(part SegmentPart, syncBytes uint64) (*incomingFile, error) {
 	f := &incomingFile{fs: d.fs, dir: d.incomingDir(), syncBytes: syncBytes}
-	f.name = path.Join(f.dir, fmt.Sprintf("%s-%x-%d%s", part.ID(), part.Root[:8], part.Bytes, partialSuffix))
+	f.name = d.incomingPart(part)
 	return f, f.resume(part.Bytes)
+}
+
+func (d *directory) incomingPart(part SegmentPart) string {
+	return path.Join(d.incomingDir(), fmt.Sprintf("%s-%x-%d%s", part.ID(), part.Root[:8], part.Bytes, partialSuffix))
+}
+
+// ReadIncoming fills data from a segment that is being staged, if those bytes have arrived. They may not be verified yet.
+func (l *Ledger) ReadIncoming(part SegmentPart, offset uint64, data []byte) bool {
+	name := l.dir.incomingSegment(part.ID())
+	if info, err := l.opts.FS.Stat(name); err != nil || uint64(info.Size) != part.Bytes {
+		name = l.dir.incomingPart(part)
+	}
+	file, err := l.opts.FS.Open(name)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	n, _ := file.ReadAt(data, int64(offset))
+	return n == len(data)
 }
 
 // resume finds out how much of the file is there, which will have so many bytes.

@@ -8,7 +8,8 @@ type JoinRequest struct {
 	Instance uint64
 	RaftAddr string
 	HTTPAddr string
-	Learner  bool // it is to stay a learner; else it becomes a voter once it has caught up
+	Region   string // empty for none; recorded where the cluster's level allows it
+	Learner  bool   // it is to stay a learner; else it becomes a voter once it has caught up
 }
 
 // JoinResult is what a node that joins must know.

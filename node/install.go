@@ -109,9 +109,17 @@ func (n *Node) handSnapshot(rd *raft.Ready) {
 	if rd.Install != nil {
 		n.copier.Claim()
 	}
+	if rd.Withdrawn {
+		n.copier.Withdraw()
+	}
 	if o := rd.Offer; o != nil {
-		g := catchup.Goal{From: o.From, Index: o.Snapshot.Index}
-		for _, m := range o.Snapshot.Members.Members {
+		g := catchup.Goal{From: o.From, Index: o.Snapshot.Index, Relayed: o.Relayed}
+		members := o.Snapshot.Members.Members
+		n.publishStatus() // the fetcher looks there for who is near
+		if st := n.status.Load(); len(st.Announced) > 0 {
+			members = st.Announced
+		}
+		for _, m := range members {
 			if m.ID != n.opts.NodeID {
 				g.Peers = append(g.Peers, m.ID)
 			}
@@ -172,6 +180,7 @@ func (n *Node) openCopier() {
 		Registerer:     n.opts.Registerer,
 		Send:           func(to uint64, payload []byte) bool { return n.net().SendBulk(to, payload) },
 		Peers:          n.otherMembers,
+		Region:         func(id uint64) (string, bool) { return n.status.Load().Locate(id) },
 		MinIndex:       n.leastSnapshot,
 		Stuck:          n.isStuck,
 		Staged:         func() { wake(n.wake) },

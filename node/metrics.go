@@ -65,6 +65,10 @@ func newMetrics(n *Node) *metrics {
 		return float64(n.applier.applied.Load())
 	})
 	gauge("scribe_node_term", "Current raft term.", func() float64 { return float64(n.status.Load().Term) })
+	gauge("scribe_node_relay", "Id of the member that passes entries on to this one; 0 when the leader sends them.",
+		func() float64 { return float64(n.status.Load().Relay) })
+	m.set.Add(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "scribe_node_relayed_entries_total",
+		Help: "Entries of the log that this node has passed on within its region."}, func() float64 { return float64(n.status.Load().Relayed) }))
 	gauge("scribe_node_ready", "1 when this node has a leader and has caught up.", func() float64 {
 		if n.isReady() {
 			return 1

@@ -45,12 +45,13 @@ func (n *Node) Refused(_ uint64, reason string) {
 // told of when it joined.
 func (n *Node) updatePeers(st *raft.Status) {
 	peers := make([]raft.Member, 0, len(st.Members.Members))
-	for _, m := range st.Members.Members {
+	known := st.Known()
+	for _, m := range known {
 		if m.ID != n.opts.NodeID {
 			peers = append(peers, n.recovered.Load().Moved(m))
 		}
 	}
-	if len(st.Members.Members) == 0 {
+	if len(known) == 0 {
 		for _, c := range n.identity.Contacts {
 			peers = append(peers, raft.Member{ID: c.NodeID, Role: raft.Learner, RaftAddr: c.RaftAddr})
 		}

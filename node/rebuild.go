@@ -167,7 +167,11 @@ func (n *Node) beginRestore() {
 		g.From = g.Peers[n.draw.Uint64N(uint64(len(g.Peers)))]
 	}
 	n.copier.SetGoal(g)
-	members, _ := raft.NewMembership(append(peers, n.self())...) // for people; nothing is decided by it
+	self := n.self()
+	if (raft.Membership{Members: peers}).HasRegions() {
+		self.Region = n.opts.Region
+	}
+	members, _ := raft.NewMembership(append(peers, self)...) // for people and the fetcher; nothing is decided by it
 	n.status.Store(&raft.Status{ID: n.opts.NodeID, Members: members, Term: n.log.HardState().Term})
 }
 

@@ -80,6 +80,7 @@ func (c *Core) accept(entries []Entry) error {
 		if e.Index <= c.log.last() {
 			c.truncate(e.Index)
 		}
+		c.withdrawOffer()
 		c.log.append(entries[i:]...)
 		return c.adopt(entries[i:])
 	}

@@ -37,12 +37,17 @@ func TestPropertyMembership(t *testing.T) {
 	property(t, mix{"change": 6, "propose": 3, "timeout": 4, "cut": 2, "crash": 2, "compact": 1, "restore": 1, "wipe": 1})
 }
 
+func TestPropertyRelays(t *testing.T) {
+	property(t, mix{"beat": 6, "propose": 10, "compact": 3, "cut": 2, "crash": 2, "reign": 2})
+}
+
 // mix says how often things happen, where it is not as usual.
 type mix map[string]int
 
 func property(t *testing.T, weights mix) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := newClusterModel(t, rapid.SampledFrom([]int{3, 5}).Draw(t, "founders"))
+		regions := weights["beat"] > 0 || rapid.IntRange(0, 3).Draw(t, "regions") == 3
+		m := newClusterModel(t, rapid.SampledFrom([]int{3, 5}).Draw(t, "founders"), regions)
 		actions := []action{
 			{"tick", 5, m.tick},
 			{"timeout", 1, m.timeout},
@@ -64,6 +69,7 @@ func property(t *testing.T, weights mix) {
 			{"change", 1, m.change},
 			{"transfer", 1, m.transfer},
 			{"wipe", 0, m.wipe},
+			{"beat", 0, m.beat},
 		}
 		for i := range actions {
 			if w, ok := weights[actions[i].name]; ok {

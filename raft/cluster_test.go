@@ -13,24 +13,34 @@ import (
 // from the start. The id of a removed node goes to a new machine, while the old one still runs, and the network mixes
 // the two up. What must hold is in cluster_check_test.go.
 type clusterModel struct {
-	nodes []*testNode // node i+1; behind those, the machines that had the id of one before
-	net   []Message
-	next  int // of the commands
-	wiped *testNode
-	drawn uint64 // instances given to data that came later
-	calm  bool   // the network brings everything to whom it is meant for
+	nodes   []*testNode // node i+1; behind those, the machines that had the id of one before
+	net     []Message
+	next    int // of the commands
+	wiped   *testNode
+	drawn   uint64                  // instances given to data that came later
+	calm    bool                    // the network brings everything to whom it is meant for
+	regions [clusterSize + 1]string // by id
 	history
 }
 
 // clusterSize is how many nodes there are, members or not.
 const clusterSize = 6
 
-func newClusterModel(t *rapid.T, founders int) *clusterModel {
+func newClusterModel(t *rapid.T, founders int, regions bool) *clusterModel {
 	m := &clusterModel{history: newHistory()}
 	m.founders = founders
 	var members []Member
-	for id := uint64(1); id <= uint64(founders); id++ {
-		members = append(members, Member{ID: id, Instance: id, Role: Voter})
+	for id := uint64(1); id <= clusterSize; id++ {
+		switch {
+		case regions && id > uint64(founders):
+			m.regions[id] = "us"
+			members = append(members, Member{ID: id, Instance: id, Role: Learner, Region: "us"})
+		case regions:
+			m.regions[id] = rapid.SampledFrom([]string{"eu", "eu", "us", ""}).Draw(t, "region")
+			fallthrough
+		case id <= uint64(founders):
+			members = append(members, Member{ID: id, Instance: id, Role: Voter, Region: m.regions[id]})
+		}
 	}
 	for id := uint64(1); id <= clusterSize; id++ {
 		first := Membership{}
@@ -208,6 +218,18 @@ func (m *clusterModel) round(t *rapid.T) {
 	}
 }
 
+// beat lets a few ticks go by for all on a network that works, which it takes to choose relays.
+func (m *clusterModel) beat(t *rapid.T) {
+	for range rapid.IntRange(1, 4).Draw(t, "ticks") {
+		for _, n := range m.nodes {
+			check(t, n.core.Tick())
+			m.see(t, n)
+		}
+		m.round(t)
+		m.round(t)
+	}
+}
+
 // deliver takes any message from the network, and leaves it there for another time now and then.
 func (m *clusterModel) deliver(t *rapid.T) {
 	if len(m.net) == 0 {
@@ -325,7 +347,7 @@ func (m *clusterModel) change(t *rapid.T) {
 	voters := 0
 	for _, other := range m.nodes[:clusterSize] {
 		role := rapid.SampledFrom([]MemberRole{Voter, Voter, Learner, Joining, 0}).Draw(t, "role")
-		mb := Member{ID: other.cfg.ID, Instance: other.cfg.Instance, Role: role}
+		mb := Member{ID: other.cfg.ID, Instance: other.cfg.Instance, Role: role, Region: m.regions[other.cfg.ID]}
 		if old, ok := n.core.members.Get(mb.ID); ok && old.Instance != 0 {
 			mb.Instance = old.Instance
 		} else if !ok && role != 0 {
@@ -399,6 +421,8 @@ func (m *clusterModel) takeOffer(t *rapid.T, n *testNode) {
 	if snap := m.nodes[n.offer.From-1].snap; snap.Index >= n.offer.Snapshot.Index { // else its data is gone meanwhile
 		check(t, failure(n.core.Restore(snap)))
 		m.see(t, n)
+	} else if n.offer.Relayed {
+		return // the relay is still fetching it
 	}
 	n.offer = nil
 }

@@ -55,7 +55,7 @@ func drawMessage(t *rapid.T) Message {
 	}
 	m.LogTerm = rapid.Uint64Range(0, m.Term).Draw(t, "log term")
 	m.HintTerm = rapid.Uint64Range(0, m.Term).Draw(t, "hint term")
-	if m.Kind == MsgAppend {
+	if m.Kind.CarriesEntries() {
 		term := max(m.LogTerm, 1)
 		for i := range rapid.IntRange(0, 5).Draw(t, "entries") {
 			term = rapid.Uint64Range(term, m.Term).Draw(t, "entry term")
@@ -71,7 +71,7 @@ func drawMessage(t *rapid.T) Message {
 			m.Entries = append(m.Entries, e)
 		}
 	}
-	if m.Kind == MsgSnapshot {
+	if m.Kind == MsgSnapshot || m.Kind == MsgMembers || m.Kind == MsgRelay && len(m.Entries) == 0 && rapid.Bool().Draw(t, "offers") {
 		m.Snapshot = &Snapshot{
 			Index:   rapid.Uint64Range(1, MaxIndex).Draw(t, "snapshot index"),
 			Term:    rapid.Uint64Range(1, m.Term).Draw(t, "snapshot term"),

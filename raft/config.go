@@ -69,7 +69,7 @@ type Config struct {
 	// at most 16 MiB.
 	MaxAppendBytes uint64
 	// MaxInflightAppends bounds the append messages with entries that are under way to one peer and not answered.
-	// Default 128.
+	// Default 128; to another region 16 times as many.
 	MaxInflightAppends int
 	// MaxInflightBytes bounds the Data in those; one message is always let through. Default 8 MiB.
 	MaxInflightBytes uint64

@@ -20,13 +20,18 @@ type Core struct {
 	timeout int             // ticks after which a follower campaigns
 
 	// What follows up to reads is a leader's.
-	peers       []*peer // every other member, and those that left and are still told so; by id
-	ownFirst    uint64  // index of the no-op that began the term
-	round       uint64  // the last round of heartbeats begun
-	confirmed   uint64  // the last round that a quorum answered
-	reads       []read  // not answered yet, in the order of their rounds
-	transferee  uint64  // whom leadership goes to; 0 for none
-	transferred int     // ticks since that was asked
+	peers       []*peer   // every other member, and those that left and are still told so; by id
+	regions     []*region // of the peers, but for its own
+	ownFirst    uint64    // index of the no-op that began the term
+	round       uint64    // the last round of heartbeats begun
+	confirmed   uint64    // the last round that a quorum answered
+	reads       []read    // not answered yet, in the order of their rounds
+	transferee  uint64    // whom leadership goes to; 0 for none
+	transferred int       // ticks since that was asked
+
+	feed       feed
+	neighbours []*neighbour // that ask this node for entries
+	relayed    uint64       // entries passed on to them
 
 	asked      []asked // reads passed on to the leader, not answered yet
 	askedReads int     // how many reads they are
@@ -36,6 +41,7 @@ type Core struct {
 	offeredBy       uint64    // who made the last offer, and of what
 	offeredAt       Position  //
 	offer           *Offer    // not handed out yet
+	withdrawn       bool      // not handed out yet
 	install         *Snapshot // not handed out yet
 	installKeepsLog bool
 	installing      int // Installs that are not reported persisted
@@ -94,11 +100,13 @@ func (c *Core) Tick() error {
 	}
 	c.elapsed++
 	c.ageReads()
+	c.tickFeed()
+	c.tickNeighbours()
 	switch {
 	case c.role == Leader:
 		c.fault = c.tickLeader()
 	case !c.mayCampaign():
-		if c.leader != 0 && c.elapsed >= c.timeout { // as a voter would no longer count on it
+		if c.leader != 0 && c.elapsed >= c.feed.patience(c.timeout) { // as a voter would no longer count on it
 			c.becomeFollower(c.term, 0)
 		}
 	case c.members.SoleVoter(c.cfg.ID): // no one else to wait for

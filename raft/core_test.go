@@ -22,7 +22,7 @@ func noErr(t testing.TB, err error) {
 }
 
 // failure is for calls whose result is not what the test is about.
-func failure(_ bool, err error) error { return err }
+func failure[T any](_ T, err error) error { return err }
 
 func startNode(t testing.TB, members ...Member) *testNode {
 	t.Helper()

@@ -29,7 +29,8 @@
 // Appends leave when a Ready is taken: what was proposed since the last one goes to each peer as one message, and the
 // commit index rides on it. To a peer whose log is known to match, they follow each other without waiting for answers
 // (PeerReplicate); after a loss, one at a time finds out where the logs agree (PeerProbe); a peer that needs what is
-// compacted is offered a snapshot, of which only the metadata travel here (PeerSnapshot).
+// compacted is offered a snapshot, of which only the metadata travel here (PeerSnapshot). Of the learners in another
+// region one is sent the entries, once they are committed, and passes them on to the others (PeerRelayed).
 //
 // # Files
 //
@@ -39,6 +40,8 @@
 //	append.go               the follower's side of it
 //	heartbeat.go, read.go   rounds of heartbeats, check-quorum; reads that a round confirms
 //	change.go, configs.go   changes of members; the configurations in the log
+//	region.go               a leader's choice of the relay of each other region
+//	relay.go, feed.go       committed entries passed on within a region; the receiver's side of it
 //	transfer.go             leadership handed over
 //	instance.go, putback.go who is who; members that lost what they had acknowledged
 //	snapshot.go             compaction, offers, restoring

@@ -206,6 +206,9 @@ func (c *Core) becomeFollower(term, leader uint64) {
 	if term == c.term && leader == c.leader && c.role == Follower {
 		return
 	}
+	if term != c.term {
+		c.feed, c.neighbours = feed{}, nil
+	}
 	if term > c.term {
 		c.term, c.vote = term, 0
 	}
@@ -215,6 +218,7 @@ func (c *Core) becomeFollower(term, leader uint64) {
 	c.drawTimeout()
 	c.role, c.leader = Follower, leader
 	c.votes, c.peers, c.transferee = nil, nil, 0
+	c.regions = nil
 	c.loseReads()
 }
 

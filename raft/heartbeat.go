@@ -13,6 +13,7 @@ func (c *Core) tickLeader() error {
 		return nil
 	}
 	c.dropDeparted()
+	c.tickRegions()
 	if c.elapsed >= c.cfg.HeartbeatTicks {
 		c.beginRound()
 	}
@@ -48,6 +49,10 @@ func (c *Core) beginRound() {
 	c.elapsed = 0
 	c.round++
 	for _, p := range c.peers {
+		if p.beaten {
+			continue // no read waits for a replica, so the rounds of reads stay off the line
+		}
+		p.beaten = p.replica
 		c.sendHeartbeat(p, c.round)
 		if p.leaving != 0 && p.lastRound == 0 && p.told >= p.leaving {
 			p.lastRound = c.round
@@ -59,7 +64,7 @@ func (c *Core) beginRound() {
 // sendHeartbeat tells a peer the commit index as far as its log is known to match. Round 0 asks for no answer.
 func (c *Core) sendHeartbeat(p *peer, round uint64) {
 	m := c.message(MsgHeartbeat, p.id)
-	m.Context = round
+	m.Context, m.Hint = round, p.feeder()
 	known := min(p.match, c.log.commit)
 	p.told = max(p.told, known)
 	if t, err := c.log.term(known); err == nil { // else the entry is compacted; news of later ones will do
@@ -72,6 +77,7 @@ func (c *Core) sendHeartbeat(p *peer, round uint64) {
 // speaks of a log that this one is not.
 func (c *Core) onHeartbeat(m Message) error {
 	c.becomeFollower(m.Term, m.From)
+	c.setFeeder(m.Hint)
 	held := true
 	if m.Commit > c.log.commit {
 		var err error
@@ -85,13 +91,14 @@ func (c *Core) onHeartbeat(m Message) error {
 	if m.Context != 0 {
 		reply := c.message(MsgHeartbeatReply, m.From)
 		reply.Context, reply.Reject = m.Context, !held
+		c.reportFeed(&reply)
 		c.answer(reply, 0)
 	}
 	return nil
 }
 
 // onHeartbeatReply confirms a round. The answer also tells that the peer lives: if it has left an append unanswered for
-// longer than a round, that one or its answer was lost.
+// longer than a round, or from another region for an election timeout, that one or its answer was lost.
 func (c *Core) onHeartbeatReply(m Message) error {
 	p := c.answering(m)
 	if p == nil || m.Context > c.round {
@@ -100,10 +107,11 @@ func (c *Core) onHeartbeatReply(m Message) error {
 	if m.Reject && m.Context > p.born {
 		c.fellBack(p)
 	}
+	c.onFeedReport(p, m)
 	p.round = max(p.round, m.Context)
 	c.confirmRounds()
 	c.tryTransfer()
-	if p.waited <= c.cfg.HeartbeatTicks {
+	if p.waited <= c.cfg.HeartbeatTicks || p.region != nil && p.waited <= c.cfg.ElectionTicks {
 		return nil
 	}
 	p.waited = 0
@@ -121,6 +129,10 @@ func (c *Core) Heard(id uint64) {
 	}
 	if c.role == Follower && c.leader == id {
 		c.elapsed = 0
+		c.feed.receiving = true
+	}
+	if c.feed.relay == id {
+		c.feed.silent = 0
 	}
 }
 

@@ -38,6 +38,8 @@ func (c *Core) admitSender(m Message) error {
 		if c.departed(m.From, m.Instance) {
 			return refused("%s from node %d, which was removed from the cluster", m.Kind, m.From)
 		}
+	case (m.Kind == MsgRelay || m.Kind == MsgRelayAsk) && !c.departed(m.From, m.Instance):
+		// Nothing is counted for the sender, and a node that lags may know other data under its id.
 	default:
 		return c.admitAnswer(m)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // MemberRole is a member's part in decisions. While a change of voters is under way (joint consensus, Raft §6), two
@@ -152,6 +153,11 @@ func (m Membership) Joint() bool {
 	return slices.ContainsFunc(m.Members, func(mb Member) bool {
 		return mb.Role == IncomingVoter || mb.Role == LeavingVoter || mb.Role == DemotedVoter
 	})
+}
+
+// ValidRegion says whether a node may name this region. The empty name is that of none.
+func ValidRegion(name string) bool {
+	return len(name) <= MaxRegionBytes && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_.") == ""
 }
 
 // HasRegions says whether a member has a region.

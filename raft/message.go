@@ -21,9 +21,11 @@ const (
 	// append, Hint and HintTerm are where the logs may agree.
 	MsgAppendReply MessageKind = 6
 	// MsgHeartbeat shows that the leader lives. Commit, LogTerm: the last entry that the receiver holds and is
-	// committed; Context: the round of heartbeats, 0 when no answer is asked for.
+	// committed; Context: the round of heartbeats, 0 when no answer is asked for. Hint, to another region: the relay to ask,
+	// or the receiver itself.
 	MsgHeartbeat MessageKind = 7
-	// MsgHeartbeatReply answers MsgHeartbeat. Context.
+	// MsgHeartbeatReply answers MsgHeartbeat. Context. From another region also Index: the last entry that is committed and
+	// durable; Hint: the relay, if it is not heard; Transfer: a large message is arriving.
 	MsgHeartbeatReply MessageKind = 8
 	// MsgSnapshot tells a follower to install a snapshot. Snapshot: its metadata; the content does not travel here.
 	MsgSnapshot MessageKind = 9
@@ -33,8 +35,15 @@ const (
 	MsgReadIndex MessageKind = 11
 	// MsgReadIndexReply answers MsgReadIndex. Index, Context, Reject.
 	MsgReadIndexReply MessageKind = 12
+	// MsgRelay passes committed entries on within a region. Index: the entry before the first one; Entries, or a Snapshot that is
+	// offered, or neither; Context: the relay's epoch.
+	MsgRelay MessageKind = 13
+	// MsgRelayAsk asks for the committed entries behind Index. Reject: a MsgRelay of the epoch in Context has left a gap.
+	MsgRelayAsk MessageKind = 14
+	// MsgMembers tells the leader's configuration to a member whose log lacks it. Snapshot: its index and members.
+	MsgMembers MessageKind = 15
 
-	lastKind = MsgReadIndexReply
+	lastKind = MsgMembers
 )
 
 // String returns the kind as the tests and logs write it.
@@ -64,6 +73,12 @@ func (k MessageKind) String() string {
 		return "read-index"
 	case MsgReadIndexReply:
 		return "read-index-reply"
+	case MsgRelay:
+		return "relay"
+	case MsgRelayAsk:
+		return "relay-ask"
+	case MsgMembers:
+		return "members"
 	}
 	return fmt.Sprintf("message(%d)", uint8(k))
 }
@@ -85,7 +100,18 @@ type Message struct {
 	HintTerm  uint64
 	Context   uint64
 	Entries   []Entry   // indexes follow Index without a gap
-	Snapshot  *Snapshot // MsgSnapshot only
+	Snapshot  *Snapshot // MsgSnapshot, MsgRelay and MsgMembers only
+}
+
+// CarriesEntries says whether messages of this kind may have entries. They should arrive in order, also those without any.
+func (k MessageKind) CarriesEntries() bool { return k == MsgAppend || k == MsgRelay }
+
+// partsFit says whether entries and snapshot are what the kind allows.
+func (m *Message) partsFit() bool {
+	if len(m.Entries) > 0 {
+		return m.Kind.CarriesEntries() && m.Snapshot == nil
+	}
+	return m.Kind == MsgRelay || (m.Snapshot != nil) == (m.Kind == MsgSnapshot || m.Kind == MsgMembers)
 }
 
 // validate refuses numbers out of range and entries that do not follow each other, whatever the kind.
@@ -127,7 +153,7 @@ func (m Message) validate() error {
 		}
 		prev = e.Term
 	}
-	if (m.Snapshot != nil) != (m.Kind == MsgSnapshot) || (len(m.Entries) > 0 && m.Kind != MsgAppend) {
+	if !m.partsFit() {
 		return refused("%s from node %d: a part that does not belong to it", m.Kind, m.From)
 	}
 	if s := m.Snapshot; s != nil {

@@ -32,6 +32,8 @@ type peer struct {
 	leaving   uint64 // index of the configuration that removed it; 0 for a member
 	gone      int    // ticks since that was appended
 	lastRound uint64 // a round that tells it of that configuration's commit; 0 before
+
+	route
 }
 
 // flight is one append under way.
@@ -62,6 +64,7 @@ func (c *Core) answering(m Message) *peer {
 	}
 	if !p.answers(m.Instance) {
 		*p = peer{id: p.id, born: c.round, next: c.log.last()}
+		c.setRegions()
 	}
 	p.instance = m.Instance
 	return p
@@ -78,6 +81,36 @@ func (p *peer) replicate() {
 	p.state, p.next, p.paused = PeerReplicate, p.match+1, false
 	p.land()
 }
+
+// fly notes that entries from next on are under way.
+func (p *peer) fly(entries []Entry) {
+	f := flight{last: entries[len(entries)-1].Index, bytes: dataBytes(entries)}
+	p.flights, p.bytes, p.next = append(p.flights, f), p.bytes+f.bytes, f.last+1
+}
+
+// farAppends is how many times more appends may be under way to another region, whose answers take so much longer.
+const farAppends = 16
+
+// hasRoom says whether one more append may be under way to a peer.
+func (c *Core) hasRoom(p *peer) bool {
+	most := c.cfg.MaxInflightAppends
+	if p.region != nil {
+		most *= farAppends
+	}
+	return len(p.flights) < most && p.bytes < c.cfg.MaxInflightBytes
+}
+
+// lastFor is the last entry that a peer may be sent. A replica gets entries once they are committed, so that it applies them, and
+// passes them on, without waiting for a second message.
+func (c *Core) lastFor(p *peer) uint64 {
+	if p.replica {
+		return c.log.commit
+	}
+	return c.log.last()
+}
+
+// toldAhead says whether the commit index follows the entries that are under way to a peer, and does not wait for its answer.
+func (p *peer) toldAhead() bool { return p.region != nil && p.state == PeerReplicate }
 
 // land forgets what is under way.
 func (p *peer) land() { p.flights, p.bytes, p.waited = p.flights[:0], 0, 0 }

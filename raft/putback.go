@@ -11,6 +11,7 @@ func (c *Core) fellBack(p *peer) {
 	if !p.lost {
 		voted := c.members.IsVoter(p.id) // else it has promised nothing
 		*p = peer{id: p.id, instance: p.instance, born: c.round, lost: voted, next: c.log.last(), leaving: p.leaving, gone: p.gone}
+		c.setRegions()
 	}
 }
 

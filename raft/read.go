@@ -131,7 +131,7 @@ func (c *Core) ageReads() {
 	for i := 0; i < len(c.asked); {
 		g := &c.asked[i]
 		g.age++
-		if g.age >= c.cfg.ElectionTicks {
+		if g.age >= c.feed.patience(c.cfg.ElectionTicks) {
 			c.answerAsked(i, ReadState{Lost: true})
 			continue
 		}

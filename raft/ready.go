@@ -51,9 +51,10 @@ type ReadState struct {
 	Lost bool
 }
 
-// Offer is a snapshot that a leader offers.
+// Offer is a snapshot that a leader or a relay offers.
 type Offer struct {
-	From     uint64 // who offers it and certainly has its content
+	From     uint64 // who offers it; a leader certainly has its content
+	Relayed  bool   // From is this node's relay, which may still be fetching it
 	Snapshot Snapshot
 }
 
@@ -87,6 +88,8 @@ type Ready struct {
 	// Offer, when not nil, is a snapshot that the leader would have this node take over, because the log alone does not
 	// lead there any more. The core goes on as it is. The shell fetches the content beside the loop and calls Restore.
 	Offer *Offer
+	// Withdrawn says that the offers of earlier Readys need not be fetched any more.
+	Withdrawn bool
 
 	// Install, when not nil, follows a call of Restore: the state machine is to hold this snapshot. The shell puts it
 	// in place durably before anything else of this Ready: then the log begins anew after Install.Index (unless
@@ -120,7 +123,7 @@ type write struct {
 // HasReady says whether Ready would hand out anything.
 func (c *Core) HasReady() bool {
 	return len(c.messages) > 0 || len(c.afterSync) > 0 || len(c.readStates) > 0 ||
-		c.offer != nil || c.install != nil ||
+		c.offer != nil || c.withdrawn || c.install != nil ||
 		c.softState() != c.handedSoft || c.hardChanged() || c.log.hasUnwritten() ||
 		c.log.hasCommitted(c.cfg.MaxApplyingBytes) || c.hasSupplies()
 }
@@ -147,12 +150,14 @@ func (c *Core) Ready() (Ready, error) {
 		ReadStates: c.readStates,
 		Committed:  committed,
 		Offer:      c.offer,
+		Withdrawn:  c.withdrawn,
 		Install:    c.install,
 
 		InstallKeepsLog: c.installKeepsLog,
 	}
 	c.messages, c.afterSync, c.readStates = nil, nil, nil
 	c.offer, c.install, c.installKeepsLog = nil, nil, false
+	c.withdrawn = false
 	for i := range c.asked {
 		c.asked[i].closed = true
 	}

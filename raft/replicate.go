@@ -1,6 +1,9 @@
 package raft
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // setPeers makes the peers those of the configuration in force. A member that it removes is sent to for a while
 // longer, so that it learns of that.
@@ -29,6 +32,7 @@ func (c *Core) setPeers() {
 		peers = append(peers, p.depart(c.configs[last].index))
 	}
 	c.peers = peers
+	c.setRegions()
 }
 
 func (p *peer) depart(index uint64) *peer {
@@ -54,13 +58,17 @@ func (c *Core) dropDeparted() {
 // wants says what the next Ready has for a peer: entries, or news of the commit index, or an offer of a snapshot.
 func (c *Core) wants(p *peer) (entries, news, offer bool) {
 	switch p.state {
+	case PeerRelayed:
+		return false, false, false
 	case PeerSnapshot:
 		offer = p.offerDue
 	case PeerProbe:
-		entries = !p.paused && p.next <= c.log.last()
+		entries = !p.paused && p.next <= c.lastFor(p)
 	case PeerReplicate:
-		entries = p.next <= c.log.last() &&
-			len(p.flights) < c.cfg.MaxInflightAppends && p.bytes < c.cfg.MaxInflightBytes
+		entries = p.next <= c.lastFor(p) && c.hasRoom(p)
+	}
+	if p.toldAhead() {
+		return entries, p.told < min(p.next-1, c.log.commit), offer
 	}
 	return entries, p.told < min(p.match, c.log.commit), offer
 }
@@ -71,7 +79,7 @@ func (c *Core) hasSupplies() bool {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(c.neighbours, c.owes)
 }
 
 // supply makes at most one message for each peer: what was proposed since the last Ready goes as one append, and the
@@ -85,6 +93,10 @@ func (c *Core) supply() error {
 				return err
 			}
 			offer = p.offerDue
+		} else if news && p.toldAhead() {
+			if err := c.sendAppend(p, nil); err != nil { // a heartbeat could overtake the entries
+				return err
+			}
 		} else if news {
 			c.sendHeartbeat(p, 0)
 		}
@@ -92,24 +104,24 @@ func (c *Core) supply() error {
 			c.sendOffer(p)
 		}
 	}
-	return nil
+	return c.passOn()
 }
 
 // batch is a run of entries that several peers get in the same Ready; they share its memory.
 type batch struct {
-	first   uint64
-	entries []Entry
+	first, last uint64
+	entries     []Entry
 }
 
-// take returns the entries from index on that go into one message.
-func (b *batch) take(c *Core, first uint64) ([]Entry, error) {
-	if b.first == first {
+// take returns the entries from first up to last that go into one message.
+func (b *batch) take(c *Core, first, last uint64) ([]Entry, error) {
+	if b.first == first && b.last == last {
 		return b.entries, nil
 	}
-	hi := min(c.log.last()+1, first+MaxMessageEntries)
+	hi := min(last+1, first+MaxMessageEntries)
 	entries, err := c.log.slice(first, hi, c.cfg.MaxAppendBytes)
 	if err == nil {
-		b.first, b.entries = first, entries
+		b.first, b.last, b.entries = first, last, entries
 	}
 	return entries, err
 }
@@ -120,7 +132,7 @@ func (c *Core) sendAppend(p *peer, shared *batch) error {
 	m.Index, m.Commit = p.next-1, c.log.commit
 	var err error
 	if m.LogTerm, err = c.log.term(m.Index); err == nil && shared != nil {
-		m.Entries, err = shared.take(c, p.next)
+		m.Entries, err = shared.take(c, p.next, c.lastFor(p))
 		if p.state == PeerProbe && dataBytes(m.Entries) >= LargeBytes {
 			m.Entries = nil // first find out that they fit
 		}
@@ -142,8 +154,7 @@ func (c *Core) sendAppend(p *peer, shared *batch) error {
 	if len(m.Entries) == 0 || p.paused {
 		return nil
 	}
-	f := flight{last: last, bytes: dataBytes(m.Entries)}
-	p.flights, p.bytes, p.next = append(p.flights, f), p.bytes+f.bytes, last+1
+	p.fly(m.Entries)
 	return nil
 }
 
@@ -182,7 +193,7 @@ func (c *Core) onAppendReply(m Message) error {
 // does.
 func (c *Core) onAppendRefused(p *peer, m Message) error {
 	stale := m.Index <= p.match || (p.state == PeerProbe && m.Index != p.next-1)
-	if stale || p.state == PeerSnapshot {
+	if stale || p.state == PeerSnapshot || p.state == PeerRelayed {
 		return nil
 	}
 	hint := max(p.match, min(m.Hint, m.Index-1))

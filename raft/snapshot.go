@@ -36,6 +36,9 @@ func (c *Core) sendOffer(p *peer) {
 	if len(c.snapshot.Members.Members) == 0 || c.snapshot.Index == 0 {
 		return // there is none; a later one will do
 	}
+	if mb, _ := c.members.Get(p.id); mb.Region != "" && p.match < c.configs[len(c.configs)-1].index {
+		c.announce(p)
+	}
 	m := c.message(MsgSnapshot, p.id)
 	snap := c.snapshot
 	m.Snapshot = &snap
@@ -46,25 +49,35 @@ func (c *Core) sendOffer(p *peer) {
 // up for it: entries may still arrive from another leader before the content is here.
 func (c *Core) onSnapshot(m Message) error {
 	c.becomeFollower(m.Term, m.From)
-	reply := c.message(MsgAppendReply, m.From)
-	if m.Snapshot.Index > c.log.commit {
-		held, err := c.matches(m.Snapshot.Index, m.Snapshot.Term)
-		if err != nil {
-			return err
-		}
-		if !held {
-			offer := Offer{From: m.From, Snapshot: *m.Snapshot}
-			at := Position{Index: m.Snapshot.Index, Term: m.Snapshot.Term}
-			if c.offeredBy != m.From || c.offeredAt != at {
-				c.offeredBy, c.offeredAt, c.offer = m.From, at, &offer
-			}
-			return nil
-		}
-		c.log.commitTo(m.Snapshot.Index) // a snapshot covers committed entries only
+	if needed, err := c.takeOffer(m); needed || err != nil {
+		c.feed.awaited = m.Snapshot
+		return err
 	}
+	reply := c.message(MsgAppendReply, m.From)
 	reply.Index = c.log.commit
 	c.answer(reply, reply.Index)
 	return nil
+}
+
+// takeOffer takes the snapshot that a leader or a relay offers, and says whether it has to be fetched.
+func (c *Core) takeOffer(m Message) (needed bool, err error) {
+	if m.Snapshot.Index <= c.log.commit {
+		return false, nil
+	}
+	held, err := c.matches(m.Snapshot.Index, m.Snapshot.Term)
+	if err != nil {
+		return false, err
+	}
+	if !held {
+		offer := Offer{From: m.From, Snapshot: *m.Snapshot, Relayed: m.Kind == MsgRelay}
+		at := Position{Index: m.Snapshot.Index, Term: m.Snapshot.Term}
+		if c.offeredBy != m.From || c.offeredAt != at {
+			c.offeredBy, c.offeredAt, c.offer = m.From, at, &offer
+		}
+		return true, nil
+	}
+	c.log.commitTo(m.Snapshot.Index) // a snapshot covers committed entries only
+	return false, nil
 }
 
 // Restore tells that the shell has fetched what snap describes, which some member has applied, and can install it at
@@ -81,6 +94,10 @@ func (c *Core) Restore(snap Snapshot) (taken bool, err error) {
 	}
 	if err := snap.Members.Validate(); err != nil {
 		return false, err
+	}
+	c.feed.awaited = nil
+	if snap.Index < c.offeredAt.Index {
+		c.offeredBy = 0 // a relay may give less than it has offered; the same offer is then handed out again
 	}
 	if snap.Index > c.log.commit && c.role != Leader {
 		taken, c.fault = c.restore(snap)

@@ -1,5 +1,10 @@
 package raft
 
+import (
+	"cmp"
+	"slices"
+)
+
 // Status is the core's view of itself.
 type Status struct {
 	ID      uint64
@@ -21,6 +26,28 @@ type Status struct {
 
 	TailBytes uint64       // what MaxUncommittedBytes bounds
 	Peers     []PeerStatus // on a leader: the other members, by id
+
+	Relay     uint64   // the member that passes entries on to this one; 0 when the leader sends them
+	Relayed   uint64   // entries that this node has passed on
+	Announced []Member // the leader's members, while the log here lacks them; nothing is decided by them
+}
+
+// Known returns the members together with those that are only announced, by ascending id. The caller does not change them.
+func (s *Status) Known() []Member {
+	if len(s.Announced) == 0 {
+		return s.Members.Members
+	}
+	all := slices.Concat(s.Announced, s.Members.Members)
+	slices.SortStableFunc(all, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.CompactFunc(all, func(a, b Member) bool { return a.ID == b.ID })
+}
+
+// Locate returns the region of a member, and whether that is another one than this node's. Nobody is far from a node without one.
+func (s *Status) Locate(id uint64) (region string, far bool) {
+	known := Membership{Members: s.Known()}
+	self, _ := known.Get(s.ID)
+	other, _ := known.Get(id)
+	return other.Region, self.Region != "" && other.Region != self.Region
 }
 
 // PeerStatus is what a leader knows of another member.
@@ -48,6 +75,8 @@ const (
 	PeerReplicate
 	// PeerSnapshot: it was offered a snapshot; no entries are sent until it has it.
 	PeerSnapshot
+	// PeerRelayed: a member of its region passes the entries on to it; the leader sends it heartbeats only.
+	PeerRelayed
 )
 
 // String returns the state in lower case.
@@ -59,6 +88,8 @@ func (s PeerState) String() string {
 		return "replicate"
 	case PeerSnapshot:
 		return "snapshot"
+	case PeerRelayed:
+		return "relayed"
 	}
 	return "unknown"
 }
@@ -84,6 +115,10 @@ func (c *Core) Status() Status {
 		MembersPending: c.membersPending(),
 		Removed:        c.departed(c.cfg.ID, c.cfg.Instance),
 		Transferee:     c.transferee,
+
+		Relay:     c.heardRelay(),
+		Relayed:   c.relayed,
+		Announced: c.announcedMembers(),
 	}
 }
 

@@ -17,6 +17,8 @@ func (c *Core) Step(m Message) error {
 func (c *Core) step(m Message) error {
 	asksForVote := m.Kind == MsgVote || m.Kind == MsgPreVote
 	switch {
+	case m.Kind == MsgRelay || m.Kind == MsgRelayAsk:
+		return c.stepRelayed(m)
 	case m.Term < c.term:
 		c.onStale(m)
 		return nil
@@ -47,6 +49,8 @@ func (c *Core) step(m Message) error {
 		return c.onHeartbeatReply(m)
 	case MsgSnapshot:
 		return c.onSnapshot(m)
+	case MsgMembers:
+		c.feed.announced = m.Snapshot
 	case MsgTimeoutNow:
 		return c.onTimeoutNow(m)
 	case MsgReadIndex:
@@ -89,7 +93,7 @@ func (c *Core) onStale(m Message) {
 // fromLeader says that only the leader of the message's term sends such a message.
 func (m *Message) fromLeader() bool {
 	switch m.Kind {
-	case MsgAppend, MsgHeartbeat, MsgSnapshot, MsgTimeoutNow:
+	case MsgAppend, MsgHeartbeat, MsgSnapshot, MsgTimeoutNow, MsgMembers:
 		return true
 	}
 	return false

@@ -44,6 +44,9 @@ func (c Change) Validate() error {
 		return &member.ChangeError{Problem: member.Invalid, Reason: "the raft address is missing"}
 	case len(c.RaftAddr) > raft.MaxAddrBytes || len(c.HTTPAddr) > raft.MaxAddrBytes:
 		return &member.ChangeError{Problem: member.Invalid, Reason: "an address is too long"}
+	case !raft.ValidRegion(c.Region):
+		return &member.ChangeError{Problem: member.Invalid,
+			Reason: "a region is a name of at most 63 letters a to z, digits, dashes, dots and underscores"}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package roster
 import (
 	"slices"
 
+	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -30,6 +31,9 @@ func (c Change) joined(members raft.Membership, at int) (raft.Membership, error)
 		return members, conflict("node %d was removed from the cluster with the data that it has; use an empty directory", c.NodeID)
 	}
 	joins := raft.Member{ID: c.NodeID, Instance: c.Instance, Role: raft.Joining, RaftAddr: c.RaftAddr, HTTPAddr: c.HTTPAddr}
+	if members.Level >= identity.LevelRegions {
+		joins.Region = c.Region
+	}
 	if c.Learner {
 		joins.Role = raft.Learner
 	}

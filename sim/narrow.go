@@ -37,7 +37,7 @@ func (f *frame) laneOf(kind raft.MessageKind, dated bool) lane {
 	switch {
 	case f.class == bulkFrame:
 		return bulkLane
-	case !dated && (f.class == messageFrame && kind == raft.MsgAppend || f.class == requestFrame && len(f.payload) >= raft.LargeBytes):
+	case !dated && (f.class == messageFrame && kind.CarriesEntries() || f.class == requestFrame && len(f.payload) >= raft.LargeBytes):
 		return entryLane
 	}
 	return messageLane

@@ -33,6 +33,7 @@ const operatorLooks = 150 * time.Millisecond
 
 func (o *operator) begin(w *World) {
 	o.w, o.nextID = w, uint64(w.plan.Nodes)
+	o.addReplicas()
 	w.at(operatorLooks, evAdmin, nil, 0)
 }
 
@@ -156,8 +157,8 @@ func (o *operator) freshID() uint64 {
 	return o.nextID
 }
 
-// addMember plans that a node on an empty machine joins, and, if it joins as a learner, is promoted or stays one.
-func (o *operator) addMember(id uint64, learner bool) {
+// join plans that a node on an empty machine joins.
+func (o *operator) join(id uint64, learner bool) {
 	w := o.w
 	instance := w.rand.Uint64() | 1
 	if w.rand.IntN(4) == 0 {
@@ -179,7 +180,8 @@ func (o *operator) addMember(id uint64, learner bool) {
 		w.at(0, evStart, r, 0)
 		return true
 	}}
-	request := member.JoinRequest{NodeID: id, Instance: instance, RaftAddr: address(id, "raft"), HTTPAddr: address(id, "http"), Learner: learner}
+	request := member.JoinRequest{NodeID: id, Instance: instance, RaftAddr: address(id, "raft"), HTTPAddr: address(id, "http"), Learner: learner,
+		Region: w.plan.regionOf(id)}
 	join := task{name: "join", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
 		return n.BeginJoin(request, deadline)
 	}}
@@ -188,6 +190,12 @@ func (o *operator) addMember(id uint64, learner bool) {
 	} else {
 		o.plan(join, start)
 	}
+}
+
+// addMember plans a join, and that a node which joins as a learner is promoted or stays one.
+func (o *operator) addMember(id uint64, learner bool) {
+	w := o.w
+	o.join(id, learner)
 	if learner && w.rand.IntN(2) == 0 {
 		o.plan(task{name: "promote", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
 			return n.BeginPromote(id, deadline)

@@ -92,6 +92,7 @@ type Plan struct {
 	Clocks    WrongClocks
 	Store     StorePlan
 	Founding  FoundingPlan
+	Relays    RelayPlan
 	Protect   KeysPlan
 	Private   bool // members have a way on which they give each other the ledger's key
 }

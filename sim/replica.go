@@ -95,6 +95,7 @@ func (r *replica) options() node.Options {
 			BlockCacheBytes: 256 << 10, Compression: segfile.S2, CompactFanIn: p.FanIn},
 		KeepLogBytes: p.KeepLog, KeepLogAge: 20 * time.Second, DiskReserveBytes: p.Reserve,
 	}
+	o.Region = p.regionOf(r.id)
 	o.AwaitDescriptor = r.disk.awaitDescriptor
 	o.Signing = keptKeys(r.disk.fs())
 	if r.w.tracing() {

@@ -76,6 +76,8 @@ func Run(cfg Config) (Result, error) {
 	w.plan.Private = rand.New(rand.NewPCG(cfg.Seed, 0x516e5)).IntN(2) == 0
 	if cfg.Alter != nil {
 		cfg.Alter(&w.plan)
+	} else { // a scenario has the machines that it names
+		drawRelays(rand.New(rand.NewPCG(cfg.Seed, 0x4e1a7)), &w.plan)
 	}
 	w.begin()
 	w.run(func() bool { return w.now >= cfg.Duration })

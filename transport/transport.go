@@ -111,7 +111,7 @@ func (t *Transport) SetPeers(members []raft.Member) {
 // Send queues a message for the node that it is for. What cannot be queued is dropped and counted.
 func (t *Transport) Send(m raft.Message) {
 	c := Messages
-	if m.Kind == raft.MsgAppend {
+	if m.Kind.CarriesEntries() {
 		c = Entries
 	}
 	t.send(m.To, c, item{kind: kindMessage, size: messageBytes(m), message: m})

@@ -89,7 +89,7 @@ func (p *process) startFinder(state discovery.State, cluster string) (err error)
 	group, _ := netip.ParseAddr(c.Discovery.Multicast) // zero for none
 	o := finder.Options{
 		Self: discovery.Card{Name: c.Cluster.Name, Addr: p.addrs.tellRaft, NodeID: c.Node.ID, Expect: c.Cluster.Expect,
-			Learner: c.Cluster.Learner, Cluster: cluster, State: state},
+			Learner: c.Cluster.Learner, Region: c.Node.Region, Cluster: cluster, State: state},
 		Bound: p.addrs.raft.Addr().(*net.TCPAddr).AddrPort(), Seeds: c.Discovery.Seeds, DNS: c.Discovery.DNS,
 		Broadcast: c.Discovery.Broadcast, Multicast: group, Port: uint16(c.Discovery.Port),
 		Admit: (&admitter{slot: p.slot, logger: p.logs.Logger}).admit, Logger: p.logs.Logger, Registerer: p.registry}

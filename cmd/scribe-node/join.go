@@ -75,7 +75,8 @@ func newJoiner(c config.Config, a *addresses, logger *slog.Logger) (*joiner, err
 		return nil, err
 	}
 	return &joiner{endpoint: endpoint, contacts: contacts, tls: secure, key: key, inClear: c.Cluster.JoinKeyClear, logger: logger, sleep: pause,
-		instance: drawInstance(), as: client.NewMember{NodeID: c.Node.ID, RaftAddr: a.tellRaft, HTTPAddr: a.tellHTTP, Learner: c.Cluster.Learner}}, nil
+		instance: drawInstance(), as: client.NewMember{NodeID: c.Node.ID, RaftAddr: a.tellRaft, HTTPAddr: a.tellHTTP, Learner: c.Cluster.Learner,
+			Region: c.Node.Region}}, nil
 }
 
 // explainJoin says what to do where there can be no client of the member to join.
@@ -111,6 +112,10 @@ func (j *joiner) join(ctx context.Context) (*node.JoinInfo, error) {
 			return j.accepted(m)
 		}
 		var answer *client.Error
+		if errors.As(err, &answer) && answer.Status == http.StatusBadRequest && as.Region != "" {
+			as.Region = "" // a member of an earlier version knows no regions
+			continue
+		}
 		if errors.As(err, &answer) && answer.Status == http.StatusBadRequest && as.NodeID == 0 {
 			as.NodeID = config.Default().Node.ID // a member of an earlier version chooses no id
 			continue

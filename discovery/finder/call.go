@@ -150,7 +150,7 @@ func (f *Finder) admit(ctx context.Context, conn net.Conn, m *message) (*admissi
 	defer cancel()
 	_, authenticated := conn.(*tls.Conn)
 	result, err := f.o.Admit(ctx, member.JoinRequest{NodeID: m.Card.NodeID, Instance: m.Card.Instance, RaftAddr: m.Card.Addr,
-		HTTPAddr: m.Join.HTTPAddr, Learner: m.Card.Learner}, authenticated)
+		HTTPAddr: m.Join.HTTPAddr, Region: m.Card.Region, Learner: m.Card.Learner}, authenticated)
 	if err != nil {
 		return nil, err
 	}

@@ -98,7 +98,7 @@ func narrowLinks() []Mutation {
 	return []Mutation{
 		{Bug: 71, Name: "one-connection", What: "heartbeats wait behind appends",
 			Edits: []Edit{{File: "transport/transport.go", In: "func (t *Transport) Send(",
-				Old: "if m.Kind == raft.MsgAppend {", New: "if m.Kind == 0 {"}},
+				Old: "if m.Kind.CarriesEntries() {", New: "if m.Kind == 0 {"}},
 			Tests: []string{"./transport"}, Unseen: unseen},
 		{Bug: 71, Name: "whole-frames-live", What: "only a whole frame shows a reader that its sender lives",
 			Edits: []Edit{{File: "transport/inbound.go", In: "func (in *inbound) read(",

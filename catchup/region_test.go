@@ -1,0 +1,149 @@
+package catchup
+
+import (
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+)
+
+// twoRegions has a leader and a follower with the same segments, and three empty members behind a line that takes its time.
+type twoRegions struct {
+	*copyNet
+	leader, follower *copyMember
+	replicas         []*copyMember
+	each             time.Duration // that the line takes for a piece
+	line             []bulkPacket
+	longest          int // of line
+	free             time.Time
+	dead             uint64
+	given            map[uint64]int // bytes of segments that were put on the line, by sender
+}
+
+func newTwoRegions(t *testing.T) *twoRegions {
+	c := newCopyNet(t, 5)
+	w := &twoRegions{copyNet: c, leader: c.members[0], follower: c.members[1], replicas: c.members[2:],
+		each: 100 * time.Millisecond, given: map[uint64]int{}}
+	names := []string{1: "eu", "eu", "us", "us", "us"}
+	for _, m := range c.members {
+		m.s.opts.Region = func(id uint64) (string, bool) { return names[id], names[id] != names[m.id] }
+	}
+	for range 3 {
+		c.segment(20_000, w.leader, w.follower)
+	}
+	c.intercept = func(p bulkPacket) []bulkPacket {
+		if p.from == w.dead || p.to == w.dead {
+			return nil
+		}
+		if f, _ := parseBulk(p.payload); f.kind == bulkChunk && names[p.from] != names[p.to] {
+			w.given[p.from] += len(f.data)
+			w.line = append(w.line, p)
+			w.longest = max(w.longest, len(w.line))
+			return nil
+		}
+		return []bulkPacket{p}
+	}
+	return w
+}
+
+// offer has the first member fetch from the leader, and the others from the first.
+func (w *twoRegions) offer(members ...*copyMember) {
+	members[0].fetchFrom(w.leader)
+	for _, m := range members[1:] {
+		m.s.SetGoal(Goal{From: members[0].id, Index: 1 << 20, Peers: m.others(), Relayed: true}) // newer than what the relay fetches
+	}
+}
+
+func (w *twoRegions) until(done func() bool) {
+	w.t.Helper()
+	w.run(func() bool {
+		if len(w.line) > 0 && !w.now.Before(w.free) {
+			p := w.line[0]
+			w.line, w.free = w.line[1:], w.now.Add(w.each)
+			w.members[p.to-1].s.Receive(p.from, p.payload)
+		}
+		return done()
+	})
+}
+
+// finish waits for the members' snapshots, and checks that at most so many pieces crossed twice.
+func (w *twoRegions) finish(twice int, members ...*copyMember) {
+	w.t.Helper()
+	for _, m := range members {
+		w.until(func() bool { return m.stagedCount > 0 })
+		w.install(m)
+		w.checkSame(m, w.leader)
+	}
+	if want := segmentBytes(w.leader.l, 0); w.given[1]+w.given[2] > want+twice*testChunk {
+		w.t.Errorf("%v crossed for %d bytes", w.given, want)
+	}
+}
+
+func TestSnapshotCrossesOnce(t *testing.T) {
+	w := newTwoRegions(t)
+	w.offer(w.replicas...)
+	w.until(func() bool { return w.replicas[0].s.fetched > 10_000 })
+	if got := w.replicas[1].s.fetched; got < 8_000 {
+		t.Errorf("the neighbour has %d bytes of the relay's 10,000", got)
+	}
+	w.finish(0, w.replicas...)
+	if w.given[w.leader.id] > 0 || w.longest != farWindow {
+		t.Errorf("given: %v, with %d pieces under way at most", w.given, w.longest)
+	}
+	if got := testutil.ToFloat64(w.replicas[0].s.metrics.farBytes); int(got) != w.given[w.follower.id] {
+		t.Errorf("%v bytes are counted of %v", got, w.given)
+	}
+}
+
+func TestNeighbourGivesWhatTheLeaderOffers(t *testing.T) {
+	w := newTwoRegions(t)
+	for _, m := range w.replicas {
+		w.offer(m)
+		w.finish(0, m)
+	}
+}
+
+func TestNextRelayGoesOnWhereTheFirstDied(t *testing.T) {
+	w := newTwoRegions(t)
+	w.offer(w.replicas...)
+	w.until(func() bool { return w.replicas[1].s.fetched > 30_000 })
+	w.dead = w.replicas[0].id
+	w.offer(w.replicas[1:]...)
+	w.finish(farWindow+2*fetchWindow, w.replicas[1:]...)
+}
+
+func TestSilentRelayIsNotWaitedForEver(t *testing.T) {
+	w := newTwoRegions(t)
+	w.offer(w.replicas[:2]...)
+	w.until(func() bool { return w.replicas[1].s.fetched > 30_000 })
+	w.dead = w.replicas[0].id
+	w.finish(farWindow+2*fetchWindow, w.replicas[1])
+}
+
+func TestLeaderGivesWhenTheFarFollowerIsDead(t *testing.T) {
+	w := newTwoRegions(t)
+	w.dead = w.follower.id
+	w.offer(w.replicas...)
+	w.finish(0, w.replicas...)
+}
+
+func TestSlowLineRepeatsNothing(t *testing.T) {
+	w := newTwoRegions(t)
+	w.each = 3 * time.Second
+	w.offer(w.replicas[0])
+	w.finish(0, w.replicas[0])
+}
+
+func TestWithdrawEndsTheCopy(t *testing.T) {
+	w := newTwoRegions(t)
+	m := w.replicas[0]
+	w.offer(m)
+	w.until(func() bool { return m.s.fetched > 0 })
+	m.s.Withdraw()
+	w.until(func() bool { return len(w.line) == 0 })
+	if m.stagedCount > 0 || m.s.Progress() != "" {
+		t.Fatalf("it goes on: %s", m.s.Progress())
+	}
+	w.offer(m)
+	w.finish(farWindow+fetchWindow, m)
+}
