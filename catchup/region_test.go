@@ -147,3 +147,14 @@ func TestWithdrawEndsTheCopy(t *testing.T) {
 	w.offer(m)
 	w.finish(farWindow+fetchWindow, m)
 }
+
+func TestRelayKeepsWhatASlowNeighbourCopies(t *testing.T) {
+	w := newTwoRegions(t)
+	relay, slow := w.replicas[0], w.replicas[1]
+	slow.s.rate.BytesPerSecond = 500
+	w.offer(relay, slow)
+	w.finish(0, relay, slow)
+	if kept := relay.s.server.kept; len(kept) != 1 || kept[0].index != slow.l.AppliedIndex() {
+		t.Errorf("the relay keeps %d manifests, and not the one that was copied", len(kept))
+	}
+}

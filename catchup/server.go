@@ -39,6 +39,7 @@ type server struct {
 	queue []serveRequest // guarded by mu
 
 	kept []keptManifest // newest last
+	lent bool           // a neighbour was given a manifest that was not installed yet
 }
 
 // serveRequest is a request that waits for its answer.
@@ -149,6 +150,7 @@ func (s *server) step() (worked bool) {
 // answer returns the frame that answers a request, and how many bytes of the snapshot it has.
 func (s *server) answer(from uint64, f bulkFrame, now time.Time) (payload []byte, bytes int, err error) {
 	sh, neighbour := s.shareWith(from) // first: it ends only after its segments are installed
+	s.keepLent(sh, neighbour, now)
 	if f.kind == bulkManifestRequest {
 		piece, shared := sh.answerManifest(f, now)
 		if !shared {

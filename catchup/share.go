@@ -62,3 +62,15 @@ func (s *server) readIncoming(sh share, f bulkFrame, now time.Time) (payload []b
 	later := bulkFrame{kind: bulkLater, id: f.id}
 	return later.encode(), 0, now.Before(sh.until) && (sh.missing == nil || sh.missing[f.part])
 }
+
+// keepLent keeps the snapshot that neighbours are still copying once it is installed here. Else a merge could take its segments
+// away, and they would cross the line again.
+func (s *server) keepLent(sh share, neighbour bool, now time.Time) {
+	switch {
+	case sh.manifest != nil:
+		s.lent = true
+	case s.lent && neighbour:
+		_, err := s.manifest(bulkFrame{}, now)
+		s.lent = err != nil
+	}
+}

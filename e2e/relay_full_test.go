@@ -15,15 +15,19 @@ import (
 )
 
 var (
-	backlogMiB = flag.Int("backlog-mib", 1024, "size of the backlog in TestRegionsBacklog")
-	lagSeconds = flag.Int("lag-seconds", 30, "duration of the load in TestRegionsLag")
-	lagRate    = flag.Int("lag-rate", 2000, "writes a second in TestRegionsLag")
+	backlogMiB  = flag.Int("backlog-mib", 1024, "size of the backlog in TestRegionsBacklog")
+	backlogMbit = flag.Int("backlog-mbit", 100, "rate of the line in TestRegionsBacklog")
+	lagSeconds  = flag.Int("lag-seconds", 30, "duration of the load in TestRegionsLag")
+	lagRate     = flag.Int("lag-rate", 2000, "writes a second in TestRegionsLag")
 )
 
 // TestRegionsBacklog: a backlog crosses 100 Mbit/s once, at 80% of that rate or more.
 func TestRegionsBacklog(t *testing.T) {
 	for _, form := range []string{"log", "segments"} {
 		for _, who := range []string{"returning", "new"} {
+			if form == "log" && who == "new" {
+				continue // an empty member begins with the segments, once there are any
+			}
 			for _, replicas := range []int{1, 3} {
 				t.Run(fmt.Sprintf("%s/%s/%d", form, who, replicas), func(t *testing.T) {
 					crossBacklog(t, form == "log", who == "new", replicas)
@@ -35,14 +39,17 @@ func TestRegionsBacklog(t *testing.T) {
 
 func crossBacklog(t *testing.T, asLog, fresh bool, replicas int) {
 	bytes, line := *backlogMiB<<20, ocean(150*time.Millisecond)
-	line.rate = 100_000_000 / 8
+	line.rate = *backlogMbit * 1_000_000 / 8
 	env := []string{"SCRIBE_STORAGE_KEEP_LOG_BYTES=0"}
+	if bytes < 256<<20 {
+		env = append(env, "SCRIBE_STORAGE_WAL_FILE_BYTES=4MiB") // the last log file is never dropped
+	}
 	if asLog {
 		env = []string{"SCRIBE_STORAGE_KEEP_LOG_BYTES=8GiB", "SCRIBE_STORAGE_KEEP_LOG_AGE=24h"}
 	}
 	away := site{"us", replicas}
 	if fresh {
-		away = site{"away", 1} // a leader keeps its log only for a member that lacks it
+		away.nodes = 0
 	}
 	w := formWorld(t, env, site{"eu", 3}, away)
 	for _, p := range w.regions[away.name] {

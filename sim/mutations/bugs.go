@@ -125,5 +125,6 @@ func Bugs() []Bug {
 		{Number: 109, What: "a founding by discovery that never ends"},
 		{Number: 110, What: "a datagram believed that is forged or replayed"},
 		{Number: 111, What: "two ledgers after a fail-over"},
+		{Number: 112, What: "a region that gets more copies than one, or none"},
 	}
 }

@@ -76,5 +76,5 @@ func (m *Mutation) Files(read func(file string) (string, error)) (map[string]str
 func All() []Mutation {
 	return slices.Concat(elections(), replication(), members(), snapshots(), reads(), clients(), bounds(), mappedLog(),
 		proofs(), segments(), objectStore(), restarts(), foundings(), levels(), recoveries(), narrowLinks(), coldTier(), badPieces(), clientKeys(), witnesses(), signatures(),
-		clocks(), descriptors(), httpPort(), discoveries(), failovers())
+		clocks(), descriptors(), httpPort(), relays(), discoveries(), failovers())
 }
