@@ -47,5 +47,5 @@ func TestFailOverBesideASharedStore(t *testing.T) {
 	}
 	awaitTier(us, 200, "")
 	us.get("/v1/kv/common").want(200)
-	us.cli(0, "fsck", "--bucket", "file://"+store)
+	us.cli(0, "fsck", "--bucket", store)
 }

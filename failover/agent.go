@@ -150,7 +150,7 @@ func (a *Agent) Passive() bool {
 
 // Hear notes a raft message. For the raft loop.
 func (a *Agent) Hear(m *raft.Message) {
-	if m.Kind == raft.MsgAppend || m.Kind == raft.MsgHeartbeat {
+	if m.Kind == raft.MsgAppend || m.Kind == raft.MsgRelay || m.Kind == raft.MsgHeartbeat {
 		a.heard, a.heardCommit = true, max(a.heardCommit, m.Commit)
 	}
 }

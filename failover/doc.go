@@ -23,6 +23,6 @@
 //
 // # What the caller must not do
 //
-//   - Give the raft core a tick or a message while the Agent is Halted.
+//   - Give the raft core a message while the Agent is Halted, or let it campaign while the Agent is Passive.
 //   - Force a fail-over without an operator who knows that no other one is made.
 package failover

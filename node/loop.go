@@ -65,7 +65,7 @@ func (n *Node) runLoop() {
 // that comes of it is a pre-vote, which disturbs nobody.
 func (n *Node) tickCore() error {
 	if n.failover.Passive() {
-		return nil
+		return n.core.TickPassive()
 	}
 	if n.opts.Eager && n.ticks < uint64(n.opts.ElectionTicks) && n.core.Status().Term == 0 {
 		for range n.opts.ElectionMaxTicks {

@@ -95,7 +95,12 @@ func (n *Node) SignStep() (worked bool, err error) {
 // runSigner is the goroutine of the daemon that has checkpoints signed.
 func (n *Node) runSigner() {
 	defer n.goroutines.Done()
-	n.repeatSteps(n.SignStep, n.signer.Woken(), n.signer.Wait)
+	n.repeatSteps(n.SignStep, n.signer.Woken(), func() time.Duration {
+		if n.failover.Halted() {
+			return time.Second // the pause of the last step may be a very short one
+		}
+		return n.signer.Wait()
+	})
 }
 
 // Covering returns the newest signed checkpoint that is shown, once it covers the ledger's first size entries. If need be it has one

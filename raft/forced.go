@@ -24,8 +24,19 @@ func (m Membership) Only(survivors []Member) Membership {
 	return next
 }
 
-// Withdraw makes this node a follower of nobody. It stays one for as long as it gets no tick and no message.
+// Withdraw makes this node a follower of nobody. It stays one for as long as it gets no Tick and no message.
 func (c *Core) Withdraw() { c.becomeFollower(c.term, 0) }
+
+// TickPassive is Tick for a node that must not campaign. It still forgets a silent leader, or it would vote for no other.
+func (c *Core) TickPassive() error {
+	if !c.mayCampaign() {
+		return c.Tick()
+	}
+	if c.elapsed++; c.elapsed >= c.timeout {
+		c.Withdraw()
+	}
+	return c.fault
+}
 
 // CommitAll has all durable entries applied. No majority has decided them, so the node must never take part in this cluster again.
 func (c *Core) CommitAll() { c.log.commitTo(c.log.durable) }

@@ -76,7 +76,7 @@ func repeatFailover(ctx context.Context, c *client.Client, r client.FailoverRequ
 		case err == nil && plan.State == "decided" && r.Confirm:
 			r.Finish, round = true, 1
 			err = fmt.Errorf("the fail-over to region %s is decided, and its cluster does not serve yet; see scribe status, "+
-				"and repeat scribe region failover", plan.Region)
+				"and repeat scribe region failover, with --force if survivors are lost for good", plan.Region)
 		case !errors.As(err, &answer) || answer.Status != http.StatusServiceUnavailable:
 			return plan, err
 		}

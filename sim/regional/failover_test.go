@@ -161,6 +161,21 @@ func TestTheLongestLogIsElsewhere(t *testing.T) {
 	w.check(w.us[0], w.eu...)
 }
 
+// TestTheHeadCrashesAsTheLeader: survivors that have heard it, and do not have its log yet, vote for it again.
+func TestTheHeadCrashesAsTheLeader(t *testing.T) {
+	w := newWorld(t, 1, 0)
+	w.between(w.eu, w.ap, line{cut: true})
+	w.pass(time.Second)
+	w.cutOff()
+	c := w.command(w.ap[0], failover.Request{Confirm: true})
+	w.await("the new leader", w.ap, func(s member.Status) bool { return s.Leader != 0 })
+	head := w.all[w.ap[0].Status().Leader-1]
+	crash(head)
+	head.start()
+	w.must(w.end(c).err)
+	w.awaitVoters("ap", w.survivors...)
+}
+
 // TestAPausedRegionAsksFirst: its leader wakes with its quorum, after a second fail-over.
 func TestAPausedRegionAsksFirst(t *testing.T) {
 	w := newWorld(t, 1, 0)
