@@ -84,7 +84,7 @@ func TestRegionsBound(t *testing.T) {
 			share, copies := bytes/took/float64(c.rate), bytes/float64(c.values<<17)
 			t.Logf("%.2f copies in %.1f s at %.1f%% of %d KiB/s; round trip beside them %.0f ms", copies, took, 100*share, c.rate>>10,
 				1000*leader.mustMetric(link+"round_trip_seconds", `peer="2"`))
-			if broken = leader.mustMetric(link+"broken_total") - broken; share > 1.02 || copies > 2.3 || broken > 0 {
+			if broken = leader.mustMetric(link+"broken_total") - broken; share > 1.02 || copies > 1.2 || broken > 0 {
 				t.Errorf("the bound is passed, bytes are sent again, or connections broke (%v)", broken)
 			}
 		})
