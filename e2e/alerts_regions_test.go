@@ -26,7 +26,6 @@ func TestDrillRegions(t *testing.T) {
 	if delete(fired, "ScribeDiskFillingUp"); len(fired) > 0 { // other programs write to that disk too
 		t.Errorf("for healthy replicas fired: %v", fired)
 	}
-	t.Logf("mean puts: %v", d.monitor.query(`scribe_http_request_duration_seconds_sum{route="kv_put"} / scribe_http_request_duration_seconds_count`))
 	variables := strings.NewReplacer("$job", "scribe", "$namespace", "", "$cluster", "drill", "$__rate_interval", "1m")
 	for _, expr := range dashboardQueries(t) {
 		if strings.Contains(expr, "peer_region") && len(d.monitor.query(variables.Replace(expr))) == 0 {
@@ -57,7 +56,8 @@ func TestDrillFenced(t *testing.T) {
 	w.links.heal()
 	lost.start()
 	d.awaitAlert("ScribeMemberFenced")
-	for _, line := range []string{"scribe doctor", "scribe doctor --endpoint " + lost.addr, "scribe region --endpoint " + lost.addr} {
+	d.shell.env = append(d.shell.env, "NODE="+lost.url(""))
+	for _, line := range []string{"scribe doctor", "scribe doctor --endpoint $NODE", "scribe region --endpoint $NODE"} {
 		_, out := d.shell.try(line)
 		if t.Logf("$ %s\n%s", line, out); !strings.Contains(out, "scribe region failback") || strings.Contains(out, "different clusters") {
 			t.Errorf("%s does not lead to the fail-back", line)
