@@ -1,0 +1,130 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// TestSuccession: the leader's region is cut off and goes on signing, while the other one takes over. Which of two survivors leads is
+// open, so each has the old key once.
+func TestSuccession(t *testing.T) {
+	for name, holder := range map[string]int{"the first has the key": 0, "the second has the key": 1, "nobody has the key": -1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			succeed(t, holder)
+		})
+	}
+}
+
+func succeed(t *testing.T, holder int) {
+	w := formWorld(t, nil, site{"eu", 1}, site{"us", 2})
+	eu, us, dir := w.regions["eu"][0], w.regions["us"][0], t.TempDir()
+	eu.put("kept", "1")
+	key := eu.ledgerKeys()[0]
+	if holder >= 0 {
+		p := w.regions["us"][holder]
+		p.kill()
+		p.start("SCRIBE_SIGNING_KEY_FILE=" + filepath.Join(eu.dir, "signing-key"))
+		w.awaitReady(p)
+	}
+	// check has scribe verify and scribe audit look at a node, each with the state that it keeps under a name.
+	check := func(p *peer, state string, code int, says string) {
+		t.Helper()
+		p.signedAll()
+		for _, args := range [][]string{{"verify", "kept"}, {"audit"}} {
+			args = append(args, "--key", key, "--state", filepath.Join(dir, state+"."+args[0]), "--endpoint", p.url(""))
+			got, out, errs := run(t, nil, "scribe", args...)
+			if got != code || !strings.Contains(out+errs, says) {
+				t.Errorf("scribe %s with the %s state at node %d: exit status %d, want %d and %q\n%s%s", args[0], state, p.id, got, code, says, out, errs)
+			}
+			if code != 0 && holder < 1 {
+				t.Log(out, errs)
+			} //TEMP
+		}
+	}
+	v := w.visitor(client.Options{Rounds: 2, Measure: true})
+	v.line("eu", ocean(40*time.Millisecond))
+	v.reaches("eu", v.write)
+	check(eu, "early", 0, "")
+	end := w.awaitAgreement(w.nodes...).TreeSize
+	w.around("eu", condition{cut: true})
+	eu.put("lost", "2")
+	check(eu, "late", 0, "")
+
+	awaitNoLeader(w.regions["us"]...)
+	us.cli(0, "region", "failover", "--yes")
+	w.awaitReady(w.regions["us"]...)
+	us.put("new", "3")
+	us.put("new", "4")
+	if holder < 0 {
+		check(us, "early", 5, fmt.Sprintf("it says that it has failed over with the first %d entries", end))
+		key = us.ledgerKeys()[0]
+	}
+	check(us, "early", 0, "")
+	check(us, "early", 0, "")
+	check(us, "late", 5, "scribe reconcile")
+	check(eu, "early", 5, "")
+
+	v.reaches("us", v.write)
+	v.line("us", condition{cut: true})
+	before := eu.status().TreeSize
+	if err := v.write(); err == nil || eu.status().TreeSize != before {
+		t.Errorf("a client has gone back to the leader before the fail-over: %v", err)
+	}
+	eu.put("not fenced", "5")
+
+	if holder >= 0 {
+		c, err := client.New([]string{us.url("")}, client.Options{Verifiers: []string{key}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.CloseIdleConnections()
+		if _, err := c.Get(t.Context(), "new", client.GetOptions{}); err != nil {
+			t.Error(err)
+		}
+		if _, err := c.Accept(t.Context(), eu.signedAll()); !errors.As(err, new(*client.EndedError)) {
+			t.Errorf("a checkpoint of the lost region: %v", err)
+		}
+	}
+}
+
+// TestSuccessionTwiceWithAWitness: a client with a policy sleeps through two fail-overs and a new key between them.
+func TestSuccessionTwiceWithAWitness(t *testing.T) {
+	t.Parallel()
+	witness := newCosigner(t)
+	file, key := keygen(t, "example.com/ledger")
+	w := formWorld(t, []string{witness.env, "SCRIBE_SIGNING_KEY_FILE=" + file}, site{"eu", 1}, site{"us", 1}, site{"ap", 1})
+	eu, us, ap := w.nodes[0], w.nodes[1], w.nodes[2]
+	_, policy, _ := strings.Cut(witness.env, "=")
+	verify := []string{"verify", "a", "--key", key, "--policy", policy, "--state", filepath.Join(t.TempDir(), "state")}
+	failOver := func(from, to *peer) {
+		w.awaitAgreement(w.up()...)
+		from.kill()
+		awaitNoLeader(w.up()...)
+		to.cli(0, "region", "failover", "--yes")
+		w.awaitReady(w.up()...)
+		to.put("a", to.addr)
+	}
+	eu.put("a", "1")
+	eu.cli(0, verify...)
+
+	witness.refusal.Store(http.StatusNotFound)
+	failOver(eu, us)
+	us.awaitHealthWith("does not know")
+	witness.refusal.Store(0)
+	us.cli(0, "signing", "rotate", "--overlap", "0s")
+	ap.kill()
+	ap.start("SCRIBE_SIGNING_KEY_FILE=" + filepath.Join(us.dir, "signing-key"))
+	w.awaitReady(ap)
+
+	failOver(us, ap)
+	ap.signedAll()
+	ap.cli(0, verify...)
+}
