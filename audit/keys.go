@@ -38,6 +38,10 @@ func signersOf(ctx context.Context, s Source, note string, trusted []string) (ke
 	case err != nil:
 		return nil, "", fmt.Errorf("no trusted key has signed the checkpoint, and it is not known whether the keys have changed: %w", err)
 	}
+	if sign.Precedes(c.Origin, trusted) {
+		return nil, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; its origin is from before a fail-over or restore: "+
+			"ask a member of the new cluster", c.Origin), nil
+	}
 	return nil, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s: ask the ledger's operator for its key", c.Origin, claim), nil
 }
 
@@ -52,9 +56,6 @@ func successors(changes []string, note string, trusted []string) (keys []string,
 	origin, _, _ := strings.Cut(note, "\n")
 	if known, _, _ := strings.Cut(trusted[0], "+"); origin != known {
 		claim = "the trusted origin is " + known + ", and a restore or recovery gives a ledger a new one"
-		if sign.Descends(origin, known) {
-			claim = "the trusted origin is " + known + ", and this one is from before a fail-over or restore"
-		}
 	}
 	for _, text := range sign.InOrder(changes) { // an archive lists successions behind the changes that are entries
 		change, signed, err := sign.ParseChange(text, sign.VerifiersOf(signers)...)

@@ -109,7 +109,10 @@ func TestAuditAcrossFailover(t *testing.T) {
 		if r := f.follow(a); c.finding == "" {
 			clean(t, r)
 			f.key, f.size, f.changes = old, 20, nil
-			wantKind(t, f.follow(a), KindCheckpoint)
+			r = f.follow(a)
+			if wantKind(t, r, KindCheckpoint); !strings.Contains(r.Findings[0].Problem, "or restore: ask a member of the new cluster") {
+				t.Error(r.Findings[0].Problem)
+			}
 		} else if len(r.Findings) != 1 || !strings.Contains(r.Findings[0].Problem, c.finding) {
 			t.Errorf("%+v, want %q", r.Findings, c.finding)
 		}

@@ -74,6 +74,8 @@ func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Chec
 		// Another call may have followed first, and left nothing to follow.
 		if again := openSigned(text, seen, c.verifiersOf(seen.Origin)); again == nil || unsigned.Err == nil {
 			err = again
+		} else if sign.Precedes(seen.Origin, c.Verifiers()) {
+			unsigned.Err = errFormerOrigin
 		}
 	}
 	if err == nil {

@@ -35,6 +35,8 @@ func (e *EndedError) Error() string {
 		e.Seen.Size, e.Seen.Origin, e.End.Size)
 }
 
+var errFormerOrigin = errors.New("the origin is another, from before a fail-over or restore: ask a member of the new cluster")
+
 // succession is the end of an origin, as a statement that the client believes has it.
 type succession struct {
 	end       tlog.Checkpoint
@@ -117,8 +119,7 @@ func (c *Client) consistentAcross(ctx context.Context, pin, seen tlog.Checkpoint
 	case c.leadsTo(seen.Origin, pin.Origin):
 		older, newer = seen, pin
 	case sign.Descends(seen.Origin, pin.Origin):
-		return &ForkError{Pinned: pin, Seen: seen, Err: refuse("history", "the origin is another, from before a fail-over or restore: "+
-			"ask a member of the new cluster")}
+		return &ForkError{Pinned: pin, Seen: seen, Err: refuse("history", "%w", errFormerOrigin)}
 	default:
 		return &ForkError{Pinned: pin, Seen: seen, Err: refuse("history", "the origin is another")}
 	}

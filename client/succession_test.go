@@ -109,6 +109,11 @@ func TestSuccessionTwice(t *testing.T) {
 }
 
 func TestSuccessionsThatDoNotHold(t *testing.T) {
+	p := part(t)
+	if err := verifyK1(t, p.lost.client(Options{Verifiers: []string{p.next.Verifier()}})); !errors.Is(err, errFormerOrigin) {
+		t.Errorf("the new key at the lost region: %v", err)
+	}
+
 	f, c, _ := signedFake(t, Options{})
 	f.failOver(nil, ledgerKey(t, 2))
 	if err := verifyK1(t, c); !errors.As(err, new(*UnsignedError)) || !strings.Contains(err.Error(), "has failed over") {

@@ -44,9 +44,6 @@ func succeed(t *testing.T, holder int) {
 			if got != code || !strings.Contains(out+errs, says) {
 				t.Errorf("scribe %s with the %s state at node %d: exit status %d, want %d and %q\n%s%s", args[0], state, p.id, got, code, says, out, errs)
 			}
-			if code != 0 && holder < 1 {
-				t.Log(out, errs)
-			} //TEMP
 		}
 	}
 	v := w.visitor(client.Options{Rounds: 2, Measure: true})
@@ -70,7 +67,7 @@ func succeed(t *testing.T, holder int) {
 	check(us, "early", 0, "")
 	check(us, "early", 0, "")
 	check(us, "late", 5, "scribe reconcile")
-	check(eu, "early", 5, "")
+	check(eu, "early", 5, "from before a fail-over or restore: ask a member of the new cluster")
 
 	v.reaches("us", v.write)
 	v.line("us", condition{cut: true})

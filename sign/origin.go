@@ -3,6 +3,7 @@ package sign
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/tlog"
@@ -42,6 +43,11 @@ func NextOrigin(first, before, cluster string) string {
 // Descends says whether origin is a ledger's first one, or lies below it as those of NextOrigin do.
 func Descends(first, origin string) bool {
 	return origin == first || strings.HasPrefix(origin, stem(first)+"/")
+}
+
+// Precedes says whether one of the keys is for an origin that has come after this one.
+func Precedes(origin string, verifiers []string) bool {
+	return slices.ContainsFunc(verifiers, func(v string) bool { return strings.HasPrefix(v, origin+"/") })
 }
 
 // stem is as much of an origin as leaves room for a cluster's part.
