@@ -77,7 +77,12 @@ const (
 	IfMatch ConditionKind = 1
 	// IfNoneMatch holds when the key has no live version or, unless Any is set, its seq is not among Seqs.
 	IfNoneMatch ConditionKind = 2
+	// IfUnchanged holds when the key has no version, and no tombstone, from the one seq in Seqs on.
+	IfUnchanged ConditionKind = 3
 )
+
+// LevelUnchanged is the level from which on members understand IfUnchanged.
+const LevelUnchanged = 4
 
 // DependsOnKey says whether the outcome depends on the newest version of the op's key.
 func (op *Op) DependsOnKey() bool { return op.Op == tlog.OpDelete || len(op.Conditions) > 0 }
@@ -99,7 +104,7 @@ func (op *Op) check() error {
 		return fmt.Errorf("an op has at most %d conditions", maxConditions)
 	}
 	for _, c := range op.Conditions {
-		if c.Kind != IfMatch && c.Kind != IfNoneMatch {
+		if c.Kind != IfMatch && c.Kind != IfNoneMatch && (c.Kind != IfUnchanged || c.Any || len(c.Seqs) != 1) {
 			return fmt.Errorf("unknown condition kind %d", c.Kind)
 		}
 		if len(c.Seqs) > MaxConditionSeqs {
@@ -114,6 +119,8 @@ func (c *Condition) Holds(newest Finding) bool {
 	switch c.Kind {
 	case IfMatch:
 		return newest.Live && (c.Any || slices.Contains(c.Seqs, newest.Seq))
+	case IfUnchanged:
+		return !newest.Exists || newest.Seq < c.Seqs[0]
 	default: // IfNoneMatch; command.Decode admits no other
 		return !newest.Live || (!c.Any && !slices.Contains(c.Seqs, newest.Seq))
 	}

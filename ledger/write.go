@@ -34,6 +34,9 @@ const (
 
 	IfMatch     = command.IfMatch
 	IfNoneMatch = command.IfNoneMatch
+	IfUnchanged = command.IfUnchanged
+
+	LevelUnchanged = command.LevelUnchanged
 )
 
 // OwnedKey is command.OwnedKey.
