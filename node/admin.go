@@ -37,6 +37,11 @@ func (n *Node) Promote(ctx context.Context, id uint64) error {
 	return n.change(ctx, newChange(roster.Promote, id))
 }
 
+// Demote makes a member other than the leader a learner. It answers, and fails, like Promote.
+func (n *Node) Demote(ctx context.Context, id uint64) error {
+	return n.change(ctx, newChange(roster.Demote, id))
+}
+
 // Transfer makes a voter the leader; 0 picks the one that has caught up most. It answers when it leads, on any node.
 // Errors: *MemberError and *Unavailable.
 func (n *Node) Transfer(ctx context.Context, id uint64) error {

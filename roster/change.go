@@ -18,6 +18,7 @@ const (
 	Promote  Op = 3
 	Transfer Op = 4
 	Confirm  Op = 5 // of an upgrade
+	Demote   Op = 6
 )
 
 // Level is the least that a program tells which gives out node ids, confirms upgrades and reads reports.
@@ -25,6 +26,10 @@ const Level = 4
 
 // caughtUpEntries is how close to the leader's last entry a learner must be to become a voter.
 const caughtUpEntries = 64
+
+// farEntries is caughtUpEntries for a learner in another region that an operator promotes. Under load it always lacks the writes of
+// one round trip.
+const farEntries = 8192
 
 // Change is a state that the cluster is to have, so that asking twice does no harm.
 type Change struct {
@@ -55,6 +60,9 @@ func (c Change) Validate() error {
 func (c Change) KnownTo(leader uint64, level uint16) error {
 	if level < Level && c.Op == Confirm {
 		return conflict("the upgrade is not confirmed: the leader, node %d, runs an older version; upgrade it first", leader)
+	}
+	if level < Level && c.Op == Demote {
+		return conflict("the leader, node %d, runs a version that takes no votes away; upgrade it first", leader)
 	}
 	if level < Level && c.Op == Join && c.NodeID == 0 {
 		// Invalid is what that leader would answer. The node then asks for id 1, as older ones do.
@@ -89,15 +97,41 @@ func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 		return without(st.Members, c.NodeID), nil
 	case at < 0:
 		return st.Members, Unknown(c.NodeID)
+	case c.Op == Demote:
+		return demoted(st, at)
 	case !st.Members.Members[at].Role.Learns():
 		return st.Members, nil
 	case st.Members.Members[at].Instance == 0:
 		return st.Members, conflict("node %d has not been heard of yet; promote it when it runs", c.NodeID)
 	}
-	if lag, ok := lagOf(st, c.NodeID); !ok || lag > caughtUpEntries {
+	most := uint64(caughtUpEntries)
+	if leader, _ := st.Members.Get(st.ID); leader.Region != st.Members.Members[at].Region {
+		most = farEntries
+	}
+	if lag, ok := lagOf(st, c.NodeID); !ok || lag > most {
 		return st.Members, conflict("node %d has not caught up: it lacks %d entries; promote it when it has", c.NodeID, lag)
 	}
 	return WithRole(st.Members, at, raft.Voter), nil
+}
+
+// demoted is the next membership on the way to that in which the member at that position stays a learner. A voter leaves joint
+// consensus as a standby. The leader works at asked changes before its own, so it takes the second step before it could promote it again.
+func demoted(st *raft.Status, at int) (raft.Membership, error) {
+	m := st.Members.Members[at]
+	if m.ID == st.ID {
+		return st.Members, conflict("node %d leads; hand the leadership to another voter first (scribe transfer)", m.ID)
+	}
+	if m.Role.Learns() {
+		return WithRole(st.Members, at, raft.Learner), nil
+	}
+	next, heard := WithRole(st.Members, at, raft.Joining), map[uint64]bool{st.ID: true}
+	for _, p := range st.Peers {
+		heard[p.ID] = answers(p)
+	}
+	if !st.MembersPending && next.Tally(heard) != raft.VoteWon {
+		return st.Members, conflict("without node %d the voters that answer are no majority; start the others, or remove them first", m.ID)
+	}
+	return next, nil
 }
 
 // WithRole is members with another role for the one at that position.

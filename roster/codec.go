@@ -61,7 +61,7 @@ func ParseChange(b []byte) (Change, error) {
 			d.Fail()
 		}
 	}
-	if !d.Done() || kind != KindChange || c.Op < Join || c.Op > Confirm || c.Validate() != nil {
+	if !d.Done() || kind != KindChange || c.Op < Join || c.Op > Demote || c.Validate() != nil {
 		return Change{}, errChange
 	}
 	return c, nil
