@@ -36,6 +36,7 @@ type wireOp struct {
 	ContentType string  `json:"content_type,omitempty"`
 	IfMatch     *uint64 `json:"if_match,omitempty"`
 	IfNoneMatch string  `json:"if_none_match,omitempty"`
+	IfUnchanged *uint64 `json:"if_unchanged_since,omitempty"`
 	Idempotency string  `json:"idempotency_key,omitempty"` // in a stream
 }
 
@@ -53,6 +54,8 @@ func (o *BatchOp) wireAs(form byteForm) (w wireOp) {
 	switch o.If.kind {
 	case ifSeq:
 		w.IfMatch = &o.If.seq
+	case ifUnchanged:
+		w.IfUnchanged = &o.If.seq
 	case ifAbsent:
 		w.IfNoneMatch = "*"
 	}

@@ -126,6 +126,11 @@ func (c *Client) Promote(ctx context.Context, id uint64) (Membership, error) {
 	return c.change(ctx, "promote", memberID{id})
 }
 
+// Demote makes a member other than the leader a learner.
+func (c *Client) Demote(ctx context.Context, id uint64) (Membership, error) {
+	return c.change(ctx, "demote", memberID{id})
+}
+
 // Transfer hands the leadership to a voter; 0 is the one that is furthest.
 func (c *Client) Transfer(ctx context.Context, id uint64) (Membership, error) {
 	return c.change(ctx, "transfer", memberID{id})

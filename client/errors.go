@@ -20,6 +20,7 @@ const (
 	CodeKeyNotFound         Code = "key_not_found"
 	CodeVersionNotFound     Code = "version_not_found"
 	CodePreconditionFailed  Code = "precondition_failed"
+	CodeBatchTooLarge       Code = "batch_too_large"
 	CodeIdempotencyMismatch Code = "idempotency_mismatch"
 	CodeAccessKeyNotFound   Code = "access_key_not_found"
 	CodeAccessKeyConflict   Code = "access_key_conflict"

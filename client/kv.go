@@ -26,6 +26,7 @@ const (
 	always conditionKind = iota
 	ifSeq
 	ifAbsent
+	ifUnchanged
 )
 
 // IfSeq holds when the key is live and its newest version has this seq.
@@ -34,10 +35,16 @@ func IfSeq(seq uint64) Condition { return Condition{ifSeq, seq} }
 // IfAbsent holds when the key has no live version.
 func IfAbsent() Condition { return Condition{kind: ifAbsent} }
 
+// IfUnchangedSince holds when the key has no version, and no tombstone, with this seq or a higher one. It is not for a Writer. The
+// cluster must speak level 4 (Status.Level): a program from before that ignores it in a Put or Delete.
+func IfUnchangedSince(seq uint64) Condition { return Condition{ifUnchanged, seq} }
+
 func (c Condition) addTo(header map[string]string) {
 	switch c.kind {
 	case ifSeq:
 		header["If-Match"] = `"` + strconv.FormatUint(c.seq, 10) + `"`
+	case ifUnchanged:
+		header["X-Scribe-If-Unchanged-Since"] = strconv.FormatUint(c.seq, 10)
 	case ifAbsent:
 		header["If-None-Match"] = "*"
 	}

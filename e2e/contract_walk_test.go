@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 // Parts of the walk's requests.
@@ -34,6 +36,7 @@ func TestContract(t *testing.T) {
 			c.walkLists()
 			c.walkOperations(at.id)
 			c.walkRotation(members.nodes)
+			c.walkFailback()
 			c.walkAccess()
 			c.checkCoverage()
 		})
@@ -143,6 +146,7 @@ func (c *contract) walkOperations(self uint64) {
 	c.ask(200, "GET /metrics", "Accept", "text/plain")
 	c.ask(200, "GET /", "Accept", "text/html")
 	c.ask(200, fmt.Sprintf(`POST /cluster/join {"node_id":9,"raft_addr":%q,"learner":true}`, freePorts(c.t, 1)[0]))
+	c.ask(200, `POST /cluster/demote {"node_id":9}`)
 	c.ask(200, `POST /cluster/leave {"node_id":9}`)
 	c.ask(200, "POST /cluster/upgrade/confirm")
 	c.ask(200, `POST /cluster/failover {"abort":true,"confirm":true}`)
@@ -195,4 +199,20 @@ func TestIgnoredWarning(t *testing.T) {
 	if code, _, errs := run(t, nil, "scribe", "range", "--reverse", "--endpoint", server.URL); code != 0 || !strings.Contains(errs, "not know reverse") {
 		t.Errorf("exit status %d, %q", code, errs)
 	}
+}
+
+// walkFailback asks a node that has returned already.
+func (c *contract) walkFailback() {
+	var state map[string]any
+	c.ask(200, "GET /v1/admin/failback").decode(&state)
+	former, order := strings.Repeat("0", 31)+"1", `POST /v1/admin/failback {"cluster_id":%q,"members":[{"node_id":1}]}`
+	c.ask(200, fmt.Sprintf(order, state["cluster_id"]))
+	c.ask(409, fmt.Sprintf(order, former))
+	c.ask(400, "GET /v1/admin/tail/IDENTITY")
+	c.ask(409, "GET /v1/admin/tail/"+former)
+	if err := os.CopyFS(c.node.dir, fstest.MapFS{"tails/" + former + ".tail": {Data: []byte("saved")}}); err != nil {
+		c.t.Fatal(err)
+	}
+	c.ask(200, "GET /v1/admin/tail/"+former+"?from=1").wantBody("saved")
+	c.ask(412, "PUT /v1/kv/v", "X-Scribe-If-Unchanged-Since", "0")
 }

@@ -77,7 +77,7 @@ func (s *sample) prepare(command string) {
 		s.must("scribe context add local")
 	case "key list", "key rotate", "key revoke":
 		s.must("scribe key add alice --role admin --to alice.key; scribe login --key-from alice.key; scribe key add orders --role writer")
-	case "fsck":
+	case "fsck", "region tail":
 		s.stop()
 	case "recover":
 		s.stop()
@@ -86,7 +86,7 @@ func (s *sample) prepare(command string) {
 		s.must("scribe seal; scribe tier; mkdir -p /mnt/archive")
 	case "region failover":
 		s.loseRegion()
-	case "transfer":
+	case "transfer", "demote":
 		s.addMember(2, false)
 	case "leave":
 		s.addMember(3, true)

@@ -29,6 +29,9 @@ func (c *checker) checkDirectory() error {
 		switch name {
 		case manifestName, identityName, lockName, installName, rebuildName, keysName, committedName, storeName, logDir, segmentDir,
 			incomingDir, coldDir, cacheDir, discovery.StateName:
+		case identity.TailDir, identity.FormerDir:
+		case identity.FailbackName:
+			c.notice(KindIdentity, c.path(name), "start the node, which finishes it", "a fail-back was cut short, so files may be missing")
 		case founding.RecordName:
 			if _, err := founding.ReadRecord(c.opts.FS, c.opts.Dir); err != nil {
 				c.notice(KindIdentity, c.path(name), "remove it: the members know each other", "who founded the cluster cannot be read: %v", err)

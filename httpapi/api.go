@@ -140,6 +140,11 @@ func (a *API) routes() {
 	get("/v1/admin/tier", classAdmin, (*call).tierStatus)
 	a.add("/v1/admin/scrub", &route{class: classAdmin, method: http.MethodPost, handler: (*call).scrub, mends: true})
 	a.add("/v1/admin/backup", &route{class: classAdmin, method: http.MethodPost, handler: (*call).backup})
+	for _, method := range []string{http.MethodGet, http.MethodHead} {
+		a.add("/v1/admin/tail/:cluster", &route{class: classAdmin, method: method, handler: rejoining((*call).tail), offline: true})
+		a.add("/v1/admin/failback", &route{class: classAdmin, method: method, handler: rejoining((*call).failback), offline: true})
+	}
+	a.add("/v1/admin/failback", &route{class: classAdmin, method: http.MethodPost, handler: rejoining((*call).failback), offline: true})
 	get("/v1/admin/debug/:part", classAdmin, (*call).debugPart)
 	get("/v1/admin/keys", classAdmin, (*call).listKeys)
 	a.add("/v1/admin/keys", &route{class: classAdmin, method: http.MethodPost, handler: (*call).addKey, writes: true})
@@ -150,7 +155,7 @@ func (a *API) routes() {
 	get("/cluster/leader", classCluster, (*call).clusterLeader)
 	for path, handler := range map[string]func(*call) error{
 		"/cluster/join": (*call).join, "/cluster/leave": (*call).leave,
-		"/cluster/promote": (*call).promote, "/cluster/transfer": (*call).transfer,
+		"/cluster/promote": (*call).promote, "/cluster/demote": (*call).demote, "/cluster/transfer": (*call).transfer,
 		"/cluster/upgrade/confirm": (*call).confirmUpgrade,
 	} {
 		a.add(path, &route{class: classCluster, method: http.MethodPost, handler: handler, writes: true})

@@ -52,12 +52,13 @@ type Backend interface {
 	SigningStatus() member.SigningStatus
 	// Scrub reads and checks every copy that this node has, or reads in the store, and repairs what it can.
 	Scrub(ctx context.Context) (member.ScrubResult, error)
-	// Join, Leave, Promote and Transfer change the members, or who leads them, from any node, and return once that is
+	// Join, Leave, Promote, Demote and Transfer change the members, or who leads them, from any node, and return once that is
 	// committed. What holds already is no error. Transfer to 0 is to the member that is furthest. Errors:
 	// *member.ChangeError (nothing was changed) and *member.Unavailable.
 	Join(ctx context.Context, r member.JoinRequest) (member.JoinResult, error)
 	Leave(ctx context.Context, id uint64) error
 	Promote(ctx context.Context, id uint64) error
+	Demote(ctx context.Context, id uint64) error
 	Transfer(ctx context.Context, id uint64) error
 	// ConfirmUpgrade raises the cluster to the level that all members understand, likewise.
 	ConfirmUpgrade(ctx context.Context) error

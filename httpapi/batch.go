@@ -27,7 +27,7 @@ func (c *call) batch() error {
 		return err
 	}
 	h := c.r.Header
-	if len(h["If-Match"])+len(h["If-None-Match"])+len(h["If-Unmodified-Since"]) > 0 {
+	if len(h["If-Match"])+len(h["If-None-Match"])+len(h["If-Unmodified-Since"])+len(h[ifUnchanged]) > 0 {
 		return badRequest("the preconditions of a batch stand in its operations, not in headers")
 	}
 	idem, err := idempotencyKey(h)
@@ -51,6 +51,9 @@ func (c *call) batch() error {
 		cmd.Ops, err = payload.DecodeJSON(body, limits)
 	} else {
 		cmd.Ops, err = payload.DecodeBinary(body, limits)
+	}
+	if err == nil {
+		err = c.understood(cmd.Ops)
 	}
 	if err != nil {
 		return err

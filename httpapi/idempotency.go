@@ -42,6 +42,9 @@ func (c *call) identify(cmd *ledger.Command, key, body []byte) {
 			hashPart(h, []byte(line))
 		}
 	}
+	for _, line := range c.r.Header[ifUnchanged] {
+		hashPart(h, []byte(line))
+	}
 	h.Sum(cmd.RequestHash[:0])
 }
 

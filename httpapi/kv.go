@@ -216,6 +216,9 @@ func (c *call) prepareWrite(op tlog.Op) (*single, error) {
 	s := &single{proven: proven}
 	s.ops[0] = ledger.WriteOp{Op: op, Key: key, Conditions: conds}
 	s.cmd.Ops = s.ops[:]
+	if err := c.addUnchanged(s.cmd.Ops); err != nil {
+		return nil, err
+	}
 	if op == tlog.OpPut {
 		s.ops[0].ContentType = h.Get("Content-Type")
 		if err := payload.CheckContentType(s.ops[0].ContentType); err != nil {

@@ -51,6 +51,9 @@ func (c *call) leave() error { return c.changeByID("leave", c.backend.Leave) }
 // promote answers POST /cluster/promote.
 func (c *call) promote() error { return c.changeByID("promote", c.backend.Promote) }
 
+// demote answers POST /cluster/demote.
+func (c *call) demote() error { return c.changeByID("demote", c.backend.Demote) }
+
 // transfer answers POST /cluster/transfer. Without a node_id any voter may lead next.
 func (c *call) transfer() error { return c.changeByID(transferred, c.backend.Transfer) }
 

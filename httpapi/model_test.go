@@ -245,6 +245,8 @@ func (m *model) ConfirmUpgrade(ctx context.Context) error { return m.change(ctx,
 
 func (m *model) Promote(ctx context.Context, id uint64) error { return m.change(ctx, "promote ", id) }
 
+func (m *model) Demote(ctx context.Context, id uint64) error { return m.change(ctx, "demote ", id) }
+
 func (m *model) Transfer(ctx context.Context, id uint64) error { return m.change(ctx, "transfer ", id) }
 
 func (m *model) AwaitLeader(context.Context) {

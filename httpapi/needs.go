@@ -46,6 +46,7 @@ func routeNeeds() map[string][]access.Need {
 		"POST /cluster/leave":           {access.Operate},
 		"POST /cluster/upgrade/confirm": {access.Operate},
 		"POST /cluster/promote":         {access.Operate},
+		"POST /cluster/demote":          {access.Operate},
 		"POST /cluster/transfer":        {access.Operate},
 		"GET /metrics":                  {access.Operate},
 		"GET /metrics/prometheus":       {access.Operate},
@@ -58,6 +59,9 @@ func routeNeeds() map[string][]access.Need {
 		"POST /v1/admin/keys/:name/rotate": {access.Administer},
 		"POST /v1/admin/backup":            {access.Administer}, // it has all values, and the hashes of all secrets
 		"POST /cluster/failover":           {access.Administer},
+		"GET /v1/admin/tail/:cluster":      {access.Administer},
+		"GET /v1/admin/failback":           {access.Administer},
+		"POST /v1/admin/failback":          {access.Administer},
 		"POST /v1/admin/signing/rotate":    {access.Administer},
 
 		"GET /v1/openapi.yaml":        {access.AnyKey},

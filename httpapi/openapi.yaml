@@ -72,6 +72,7 @@ paths:
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
       requestBody:
         content:
@@ -94,6 +95,7 @@ paths:
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
       responses:
         '200':
@@ -475,6 +477,42 @@ paths:
           content:
             application/x-tar: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/failback:
+    get:
+      operationId: failbackState
+      summary: Tell whether this node is fenced, and which tails it has saved
+      responses:
+        '200':
+          description: How the node stands.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Failback'}}
+        default: {$ref: '#/components/responses/Problem'}
+    post:
+      operationId: failback
+      summary: Have this fenced node save its tail and join the cluster that has gone on
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/FailbackOrder'}}
+      responses:
+        '200':
+          description: How the node stands.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Failback'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/tail/{cluster}:
+    get:
+      operationId: tail
+      summary: Send what this node has of a former cluster's history
+      parameters:
+        - {name: cluster, in: path, required: true, schema: {type: string}}
+        - {name: from, in: query, description: The first seq. A saved tail is sent whole., schema: {type: integer, format: int64, minimum: 0}}
+      responses:
+        '200':
+          description: "A tail for `scribe reconcile`."
+          content:
+            application/octet-stream: {schema: {type: string, format: binary}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/debug/{part}:
     get:
       operationId: debugPart
@@ -620,6 +658,20 @@ paths:
     post:
       operationId: promote
       summary: Give a learner a vote
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Node'}}
+      responses:
+        '200':
+          description: It is committed or held already.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Changed'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /cluster/demote:
+    post:
+      operationId: demote
+      summary: Make a member other than the leader a learner
       requestBody:
         required: true
         content:
@@ -820,6 +872,7 @@ paths:
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
       requestBody:
         content:
@@ -842,6 +895,7 @@ paths:
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
       responses:
         '200':
@@ -986,6 +1040,9 @@ components:
     If-Match:
       {name: If-Match, in: header, schema: {type: string},
        description: Only if the live version has one of these entity tags.}
+    If-Unchanged-Since:
+      {name: X-Scribe-If-Unchanged-Since, in: header, schema: {type: integer, format: int64, minimum: 0},
+       description: Writes only when the key has no version and no tombstone from this seq on.}
     If-None-Match:
       {name: If-None-Match, in: header, schema: {type: string},
        description: "Only if it has none of them; `*` for no live version."}
@@ -1063,6 +1120,7 @@ components:
         content_type: {type: string}
         if_match: {type: integer, format: int64, minimum: 0}
         if_none_match: {type: string, enum: ['*']}
+        if_unchanged_since: {type: integer, format: int64, minimum: 0}
     StreamOperation:
       type: object
       required: [op]
@@ -1302,6 +1360,27 @@ components:
         reason: {type: string}
         repaired: {type: boolean}
         from: {type: string}
+    Failback:
+      type: object
+      required: [node_id, cluster_id, ledger_id]
+      properties:
+        node_id: {type: integer, format: int64}
+        cluster_id: {type: string}
+        ledger_id: {type: string}
+        reserved_prefix: {type: string}
+        failover: {type: object, additionalProperties: true, description: The fail-over that the cluster came of.}
+        fenced: {type: object, additionalProperties: true, description: The fail-over that went on without this node.}
+        instance: {type: string, description: With which a fenced node would join.}
+        tails: {type: array, items: {type: string}, description: The clusters of which a tail is saved.}
+    FailbackOrder:
+      type: object
+      required: [cluster_id, members]
+      properties:
+        cluster_id: {type: string}
+        instance: {type: string}
+        members: {type: array, items: {type: object, additionalProperties: true}}
+        from: {type: integer, format: int64}
+        from_root: {type: string}
     BackupRequest:
       type: object
       properties:

@@ -50,6 +50,7 @@ func paramsOf(method, path string) []string {
 		"GET /checkpoint/key/changes": fresh,
 		"GET /tile/*tile":             fresh,
 		"GET /v1/admin/debug/:part":   "seconds",
+		"GET /v1/admin/tail/:cluster": "from",
 		"GET /v1/admin/keys":          fresh,
 		"POST /v1/admin/compact":      "full",
 		"POST /v1/admin/tier":         "evict",

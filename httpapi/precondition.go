@@ -3,6 +3,7 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -179,4 +180,34 @@ func httpDate(h http.Header, name string) (seconds int64, ok bool) {
 	}
 	t, err := http.ParseTime(v[0])
 	return t.Unix(), err == nil
+}
+
+const ifUnchanged = "X-Scribe-If-Unchanged-Since"
+
+// addUnchanged gives the only op of a write the condition of the header ifUnchanged.
+func (c *call) addUnchanged(ops []ledger.WriteOp) error {
+	lines := c.r.Header[ifUnchanged]
+	if len(lines) == 0 {
+		return nil
+	}
+	seq, err := strconv.ParseUint(lines[0], 10, 64)
+	if err != nil || len(lines)+len(ops[0].Conditions) > 1 {
+		return badRequest(ifUnchanged + " is one seq, and goes with no other condition")
+	}
+	ops[0].Conditions = []ledger.Condition{{Kind: ledger.IfUnchanged, Seqs: []uint64{seq}}}
+	return c.understood(ops)
+}
+
+// understood refuses a condition that a member of the cluster might not be able to apply.
+func (c *call) understood(ops []ledger.WriteOp) error {
+	isNew := func(op ledger.WriteOp) bool {
+		return len(op.Conditions) > 0 && op.Conditions[0].Kind == ledger.IfUnchanged
+	}
+	if !slices.ContainsFunc(ops, isNew) || c.backend.Status().Level >= ledger.LevelUnchanged {
+		return nil
+	}
+	if err := c.barrier(&query{}); err != nil || c.backend.Status().Level >= ledger.LevelUnchanged {
+		return err
+	}
+	return badRequest("the condition that a key is unchanged takes a cluster that speaks level 4; see scribe upgrade")
 }

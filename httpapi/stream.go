@@ -80,7 +80,7 @@ func (c *call) prepareStream() (*streaming, error) {
 	if s.stopOnError, err = q.flag("stop_on_error"); err != nil {
 		return nil, err
 	}
-	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "Idempotency-Key"} {
+	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", ifUnchanged, "Idempotency-Key"} {
 		if c.r.Header[name] != nil {
 			return nil, badRequest("the preconditions and idempotency keys of a stream stand in its operations, not in " + name)
 		}

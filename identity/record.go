@@ -40,6 +40,8 @@ type Record struct {
 	// Contacts are the other members, unless they are the founders. A node that joins was told of them, and asks them until its log says
 	// who the members are; so does one whose log and manifest cannot say it any more.
 	Contacts []Member `json:"contacts,omitempty"`
+	// FormerFounders are what Listed was before a fail-back, so that the node starts with the settings that it had.
+	FormerFounders []Member `json:"former_founders,omitempty"`
 	// Recovered is set where a recovery has given the directory another cluster; nil otherwise.
 	Recovered *Recovered `json:"recovered,omitempty"`
 	// Failover is the fail-over that the cluster came of; nil if it came of none.
@@ -161,9 +163,11 @@ func (r *Record) LogOwner() (wal.Owner, error) {
 }
 
 // Founders are the members that founded the cluster; none in a node that joined.
-func (r *Record) Founders() []founding.Founder {
-	out := make([]founding.Founder, len(r.Founding))
-	for i, f := range r.Founding {
+func (r *Record) Founders() []founding.Founder { return foundersOf(r.Founding) }
+
+func foundersOf(members []Member) []founding.Founder {
+	out := make([]founding.Founder, len(members))
+	for i, f := range members {
 		out[i] = founding.Founder{NodeID: f.NodeID, RaftAddr: f.RaftAddr}
 	}
 	return out

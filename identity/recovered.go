@@ -101,6 +101,9 @@ func (r *Record) Recover(cluster string, members []MovedMember, due *MembersEntr
 
 // Former are the clusters that the directory belonged to before it was recovered, the oldest first; none if it never was.
 func (r *Record) Former() []string {
+	if r.Recovered == nil && r.Failover != nil { // it has failed back
+		return []string{r.Failover.Former}
+	}
 	if r.Recovered == nil {
 		return nil
 	}

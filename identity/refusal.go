@@ -45,7 +45,7 @@ func (r *Record) Check(dir string, node uint64, configured []founding.Founder) e
 // founders.
 func (r *Record) Listed() []founding.Founder {
 	if r.Recovered == nil || len(r.Recovered.Members) == 0 {
-		return r.Founders()
+		return append(r.Founders(), foundersOf(r.FormerFounders)...) // at most one of them has any
 	}
 	out := make([]founding.Founder, len(r.Recovered.Members))
 	for i, m := range r.Recovered.Members {

@@ -23,6 +23,10 @@ const (
 	KeysName   = "PROTECTED"
 	LogDir     = "wal"
 	SegmentDir = "segments"
+	// A fail-back (package rejoin) has a file while it is under way, and leaves the tail and the former state in folders.
+	FailbackName = "FAILBACK"
+	TailDir      = "tails"
+	FormerDir    = "former"
 )
 
 // HasKeys says whether a directory is that of a protected ledger, so far as it knows.

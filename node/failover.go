@@ -81,3 +81,10 @@ func (n *Node) fenced(st *raft.Status) *member.Failover {
 	}
 	return n.failover.Fenced()
 }
+
+// LogEnd returns the last entry and configuration in the log of a fenced member.
+func (n *Node) LogEnd() (index, term uint64, members raft.Membership, err error) {
+	st := n.status.Load()
+	term, err = n.logTerm(st.Last)
+	return st.Last, term, st.Members, err
+}

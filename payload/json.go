@@ -62,6 +62,7 @@ const (
 	fieldIfMatch
 	fieldIfNoneMatch
 	fieldIdempotency
+	fieldIfUnchanged
 )
 
 func opField(name []byte) int {
@@ -82,6 +83,8 @@ func opField(name []byte) int {
 		return fieldIfMatch
 	case "if_none_match":
 		return fieldIfNoneMatch
+	case "if_unchanged_since":
+		return fieldIfUnchanged
 	case "idempotency_key":
 		return fieldIdempotency
 	}
@@ -92,11 +95,11 @@ func opField(name []byte) int {
 // have none.
 func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 	var op command.Op
-	var ifMatch uint64
+	var seq uint64
 	seen, set := 0, 0
 	err := s.object(func(name []byte) error {
 		field := opField(name)
-		if field == 0 || field == fieldIdempotency && idem == nil {
+		if field == 0 || field == fieldIdempotency && idem == nil || field == fieldIfUnchanged && idem != nil {
 			return s.unknown(name)
 		}
 		if seen&field != 0 {
@@ -109,8 +112,8 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 		set |= field
 		var err error
 		switch field {
-		case fieldIfMatch:
-			ifMatch, err = s.Number("a seq")
+		case fieldIfMatch, fieldIfUnchanged:
+			seq, err = s.Number("a seq")
 		case fieldIdempotency:
 			if *idem, err = s.Text(); err == nil && (*idem == "" || len(*idem) > command.MaxIdempotencyBytes || strings.ContainsRune(*idem, 0)) {
 				err = s.Errorf("an idempotency key has 1 to %d bytes, and no zero byte", command.MaxIdempotencyBytes)
@@ -131,21 +134,25 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 		err = s.Errorf(`an operation has either "key" or "key_b64"`)
 	case op.Op == tlog.OpPut && (set&values == 0 || set&values == values):
 		err = s.Errorf(`a put has either "value" or "value_b64"`)
+	case set&fieldIfUnchanged != 0 && set&(fieldIfMatch|fieldIfNoneMatch) != 0:
+		err = s.Errorf(`"if_unchanged_since" goes with no other condition`)
 	case op.Op == tlog.OpDelete && set&(values|fieldContentType) != 0:
 		err = s.Errorf("a delete has no value and no content type")
 	}
-	op.Conditions = opConditions(set, ifMatch)
+	op.Conditions = opConditions(set, seq)
 	return op, err
 }
 
 // opConditions makes the list of an operation's conditions in the space it needs.
-func opConditions(set int, ifMatch uint64) []command.Condition {
+func opConditions(set int, seq uint64) []command.Condition {
 	match := command.Condition{Kind: command.IfMatch}
 	if set&fieldIfMatch != 0 {
-		match.Seqs = []uint64{ifMatch}
+		match.Seqs = []uint64{seq}
 	}
 	absent := command.Condition{Kind: command.IfNoneMatch, Any: true}
-	switch set & (fieldIfMatch | fieldIfNoneMatch) {
+	switch set & (fieldIfMatch | fieldIfNoneMatch | fieldIfUnchanged) {
+	case fieldIfUnchanged:
+		return []command.Condition{{Kind: command.IfUnchanged, Seqs: []uint64{seq}}}
 	case fieldIfMatch:
 		return []command.Condition{match}
 	case fieldIfNoneMatch:

@@ -271,6 +271,9 @@ func (a *Archive) Leave(context.Context, uint64) error { return refused(noMember
 // Promote is refused.
 func (a *Archive) Promote(context.Context, uint64) error { return refused(noMembers) }
 
+// Demote is refused.
+func (a *Archive) Demote(context.Context, uint64) error { return refused(noMembers) }
+
 // ConfirmUpgrade is refused.
 func (a *Archive) ConfirmUpgrade(context.Context) error { return refused(noMembers) }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/raft"
@@ -18,22 +19,45 @@ import (
 // replayBatch is how many entries are applied at a time.
 const replayBatch = 512
 
-// replay computes the ledger with all of the log applied, as the node would after a recovery, in memory. So it is known before
-// anything is changed that the log can be applied. live says which records of the log count.
-func (s *Survivor) replay(fsys vfs.FS, dir string, live *liveRecords) error {
-	l, err := ledger.Open(ledger.Options{FS: unchanged{fsys}, Dir: dir, ClusterID: s.Identity.LedgerID(), Cold: unasked{}, Manual: true})
-	if isCold(err) || errors.Is(err, errUnchanged) || errors.Is(err, errUnasked) {
-		s.Unread = "a segment's meta tail is in the object store alone"
-		return nil
+// Replay returns a member's ledger with all of its log applied, committed or not, and changes nothing in the directory. The caller
+// has locked the directory, and closes the ledger.
+func Replay(fsys vfs.FS, dir string) (*Survivor, *ledger.Ledger, error) {
+	s, err := describe(fsys, dir)
+	if refusal, ok := errors.AsType[*identity.RefusedError](err); ok {
+		refusal.Dir = dir
 	}
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	defer l.Close()
-	applied := l.AppliedIndex()
+	l, err := s.replay(fsys, dir)
+	if err == nil && s.Unread != "" {
+		err = errors.New("the log cannot be applied: " + s.Unread + "; ask the running node while it reaches the store")
+	}
+	if err != nil && l != nil {
+		return nil, nil, errors.Join(err, l.Close())
+	}
+	return s, l, err
+}
+
+// replay computes the ledger with all of the log applied, as the node would after a recovery, in memory. So it is known before
+// anything is changed that the log can be applied. The caller closes a ledger that is not nil, also after an error.
+func (s *Survivor) replay(fsys vfs.FS, dir string) (*ledger.Ledger, error) {
+	l, err := ledger.Open(ledger.Options{FS: unchanged{fsys}, Dir: dir, ClusterID: s.Identity.LedgerID(), Origin: s.Identity.Origin, Cold: unasked{}, Manual: true})
+	if isCold(err) || errors.Is(err, errUnchanged) || errors.Is(err, errUnasked) {
+		s.Unread = "a segment's meta tail is in the object store alone"
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	live, applied := s.live, l.AppliedIndex()
+	s.Committed = l.NextSeq()
 	var commands []ledger.Committed
 	apply := func() error {
 		_, err := l.ApplyBatch(commands, nil)
+		if n := len(commands); n > 0 && commands[n-1].Index <= s.Commit {
+			s.Committed = l.NextSeq()
+		}
 		commands = commands[:0]
 		return err
 	}
@@ -43,6 +67,11 @@ func (s *Survivor) replay(fsys vfs.FS, dir string, live *liveRecords) error {
 		ordinal++
 		if r.Index <= applied || !live.counts(r.Index, n) || r.Kind != raft.EntryNormal {
 			return nil
+		}
+		if r.Index > s.Commit && len(commands) > 0 && commands[0].Index <= s.Commit {
+			if err := apply(); err != nil {
+				return err
+			}
 		}
 		data := append([]byte(nil), r.Data...) // the ledger keeps it, and r.Data is valid during this call only
 		if info, err := command.Describe(data); err == nil && len(info.Ops) > 0 {
@@ -61,7 +90,7 @@ func (s *Survivor) replay(fsys vfs.FS, dir string, live *liveRecords) error {
 		s.Unread, err = "a write in it depends on a segment that is in the object store alone", nil
 	}
 	s.Entries, s.Root = l.Root()
-	return err
+	return l, err
 }
 
 // isCold says that an error is about the object store, not about the directory.

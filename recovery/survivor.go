@@ -28,10 +28,13 @@ type Survivor struct {
 	Entries uint64
 	Root    merkle.Hash
 	Newest  time.Time
+	// Committed is how many of the entries are known to be committed.
+	Committed uint64
 	// Unread is why the log could be applied in part only: it takes a segment from the object store. Empty: all is applied.
 	Unread string
 
 	dialled   []raft.Member // the members, at the addresses at which the node dials them
+	live      *liveRecords  // which records of the log count
 	fileBytes int64         // of the log's last file
 	fromCopy  bool          // see Options.FromCopy
 }
@@ -39,6 +42,19 @@ type Survivor struct {
 // look reads what a survivor's directory holds, and changes nothing in it. The error says why it cannot be recovered:
 // *identity.RefusedError, *vfs.CorruptError, or the file system's.
 func look(fsys vfs.FS, dir string) (*Survivor, error) {
+	s, err := describe(fsys, dir)
+	if err != nil {
+		return nil, err
+	}
+	l, err := s.replay(fsys, dir)
+	if l != nil {
+		_ = l.Close() // it has written nothing
+	}
+	return s, err
+}
+
+// describe is look without what only a replay tells.
+func describe(fsys vfs.FS, dir string) (*Survivor, error) {
 	id, err := readRecoverable(fsys, dir)
 	if err != nil {
 		return nil, err
@@ -82,7 +98,8 @@ func look(fsys vfs.FS, dir string) (*Survivor, error) {
 			s.RaftAddr = m.RaftAddr
 		}
 	}
-	return s, s.replay(fsys, dir, live)
+	s.live = live
+	return s, nil
 }
 
 // readRecoverable returns the identity of a directory that a recovery may begin with.
@@ -105,6 +122,8 @@ func readRecoverable(fsys vfs.FS, dir string) (*identity.Record, error) {
 		return nil, refused("it is no data directory: it has no %s file", identity.FileName)
 	case id == nil:
 		return nil, refused("its %s file is missing; restore that first", identity.FileName)
+	case has(identity.FailbackName):
+		return nil, refused("its fail-back was cut short; start the node, which finishes that")
 	case !has(identity.LogDir):
 		return nil, refused("its log, the folder %s, is missing; recover another member", identity.LogDir)
 	case has(identity.RebuildName):

@@ -87,6 +87,8 @@ func (a *absent) Leave(context.Context, uint64) error { return a.err() }
 
 func (a *absent) Promote(context.Context, uint64) error { return a.err() }
 
+func (a *absent) Demote(context.Context, uint64) error { return a.err() }
+
 func (a *absent) ConfirmUpgrade(context.Context) error { return a.err() }
 
 func (a *absent) Transfer(context.Context, uint64) error { return a.err() }

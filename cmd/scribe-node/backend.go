@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/node"
+	"github.com/scribe-ledger/scribe/rejoin"
 )
 
 // opened joins the writes and barriers of a node with the reads of its ledger.
@@ -18,6 +19,7 @@ type opened struct {
 	awaitsKey bool           // access.admin_key_file is set
 	witnesses *cosigning     // nil for none
 	finder    *finder.Finder // nil without discovery
+	rejoin    *rejoin.Service
 }
 
 // OpenSnapshot implements httpapi.Snapshots.

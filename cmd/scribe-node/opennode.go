@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/node"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/rejoin"
 	"github.com/scribe-ledger/scribe/transport"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -22,6 +23,7 @@ import (
 type openNode struct {
 	*node.Node
 	transport *transport.Transport
+	rejoin    *rejoin.Service
 }
 
 // openNode opens a node of the process. One that follows another takes the raft port anew, and waits out a want of file descriptors.
@@ -72,7 +74,7 @@ func openConnected(o node.Options, regions transport.Regions, listener net.Liste
 	if err := t.Start(n); err != nil {
 		return nil, errors.Join(err, t.Close(), n.Close())
 	}
-	return &openNode{n, t}, nil
+	return &openNode{n, t, newRejoin(n, o)}, nil
 }
 
 func newTransport(n *node.Node, o node.Options, regions transport.Regions, listener net.Listener, members *certs.Members,

@@ -89,6 +89,9 @@ func serve(c config.Config, stderr io.Writer) error {
 		logs.Warn("the raft port is taken, so another one is used; set network.raft_addr where others are to join",
 			"taken", c.Network.RaftAddr, "used", host)
 	}
+	if err = p.finishFailback(); err != nil {
+		return err
+	}
 	if err = p.recallID(); err != nil {
 		return err
 	}
@@ -189,6 +192,12 @@ func (p *process) run(join *joiner) error {
 			p.closeNode(&absent{why: err.Error()})
 			continue
 		}
+		if failedOver = errors.Is(err, errFailback); failedOver {
+			if err := p.failBack(&opts); err != nil {
+				return err
+			}
+			continue
+		}
 		if !p.node.WantsRebuild() {
 			return err
 		}
@@ -203,7 +212,7 @@ func (p *process) run(join *joiner) error {
 
 // opened is the node as the HTTP API serves it.
 func (p *process) opened() opened {
-	return opened{p.node.Ledger(), p.node.Node, p.access.firstKey != nil, p.witnesses, p.finder}
+	return opened{p.node.Ledger(), p.node.Node, p.access.firstKey != nil, p.witnesses, p.finder, p.node.rejoin}
 }
 
 // The waits before a node that failed is opened again; a first failure is followed by the least.
@@ -254,6 +263,8 @@ func (p *process) watch(first, failedOver bool) error {
 			if err := p.signalled(s); err != nil {
 				return err
 			}
+		case <-p.node.rejoin.Begun():
+			return errFailback
 		case <-p.node.Failed():
 			return p.node.Err()
 		case err := <-p.served:

@@ -146,9 +146,9 @@ whose outcome is unknown.`,
 		"exit with 3 for not found, 4 for a conflict, 6 for unavailable, 7 for an unknown outcome (default $"+detailedExitEnv+")")
 	flags.BoolVar(&a.json, "json", false, "print JSON, one object a line")
 	root.AddCommand(a.put(), a.get(), a.del(), a.history(), a.scan(), a.entries(), a.watch(), a.verify(), a.checkpoint(),
-		a.status(), a.members(), a.join(), a.leave(), a.promote(), a.transfer(), a.upgrade(),
+		a.status(), a.members(), a.join(), a.leave(), a.promote(), a.demote(), a.transfer(), a.upgrade(),
 		a.importFiles(), a.export(), a.seal(), a.compact(), a.tier(), a.scrub(), a.backup(), a.restore(),
-		a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.certs(),
+		a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.reconcile(), a.certs(),
 		a.key(), a.signing(), a.login(), a.logout())
 	root.AddCommand(a.batch(), a.bench(), a.contexts(), a.version())
 	root.AddCommand(a.doctor(), a.debug(), a.region())

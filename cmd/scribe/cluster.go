@@ -77,6 +77,13 @@ func (a *app) promote() *cobra.Command {
 		"node %d has a vote", (*client.Client).Promote)
 }
 
+func (a *app) demote() *cobra.Command {
+	return a.memberChange("demote NODE_ID", "Take a member's vote away",
+		`Demote makes a voter a learner, which keeps its copy and serves reads. The leader hands over first, by scribe transfer.`,
+		`  scribe demote 2`,
+		"node %d is a learner", (*client.Client).Demote)
+}
+
 // memberChange is a command that takes a node's id and no more.
 func (a *app) memberChange(use, short, long, example, done string,
 	change func(*client.Client, context.Context, uint64) (client.Membership, error)) *cobra.Command {

@@ -11,7 +11,7 @@ import (
 
 func (a *app) region() *cobra.Command {
 	cmd := a.regionStatus()
-	cmd.AddCommand(a.regionFailover())
+	cmd.AddCommand(a.regionFailover(), a.regionFailback(), a.regionTail())
 	return cmd
 }
 

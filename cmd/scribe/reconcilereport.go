@@ -1,0 +1,145 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/reconcile"
+)
+
+const (
+	// A value up to previewBytes is shown in the table, and of a larger one its size.
+	previewBytes = 40
+	// alignedRows is how many rows are held to align their columns.
+	alignedRows = 1000
+)
+
+// report shows a tail, and with a choice appends meanwhile.
+func (r *reconciling) report(ctx context.Context, c *client.Client, t *reconcile.Tail, choice reconcile.Choice) (err error) {
+	table, seen, rows := tabwriter.NewWriter(r.stdout, 0, 0, 2, ' ', 0), map[reconcile.State]uint{}, 0
+	visit := func(row *reconcile.Row) error {
+		if row.State == reconcile.KeyChange {
+			r.warn("the lost region changed a key, and that does NOT hold here: %s %s at %s; repeat it with scribe key or scribe signing",
+				row.Op, plain.Key(row.Key()), row.Time.Format(time.RFC3339))
+		}
+		if r.json {
+			return json.NewEncoder(r.stdout).Encode(rowJSON(row))
+		}
+		if seen[row.State]++; choice != "" || r.limit > 0 && seen[row.State] > r.limit {
+			return nil
+		}
+		if rows++; rows%alignedRows == 1 {
+			_ = table.Flush() // the last one tells of an error
+			fmt.Fprintln(table, "SEQ\tTIME\tKEY\tLOST REGION\tSTATE\tWRITTEN SINCE")
+		}
+		return printRow(ctx, c, table, row)
+	}
+	var counts reconcile.Counts
+	if choice == "" {
+		counts, err = t.Show(ctx, visit)
+	} else {
+		counts, err = t.Append(ctx, choice, visit)
+	}
+	if rows > 0 {
+		fmt.Fprintln(table)
+	}
+	if err = cmp.Or(err, table.Flush()); err != nil {
+		return err
+	}
+	return r.summary(ctx, t, counts, rows > 0)
+}
+
+// rowJSON adds the value, as lists of entries have it.
+func rowJSON(row *reconcile.Row) any {
+	out := struct {
+		*reconcile.Row
+		Text  *string `json:"value,omitempty"`
+		Bytes []byte  `json:"value_b64,omitempty"`
+	}{Row: row, Bytes: row.Value}
+	if row.Op == client.OpPut && utf8.Valid(row.Value) {
+		out.Text, out.Bytes = new(string(row.Value)), nil
+	}
+	return out
+}
+
+func printRow(ctx context.Context, c *client.Client, w io.Writer, row *reconcile.Row) (err error) {
+	since, state := "-", string(row.State)
+	if e := row.Since; e != nil {
+		v := new(client.Value)
+		if e.Op == client.OpPut && e.Size <= previewBytes {
+			if v, err = c.Get(ctx, e.Key, client.GetOptions{Version: client.AtSeq(e.Seq)}); err != nil {
+				return err
+			}
+		}
+		since = fmt.Sprintf("seq %d: %s", e.Seq, preview(e.Op, e.Size, v.Data, e.Principal))
+	}
+	if row.Unconfirmed {
+		state += ", unconfirmed"
+	}
+	_, err = fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", row.Seq, row.Time.Format(time.RFC3339), plain.Key(row.Key()),
+		preview(row.Op, row.Size, row.Value, row.Principal), state, since)
+	return err
+}
+
+func preview(op client.Op, size uint64, value []byte, principal string) string {
+	text := string(op)
+	if size > previewBytes {
+		text += " " + plain.Size(size)
+	} else if op == client.OpPut {
+		text += fmt.Sprintf(" %q", value)
+	}
+	if principal != "" {
+		text += " by " + plain.Key(principal)
+	}
+	return text
+}
+
+func (r *reconciling) summary(ctx context.Context, t *reconcile.Tail, counts reconcile.Counts, listed bool) error {
+	decided, err := t.Decided(ctx)
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("Both histories have %s in common. Behind them node %d of the former cluster has", plain.Count(int(t.Common), "entry", "entries"),
+		t.NodeID)
+	if len(counts) == 0 {
+		text += " no write."
+	}
+	for _, line := range []struct {
+		state reconcile.State
+		says  string
+	}{
+		{reconcile.Appended, "now"},
+		{reconcile.Reconciled, "by an earlier run"},
+		{reconcile.Void, "deletes of keys that are deleted here too"},
+		{reconcile.Missing, "not appended, and without a newer version"},
+		{reconcile.Conflict, "not appended, and with a newer version"},
+		{reconcile.KeyChange, "CHANGES OF KEYS, which are never appended"},
+		{reconcile.Reserved, "of the audit trail, which are never appended"},
+	} {
+		n := counts[line.state]
+		if n > 0 {
+			text += fmt.Sprintf("\n%8d %s: %s", n, line.state, line.says)
+		}
+		if listed && r.limit > 0 && n > uint64(r.limit) {
+			text += " (--limit 0 shows all)"
+		}
+	}
+	switch {
+	case decided != nil && decided.Done:
+		text += fmt.Sprintf("\nThe choice %q is recorded in %s.", decided.Choice, t.DecisionKey())
+	case decided != nil:
+		text += fmt.Sprintf("\nThe choice %q is not carried out to its end; repeat it to go on.", decided.Choice)
+	case r.choice == "" && len(counts) > 0:
+		text += "\nNothing was changed. Choose with --append all, unchanged or none."
+	}
+	return r.told(map[string]any{"former_cluster": t.ClusterID, "node_id": t.NodeID, "from": t.Common, "tree_size": t.Size, "counts": counts,
+		"decision": decided}, "%s", text)
+}

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/failback"
+	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/rejoin"
+)
+
+// openSource opens the tail at a member's URL, in a stopped member's directory, or in a file.
+func (f *formerSide) openSource(ctx context.Context, name string) (*rejoin.Stored, error) {
+	if !isURL(name) {
+		return rejoin.OpenStored(f.fs, filepath.ToSlash(name))
+	}
+	contact, err := failback.Ask(ctx, f.dial, name)
+	if err != nil {
+		return nil, err
+	}
+	left, err := contact.Left()
+	if err != nil {
+		return nil, err
+	}
+	return &rejoin.Stored{Source: contact.Source(left.Former), From: &left.Size, Close: func() error { return nil }}, nil
+}
+
+func (a *app) regionTail() *cobra.Command {
+	side := &formerSide{app: a}
+	var from uint64
+	cmd := &cobra.Command{
+		Use:   "tail DIR|URL FILE",
+		Short: "Export the writes that only a lost member has",
+		Long: `Tail writes the end of a member's history into a new file, for scribe reconcile --from FILE. It reads the data directory
+of a stopped member, or asks a fenced one, and needs no other node. The file has all values in the clear.
+A member that has not learnt of the fail-over needs --from-seq: the size that the ledger had then, or any smaller one.`,
+		Example: `  scribe region tail scribe-data node-1.tail --from-seq 0
+  scribe region tail http://10.0.0.1:8001 node-1.tail`,
+		Args: cobra.ExactArgs(2),
+	}
+	side.addFlags(cmd)
+	cmd.Flags().Uint64Var(&from, "from-seq", 0, "the first `SEQ` (default: where the fail-over went on)")
+	return a.command(cmd, func(ctx context.Context, _ *client.Client, args []string) error {
+		if _, err := a.fs.Stat(args[1]); err == nil {
+			return fmt.Errorf("%s exists; name a new file", args[1])
+		}
+		stored, err := side.openSource(ctx, args[0])
+		if err != nil {
+			return fmt.Errorf("%s: %w", args[0], err)
+		}
+		defer stored.Close()
+		if !cmd.Flags().Changed("from-seq") {
+			if stored.From == nil {
+				return errors.New("the member knows of no fail-over; give the size that the ledger had then, or a smaller one, by --from-seq")
+			}
+			from = *stored.From
+		}
+		r, err := stored.Source(ctx, from)
+		if err != nil {
+			return err
+		}
+		defer r.Close()
+		h, err := rejoin.Save(a.fs, filepath.ToSlash(args[1]), r)
+		if err != nil {
+			return err
+		}
+		return a.told(h, "%s has %s of node %d, from seq %d on", args[1], plain.Count(int(h.Size-h.From), "entry", "entries"), h.NodeID, h.From)
+	})
+}
