@@ -113,7 +113,7 @@ func (b *provenBundles) keep(name bundleName, records []tlog.Record) {
 func (c *Client) reachPin(ctx context.Context, x *extent, keys span) error {
 	pin, era := c.history.newest()
 	if t := localOf(ctx).signed.Checkpoint; pin.Origin != t.Origin || pin.Origin != x.checkpoint.Origin || pin.Size < t.Size {
-		return fmt.Errorf("%w: the pin was replaced meanwhile; read again", ErrUnprovable)
+		return fmt.Errorf("%w: the answer is of another origin than the pin, or the pin was replaced meanwhile", ErrUnprovable)
 	}
 	for x.asOf < pin.Size {
 		name := bundleName{pin.Origin, era, x.asOf / merkle.TileWidth}

@@ -88,11 +88,12 @@ func (c *Client) checkTime(ctx context.Context, header string, under tlog.Checkp
 		return sign.Time{}, refuse("time", "%w", err)
 	}
 	t, err := sign.OpenTime(string(note), c.Verifiers()...)
-	if errors.Is(err, sign.ErrUnsigned) && c.followKeys(ctx) == nil {
+	if errors.Is(err, sign.ErrUnsigned) {
+		_ = c.followKeys(ctx) // the second try tells, also where another call has followed first
 		t, err = sign.OpenTime(string(note), c.Verifiers()...)
 	}
-	if err != nil {
-		return t, refuse("time", "it is no time that a trusted key has signed")
+	if err != nil || t.Checkpoint.Origin != under.Origin {
+		return t, refuse("time", "it is no time that a trusted key has signed for %s", under.Origin)
 	}
 	c.times.seen.Store(true)
 	if t.Checkpoint.Size > under.Size {
