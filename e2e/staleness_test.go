@@ -167,6 +167,7 @@ func TestArchiveReaderProvesItsAge(t *testing.T) {
 	dir := t.TempDir()
 	n := start(t, options{args: []string{"--region", "eu"}, env: append(unmerged(), "SCRIBE_TIER_DIR="+dir, "SCRIBE_TIER_POLICY_INTERVAL=1s")})
 	key, store := n.publicKey(), shelf{url: "dir:" + dir}
+	n.awaitSignedTime(key)
 	n.put("first", "")
 	n.seal()
 	n.publish()

@@ -35,7 +35,7 @@ func (n *Node) openTier() {
 		MayTakeOver:    n.inherits,
 		FailedOver:     n.identity.Failover != nil,
 		Checkpoint:     n.ArchiveCheckpoint,
-		SignedTime:     func(size uint64) (string, bool, error) { return n.signer.TimeForArchive(size) },
+		SignedTime:     func(size uint64) (string, error) { return n.signer.TimeForArchive(size) },
 		WakeRaftLoop:   func() { wake(n.wake) },
 		Send:           func(to uint64, payload []byte) bool { return n.net().SendRequest(to, payload) },
 		Incarnation:    func() uint64 { return n.forwards.life },

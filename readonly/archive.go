@@ -48,8 +48,7 @@ type Archive struct {
 	current atomic.Pointer[edition] // never nil
 	trouble atomic.Pointer[trouble] // why the last look failed; nil when it did not
 
-	time       atomic.Pointer[signedTime] // nil in a ledger without signed times
-	timeUnread atomic.Bool                // the last look could not tell whether it has any
+	time atomic.Pointer[signedTime] // nil until one was read
 
 	looking sync.Mutex     // held through Refresh
 	latest  archive.Latest // what names the current edition; guarded by looking

@@ -20,6 +20,7 @@ type edition struct {
 	*archive.Published
 	ledger  *ledger.Ledger
 	signing *sign.State // see Archive.Signing
+	regions bool        // and so signed times
 }
 
 // published is the checkpoint as it stands in the store, signed or not.
@@ -63,7 +64,7 @@ func (a *Archive) open(ctx context.Context, latest archive.Latest, before *editi
 	state := *p.State
 	state.Idempotency = nil // which is for those who write, and may be large
 	p.State = &state
-	e := &edition{Published: p}
+	e := &edition{Published: p, regions: hasRegions(p)}
 	if e.ledger, err = a.openLedger(p, before); err != nil {
 		return nil, fmt.Errorf("open %s: %w", p.Name, err)
 	}

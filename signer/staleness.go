@@ -27,27 +27,27 @@ func (d *Daemon) SignedTime(size uint64) freshness.Signed {
 }
 
 // TimeForArchive signs the last time at which the first size entries had all puts and deletes. The note is empty where this member knows
-// no such time or has no key. wanted is false in a ledger without signed times.
-func (d *Daemon) TimeForArchive(size uint64) (note string, wanted bool, err error) {
+// no such time or has no key, and in a ledger without signed times.
+func (d *Daemon) TimeForArchive(size uint64) (note string, err error) {
 	if !SignsTimes(d.host.Status().Members) {
-		return "", false, nil
+		return "", nil
 	}
 	end, err := d.nextWrite(size)
 	if err != nil {
-		return "", true, err
+		return "", err
 	}
 	d.times.mu.RLock()
 	at, known := d.times.tracker.LastWithin(end)
 	d.times.mu.RUnlock()
 	state := d.host.Ledger().Signing()
 	if !known || state == nil || state.Newest.Size < size {
-		return "", true, nil
+		return "", nil
 	}
 	c, err := d.prefix(state, size)
 	if err != nil {
-		return "", true, err
+		return "", err
 	}
-	return d.signTime(at, c), true, nil
+	return d.signTime(at, c), nil
 }
 
 // nextWrite returns the first seq from this one on that is no record of a segment. Even an idle ledger is ahead of its archive by those.

@@ -50,7 +50,7 @@ type Host struct {
 	// Checkpoint returns the checkpoint of the ledger's first size entries, signed unless nobody can sign.
 	Checkpoint func(ctx context.Context, size uint64) (string, error)
 	// SignedTime is signer.Daemon.TimeForArchive, and may read segments. nil: no time is published.
-	SignedTime func(size uint64) (note string, wanted bool, err error)
+	SignedTime func(size uint64) (note string, err error)
 
 	// WakeRaftLoop has the raft loop read Daemon.Wants.
 	WakeRaftLoop func()

@@ -92,9 +92,9 @@ func (t *Daemon) publish(ctx context.Context, was published, known bool, candida
 
 // publishTime tells readers how old the published entries are. A failure holds up nothing else.
 func (t *Daemon) publishTime(ctx context.Context, size uint64) {
-	note, wanted, err := t.host.SignedTime(size)
-	if wanted {
-		err = errors.Join(err, archive.PublishTime(ctx, t.opts.Store, note))
+	note, err := t.host.SignedTime(size)
+	if note != "" {
+		err = archive.PublishTime(ctx, t.opts.Store, note)
 	}
 	if err != nil && ctx.Err() == nil {
 		t.host.Logger.Warn("the archive's signed time could not be published; it is tried again in the next round", "error", err)
