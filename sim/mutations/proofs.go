@@ -97,7 +97,7 @@ func trust() []Mutation {
 		one("dated-ahead", "an entry dated in the future keeps a ledger new", "client/age.go", "func (c *Client) inTime(", ".Abs()", ""),
 		one("any-version", "a read as of a moment takes a later version", "client/target.go", "func (s Selector) allows(",
 			"return r.Seq <= s.seq", "return true"),
-		one("any-time", "the time beside a proven value is not the record's", "client/proven.go", "func (c *Client) checkVersion(",
+		one("any-time", "the time beside a proven value is not the record's", "client/proven.go", "func (v *Value) agrees(",
 			"case r.Time != v.Time.UnixMicro():", "case r.Time == 0:"),
 		one("portable-by-itself", "a portable proof is checked against no key", "client/portable.go", "func CheckPortable(",
 			"if err := openSigned(p.Ledger.Checkpoint, c, verifiers); err != nil {", "if err := openSigned(p.Ledger.Checkpoint, c, verifiers); err != nil && len(verifiers) == 0 {"),
