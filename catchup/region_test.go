@@ -158,3 +158,13 @@ func TestRelayKeepsWhatASlowNeighbourCopies(t *testing.T) {
 		t.Errorf("the relay keeps %d manifests, and not the one that was copied", len(kept))
 	}
 }
+
+func TestLineStaysBusyFromSegmentToSegment(t *testing.T) {
+	w := newTwoRegions(t)
+	began := w.now
+	w.offer(w.replicas...)
+	w.finish(0, w.replicas...)
+	if took, least := w.now.Sub(began), time.Duration(segmentBytes(w.leader.l, 0)/testChunk)*w.each; took > least*105/100 {
+		t.Errorf("it took %v of simulated time, and the line needs %v", took, least)
+	}
+}
