@@ -10,7 +10,7 @@ import (
 // administrator alone. The lost voter comes back, takes no write, and stays fenced by itself.
 func TestFailOverAProtectedLedger(t *testing.T) {
 	t.Parallel()
-	dir, c := newCA(t), newCluster(t, clusterOptions{nodes: 1})
+	dir, c := newCA(t), newCluster(t, clusterOptions{nodes: 1, env: small()})
 	eu := c.nodes[0]
 	us := c.joiner(eu)
 	eu.ownEnv = append(eu.ownEnv, "SCRIBE_NODE_REGION=eu")
@@ -61,7 +61,7 @@ func TestFailOverAProtectedLedger(t *testing.T) {
 
 // loseRegion points the commands of a sample at a replica in us, whose only voter is gone.
 func (s *sample) loseRegion() {
-	w := formWorld(s.t, nil, site{"eu", 1}, site{"us", 1})
+	w := formWorld(s.t, small(), site{"eu", 1}, site{"us", 1})
 	w.nodes[0].kill()
 	awaitNoLeader(w.nodes[1])
 	s.env = append(s.env, "SCRIBE_ENDPOINT="+w.nodes[1].url(""))

@@ -160,9 +160,9 @@ func (w *world) strike(fault string) (mend func()) {
 // loseRegion fails over from eu to us under load. It returns the time from the command to a write, and that from the return of the line to
 // the last write that eu has acknowledged.
 func loseRegion(t *testing.T, fault string, lease bool, sites ...site) (took, window time.Duration) {
-	var env []string
+	env := small()
 	if lease {
-		env = []string{"SCRIBE_REGIONS_FENCE_AFTER=2s"}
+		env = append(env, "SCRIBE_REGIONS_FENCE_AFTER=2s")
 	}
 	w := formWorld(t, env, sites...)
 	eu, us := w.regions["eu"], w.regions["us"]
