@@ -83,7 +83,7 @@ func samples() map[string][2]string {
 			m[f.key] = [2]string{fmt.Sprint(n), fmt.Sprint(n)}
 		case cutValue:
 			m[f.key] = [2]string{fmt.Sprint(v.taken), fmt.Sprint(v.taken)}
-		case durationValue:
+		case durationValue, optionalDuration:
 			m[f.key] = [2]string{`"1501ms"`, "1501ms"}
 		case choiceValue:
 			m[f.key] = [2]string{`"` + v.choices[len(v.choices)-1] + `"`, v.choices[len(v.choices)-1]}

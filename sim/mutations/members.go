@@ -26,7 +26,7 @@ func members() []Mutation {
 			Tests: []string{"./raft"}, Unseen: "it has one cluster"},
 		{Bug: 27, Name: "foreign-connection", What: "the transport takes connections of another cluster",
 			Edits: []Edit{{File: "transport/welcome.go", In: "func (t *Transport) judgeHello(",
-				Old: "case h.cluster != t.o.Cluster:", New: "case h.cluster == raft.ClusterID{}:"}},
+				Old: "case h.cluster != t.o.Cluster && h.class != classCall:", New: "case h.cluster == raft.ClusterID{}:"}},
 			Tests: []string{"./transport"}, Unseen: "it has a network of its own"},
 		{Bug: 27, Name: "wiped-is-heard", What: "the answers of other data under a member's id are taken for the member's",
 			Edits: []Edit{{File: "raft/instance.go", In: "func (c *Core) admitAnswer(",
