@@ -184,6 +184,13 @@ func loseRegion(t *testing.T, fault string, lease bool, sites ...site) (took, wi
 	done := time.Now()
 	b.awaitWrite(us[0])
 	took = time.Since(began)
+	for _, p := range eu {
+		if lease && fault == "cut off" {
+			if err := p.ask("/v1/kv/written-in-us", nil); err == nil || strings.Contains(err.Error(), "key_not_found") {
+				t.Errorf("node %d has no lease, and answers a linearizable read: %v", p.id, err)
+			}
+		}
+	}
 
 	mend()
 	back := time.Now()
@@ -262,4 +269,9 @@ func TestLoseARegion(t *testing.T) {
 			t.Logf("a write %v after the command; eu acknowledged for %v after the line was back", took, window)
 		})
 	}
+}
+
+func TestLoseARegionWithALease(t *testing.T) {
+	t.Parallel()
+	loseRegion(t, "cut off", true, site{"eu", 2}, site{"us", 1})
 }

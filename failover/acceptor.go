@@ -13,7 +13,7 @@ func (a *Agent) Serve(payload []byte) []byte {
 	m, err := parseMessage(payload)
 	a.mu.Lock()
 	defer a.unlock()
-	if err != nil || m.Ledger != a.host.Identity.LedgerID() {
+	if err != nil || m.Ledger != a.host.Identity.LedgerID() || a.belowLevel() {
 		a.metrics.calls.WithLabelValues("refused").Inc()
 		return nil
 	}
@@ -36,6 +36,12 @@ func (a *Agent) Serve(payload []byte) []byte {
 		reply.Report = a.report()
 	}
 	return reply.encode()
+}
+
+// belowLevel says that the cluster may still go back to a program that knows no fail-over.
+func (a *Agent) belowLevel() bool {
+	m := a.host.Status().Members
+	return len(m.Members) > 0 && m.Level < identity.LevelRegions && a.Failover() == nil
 }
 
 // clockDrift says by which part the clock of a leader may run slower than that of a member which grants it a lease.

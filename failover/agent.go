@@ -125,6 +125,11 @@ func (a *Agent) Failover() *identity.Failover { return a.id.Load().Failover }
 // Fenced is the fail-over by which the ledger went on without this member; nil for none.
 func (a *Agent) Fenced() *identity.Failover { return a.id.Load().Fenced }
 
+// TailsOutstanding says that objects which this cluster does not need may be the only copy of a lost region's writes.
+func (a *Agent) TailsOutstanding() bool {
+	return a.Failover() != nil && tailsOutstanding(a.id.Load(), rollOf(a.host.Status().Members), a.host.TimeOfDay())
+}
+
 // Fault says why the member has halted; empty when it has not.
 func (a *Agent) Fault() string {
 	id := a.id.Load()

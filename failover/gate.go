@@ -68,6 +68,8 @@ func (a *Agent) updateGate() {
 	}
 	if slices.SortFunc(grants, time.Time.Compare); len(grants) > 0 {
 		g.leased.Store(g.since(grants[len(grants)/2].Add(a.opts.FenceAfter)))
+	} else {
+		g.leased.Store(0)
 	}
 }
 
@@ -87,6 +89,12 @@ func (a *Agent) Admit() (wait bool, refusal *member.Unavailable) {
 	}
 	return false, &member.Unavailable{Reason: member.NotReady, Detail: fmt.Sprintf("too few members in other regions have confirmed this "+
 		"leader within %s (regions.fence_after), so the ledger may have failed over", a.opts.FenceAfter)}
+}
+
+// Unleased says that this node leads without the lease that it needs. It must confirm no read, and so no signed time: another cluster may
+// have newer versions.
+func (a *Agent) Unleased() bool {
+	return a.regional.Load() && a.leaseOver() && a.host.Status().Role == raft.Leader
 }
 
 func (a *Agent) leaseOver() bool {

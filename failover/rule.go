@@ -67,8 +67,10 @@ func (r roll) home() (region string, ok bool) {
 }
 
 // electorate are the members that decide a fail-over: those outside the home region, or all where the voters are spread. It does not
-// depend on who answers, so any two majorities of it share a member.
+// depend on who answers, so any two majorities of it share a member. A learner without a region is left out: it may only have
+// a place kept for it, as in a fail-back, and could grant no lease.
 func (r roll) electorate() roll {
+	r = r.where(func(m identity.RegionMember) bool { return m.Voter || m.Region != "" })
 	if home, ok := r.home(); ok {
 		return r.outside(home)
 	}

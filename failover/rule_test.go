@@ -2,8 +2,10 @@ package failover
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/identity"
 )
@@ -84,4 +86,40 @@ func FuzzMessage(f *testing.F) {
 			t.Errorf("%s does not come back: %v", m.encode(), err)
 		}
 	})
+}
+
+func TestAPlaceThatIsKeptDecidesNothing(t *testing.T) {
+	members := surveyOf("UUe", nil).members
+	members[2].Region = ""
+	if got := members.electorate(); len(got) != 0 {
+		t.Errorf("the leader needs a lease of %s", got)
+	}
+}
+
+func TestRivalFencesAClusterThatFailedOverAgain(t *testing.T) {
+	id := &identity.Record{ClusterID: "d", Failover: &identity.Failover{Former: "c", Cluster: "d", Time: time.Unix(3, 0), Size: 9},
+		EarlierFailovers: []*identity.Failover{{Former: "a", Cluster: "c", Time: time.Unix(1, 0), Size: 5}}}
+	if f := fenceBy(id, &identity.Failover{Former: "a", Cluster: "b", Time: time.Unix(2, 0), Size: 7}); f == nil || f.Size != 5 {
+		t.Errorf("the fence is %+v, want one at 5 entries", f)
+	}
+}
+
+func TestTailsOutstanding(t *testing.T) {
+	all, then := surveyOf("EEu", nil).members, time.Unix(1, 0)
+	id, kept := &identity.Record{Failover: &identity.Failover{Time: then, Lost: all[:2]}}, slices.Clone(all)
+	kept[0].Region = ""
+	for name, c := range map[string]struct {
+		members roll
+		after   time.Duration
+		want    bool
+	}{
+		"one is away":            {all[1:], time.Hour, true},
+		"one has only its place": {kept, time.Hour, true},
+		"all are back":           {all, time.Hour, false},
+		"it was long ago":        {all[1:], tailPatience, false},
+	} {
+		if got := tailsOutstanding(id, c.members, then.Add(c.after)); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
 }

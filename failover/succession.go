@@ -3,6 +3,7 @@ package failover
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/identity"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -60,7 +61,7 @@ func follows(id *identity.Record, at Position, f *identity.Failover) bool {
 // fenceBy returns what a member that does not follow records of a fail-over; nil when it is not concerned. Of two fail-overs that were
 // forced out of one cluster the later one holds, and their histories part where the shorter one began.
 func fenceBy(id *identity.Record, f *identity.Failover) *identity.Failover {
-	own := id.Failover
+	own := newsFor(id, f.Former)
 	switch {
 	case f.Former == id.ClusterID:
 		return f
@@ -88,4 +89,15 @@ func newsFor(id *identity.Record, cluster string) *identity.Failover {
 		}
 	}
 	return id.Failover
+}
+
+// tailPatience is how long the object store keeps what only lost voters may need.
+const tailPatience = 90 * 24 * time.Hour
+
+// tailsOutstanding says whether a voter that a recent fail-over has left behind has not come back. It saves its tail before it does.
+func tailsOutstanding(id *identity.Record, members roll, now time.Time) bool {
+	return slices.ContainsFunc(known(id), func(f *identity.Failover) bool {
+		back := members.where(func(m identity.RegionMember) bool { return m.Region != "" })
+		return now.Sub(f.Time) < tailPatience && len(roll(f.Lost).voters().without(back)) > 0
+	})
 }

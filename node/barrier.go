@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/raft"
@@ -90,6 +91,13 @@ func (n *Node) askReads() error {
 	if len(r.parked) == 0 || (r.lostAt == n.ticks && r.lostBy == n.core.SoftState()) {
 		return nil // whoever could not confirm it cannot so soon either
 	}
+	if n.failover.Unleased() {
+		if _, refusal := n.failover.Admit(); refusal != nil {
+			n.answer(r.parked, refusal)
+			r.parked = nil
+		}
+		return nil
+	}
 	err := n.core.ReadIndex(r.last + 1)
 	switch {
 	case err == nil:
@@ -143,8 +151,16 @@ func (n *Node) expireReads(now instant) {
 		n.answer([]*barrier{r}, &member.Unavailable{Reason: member.NotReady, Detail: "the read could not be confirmed in time"})
 		return true
 	}
+	// A leader without its lease does not answer.
+	unconfirmed := func(r *barrier) bool {
+		if lease := n.opts.Failover.FenceAfter; lease == 0 || time.Duration(n.ticks-r.since)*n.opts.Heartbeat <= lease {
+			return expired(r)
+		}
+		n.answer([]*barrier{r}, &member.Unavailable{Reason: member.NotReady, Detail: "the read was not confirmed within regions.fence_after"})
+		return true
+	}
 	for i := range n.reads.asked {
-		n.reads.asked[i].reads = slices.DeleteFunc(n.reads.asked[i].reads, expired)
+		n.reads.asked[i].reads = slices.DeleteFunc(n.reads.asked[i].reads, unconfirmed)
 	}
 	n.applier.waiting.filter(expired)
 	n.reads.parked = slices.DeleteFunc(n.reads.parked, func(r *barrier) bool {

@@ -110,6 +110,9 @@ func (n *Node) takeFrames() error {
 			continue
 		}
 		n.failover.Hear(&f.message)
+		if f.message.Kind == raft.MsgReadIndex && n.failover.Unleased() {
+			continue
+		}
 		err := n.core.Step(f.message)
 		switch {
 		case errors.Is(err, raft.ErrRefused), errors.Is(err, raft.ErrUnsupported):

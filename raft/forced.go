@@ -25,7 +25,11 @@ func (m Membership) Only(survivors []Member) Membership {
 }
 
 // Withdraw makes this node a follower of nobody. It stays one for as long as it gets no Tick and no message.
-func (c *Core) Withdraw() { c.becomeFollower(c.term, 0) }
+// It relays no more, for what CommitAll commits is not for others.
+func (c *Core) Withdraw() {
+	c.becomeFollower(c.term, 0)
+	c.feed, c.neighbours = feed{}, nil
+}
 
 // TickPassive is Tick for a node that must not campaign. It still forgets a silent leader, or it would vote for no other.
 func (c *Core) TickPassive() error {

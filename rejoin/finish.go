@@ -102,9 +102,9 @@ func readDecision(fsys vfs.FS, name string) (*decision, error) {
 }
 
 // setAside leaves a data directory of the fenced member in aside. Keys that sign, the place of the object store, and whatever an
-// operator keeps in the directory stay.
+// operator keeps in the directory stay. So does the mark of a protected ledger, which guards the saved tail until the keys are here again.
 func (d *decision) setAside(fsys vfs.FS, dir, aside string) error {
-	state := []string{identity.LogDir, identity.SegmentDir, identity.ManifestName, identity.KeysName, identity.RebuildName,
+	state := []string{identity.LogDir, identity.SegmentDir, identity.ManifestName, identity.RebuildName,
 		founding.RecordName, "COMMIT", "INSTALL", "incoming", "damaged"}
 	if err := move(fsys, dir, aside, state); err != nil {
 		return err

@@ -46,6 +46,8 @@ type Host struct {
 	RestoredFrom, MayTakeOver func(*archive.Latest) bool
 	// FailedOver says that the cluster came of a fail-over.
 	FailedOver bool
+	// TailsOutstanding says that a region which a fail-over has left behind may still need its objects: nothing is swept.
+	TailsOutstanding func() bool
 
 	// Checkpoint returns the checkpoint of the ledger's first size entries, signed unless nobody can sign.
 	Checkpoint func(ctx context.Context, size uint64) (string, error)

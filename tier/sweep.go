@@ -28,7 +28,7 @@ func (t *Daemon) nextSweep(now time.Time) *work {
 		t.problems[jobSweep], t.sweep.recordedSince = "", nil
 		return nil
 	}
-	if t.running[jobSweep] > 0 || !t.archive.known || now.Before(t.sweep.until) {
+	if t.running[jobSweep] > 0 || !t.archive.known || now.Before(t.sweep.until) || t.host.TailsOutstanding() {
 		return nil
 	}
 	return &work{jobSweep, t.sweepPage}
