@@ -72,15 +72,17 @@ func (c *Contact) Source(cluster string) tail.Source {
 	}
 }
 
-// Left is the last fail-over that went on without this node.
-func (c *Contact) Left() (*identity.Failover, error) {
+// Left is the last fail-over that went on without this node. present is the cluster that has gone on; empty if that is not known.
+func (c *Contact) Left(present string) (*identity.Failover, error) {
 	switch {
 	case c.Fenced != nil:
 		return c.Fenced, nil
+	case present != "" && c.ClusterID != present:
+		return nil, errors.New("it is not fenced yet; a member learns of a fail-over when it reaches one that has gone on")
 	case c.Failover != nil && slices.Contains(c.Tails, c.Failover.Former):
 		return c.Failover, nil
 	}
-	return nil, errors.New("it is not fenced, and has saved no tail; a member learns of a fail-over when it reaches one that has gone on")
+	return nil, errors.New("it is not fenced, and has saved no tail")
 }
 
 // Look asks the cluster which fail-over it came of. A fenced endpoint leads to the cluster that has gone on.
@@ -173,7 +175,7 @@ func (s *Survey) askLost(ctx context.Context, l *Lost) error {
 		return fmt.Errorf("at %s there is node %d of ledger %s", l.HTTPAddr, c.NodeID, c.LedgerID)
 	}
 	l.Contact = c
-	if _, err := c.Left(); err != nil {
+	if _, err := c.Left(s.Ledger.ClusterID); err != nil {
 		return err
 	}
 	l.Tail, err = tail.Seek(ctx, c.Source(s.Failover.Former), s.Ledger, s.Failover.Size)

@@ -10,10 +10,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/member"
 	"github.com/scribe-ledger/scribe/node"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tail"
@@ -38,6 +40,7 @@ type fork struct {
 	user   *client.Client
 	tail   *Tail
 	before func() error // is called before each write of tail
+	older  atomic.Bool  // the cluster speaks level 3
 }
 
 func (f *fork) must(err error) {
@@ -67,7 +70,12 @@ func newFork(t *testing.T, common, lost, since string) *fork {
 		httpapi.Reader
 		*node.Node
 	}{n.Ledger(), n}
-	server := httptest.NewServer(httpapi.New(httpapi.Options{Backend: func() httpapi.Backend { return backend }, MaxBatchBytes: largePadding}))
+	server := httptest.NewServer(httpapi.New(httpapi.Options{MaxBatchBytes: largePadding, Backend: func() httpapi.Backend {
+		if f.older.Load() {
+			return unconfirmed{backend}
+		}
+		return backend
+	}}))
 	t.Cleanup(server.Close)
 	f.user, err = client.New([]string{server.URL}, client.Options{})
 	f.must(err)
@@ -238,4 +246,20 @@ func TestVersionsOfAKeyInSeveralWindows(t *testing.T) {
 	f := newFork(t, common, strings.Join(words, " "), "")
 	f.must(f.append(Unchanged))
 	f.want(strings.Join(words, " "), len(words))
+}
+
+// unconfirmed is a node whose cluster may still have members of the version before.
+type unconfirmed struct{ httpapi.Backend }
+
+func (unconfirmed) Status() member.Status { return member.Status{Level: 3} }
+
+func TestOlderMembersGetNoNewCondition(t *testing.T) {
+	for _, lost := range []string{"k=1", "k=L"} {
+		f := newFork(t, "", lost, "")
+		f.older.Store(true)
+		if err := f.append(Unchanged); err == nil || !strings.Contains(err.Error(), "scribe upgrade") {
+			t.Errorf("%s: %v", lost, err)
+		}
+		f.want("", 0)
+	}
 }

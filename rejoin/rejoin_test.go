@@ -92,7 +92,7 @@ func begin(t *testing.T, fsys vfs.FS, st member.Status, edit func(*Order, *membe
 
 func wantTail(t *testing.T, fsys vfs.FS, dir string) {
 	t.Helper()
-	stored, err := OpenStored(fsys, dir)
+	stored, err := OpenStored(fsys, dir, strings.Repeat("b", 32))
 	must(t, err)
 	defer stored.Close()
 	in, err := stored.Source(t.Context(), *stored.From)
@@ -162,5 +162,23 @@ func TestRefusedOrders(t *testing.T) {
 		if aside, err := Finish(mem, "data", wal.Options{}); aside != "" || err != nil {
 			t.Fatalf("%s: the state is set aside: %v", name, err)
 		}
+	}
+}
+
+func TestLostAgainGivesNoEarlierTail(t *testing.T) {
+	mem, st := fenced(t)
+	id, err := identity.Read(mem, "data")
+	must(t, err)
+	id.Fenced, id.Failover = nil, &identity.Failover{Former: strings.Repeat("e", 32), Cluster: id.ClusterID}
+	must(t, errors.Join(id.Write(mem, "data"), mem.MkdirAll("data/tails")))
+	must(t, vfs.WriteFileAtomic(mem, "data/tails", id.Failover.Former+tailSuffix, []byte("earlier")))
+	stored, err := OpenStored(mem, "data", st.Fenced.Cluster)
+	must(t, err)
+	defer stored.Close()
+	in, err := stored.Source(t.Context(), 3)
+	must(t, err)
+	defer in.Close()
+	if h, err := tail.Check(in); err != nil || h.ClusterID != st.ClusterID {
+		t.Errorf("%+v, %v", h, err)
 	}
 }

@@ -20,8 +20,10 @@ type Stored struct {
 	Close  func() error
 }
 
-// OpenStored opens the file of a tail, or the data directory of a stopped member, which stays locked until Close.
-func OpenStored(fsys vfs.FS, name string) (*Stored, error) {
+// OpenStored opens the file of a tail, or the data directory of a stopped member, which stays locked until Close. present is the
+// cluster that has gone on, if that is known. Only a member of it gives the tail that it saved when it returned: any other has been
+// lost again since, and gives its own history.
+func OpenStored(fsys vfs.FS, name, present string) (*Stored, error) {
 	info, err := fsys.Stat(name)
 	if err != nil {
 		return nil, err
@@ -39,9 +41,9 @@ func OpenStored(fsys vfs.FS, name string) (*Stored, error) {
 	}
 	switch _, err := fsys.Stat(path.Join(name, identity.FailbackName)); {
 	case id.Fenced != nil && err == nil:
-		return OpenStored(fsys, savedName(name, id.ClusterID))
-	case id.Fenced == nil && id.Failover != nil:
-		if saved, err := OpenStored(fsys, savedName(name, id.Failover.Former)); err == nil {
+		return OpenStored(fsys, savedName(name, id.ClusterID), present)
+	case id.ClusterID == present && id.Failover != nil:
+		if saved, err := OpenStored(fsys, savedName(name, id.Failover.Former), present); err == nil {
 			return saved, nil
 		}
 	}

@@ -107,7 +107,7 @@ func TestSlotChangesHands(t *testing.T) {
 	if st := s.backend().Status(); st.Fault != "rebuilt" || st.Ready || st.ClusterID == "" || st.Leader != 1 {
 		t.Errorf("%+v", st)
 	}
-	s.fill(opened{m.Ledger(), m.Node, false, nil, nil})
+	s.fill(opened{m.Ledger(), m.Node, false, nil, nil, nil})
 	if err := write(); err != nil || s.backend().NextSeq() != 1 {
 		t.Errorf("%v, %d entries", err, s.backend().NextSeq())
 	}

@@ -93,7 +93,7 @@ func (r *reconciling) run(ctx context.Context, c *client.Client, _ []string) err
 func (r *reconciling) open(ctx context.Context, survey *failback.Survey) (*reconcile.Tail, error) {
 	var tails []tail.Found
 	for _, name := range r.from {
-		stored, err := r.openSource(ctx, name)
+		stored, err := r.openSource(ctx, name, survey.Ledger.ClusterID)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}

@@ -14,16 +14,17 @@ import (
 	"github.com/scribe-ledger/scribe/rejoin"
 )
 
-// openSource opens the tail at a member's URL, in a stopped member's directory, or in a file.
-func (f *formerSide) openSource(ctx context.Context, name string) (*rejoin.Stored, error) {
+// openSource opens the tail at a member's URL, in a stopped member's directory, or in a file. present is the cluster that has gone
+// on; empty where none is asked.
+func (f *formerSide) openSource(ctx context.Context, name, present string) (*rejoin.Stored, error) {
 	if !isURL(name) {
-		return rejoin.OpenStored(f.fs, filepath.ToSlash(name))
+		return rejoin.OpenStored(f.fs, filepath.ToSlash(name), present)
 	}
 	contact, err := failback.Ask(ctx, f.dial, name)
 	if err != nil {
 		return nil, err
 	}
-	left, err := contact.Left()
+	left, err := contact.Left(present)
 	if err != nil {
 		return nil, err
 	}
@@ -49,14 +50,14 @@ A member that has not learnt of the fail-over needs --from-seq: the size that th
 		if _, err := a.fs.Stat(args[1]); err == nil {
 			return fmt.Errorf("%s exists; name a new file", args[1])
 		}
-		stored, err := side.openSource(ctx, args[0])
+		stored, err := side.openSource(ctx, args[0], "")
 		if err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
 		defer stored.Close()
 		if !cmd.Flags().Changed("from-seq") {
 			if stored.From == nil {
-				return errors.New("the member knows of no fail-over; give the size that the ledger had then, or a smaller one, by --from-seq")
+				return errors.New("the member is not fenced; give the size that the ledger had then, or a smaller one, by --from-seq")
 			}
 			from = *stored.From
 		}
