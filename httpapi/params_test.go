@@ -19,7 +19,7 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	delete(left, unroutedNeeds)
 	for path, item := range doc.Paths.Map() {
 		short := path == "/{key}"
-		if path = strings.NewReplacer("{part}", ":part", "{name}", ":name", "{", "*", "}", "").Replace(path); short {
+		if path = strings.NewReplacer("{part}", ":part", "{cluster}", ":cluster", "{name}", ":name", "{", "*", "}", "").Replace(path); short {
 			path = "/v1/kv/*key"
 		}
 		for method, op := range item.Operations() {
