@@ -12,8 +12,8 @@ import (
 func TestFailOverBesideASharedStore(t *testing.T) {
 	t.Parallel()
 	store, aside := t.TempDir(), t.TempDir()
-	w := formWorld(t, append(small(), "SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=" + store, "SCRIBE_TIER_POLICY_INTERVAL=100ms"),
-		site{"eu", 1}, site{"us", 1})
+	w := formWorld(t, append(small(), "SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=" + store, "SCRIBE_TIER_POLICY_INTERVAL=100ms",
+		"SCRIBE_TIER_POLICY_DELETE_AFTER=1s"), site{"eu", 1}, site{"us", 1})
 	eu, us := w.nodes[0], w.nodes[1]
 	awaitTier := func(p *peer, status int, text string) {
 		t.Helper()
@@ -47,5 +47,10 @@ func TestFailOverBesideASharedStore(t *testing.T) {
 	}
 	awaitTier(us, 200, "")
 	us.get("/v1/kv/common").want(200)
-	us.cli(0, "fsck", "--bucket", store)
+	eventually(t, func() string { // the sweep takes the segments of the other history
+		if code, out, errs := run(t, nil, "scribe", "fsck", "--bucket", store); code != 0 {
+			return out + errs
+		}
+		return ""
+	})
 }

@@ -185,12 +185,14 @@ func TestAPausedRegionAsksFirst(t *testing.T) {
 		}
 	}
 	pause(true)
+	w.between(w.eu, w.survivors, line{cut: true}) // so that no news is on its way when they wake
 	w.awaitNoLeader(w.survivors)
 	f := w.failOver(w.us[0], false)
 	w.awaitVoters("us", w.survivors...)
 	crash(w.us...)
 	w.awaitNoLeader(w.ap)
 	w.awaitWrite(w.failOver(w.ap[0], false).NewCluster)
+	w.between(w.eu, w.ap, line{slow: 300 * time.Millisecond})
 	woke := w.now
 	pause(false)
 	w.awaitFenced(w.eu...)
