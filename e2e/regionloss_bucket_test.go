@@ -12,7 +12,7 @@ import (
 func TestFailOverBesideASharedStore(t *testing.T) {
 	t.Parallel()
 	store, aside := t.TempDir(), t.TempDir()
-	w := formWorld(t, append(small(), "SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=" + store, "SCRIBE_TIER_POLICY_INTERVAL=100ms",
+	w := formWorld(t, append(small(), "SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_INTERVAL=100ms",
 		"SCRIBE_TIER_POLICY_DELETE_AFTER=1s"), site{"eu", 1}, site{"us", 1})
 	eu, us := w.nodes[0], w.nodes[1]
 	awaitTier := func(p *peer, status int, text string) {
