@@ -115,6 +115,12 @@ func failBackUnderLoad(t *testing.T, choice reconcile.Choice, writers, lostWrite
 		p.kill()
 	}
 	lost.end()
+	if choice == reconcile.None { // the members that come back must not cost the leader its lease
+		for _, p := range us {
+			p.stop()
+			p.start("SCRIBE_REGIONS_FENCE_AFTER=3s")
+		}
+	}
 	untilOK(t, env, "region", "failover", "--yes")
 	since := writeToSide(t, "us", us, writers)
 	since.awaitMore(lostWrites / 2)

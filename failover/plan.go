@@ -16,6 +16,8 @@ type Request struct {
 	Force   bool   `json:"force"`   // goes on beside a leader, without a majority, and without a head that was decided on
 	Finish  bool   `json:"finish"`  // never replaces a decision, whatever Force says
 	Abort   bool   `json:"abort"`   // releases the members of a fail-over that is not decided
+	// Survivors are those of the plan that was agreed to. Without one of them, less might be kept than that plan has said.
+	Survivors []uint64 `json:"survivors"`
 }
 
 // State says how far a fail-over is.

@@ -177,6 +177,9 @@ func (s *survey) decide(r Request) (d *identity.Decision, overruled []string, er
 		return d, overruled, nil
 	}
 	survivors := s.survivors(r.Region)
+	if gone := s.members.among(r.Survivors).without(survivors); len(gone) > 0 {
+		return nil, nil, interrupted("no answer any more from %s, on which the plan has counted", gone)
+	}
 	if len(survivors.in(r.Region)) == 0 {
 		return nil, nil, refused("no member of region %q takes part; name another region by --to", r.Region)
 	}

@@ -123,3 +123,13 @@ func TestTailsOutstanding(t *testing.T) {
 		}
 	}
 }
+
+func TestNoDecisionWithoutASurvivorOfThePlan(t *testing.T) {
+	s := surveyOf("Euuu", map[uint64]*report{2: {}, 3: {}})
+	if _, _, err := s.decide(Request{Region: "u", Survivors: []uint64{2, 3}}); err != nil {
+		t.Error(err)
+	}
+	if d, _, err := s.decide(Request{Region: "u", Force: true, Survivors: []uint64{2, 3, 4}}); err == nil || !strings.Contains(err.Error(), "node 4") {
+		t.Errorf("node 4 may have had the most entries: %+v, %v", d, err)
+	}
+}

@@ -26,7 +26,7 @@ func (c *call) failover() error {
 	var r failover.Request
 	d := json.NewDecoder(bytes.NewReader(body))
 	if d.DisallowUnknownFields(); len(body) > 0 && (!json.Valid(body) || d.Decode(&r) != nil) {
-		return badRequest("the body is an object with the texts region and cluster, and the booleans confirm, force, finish and abort")
+		return badRequest("the body is an object with the texts region and cluster, the node ids survivors, and the booleans confirm, force, finish and abort")
 	}
 	node, ok := c.backend.(Failovers)
 	if !ok {

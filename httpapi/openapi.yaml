@@ -723,6 +723,7 @@ paths:
                 force: {type: boolean}
                 finish: {type: boolean, description: Never replace a fail-over that is decided.}
                 abort: {type: boolean}
+                survivors: {type: array, items: {type: integer, format: int64, minimum: 1}, description: Those of the plan. Nothing is decided without them.}
       responses:
         '200':
           description: How far it is. A confirmed request is repeated until it is done.

@@ -53,6 +53,9 @@ Give it the endpoint of a survivor. If it is cut short, repeat it.`,
 		}
 		// Only what the operator was shown is forced.
 		r.Confirm, r.Region, r.Cluster, r.Force = true, plan.Region, plan.Cluster, r.Force && (*yes || len(plan.Warnings) > 0)
+		for _, m := range plan.Survivors {
+			r.Survivors = append(r.Survivors, m.NodeID)
+		}
 		done, err := repeatFailover(ctx, c, r)
 		if err != nil {
 			return err
