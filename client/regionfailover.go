@@ -15,6 +15,8 @@ type FailoverRequest struct {
 	Force   bool   `json:"force,omitempty"`   // go on although a leader is heard, or too few members answer
 	Finish  bool   `json:"finish,omitempty"`  // never replace a fail-over that is decided, whatever Force says
 	Abort   bool   `json:"abort,omitempty"`   // release the members of a fail-over that is not decided
+	// Survivors are the ids of FailoverPlan.Survivors. Nothing is decided without them, so FailoverPlan.TreeSize holds.
+	Survivors []uint64 `json:"survivors,omitempty"`
 }
 
 // FailoverPlan says what a fail-over does, and how far it is.
