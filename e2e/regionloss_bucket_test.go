@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestFailOverBesideASharedStore: the region that is cut off has published more than the survivor has. It loses the archive all the same,
@@ -47,7 +48,16 @@ func TestFailOverBesideASharedStore(t *testing.T) {
 	}
 	awaitTier(us, 200, "")
 	us.get("/v1/kv/common").want(200)
-	eventually(t, func() string { // the sweep takes the segments of the other history
+
+	// The store has the only copy of the lost write, and keeps it for longer than delete_after.
+	time.Sleep(3 * time.Second)
+	w.links.heal()
+	eu.start()
+	eu.awaitHealthWith(f.NewCluster)
+	us.cli(0, "region", "failback", "--yes")
+	us.cli(0, "reconcile", "--append", "all", "--yes")
+	us.get("/v1/kv/lost").want(200)
+	eventually(t, func() string { // now the sweep takes the segments of the other history
 		if code, out, errs := run(t, nil, "scribe", "fsck", "--bucket", store); code != 0 {
 			return out + errs
 		}

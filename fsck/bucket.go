@@ -41,7 +41,7 @@ const (
 		"to be its own"
 	doMissing = doPointer + "; where a copy was cut short, run scribe tier copy again"
 	doTile    = "restore it from a copy of the bucket, or delete it and have a cluster publish anew (scribe tier)"
-	doForeign = "find out who put it there; delete it if it is nobody's"
+	doForeign = "find out who put it there; delete it if it is nobody's, but not between a fail-over and its fail-back"
 	doAll     = "compare with another copy of the archive: what is here was not written by one ledger"
 )
 
