@@ -72,9 +72,10 @@ demo-s3: build $(BIN)/versitygw ## the demo through an S3 server: tier, delete a
 s3: $(BIN)/versitygw ## run an S3 server with buckets on 127.0.0.1:7070, data in S3DATA (scribe-s3), until Ctrl-C
 	@$(GO) run ./objstore/s3test/run -data $(S3DATA)
 
+# The end-to-end tests take longest and mostly wait, so they begin first, and four at a time.
 .PHONY: test
 test: $(BIN)/versitygw ## all tests
-	$(GO) test -timeout 20m ./...
+	$(GO) test -timeout 20m -parallel 4 ./e2e ./...
 	$(GO) test -C tools/dist .
 
 .PHONY: test-minio

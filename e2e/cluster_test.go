@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -325,15 +326,21 @@ func (c *cluster) replayAll(nodes ...*peer) (entries []entry) {
 	return entries
 }
 
+// Ports are picked in turn: that of a node which does not run yet, or is down, looks free too.
+var (
+	firstPort  = rand.Int64N(20_000)
+	portsTried atomic.Int64
+)
+
 // freePorts picks addresses that nobody listens on, below the range from which the system takes ports of its own.
 func freePorts(t testing.TB, n int) (addrs []string) {
 	t.Helper()
 	for len(addrs) < n {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 10_000+rand.IntN(20_000)))
+		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 10_000+(firstPort+portsTried.Add(1))%20_000))
 		if err != nil {
 			continue
 		}
-		defer l.Close() // all at once, so that none is picked twice
+		l.Close()
 		addrs = append(addrs, l.Addr().String())
 	}
 	return addrs
