@@ -134,14 +134,23 @@ func TestSuccessionsThatDoNotHold(t *testing.T) {
 	}
 }
 
+func TestWatchLeavesNoClusterForItsRival(t *testing.T) {
+	for cluster, want := range map[string]error{"a": nil, "b": ErrWatchedLostTail} {
+		w := watch{begun: true, generation: 2, cluster: "a"}
+		if err := w.enter(t.Context(), 2, cluster); !errors.Is(err, want) {
+			t.Errorf("from a to %s: %v", cluster, err)
+		}
+	}
+}
+
 func TestWatchAcrossFailover(t *testing.T) {
 	p := part(t)
 	for from, want := range map[uint64]error{p.end: nil, p.end + 1: ErrWatchedLostTail} {
 		w := watch{c: p.survivors.client(Options{}), begun: true, o: WatchOptions{From: &from}}
-		if err := w.enter(t.Context(), 2); !errors.Is(err, want) {
+		if err := w.enter(t.Context(), 2, "b"); !errors.Is(err, want) {
 			t.Errorf("from %d of %d: %v", from, p.end, err)
 		}
-		if err := w.enter(t.Context(), 3); err == nil {
+		if err := w.enter(t.Context(), 3, "b"); err == nil {
 			t.Error("it goes on in a cluster whose beginning is not known")
 		}
 	}

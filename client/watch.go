@@ -56,6 +56,7 @@ type watch struct {
 	begun      bool   // a node has taken it
 	failures   int    // attempts since the last entry or sign of life
 	generation uint64 // of the cluster that it has last watched
+	cluster    string
 }
 
 func (w *watch) run(ctx context.Context) error {
@@ -130,9 +131,11 @@ func (w *watch) follow(ctx context.Context, at uint32) error {
 		}
 		return err
 	}
-	if err := w.enter(ctx, generationOf(resp.Header)); err != nil {
+	cluster := resp.Header.Get("X-Scribe-Cluster")
+	if err := w.enter(ctx, generationOf(resp.Header), cluster); err != nil {
 		return err
 	}
+	w.cluster = cluster
 	w.begun, w.o.From = true, cmp.Or(w.o.From, &from)
 	lines := bufio.NewScanner(impatient{resp.Body, silent})
 	lines.Buffer(nil, int(min(w.c.opts.MaxResponseBytes, math.MaxInt)))
@@ -156,7 +159,10 @@ func (w *watch) follow(ctx context.Context, at uint32) error {
 var ErrWatchedLostTail = errors.New("the watch has passed entries that only the lost region had")
 
 // enter checks that the watch can go on without a gap in the cluster of a generation.
-func (w *watch) enter(ctx context.Context, generation uint64) error {
+func (w *watch) enter(ctx context.Context, generation uint64, cluster string) error {
+	if generation > 0 && generation == w.generation && cluster != w.cluster && cluster != "" && w.cluster != "" {
+		return fmt.Errorf("client: clusters %q and %q came of rival fail-overs, and it may be that %w", w.cluster, cluster, ErrWatchedLostTail)
+	}
 	if !w.begun || generation == w.generation {
 		w.generation = generation
 		return nil

@@ -240,6 +240,7 @@ paths:
           description: "Events `entry` and perhaps a last one `end`; as NDJSON their data, and empty lines as signs of life."
           headers:
             X-Scribe-From: {$ref: '#/components/headers/X-Scribe-From'}
+            X-Scribe-Cluster: {$ref: '#/components/headers/X-Scribe-Cluster'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -931,6 +932,7 @@ components:
     X-Scribe-Seq: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq of the version.}
     X-Scribe-Time: {required: true, schema: {type: string, format: date-time}, description: The time of the version.}
     X-Scribe-From: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq at which the watch begins.}
+    X-Scribe-Cluster: {schema: {type: string}, description: The id of the cluster. Another one may have other entries under the same seqs.}
     X-Scribe-Staleness: {schema: {type: number, minimum: 0}, description: Of a stale read in a ledger with regions; its age in seconds at most.}
     X-Scribe-Signed-Time: {schema: {type: string}, description: In a ledger with regions; base64 of a signed time that the checkpoint covers.}
     X-Scribe-Proof: {schema: {type: string}, description: With proof=1; base64 of the version's C2SP tlog-proof.}

@@ -20,7 +20,7 @@ type origins struct {
 func newOrigins(list []string) *origins {
 	o := &origins{sites: make(map[string][]string), vary: []string{"Origin"}, any: []string{"*"}, yes: []string{"true"},
 		exposed: []string{"ETag, Location, Retry-After, Accept-Ranges, Content-Range, Repr-Digest, WWW-Authenticate, X-Request-Id, " +
-			"X-Scribe-Applied, X-Scribe-Filtered, X-Scribe-From, X-Scribe-Generation, X-Scribe-Ignored, X-Scribe-Proof, X-Scribe-Region, X-Scribe-Seq, " +
+			"X-Scribe-Applied, X-Scribe-Cluster, X-Scribe-Filtered, X-Scribe-From, X-Scribe-Generation, X-Scribe-Ignored, X-Scribe-Proof, X-Scribe-Region, X-Scribe-Seq, " +
 			"X-Scribe-Signed-Time, X-Scribe-Staleness, X-Scribe-Time"}}
 	for _, site := range list {
 		if site == "*" {

@@ -43,6 +43,7 @@ func (c *call) watch() error {
 		media = "text/event-stream"
 	}
 	c.head.addUint("X-Scribe-From", w.next)
+	c.head.add("X-Scribe-Cluster", c.backend.Status().ClusterID)
 	if c.beginLasting(media) != nil || c.r.Method == http.MethodHead {
 		return nil
 	}

@@ -41,3 +41,14 @@ func TestOrder(t *testing.T) {
 		}
 	}
 }
+
+func TestASilentEndpointIsAwaitedOnce(t *testing.T) {
+	table, read, now := New(2, []string{"us"}), Want{Kind: Read}, time.Unix(1, 0)
+	survey := table.Begin(read, Nobody, now)
+	table.Heard(0, "eu", 0)
+	survey.Answered(0, Vitals{Region: "eu", Ready: true}, now)
+	survey.End(now.Add(Limit / 2))
+	if _, first := table.Due(read, now.Add(Limit/2)); first {
+		t.Error("the next request waits for a survey again")
+	}
+}

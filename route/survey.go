@@ -108,10 +108,11 @@ func (s *Survey) Patience(now time.Time) time.Duration {
 // End records that the endpoints which have not answered are at least as far away as the survey was long.
 func (s *Survey) End(now time.Time) {
 	took := now.Sub(s.began)
+	cut := s.suspect == Nobody && s.Patience(now) > 0 // by a near deadline, which the next request may have too
 	for at, p := range s.probes {
 		if e := &s.t.endpoints[at]; p.pending() {
 			e.RoundTrip = max(e.RoundTrip, took)
-			if took >= e.patience() {
+			if took >= e.patience() || cut && !e.measured {
 				e.down, e.missed = true, now
 			}
 		}
