@@ -92,7 +92,7 @@ var floors = map[string]struct {
 	"client":             {7, []string{"route", "access", "merkle", "sign", "tlog"}},
 	"objstore/open":      {7, []string{"config", "objstore", "objstore/s3store", "vfs"}},
 	"audit":              {7, []string{"access", "archive", "command", "identity", "manifest", "merkle", "objstore", "segfile", "sign", "sstable", "tlog", "vfs"}},
-	"fsck":               {7, []string{"discovery", "access", "command", "founding", "idempotency", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs"}},
+	"fsck":               {7, []string{"discovery", "access", "command", "founding", "idempotency", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs", "keyfile"}},
 	"readonly":           {7, []string{"raft", "freshness", "clock", "access", "ledger", "archive", "objstore", "sign", "tier", "tlog", "merkle", "vfs", "metricset", "member"}},
 	"doctor":             {8, []string{"certs", "client", "config", "debuginfo", "founding", "fsck", "identity", "manifest", "plain", "raft", "runbook", "vfs"}},
 	"bulk":               {8, []string{"access", "client", "dataset", "tlog"}},

@@ -20,6 +20,8 @@ type Card struct {
 	Region  string `json:"region,omitempty"`
 	// Cluster is the one that the node is a member of; empty for none.
 	Cluster string `json:"cluster_id,omitempty"`
+	// Fenced says that a fail-over has left the node behind: its ledger exists, and goes on in another cluster.
+	Fenced bool `json:"fenced,omitempty"`
 	State
 	// Peers are addresses at which nodes of this name have answered.
 	Peers []string `json:"peers,omitempty"`

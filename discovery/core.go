@@ -74,7 +74,7 @@ func (c *Core) peers(now time.Duration) (cards []*Card) {
 // Rivals has one member of each other cluster of this name that a member hears.
 func (c *Core) Rivals() (rivals []Card) {
 	for _, t := range c.targets {
-		if c.self.Cluster == "" || !c.isPeer(t) || t.failure != "" || t.card.Closed {
+		if c.self.Cluster == "" || !c.isPeer(t) || t.failure != "" || t.card.Closed || t.card.Fenced {
 			continue
 		}
 		of := t.card.Cluster

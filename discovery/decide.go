@@ -65,6 +65,9 @@ func (c *Core) join(now time.Duration) (step Step, exists bool) {
 			step.Record.Seen = t.card.Cluster
 			return step, true
 		}
+		if t.card.Fenced {
+			continue
+		}
 		if first = cmp.Or(first, t.card); first.Cluster != t.card.Cluster {
 			return wait("two ledgers have the name %s: cluster %s at %s, and cluster %s at %s. This node joins neither; stop one, or give "+
 				"it another cluster.name", c.self.Name, first.Cluster, first.Addr, t.card.Cluster, t.card.Addr), true

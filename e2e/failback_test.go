@@ -127,6 +127,7 @@ func failBackUnderLoad(t *testing.T, choice reconcile.Choice, writers, lostWrite
 
 	file := filepath.Join(t.TempDir(), "tail")
 	wantSaid(t, env, 1, "region failback --yes", "--without 1")
+	wantSaid(t, env, 1, "region failback --yes --without 9", "node 9")
 	wantSaid(t, env, 0, "region tail --from-seq 0 "+eu[0].dir+" "+file)
 	wantSaid(t, env, 1, "reconcile --append all --yes --from "+file, "--incomplete")
 	wantSaid(t, env, 0, "reconcile --limit 2 --from "+file+" --from "+eu[1].dir, "missing: ", "Nothing was changed")

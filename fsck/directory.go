@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/founding"
 	"github.com/scribe-ledger/scribe/idempotency"
 	"github.com/scribe-ledger/scribe/identity"
+	"github.com/scribe-ledger/scribe/keyfile"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/manifest"
 	"github.com/scribe-ledger/scribe/raft"
@@ -28,7 +29,7 @@ func (c *checker) checkDirectory() error {
 	for _, name := range names {
 		switch name {
 		case manifestName, identityName, lockName, installName, rebuildName, keysName, committedName, storeName, logDir, segmentDir,
-			incomingDir, coldDir, cacheDir, discovery.StateName:
+			incomingDir, coldDir, cacheDir, discovery.StateName, keyfile.Name:
 		case identity.TailDir, identity.FormerDir:
 		case identity.FailbackName:
 			c.notice(KindIdentity, c.path(name), "start the node, which finishes it", "a fail-back was cut short, so files may be missing")

@@ -134,7 +134,8 @@ func (d *Daemon) lookAtKeys(state *sign.State) {
 	if d.watch.foreign || len(d.opts.Keys) == 0 || state.Inherited(d.host.ClusterID) || d.host.AppliedTerm() != d.host.Status().Term {
 		return
 	}
-	if own, _ := d.signers(state); len(own) == 0 {
+	failedOver := state != nil && len(state.Successions) > 0 // then every member has the key of the former origin
+	if own, _ := d.signers(state); len(own) == 0 && !failedOver {
 		d.watch.foreign = true
 		d.host.Logger.Warn("the key that this node was given is none of the ledger's, and is not used; members that have one sign",
 			"given", d.opts.Keys[0], "ledger", d.verifiers(state))

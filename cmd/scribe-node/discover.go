@@ -91,7 +91,7 @@ func (p *process) startFinder(state discovery.State, cluster string) (err error)
 		Self: discovery.Card{Name: c.Cluster.Name, Addr: p.addrs.tellRaft, NodeID: c.Node.ID, Expect: c.Cluster.Expect,
 			Learner: c.Cluster.Learner, Region: c.Node.Region, Cluster: cluster, State: state},
 		Bound: p.addrs.raft.Addr().(*net.TCPAddr).AddrPort(), Seeds: c.Discovery.Seeds, DNS: c.Discovery.DNS,
-		Broadcast: c.Discovery.Broadcast, Multicast: group, Port: uint16(c.Discovery.Port),
+		Broadcast: c.Discovery.Broadcast, Multicast: group, Port: uint16(c.Discovery.Port), Fenced: p.fenced,
 		Admit: (&admitter{slot: p.slot, logger: p.logs.Logger}).admit, Logger: p.logs.Logger, Registerer: p.registry}
 	if m := p.access.members; m != nil {
 		o.Guard = m
@@ -103,6 +103,11 @@ func (p *process) startFinder(state discovery.State, cluster string) (err error)
 	}
 	p.finder, err = finder.Start(o)
 	return err
+}
+
+func (p *process) fenced() bool {
+	o, ok := p.slot.backend().(opened)
+	return ok && o.Node.Status().Fenced != nil
 }
 
 // guest takes the calls of discovery on the raft port; nil where discovery is off.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -85,6 +86,11 @@ It appends none of the writes that only the lost region had: scribe reconcile do
 		}
 		if survey.Failover == nil {
 			return a.told(failback.Plan{}, "No member that answers knows of a fail-over, so there is nothing to fail back.")
+		}
+		for _, id := range ids {
+			if !slices.ContainsFunc(survey.Failover.Lost, func(m identity.RegionMember) bool { return m.NodeID == id }) {
+				return fmt.Errorf("--without names node %d, which the fail-over has not left behind", id)
+			}
 		}
 		plan, err := survey.Plan(survey.AskLost(ctx, ids))
 		if err != nil {

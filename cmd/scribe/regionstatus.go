@@ -31,7 +31,7 @@ one. ROUND TRIP and BROKEN, the connections that have ended, are of the lines fr
 			return err
 		case a.json:
 			return a.regionJSON(s)
-		case s.Status == "failed" || len(s.Members) == 0:
+		case s.Status == "failed" || s.ClusterID == "" || len(s.Members) == 0:
 			return fmt.Errorf("the node that was asked can tell of no regions; its state is %s", stateOf(s))
 		case s.Regions != nil:
 			return a.regionTable(s)

@@ -34,7 +34,7 @@ Members are upgraded one after the other, and each can go back until scribe upgr
 		}
 		s := view.informed()
 		switch {
-		case len(s.Members) == 0:
+		case s.ClusterID == "" || len(s.Members) == 0:
 			return errors.New("the node that was asked knows of no members; see scribe status")
 		case a.json:
 			return json.NewEncoder(a.stdout).Encode(struct {

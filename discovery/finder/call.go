@@ -63,6 +63,7 @@ func (f *Finder) receive(conn net.Conn) (message, error) {
 // send writes a message with this node's present card.
 func (f *Finder) send(conn net.Conn, m message) error {
 	f.locked(func(time.Duration) { m.Card = f.core.Card() })
+	m.Card.Fenced = f.fenced()
 	return json.NewEncoder(conn).Encode(m)
 }
 

@@ -20,6 +20,8 @@ import (
 // Options say who the node is and where it looks. Self, Bound, Admit and Logger are required.
 type Options struct {
 	Self discovery.Card
+	// Fenced gives Card.Fenced of this node; nil for never. It is called without a lock, and must not call the Finder.
+	Fenced func() bool
 	// Bound is where the raft port listens. A node on loopback sends and calls on loopback alone.
 	Bound netip.AddrPort
 
@@ -143,7 +145,12 @@ func (f *Finder) isMember() (is bool) {
 	return is
 }
 
+func (f *Finder) fenced() bool { return f.o.Fenced != nil && f.o.Fenced() }
+
 func (f *Finder) rivals() (rivals []discovery.Card) {
+	if f.fenced() {
+		return nil
+	}
 	f.locked(func(time.Duration) { rivals = f.core.Rivals() })
 	return rivals
 }

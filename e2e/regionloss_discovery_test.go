@@ -1,0 +1,37 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestFencedMemberIsNoSecondLedger: a new node that hears both sides of a fail-over joins the one that goes on.
+func TestFencedMemberIsNoSecondLedger(t *testing.T) {
+	t.Parallel()
+	c := &cluster{t: t, dir: t.TempDir()}
+	eu, us, late := c.place(), c.place(), c.place()
+	for _, p := range c.nodes {
+		p.args = append(p.args, "--expect", "1", "--seeds", eu.raft)
+		p.ownEnv = []string{"SCRIBE_NODE_REGION=us", "SCRIBE_CLUSTER_LEARNER=true"}
+	}
+	eu.ownEnv = []string{"SCRIBE_NODE_REGION=eu"}
+	late.args[len(late.args)-1] += "," + us.raft
+	eu.start()
+	us.start()
+	c.awaitReady(eu, us)
+	(&world{cluster: c, regions: map[string][]*peer{"eu": {eu}, "us": {us}}}).awaitRegions()
+	us.put("a", "1")
+	eu.signedAll()
+	eu.kill()
+	if out := us.cli(0, "fsck", eu.dir); strings.Contains(out, "signing-key") {
+		t.Errorf("fsck takes the ledger's key for a stray file:\n%s", out)
+	}
+	awaitNoLeader(us)
+	f := parseFailedOver(t, us.cli(0, "region", "failover", "--yes", "--json"))
+	eu.start()
+	eu.awaitHealthWith(f.NewCluster)
+	late.start()
+	c.awaitReady(late)
+	late.get("/v1/kv/a").want(200)
+	late.awaitHealthWith(`"status":"ok"`)
+}
