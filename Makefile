@@ -76,7 +76,6 @@ s3: $(BIN)/versitygw ## run an S3 server with buckets on 127.0.0.1:7070, data in
 .PHONY: test
 test: $(BIN)/versitygw ## all tests
 	$(GO) test -timeout 20m -parallel 4 ./e2e ./...
-	$(GO) test -C tools/dist .
 
 .PHONY: test-minio
 test-minio: $(BIN)/minio ## the tests of the S3 store once more, against MinIO (the first time it is built: minutes)
@@ -160,7 +159,7 @@ mutants: ## plant the bugs of sim/mutations one at a time: the simulator or a te
 	$(GO) run ./sim/mutations/run
 
 .PHONY: check
-check: format vet staticcheck portable race ## what a change must pass: format, vet, staticcheck, other systems, floors, race tests
+check: format vet staticcheck portable test-dist race ## what a change must pass: format, vet, staticcheck, other systems, floors, race tests
 
 .PHONY: format
 format:
@@ -171,7 +170,11 @@ format:
 vet:
 	$(GO) vet -tags $(TAGS) ./...
 	$(GO) vet -C bench/cold ./...
+
+.PHONY: test-dist
+test-dist: ## vet and test the program behind `make dist`, a module of its own
 	$(GO) vet -C tools/dist -tags packages .
+	$(GO) test -C tools/dist .
 
 .PHONY: portable
 portable: ## build the command-line client for Windows and macOS, without optimising it
