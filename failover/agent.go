@@ -35,7 +35,7 @@ type Host struct {
 	Status  func() *raft.Status
 	Signing func() member.SigningStatus
 	Ready   func() bool
-	// LogTerm returns the term of an entry, or an error while the log does not have it on disk.
+	// LogTerm returns the term of an entry, or an error while the log does not have it on disk. Only Tick calls it.
 	LogTerm func(index uint64) (uint64, error)
 	// Amend changes IDENTITY durably.
 	Amend func(edit func(*identity.Record)) error

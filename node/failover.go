@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"math/rand/v2"
 
 	"github.com/scribe-ledger/scribe/failover"
@@ -27,12 +26,7 @@ func (n *Node) openFailover() {
 	}, o.Failover)
 }
 
-func (n *Node) logTerm(index uint64) (uint64, error) {
-	if n.writer.installs() {
-		return 0, errors.New("a snapshot is being installed")
-	}
-	return n.log.Term(index)
-}
+func (n *Node) logTerm(index uint64) (uint64, error) { return n.core.DurableTerm(index) }
 
 // call reaches a node of any cluster, by a network that has a way for it.
 func (n *Node) call(to uint64, addr string, payload []byte, done func([]byte)) {

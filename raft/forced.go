@@ -44,3 +44,12 @@ func (c *Core) TickPassive() error {
 
 // CommitAll has all durable entries applied. No majority has decided them, so the node must never take part in this cluster again.
 func (c *Core) CommitAll() { c.log.commitTo(c.log.durable) }
+
+// DurableTerm returns the term of an entry that a crash would not take away, which may be the last one of a snapshot. Errors:
+// ErrUnavailable, ErrCompacted.
+func (c *Core) DurableTerm(index uint64) (uint64, error) {
+	if c.installing > 0 || index > c.log.durable {
+		return 0, ErrUnavailable
+	}
+	return c.log.term(index)
+}
