@@ -54,7 +54,7 @@ func TestFailOverBesideASharedStore(t *testing.T) {
 	w.links.heal()
 	eu.start()
 	eu.awaitHealthWith(f.NewCluster)
-	us.cli(0, "region", "failback", "--yes")
+	untilOK(t, []string{"SCRIBE_ENDPOINT=" + us.url("")}, "region", "failback", "--yes") // refused until eu has applied its log
 	us.cli(0, "reconcile", "--append", "all", "--yes")
 	us.get("/v1/kv/lost").want(200)
 	eventually(t, func() string { // now the sweep takes the segments of the other history
