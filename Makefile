@@ -31,12 +31,12 @@ DIST ?= dist
 
 .PHONY: dist
 dist: ## archives, .deb, .rpm, SBOMs and checksums for PLATFORMS, in DIST (dist)
-	CGO_ENABLED=0 $(GO) run -C tools/dist -trimpath . -source "$(CURDIR)" -out "$(DIST)" -platforms "$(PLATFORMS)" \
+	CGO_ENABLED=0 $(GO) run -C internal/tools/dist -trimpath . -source "$(CURDIR)" -out "$(DIST)" -platforms "$(PLATFORMS)" \
 	  -version "$(DIST_VERSION)" -maintainer "$(MAINTAINER)"
 
 .PHONY: packages
 packages: ## the .deb and .rpm under systemd in a new Debian root (needs root, debootstrap, systemd-container, iproute2); PACKAGES takes flags
-	CGO_ENABLED=0 $(GO) test -C tools/dist -trimpath -tags packages -count 1 -v -timeout 40m $(PACKAGES)
+	CGO_ENABLED=0 $(GO) test -C internal/tools/dist -trimpath -tags packages -count 1 -v -timeout 40m $(PACKAGES)
 
 ARCH ?= $(shell $(GO) env GOARCH)
 BUILD_IMAGE = deploy/container/build.sh $(BIN)/image/*.tar.gz
@@ -65,25 +65,25 @@ demo: build ## store, kill, restart, seal, read back and prove a real tree of fi
 
 .PHONY: demo-s3
 demo-s3: build $(BIN)/versitygw ## the demo through an S3 server: tier, delete all local segments, read all back from S3, prove
-	@SCRIBE_TIER_POLICY_MIN_AGE=0 SCRIBE_TIER_POLICY_FETCH_READS=0 $(GO) run ./objstore/s3test/run -data '' -port 0 -- \
+	@SCRIBE_TIER_POLICY_MIN_AGE=0 SCRIBE_TIER_POLICY_FETCH_READS=0 $(GO) run ./internal/storage/s3test/run -data '' -port 0 -- \
 	  $(BIN)/scribe-demo --cold --node $(BIN)/scribe-node --tree "$$($(GO) env GOROOT)/src"
 
 .PHONY: s3
 s3: $(BIN)/versitygw ## run an S3 server with buckets on 127.0.0.1:7070, data in S3DATA (scribe-s3), until Ctrl-C
-	@$(GO) run ./objstore/s3test/run -data $(S3DATA)
+	@$(GO) run ./internal/storage/s3test/run -data $(S3DATA)
 
 # The end-to-end tests take longest and mostly wait, so they begin first, and four at a time.
 .PHONY: test
 test: $(BIN)/versitygw ## all tests
-	$(GO) test -timeout 20m -parallel 4 ./e2e ./...
+	$(GO) test -timeout 20m -parallel 4 ./internal/test/e2e ./...
 
 .PHONY: test-minio
 test-minio: $(BIN)/minio ## the tests of the S3 store once more, against MinIO (the first time it is built: minutes)
-	$(GO) test ./objstore/s3store -count 1 -timeout 20m -args -s3 minio
+	$(GO) test ./tier/objstore/s3store -count 1 -timeout 20m -args -s3 minio
 
-$(BIN)/minio: tools/minio/go.mod
+$(BIN)/minio: internal/tools/minio/go.mod
 	@mkdir -p $(BIN)
-	$(GO) build -C tools/minio -o ../../$(BIN)/minio github.com/minio/minio
+	$(GO) build -C internal/tools/minio -o ../../../$(BIN)/minio github.com/minio/minio
 	@touch $@
 
 .PHONY: race
@@ -93,23 +93,23 @@ race: $(BIN)/versitygw ## all tests under the race detector
 .PHONY: e2e
 e2e: ## the end-to-end tests in full: 30 leaders killed, 100,000 operations under faults, 1 GiB to catch up
 	@mkdir -p $(BIN)
-	$(GO) test ./e2e -v -timeout 60m -artifacts -outputdir $(BIN) -kills 30 -operations 100000 -catchup 1024
+	$(GO) test ./internal/test/e2e -v -timeout 60m -artifacts -outputdir $(BIN) -kills 30 -operations 100000 -catchup 1024
 
 .PHONY: prism
 prism: ## the contract test through Prism, a proxy that validates against openapi.yaml (needs npm)
 	npm install --prefix $(BIN)/prism --ignore-scripts --no-audit --no-fund @stoplight/prism-cli@5.14.2
-	$(GO) test ./e2e -run '^TestContract$$' -count 1 -v -prism $(abspath $(BIN))/prism/node_modules/.bin/prism
+	$(GO) test ./internal/test/e2e -run '^TestContract$$' -count 1 -v -prism $(abspath $(BIN))/prism/node_modules/.bin/prism
 
 .PHONY: proxies
 proxies: ## the configurations of docs/proxies.md in rolling restarts under load (needs nginx and haproxy)
-	PATH="$$PATH:/usr/sbin" $(GO) test ./e2e -tags proxies -run '^TestProxies' -count 1 -v
+	PATH="$$PATH:/usr/sbin" $(GO) test ./internal/test/e2e -tags proxies -run '^TestProxies' -count 1 -v
 
 # The commit of the release before.
 OLDER ?= 44033c1
 
 .PHONY: upgrade
 upgrade: $(BIN)/older/$(OLDER)/scribe-node ## the release before, upgraded node by node and back under load; UPGRADE=-quiet judges the pauses too
-	$(GO) test ./e2e -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
+	$(GO) test ./internal/test/e2e -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
 
 $(BIN)/older/%/scribe-node:
 	set -e -o pipefail; src=$$(mktemp -d); trap 'rm -rf "$$src"' EXIT; \
@@ -118,45 +118,45 @@ $(BIN)/older/%/scribe-node:
 .PHONY: alerts
 alerts: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## test the alert rules, and make each fire and end on a real cluster; DRILL names one (needs prometheus)
 	promtool test rules deploy/prometheus/alerts_test.yml
-	$(GO) test ./e2e -tags alerts -run '^TestDrill$(DRILL)' -count 1 -parallel 6 -timeout 20m -v -older $(abspath $(<D))
+	$(GO) test ./internal/test/e2e -tags alerts -run '^TestDrill$(DRILL)' -count 1 -parallel 6 -timeout 20m -v -older $(abspath $(<D))
 
 .PHONY: alerts-quiet
 alerts-quiet: $(BIN)/versitygw ## QUIET (1h) of ordinary load, in which no alert may fire (needs prometheus)
-	$(GO) test ./e2e -tags alerts -run '^TestNoAlert' -count 1 -timeout 0 -v -ordinary $(QUIET)
+	$(GO) test ./internal/test/e2e -tags alerts -run '^TestNoAlert' -count 1 -timeout 0 -v -ordinary $(QUIET)
 
 .PHONY: discovery
 discovery: ## clusters form themselves: in 10,000 simulated worlds, and 200 times in network namespaces (needs root and iproute2)
-	$(GO) test ./discovery -run '^TestSimulated' -count 1 -seeds 5000
-	PATH="$$PATH:/usr/sbin" $(GO) test ./e2e -tags netns -run '^TestNetns' -count 1 -v -timeout 30m
+	$(GO) test ./internal/cluster/discovery -run '^TestSimulated' -count 1 -seeds 5000
+	PATH="$$PATH:/usr/sbin" $(GO) test ./internal/test/e2e -tags netns -run '^TestNetns' -count 1 -v -timeout 30m
 
 .PHONY: runbook
 runbook: ## all steps of docs/runbook.md on real clusters, also with a full disk and a wrong clock (needs root)
-	$(GO) test ./e2e -tags runbook -run '^TestRunbook|^TestRecover(Alone|Moved)' -count 1 -v
+	$(GO) test ./internal/test/e2e -tags runbook -run '^TestRunbook|^TestRecover(Alone|Moved)' -count 1 -v
 
 .PHONY: regions
 regions: ## regions behind slow lines at full size: lag, backlog, fail-over and back; REGIONS takes flags of go test
-	$(GO) test ./e2e -tags regions -run '^TestRegions' -count 1 -v -timeout 60m $(REGIONS)
+	$(GO) test ./internal/test/e2e -tags regions -run '^TestRegions' -count 1 -v -timeout 60m $(REGIONS)
 
 .PHONY: judges
 judges: build ## Tessera, torchwood, litewitness and sumdb check real clusters; JUDGES takes flags of go test
-	$(JUDGES_GO) build -C judges -o ../$(BIN)/judges/ tool
-	$(JUDGES_GO) vet -C judges ./...
-	$(JUDGES_GO) test -C judges -count 1 -parallel 8 -timeout 20m $(JUDGES)
+	$(JUDGES_GO) build -C internal/test/interop -o ../../../$(BIN)/judges/ tool
+	$(JUDGES_GO) vet -C internal/test/interop ./...
+	$(JUDGES_GO) test -C internal/test/interop -count 1 -parallel 8 -timeout 20m $(JUDGES)
 
 .PHONY: sim
 sim: ## SEEDS (2000) simulated clusters under faults, 100 s each, and 10,000 checks of every property of raft
 	@mkdir -p $(BIN)
-	$(GO) build -o $(BIN)/scribe-sim ./sim/run
+	$(GO) build -o $(BIN)/scribe-sim ./internal/test/sim/run
 	$(BIN)/scribe-sim -seeds $(SEEDS)
 	$(GO) test ./raft -run TestProperty -rapid.checks=10000 -timeout 30m
 
 .PHONY: metamorphic
 metamorphic: ## OPS (10000) random operations on ledgers set up in different ways, every answer compared
-	$(GO) test ./sim -run '^TestMetamorphic$$' -v -timeout 60m -args -metamorphic.ops $(OPS)
+	$(GO) test ./internal/test/sim -run '^TestMetamorphic$$' -v -timeout 60m -args -metamorphic.ops $(OPS)
 
 .PHONY: mutants
 mutants: ## plant the bugs of sim/mutations one at a time: the simulator or a test must notice each
-	$(GO) run ./sim/mutations/run
+	$(GO) run ./internal/test/sim/mutations/run
 
 .PHONY: check
 check: format vet staticcheck portable test-dist race ## what a change must pass: format, vet, staticcheck, other systems, floors, race tests
@@ -173,8 +173,8 @@ vet:
 
 .PHONY: test-dist
 test-dist: ## vet and test the program behind `make dist`, a module of its own
-	$(GO) vet -C tools/dist -tags packages .
-	$(GO) test -C tools/dist .
+	$(GO) vet -C internal/tools/dist -tags packages .
+	$(GO) test -C internal/tools/dist .
 
 .PHONY: portable
 portable: ## build the command-line client for Windows and macOS, without optimising it
@@ -185,13 +185,13 @@ portable: ## build the command-line client for Windows and macOS, without optimi
 staticcheck: $(BIN)/staticcheck
 	$(BIN)/staticcheck -tags $(TAGS) ./...
 
-$(BIN)/staticcheck: tools/go.mod
+$(BIN)/staticcheck: internal/tools/go.mod
 	@mkdir -p $(BIN)
-	$(GO) build -C tools -o ../$(BIN)/staticcheck honnef.co/go/tools/cmd/staticcheck
+	$(GO) build -C internal/tools -o ../../$(BIN)/staticcheck honnef.co/go/tools/cmd/staticcheck
 
-$(BIN)/versitygw: tools/go.mod # what the tests run S3 against; they build it themselves when it is not there
+$(BIN)/versitygw: internal/tools/go.mod # what the tests run S3 against; they build it themselves when it is not there
 	@mkdir -p $(BIN)
-	$(GO) build -C tools -o ../$(BIN)/versitygw github.com/versity/versitygw/cmd/versitygw
+	$(GO) build -C internal/tools -o ../../$(BIN)/versitygw github.com/versity/versitygw/cmd/versitygw
 	@touch $@
 
 .PHONY: fuzz

@@ -18,104 +18,104 @@ var floors = map[string]struct {
 	floor int
 	may   []string
 }{
-	"buildinfo": {0, nil},
-	"clock":     {0, nil},
-	"dataset":   {0, nil},
-	"httpfield": {0, nil},
-	"inflight":  {0, nil},
-	"fileuse":   {0, nil},
-	"memlimit":  {0, nil},
-	"merkle":    {0, nil},
-	"metricset": {0, nil},
-	"plain":     {0, nil},
-	"quota":     {0, nil},
-	"ratelimit": {0, nil},
-	"raft":      {0, nil},
-	"route":     {0, nil},
-	"runbook":   {0, nil},
-	"socket":    {0, nil},
-	"systemd":   {0, nil},
-	"vfs":       {0, nil},
-	"wire":      {0, nil},
+	"internal/base/buildinfo":   {0, nil},
+	"internal/cluster/clock":    {0, nil},
+	"internal/admin/dataset":    {0, nil},
+	"internal/server/httpfield": {0, nil},
+	"internal/base/inflight":    {0, nil},
+	"internal/storage/fileuse":  {0, nil},
+	"internal/server/memlimit":  {0, nil},
+	"merkle":                    {0, nil},
+	"internal/base/metricset":   {0, nil},
+	"internal/base/humanize":    {0, nil},
+	"internal/base/quota":       {0, nil},
+	"internal/base/ratelimit":   {0, nil},
+	"raft":                      {0, nil},
+	"client/internal/route":     {0, nil},
+	"internal/base/runbook":     {0, nil},
+	"internal/base/socket":      {0, nil},
+	"internal/server/systemd":   {0, nil},
+	"vfs":                       {0, nil},
+	"internal/base/wire":        {0, nil},
 
-	"access":      {1, []string{"wire"}},
-	"httpserver":  {1, []string{"socket", "metricset"}},
-	"idempotency": {1, []string{"merkle", "wire"}},
-	"wal":         {1, []string{"raft", "vfs", "metricset"}},
-	"founding":    {1, []string{"raft", "vfs"}},
-	"segfile":     {1, []string{"vfs"}},
-	"tlog":        {1, []string{"merkle"}},
-	"manifest":    {1, []string{"merkle", "wire"}},
+	"internal/security/access":     {1, []string{"internal/base/wire"}},
+	"internal/server/httpserver":   {1, []string{"internal/base/socket", "internal/base/metricset"}},
+	"internal/storage/idempotency": {1, []string{"merkle", "internal/base/wire"}},
+	"wal":                          {1, []string{"raft", "vfs", "internal/base/metricset"}},
+	"internal/cluster/founding":    {1, []string{"raft", "vfs"}},
+	"segfile":                      {1, []string{"vfs"}},
+	"tlog":                         {1, []string{"merkle"}},
+	"ledger/manifest":              {1, []string{"merkle", "internal/base/wire"}},
 
-	"sign":      {2, []string{"merkle", "tlog"}},
-	"discovery": {2, []string{"founding", "raft", "vfs", "wire"}},
-	"identity":  {2, []string{"founding", "merkle", "raft", "vfs", "wal"}},
-	"debuginfo": {2, []string{"access", "vfs"}},
-	"partition": {2, []string{"manifest", "merkle"}},
-	"filter":    {2, []string{"tlog"}},
-	"memtable":  {2, []string{"tlog", "merkle"}},
-	"sstable":   {2, []string{"segfile", "tlog", "merkle", "vfs", "wire"}},
-	"objstore":  {2, []string{"segfile", "tlog", "merkle", "vfs", "metricset", "wire"}},
+	"sign":                       {2, []string{"merkle", "tlog"}},
+	"internal/cluster/discovery": {2, []string{"internal/cluster/founding", "raft", "vfs", "internal/base/wire"}},
+	"internal/cluster/identity":  {2, []string{"internal/cluster/founding", "merkle", "raft", "vfs", "wal"}},
+	"internal/base/debuginfo":    {2, []string{"internal/security/access", "vfs"}},
+	"internal/storage/partition": {2, []string{"ledger/manifest", "merkle"}},
+	"internal/server/filter":     {2, []string{"tlog"}},
+	"internal/storage/memtable":  {2, []string{"tlog", "merkle"}},
+	"sstable":                    {2, []string{"segfile", "tlog", "merkle", "vfs", "internal/base/wire"}},
+	"tier/objstore":              {2, []string{"segfile", "tlog", "merkle", "vfs", "internal/base/metricset", "internal/base/wire"}},
 
-	"freshness":        {3, []string{"clock", "merkle", "sign", "wire"}},
-	"keyfile":          {3, []string{"sign", "vfs"}},
-	"command":          {3, []string{"access", "sign", "manifest", "tlog", "merkle", "wire"}},
-	"archive":          {3, []string{"objstore", "manifest", "sign", "tlog", "merkle", "vfs"}},
-	"objstore/s3store": {3, []string{"objstore"}},
+	"internal/cluster/freshness": {3, []string{"internal/cluster/clock", "merkle", "sign", "internal/base/wire"}},
+	"internal/security/keyfile":  {3, []string{"sign", "vfs"}},
+	"ledger/command":             {3, []string{"internal/security/access", "sign", "ledger/manifest", "tlog", "merkle", "internal/base/wire"}},
+	"tier/archive":               {3, []string{"tier/objstore", "ledger/manifest", "sign", "tlog", "merkle", "vfs"}},
+	"tier/objstore/s3store":      {3, []string{"tier/objstore"}},
 
-	"member":  {3, []string{"identity", "merkle", "objstore"}},
-	"witness": {3, []string{"merkle", "metricset", "sign"}},
+	"ledger/nodeapi": {3, []string{"internal/cluster/identity", "merkle", "tier/objstore"}},
+	"witness":        {3, []string{"merkle", "internal/base/metricset", "sign"}},
 
-	"ledger":    {4, []string{"fileuse", "access", "command", "idempotency", "partition", "sign", "memtable", "sstable", "segfile", "tlog", "manifest", "merkle", "vfs", "metricset", "ratelimit"}},
-	"config":    {4, []string{"founding", "memlimit", "objstore", "sign"}},
-	"roster":    {4, []string{"identity", "member", "raft", "wire"}},
-	"payload":   {4, []string{"command", "tlog"}},
-	"tail":      {4, []string{"command", "merkle", "raft", "tlog"}},
-	"transport": {4, []string{"socket", "ratelimit", "raft"}},
-	"catchup":   {5, []string{"member", "raft", "ledger", "manifest", "merkle", "metricset", "ratelimit", "vfs", "wire"}},
-	"tier":      {5, []string{"archive", "ledger", "manifest", "member", "merkle", "metricset", "objstore", "raft", "ratelimit", "segfile", "sstable", "tlog", "vfs", "wire"}},
-	"forward":   {5, []string{"ledger", "member", "merkle", "raft", "sign", "wire"}},
-	"regions":   {5, []string{"member", "raft", "roster", "transport", "wire"}},
-	"walk":      {5, []string{"access", "ledger"}},
-	"watch":     {5, []string{"ledger"}},
-	"signer":    {5, []string{"identity", "freshness", "clock", "command", "ledger", "member", "merkle", "metricset", "raft", "sign", "tlog", "wire"}},
-	"failover":  {5, []string{"identity", "ledger", "member", "merkle", "metricset", "raft"}},
-	"recovery":  {6, []string{"command", "founding", "identity", "ledger", "manifest", "merkle", "raft", "segfile", "vfs", "wal"}},
-	"node":      {6, []string{"freshness", "failover", "roster", "regions", "clock", "access", "sign", "signer", "identity", "tier", "command", "catchup", "raft", "wal", "founding", "ledger", "archive", "tlog", "merkle", "vfs", "metricset", "wire", "member", "forward"}},
+	"ledger":                      {4, []string{"internal/storage/fileuse", "internal/security/access", "ledger/command", "internal/storage/idempotency", "internal/storage/partition", "sign", "internal/storage/memtable", "sstable", "segfile", "tlog", "ledger/manifest", "merkle", "vfs", "internal/base/metricset", "internal/base/ratelimit"}},
+	"internal/server/config":      {4, []string{"internal/cluster/founding", "internal/server/memlimit", "tier/objstore", "sign"}},
+	"internal/cluster/membership": {4, []string{"internal/cluster/identity", "ledger/nodeapi", "raft", "internal/base/wire"}},
+	"internal/server/payload":     {4, []string{"ledger/command", "tlog"}},
+	"internal/cluster/tail":       {4, []string{"ledger/command", "merkle", "raft", "tlog"}},
+	"internal/cluster/transport":  {4, []string{"internal/base/socket", "internal/base/ratelimit", "raft"}},
+	"internal/cluster/catchup":    {5, []string{"ledger/nodeapi", "raft", "ledger", "ledger/manifest", "merkle", "internal/base/metricset", "internal/base/ratelimit", "vfs", "internal/base/wire"}},
+	"tier":                        {5, []string{"tier/archive", "ledger", "ledger/manifest", "ledger/nodeapi", "merkle", "internal/base/metricset", "tier/objstore", "raft", "internal/base/ratelimit", "segfile", "sstable", "tlog", "vfs", "internal/base/wire"}},
+	"internal/cluster/forward":    {5, []string{"ledger", "ledger/nodeapi", "merkle", "raft", "sign", "internal/base/wire"}},
+	"internal/cluster/regions":    {5, []string{"ledger/nodeapi", "raft", "internal/cluster/membership", "internal/cluster/transport", "internal/base/wire"}},
+	"internal/server/walk":        {5, []string{"internal/security/access", "ledger"}},
+	"internal/server/watch":       {5, []string{"ledger"}},
+	"internal/security/signer":    {5, []string{"internal/cluster/identity", "internal/cluster/freshness", "internal/cluster/clock", "ledger/command", "ledger", "ledger/nodeapi", "merkle", "internal/base/metricset", "raft", "sign", "tlog", "internal/base/wire"}},
+	"internal/cluster/failover":   {5, []string{"internal/cluster/identity", "ledger", "ledger/nodeapi", "merkle", "internal/base/metricset", "raft"}},
+	"internal/cluster/recovery":   {6, []string{"ledger/command", "internal/cluster/founding", "internal/cluster/identity", "ledger", "ledger/manifest", "merkle", "raft", "segfile", "vfs", "wal"}},
+	"internal/cluster/node":       {6, []string{"internal/cluster/freshness", "internal/cluster/failover", "internal/cluster/membership", "internal/cluster/regions", "internal/cluster/clock", "internal/security/access", "sign", "internal/security/signer", "internal/cluster/identity", "tier", "ledger/command", "internal/cluster/catchup", "raft", "wal", "internal/cluster/founding", "ledger", "tier/archive", "tlog", "merkle", "vfs", "internal/base/metricset", "internal/base/wire", "ledger/nodeapi", "internal/cluster/forward"}},
 
-	"httpapi":            {7, []string{"freshness", "failover", "debuginfo", "runbook", "clock", "httpserver", "inflight", "walk", "payload", "quota", "access", "filter", "watch", "ledger", "member", "objstore", "sign", "tlog", "merkle", "vfs", "httpfield", "metricset"}},
-	"backup":             {7, []string{"archive", "identity", "ledger", "manifest", "merkle", "node", "objstore", "segfile", "tier", "tlog", "vfs"}},
-	"discovery/finder":   {7, []string{"config", "discovery", "member", "metricset", "transport"}},
-	"inspect":            {7, []string{"access", "archive", "command", "founding", "idempotency", "identity", "ledger", "manifest", "objstore", "plain", "raft", "sstable", "tlog", "vfs", "wal"}},
-	"certs":              {7, nil},
-	"rejoin":             {7, []string{"founding", "identity", "ledger", "member", "raft", "recovery", "tail", "vfs", "wal"}},
-	"client":             {7, []string{"route", "access", "merkle", "sign", "tlog"}},
-	"objstore/open":      {7, []string{"config", "objstore", "objstore/s3store", "vfs"}},
-	"audit":              {7, []string{"access", "archive", "command", "identity", "manifest", "merkle", "objstore", "segfile", "sign", "sstable", "tlog", "vfs"}},
-	"fsck":               {7, []string{"discovery", "access", "command", "founding", "idempotency", "identity", "ledger", "archive", "objstore", "manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs", "keyfile"}},
-	"readonly":           {7, []string{"raft", "freshness", "clock", "access", "ledger", "archive", "objstore", "sign", "tier", "tlog", "merkle", "vfs", "metricset", "member"}},
-	"doctor":             {8, []string{"certs", "client", "config", "debuginfo", "founding", "fsck", "identity", "manifest", "plain", "raft", "runbook", "vfs"}},
-	"bulk":               {8, []string{"access", "client", "dataset", "tlog"}},
-	"failback":           {8, []string{"client", "identity", "merkle", "raft", "rejoin", "tail"}},
-	"reconcile":          {8, []string{"access", "client", "command", "merkle", "tail", "tlog"}},
-	"cmd/scribe-node":    {9, []string{"rejoin", "failover", "debuginfo", "discovery", "discovery/finder", "roster", "regions", "clock", "httpserver", "access", "tier", "archive", "backup", "buildinfo", "certs", "client", "config", "founding", "httpapi", "identity", "keyfile", "ledger", "sign", "signer", "tlog", "merkle", "node", "raft", "quota", "readonly", "segfile", "objstore", "objstore/open", "systemd", "transport", "vfs", "wal", "member", "witness"}},
-	"cmd/scribe":         {9, []string{"failback", "reconcile", "rejoin", "tail", "debuginfo", "doctor", "access", "bulk", "dataset", "archive", "audit", "backup", "buildinfo", "certs", "client", "config", "founding", "fsck", "httpapi", "identity", "merkle", "readonly", "recovery", "segfile", "sign", "sstable", "objstore", "objstore/open", "tlog", "vfs", "witness", "inspect", "plain"}},
-	"cmd/scribe-demo":    {9, []string{"client"}},
-	"cmd/scribe-cluster": {9, []string{"certs", "client", "config", "keyfile", "sign", "vfs"}},
+	"httpapi":                           {7, []string{"internal/cluster/freshness", "internal/cluster/failover", "internal/base/debuginfo", "internal/base/runbook", "internal/cluster/clock", "internal/server/httpserver", "internal/base/inflight", "internal/server/walk", "internal/server/payload", "internal/base/quota", "internal/security/access", "internal/server/filter", "internal/server/watch", "ledger", "ledger/nodeapi", "tier/objstore", "sign", "tlog", "merkle", "vfs", "internal/server/httpfield", "internal/base/metricset"}},
+	"internal/admin/backup":             {7, []string{"tier/archive", "internal/cluster/identity", "ledger", "ledger/manifest", "merkle", "internal/cluster/node", "tier/objstore", "segfile", "tier", "tlog", "vfs"}},
+	"internal/cluster/discovery/finder": {7, []string{"internal/server/config", "internal/cluster/discovery", "ledger/nodeapi", "internal/base/metricset", "internal/cluster/transport"}},
+	"internal/admin/inspect":            {7, []string{"internal/security/access", "tier/archive", "ledger/command", "internal/cluster/founding", "internal/storage/idempotency", "internal/cluster/identity", "ledger", "ledger/manifest", "tier/objstore", "internal/base/humanize", "raft", "sstable", "tlog", "vfs", "wal"}},
+	"internal/security/certs":           {7, nil},
+	"internal/cluster/rejoin":           {7, []string{"internal/cluster/founding", "internal/cluster/identity", "ledger", "ledger/nodeapi", "raft", "internal/cluster/recovery", "internal/cluster/tail", "vfs", "wal"}},
+	"client":                            {7, []string{"client/internal/route", "internal/security/access", "merkle", "sign", "tlog"}},
+	"internal/storage/objopen":          {7, []string{"internal/server/config", "tier/objstore", "tier/objstore/s3store", "vfs"}},
+	"internal/admin/audit":              {7, []string{"internal/security/access", "tier/archive", "ledger/command", "internal/cluster/identity", "ledger/manifest", "merkle", "tier/objstore", "segfile", "sign", "sstable", "tlog", "vfs"}},
+	"internal/admin/fsck":               {7, []string{"internal/cluster/discovery", "internal/security/access", "ledger/command", "internal/cluster/founding", "internal/storage/idempotency", "internal/cluster/identity", "ledger", "tier/archive", "tier/objstore", "ledger/manifest", "sstable", "wal", "tlog", "raft", "merkle", "vfs", "internal/security/keyfile"}},
+	"internal/storage/readonly":         {7, []string{"raft", "internal/cluster/freshness", "internal/cluster/clock", "internal/security/access", "ledger", "tier/archive", "tier/objstore", "sign", "tier", "tlog", "merkle", "vfs", "internal/base/metricset", "ledger/nodeapi"}},
+	"internal/admin/doctor":             {8, []string{"internal/security/certs", "client", "internal/server/config", "internal/base/debuginfo", "internal/cluster/founding", "internal/admin/fsck", "internal/cluster/identity", "ledger/manifest", "internal/base/humanize", "raft", "internal/base/runbook", "vfs"}},
+	"internal/admin/bulk":               {8, []string{"internal/security/access", "client", "internal/admin/dataset", "tlog"}},
+	"internal/admin/failback":           {8, []string{"client", "internal/cluster/identity", "merkle", "raft", "internal/cluster/rejoin", "internal/cluster/tail"}},
+	"internal/admin/reconcile":          {8, []string{"internal/security/access", "client", "ledger/command", "merkle", "internal/cluster/tail", "tlog"}},
+	"cmd/scribe-node":                   {9, []string{"internal/cluster/rejoin", "internal/cluster/failover", "internal/base/debuginfo", "internal/cluster/discovery", "internal/cluster/discovery/finder", "internal/cluster/membership", "internal/cluster/regions", "internal/cluster/clock", "internal/server/httpserver", "internal/security/access", "tier", "tier/archive", "internal/admin/backup", "internal/base/buildinfo", "internal/security/certs", "client", "internal/server/config", "internal/cluster/founding", "httpapi", "internal/cluster/identity", "internal/security/keyfile", "ledger", "sign", "internal/security/signer", "tlog", "merkle", "internal/cluster/node", "raft", "internal/base/quota", "internal/storage/readonly", "segfile", "tier/objstore", "internal/storage/objopen", "internal/server/systemd", "internal/cluster/transport", "vfs", "wal", "ledger/nodeapi", "witness"}},
+	"cmd/scribe":                        {9, []string{"internal/admin/failback", "internal/admin/reconcile", "internal/cluster/rejoin", "internal/cluster/tail", "internal/base/debuginfo", "internal/admin/doctor", "internal/security/access", "internal/admin/bulk", "internal/admin/dataset", "tier/archive", "internal/admin/audit", "internal/admin/backup", "internal/base/buildinfo", "internal/security/certs", "client", "internal/server/config", "internal/cluster/founding", "internal/admin/fsck", "httpapi", "internal/cluster/identity", "merkle", "internal/storage/readonly", "internal/cluster/recovery", "segfile", "sign", "sstable", "tier/objstore", "internal/storage/objopen", "tlog", "vfs", "witness", "internal/admin/inspect", "internal/base/humanize"}},
+	"cmd/scribe-demo":                   {9, []string{"client"}},
+	"cmd/scribe-cluster":                {9, []string{"internal/security/certs", "client", "internal/server/config", "internal/security/keyfile", "sign", "vfs"}},
 }
 
 // testKits help the tests of other packages: any test, and any unbound package, may import them; nothing else may.
-var testKits = []string{"httpserver/servertest", "objstore/storetest", "objstore/s3test", "objstore/s3test/run", "readonly/buckettest"}
+var testKits = []string{"internal/server/httpserver/servertest", "internal/storage/storetest", "internal/storage/s3test", "internal/storage/s3test/run", "internal/storage/readonly/buckettest"}
 
 // unbound packages may import anything and are imported by nothing.
-var unbound = []string{"sim", "bench", "e2e", "fuzz", "judges", "deploy"}
+var unbound = []string{"internal/test/sim", "bench", "internal/test/e2e", "fuzz", "internal/test/interop", "deploy"}
 
 func TestImportsGoDown(t *testing.T) {
 	seen := make(map[string]bool)
 	used := make(map[[2]string]bool)
 	for _, name := range goFiles(t) {
 		pkg := filepath.ToSlash(filepath.Dir(name))
-		if pkg == "." || isUnbound(pkg) || contains(testKits, pkg) || strings.HasPrefix(pkg, "tools") {
+		if pkg == "." || isUnbound(pkg) || contains(testKits, pkg) || strings.HasPrefix(pkg, "internal/tools") {
 			continue
 		}
 		own, known := floors[pkg]
@@ -157,7 +157,7 @@ func TestImportsGoDown(t *testing.T) {
 func TestOnlyVFSTouchesFiles(t *testing.T) {
 	for _, name := range goFiles(t) {
 		pkg := filepath.ToSlash(filepath.Dir(name))
-		if f, ok := floors[pkg]; !ok || f.floor > 5 || pkg == "vfs" || pkg == "socket" || strings.HasSuffix(name, "_test.go") {
+		if f, ok := floors[pkg]; !ok || f.floor > 5 || pkg == "vfs" || pkg == "internal/base/socket" || strings.HasSuffix(name, "_test.go") {
 			continue
 		}
 		for _, imp := range imports(t, name) {
@@ -172,7 +172,7 @@ func TestOnlyVFSTouchesFiles(t *testing.T) {
 func TestOneImporterOfTheAWSSDK(t *testing.T) {
 	for _, name := range goFiles(t) {
 		pkg := filepath.ToSlash(filepath.Dir(name))
-		if pkg == "objstore/s3store" || contains(testKits, pkg) || isUnbound(pkg) {
+		if pkg == "tier/objstore/s3store" || contains(testKits, pkg) || isUnbound(pkg) {
 			continue
 		}
 		for _, imp := range imports(t, name) {
@@ -188,7 +188,7 @@ func TestPureCores(t *testing.T) {
 	for _, name := range goFiles(t) {
 		pkg := filepath.ToSlash(filepath.Dir(name))
 		switch pkg {
-		case "raft", "merkle", "tlog", "manifest", "founding", "command", "wire", "idempotency", "filter", "payload":
+		case "raft", "merkle", "tlog", "ledger/manifest", "internal/cluster/founding", "ledger/command", "internal/base/wire", "internal/storage/idempotency", "internal/server/filter", "internal/server/payload":
 		default:
 			continue
 		}

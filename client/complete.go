@@ -5,7 +5,7 @@ import (
 	"iter"
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // CompleteOptions say which range VerifyRange walks.

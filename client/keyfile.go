@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // maxKeyBytes bounds a key, and what is read of a file that holds one.

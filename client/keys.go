@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // AccessKey is what the ledger tells of one of its keys. A key opens the ledger; the keys that Get and Put take are others.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // keyServer keeps keys as a ledger does, and cuts the connection instead of its first few answers.

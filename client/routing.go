@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/route"
+	"github.com/scribe-ledger/scribe/client/internal/route"
 )
 
 // ErrOutdated says that the client has seen the cluster that a fail-over has made, and an endpoint has not shown that it belongs to it.

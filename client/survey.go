@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/route"
+	"github.com/scribe-ledger/scribe/client/internal/route"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/archive"
-	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/readonly"
+	"github.com/scribe-ledger/scribe/internal/storage/readonly"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // tryArchive runs a program on an archive, reads what is published there, and serves it.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 // manifestFile is a manifest taken apart, as docs/format/manifest.md has it: what stands once, and each item of a list. How

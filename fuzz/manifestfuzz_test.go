@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 // tryManifest runs a program on the manifest of a ledger, reads it, and opens the ledger with it.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // Protected says whether a ledger takes a key with every request, as far as its node knows.

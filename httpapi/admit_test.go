@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -101,7 +101,7 @@ func TestProtectedBeforeAWrite(t *testing.T) {
 func TestCutOff(t *testing.T) {
 	m := newModel()
 	ring := protect(t, m)
-	m.keysErr = &member.Unavailable{Reason: member.NoLeader, Detail: "why"}
+	m.keysErr = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "why"}
 	api := New(Options{Backend: Always(m)})
 	for _, request := range []string{"GET /v1/kv/a", "PUT /v1/kv/a", "GET /metrics", "GET /", "POST /v1/admin/seal"} {
 		ask(api, request, "", bearer(ring["admin"])).problem(t, 503, codeNoLeader)
@@ -243,7 +243,7 @@ func TestLogsKeepNoSecret(t *testing.T) {
 		ask(api, "GET /v1/kv/a", "", header)
 	}
 	m.onGet = nil
-	m.fail = &member.Unavailable{Reason: member.NoLeader, Detail: "why"}
+	m.fail = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "why"}
 	ask(api, "GET /v1/kv/a", "", bearer(ring["reader"])).wants(t, 503)
 	if text := log.String(); strings.Contains(text, "scribe_") || strings.Contains(text, "Basic") || !strings.Contains(text, "principal=reader") {
 		t.Errorf("the log:\n%s", text)
@@ -254,7 +254,7 @@ func TestLogsKeepNoSecret(t *testing.T) {
 // protected ledger may change before it knows whether the ledger is one.
 func TestScrubWithoutMajority(t *testing.T) {
 	r := newRig(t, nil)
-	r.model.fail = &member.Unavailable{Reason: member.NoLeader}
+	r.model.fail = &nodeapi.Unavailable{Reason: nodeapi.NoLeader}
 	r.do("POST", "/v1/admin/scrub", "").wants(t, 200)
 	r.do("POST", "/v1/admin/compact", "").wants(t, 503)
 	r.do("POST", "/cluster/leave", `{"node_id":4}`).wants(t, 503)

@@ -10,9 +10,9 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/inflight"
-	"github.com/scribe-ledger/scribe/watch"
+	"github.com/scribe-ledger/scribe/internal/base/inflight"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/watch"
 )
 
 // API is the HTTP handler. It is safe for concurrent use and holds nothing that needs closing.

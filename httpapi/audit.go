@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // AuditEvent tells of a request that was refused, or that changed or operated something. What a client can write into it is the request

@@ -3,10 +3,10 @@ package httpapi
 import (
 	"context"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/clock"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -16,46 +16,46 @@ type Backend interface {
 	Reader
 	// Write proposes cmd and returns once it is durable on a quorum and applied. Errors: *ledger.NotFoundError,
 	// *ledger.PreconditionError, ledger.ErrIdempotencyMismatch, *vfs.CorruptError, *ledger.ColdError (nothing appended for
-	// any of these), and *member.Unavailable. The context may have a deadline and never be done.
+	// any of these), and *nodeapi.Unavailable. The context may have a deadline and never be done.
 	Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error)
 	// WriteAll is Write of several commands at a time. Each stands for itself, and those that take effect do so in their order.
 	WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result
 	// Barrier returns once a read of the local state is linearizable: it reflects every write acknowledged before the
-	// call. Errors: *member.Unavailable.
+	// call. Errors: *nodeapi.Unavailable.
 	Barrier(ctx context.Context) error
 	// Undecided says, of the keys in [start, end), that a read of the local state may miss writes that this node answered with
-	// before it was started again. A nil end is no bound. Errors: *member.Unavailable.
+	// before it was started again. A nil end is no bound. Errors: *nodeapi.Unavailable.
 	Undecided(start, end []byte) error
 	// Covering returns the signed checkpoint that is shown once it covers so many entries, and has one signed if need be. Errors:
-	// sign.ErrNoSigner while nobody can sign, *member.Unavailable.
+	// sign.ErrNoSigner while nobody can sign, *nodeapi.Unavailable.
 	Covering(ctx context.Context, size uint64) (sign.Signed, error)
-	// ReplaceKey gives the ledger a new key to sign with. Errors: *member.KeyElsewhereError, *member.ChangeError, sign.ErrNoSigner (nothing
-	// was changed for any of these), and *member.Unavailable.
-	ReplaceKey(ctx context.Context, principal string, r member.KeyReplacement) (member.ReplacedKey, error)
+	// ReplaceKey gives the ledger a new key to sign with. Errors: *nodeapi.KeyElsewhereError, *nodeapi.ChangeError, sign.ErrNoSigner (nothing
+	// was changed for any of these), and *nodeapi.Unavailable.
+	ReplaceKey(ctx context.Context, principal string, r nodeapi.KeyReplacement) (nodeapi.ReplacedKey, error)
 	// Provable prepares proofs of absence, which know of sealed entries only. It returns once they are as of the ledger's first size
 	// entries at least, and know the newest versions of the keys in [start, end); a nil end is no bound. What is missing is sealed.
-	// Errors: *member.Unavailable.
+	// Errors: *nodeapi.Unavailable.
 	Provable(ctx context.Context, start, end []byte, size uint64) error
 	// Seal makes everything committed before the call part of durable, recorded segments.
-	Seal(ctx context.Context) (member.SealResult, error)
+	Seal(ctx context.Context) (nodeapi.SealResult, error)
 	// Compact merges segments until nothing more is due or, with all set, until as few are left as the limits allow.
-	// Errors: *member.Unavailable.
-	Compact(ctx context.Context, all bool) (member.CompactResult, error)
+	// Errors: *nodeapi.Unavailable.
+	Compact(ctx context.Context, all bool) (nodeapi.CompactResult, error)
 	// Tier does a round of the cold tier, with evict set one that gives up every local copy that may go. TierStatus is
 	// what this node knows of it, without a Store where there is none; it never blocks. Errors: ledger.ErrNoCold,
-	// *member.TierError, *tier.Error, *member.Unavailable.
-	Tier(ctx context.Context, evict bool) (member.TierResult, error)
-	TierStatus() member.TierStatus
+	// *nodeapi.TierError, *tier.Error, *nodeapi.Unavailable.
+	Tier(ctx context.Context, evict bool) (nodeapi.TierResult, error)
+	TierStatus() nodeapi.TierStatus
 	// Clock says what time it is by this node, the cluster and the ledger. It never blocks.
 	Clock() clock.Report
 	// SigningStatus is what this node knows of the ledger's signatures, without an Origin while there is no key. It never blocks.
-	SigningStatus() member.SigningStatus
+	SigningStatus() nodeapi.SigningStatus
 	// Scrub reads and checks every copy that this node has, or reads in the store, and repairs what it can.
-	Scrub(ctx context.Context) (member.ScrubResult, error)
+	Scrub(ctx context.Context) (nodeapi.ScrubResult, error)
 	// Join, Leave, Promote, Demote and Transfer change the members, or who leads them, from any node, and return once that is
 	// committed. What holds already is no error. Transfer to 0 is to the member that is furthest. Errors:
-	// *member.ChangeError (nothing was changed) and *member.Unavailable.
-	Join(ctx context.Context, r member.JoinRequest) (member.JoinResult, error)
+	// *nodeapi.ChangeError (nothing was changed) and *nodeapi.Unavailable.
+	Join(ctx context.Context, r nodeapi.JoinRequest) (nodeapi.JoinResult, error)
 	Leave(ctx context.Context, id uint64) error
 	Promote(ctx context.Context, id uint64) error
 	Demote(ctx context.Context, id uint64) error
@@ -64,17 +64,17 @@ type Backend interface {
 	ConfirmUpgrade(ctx context.Context) error
 	// AwaitLeader gives a node that has just started a moment to learn of the newest keys. It does not say whether it has.
 	AwaitLeader(ctx context.Context)
-	// Access returns the ledger's keys as this node knows them; nil for an open ledger. Errors: *member.Unavailable, when this node
+	// Access returns the ledger's keys as this node knows them; nil for an open ledger. Errors: *nodeapi.Unavailable, when this node
 	// may not judge by what it knows: it has not caught up, or has heard of no leader for too long.
 	Access() (*access.Table, error)
 	// ChangeKeys judges a change by the newest keys, and returns once it is durable and applied here. The function is called again when
-	// another change came first. Errors: those of the function, and *member.Unavailable.
+	// another change came first. Errors: those of the function, and *nodeapi.Unavailable.
 	ChangeKeys(ctx context.Context, principal string, change func(*access.Table) (access.Change, error)) error
 	// Record puts an entry of the audit trail below the reserved prefix, such as members/3. It does nothing in an open ledger. Errors:
-	// *member.Unavailable.
+	// *nodeapi.Unavailable.
 	Record(ctx context.Context, principal, name string, value []byte) error
 	// Status is a snapshot of the node's view of itself and the cluster; it never blocks.
-	Status() member.Status
+	Status() nodeapi.Status
 }
 
 // Always is Options.Backend where one node is served for good.

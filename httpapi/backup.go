@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 
 // Snapshots is a Backend that can be backed up.
 type Snapshots interface {
-	// OpenSnapshot returns a snapshot with all that this node has applied. Errors: *member.Unavailable.
+	// OpenSnapshot returns a snapshot with all that this node has applied. Errors: *nodeapi.Unavailable.
 	OpenSnapshot(ctx context.Context) (Snapshot, error)
 }
 
@@ -52,7 +52,7 @@ func (c *call) backup() error {
 	}
 	from, ok := c.backend.(Snapshots)
 	if !ok {
-		return &member.Unavailable{Reason: member.ReadOnly, Detail: "this server reads an archive; scribe tier copy copies that"}
+		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server reads an archive; scribe tier copy copies that"}
 	}
 	if err := c.api.backups.take(); err != nil {
 		return err

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/server/payload"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/payload"
 )
 
 // The media types of a batch.

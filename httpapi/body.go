@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/inflight"
+	"github.com/scribe-ledger/scribe/internal/base/inflight"
 )
 
 const (

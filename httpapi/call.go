@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/freshness"
-	"github.com/scribe-ledger/scribe/inflight"
+	"github.com/scribe-ledger/scribe/internal/base/inflight"
+	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/httpfield"
-	"github.com/scribe-ledger/scribe/quota"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/server/httpfield"
 )
 
 // Rates bound what somebody takes. A zero is no bound.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/clock"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 func (m *model) Clock() clock.Report { return clock.Alone(time.Now(), time.Time{}) }

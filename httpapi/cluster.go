@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // memberJSON is a member as /cluster/members shows it.
@@ -30,7 +30,7 @@ type memberJSON struct {
 	HeardBy       []uint64  `json:"heard_by,omitempty"`
 }
 
-func membersJSON(members []member.View) []memberJSON {
+func membersJSON(members []nodeapi.View) []memberJSON {
 	out := make([]memberJSON, 0, len(members))
 	for _, m := range members {
 		j := memberJSON{NodeID: m.NodeID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region, Role: m.Role, Voter: m.Voter,
@@ -52,23 +52,23 @@ func (c *call) clusterStatus() error {
 	s := c.backend.Status()
 	_, health := healthOf(s)
 	return c.sendValueJSON(http.StatusOK, struct {
-		NodeID       uint64          `json:"node_id"`
-		ClusterID    string          `json:"cluster_id"`
-		Status       string          `json:"status"`
-		Detail       string          `json:"detail,omitempty"`
-		Role         string          `json:"role"`
-		Leader       uint64          `json:"leader"`
-		Term         uint64          `json:"term"`
-		CommitIndex  uint64          `json:"commit_index"`
-		AppliedIndex uint64          `json:"applied_index"`
-		FirstIndex   uint64          `json:"first_index"`
-		LastIndex    uint64          `json:"last_index"`
-		TreeSize     uint64          `json:"tree_size"`
-		Root         string          `json:"root"`
-		Level        uint16          `json:"level"`
-		Upgrade      upgradeJSON     `json:"upgrade,omitzero"`
-		Regions      *member.Regions `json:"regions,omitempty"`
-		Members      []memberJSON    `json:"members"`
+		NodeID       uint64           `json:"node_id"`
+		ClusterID    string           `json:"cluster_id"`
+		Status       string           `json:"status"`
+		Detail       string           `json:"detail,omitempty"`
+		Role         string           `json:"role"`
+		Leader       uint64           `json:"leader"`
+		Term         uint64           `json:"term"`
+		CommitIndex  uint64           `json:"commit_index"`
+		AppliedIndex uint64           `json:"applied_index"`
+		FirstIndex   uint64           `json:"first_index"`
+		LastIndex    uint64           `json:"last_index"`
+		TreeSize     uint64           `json:"tree_size"`
+		Root         string           `json:"root"`
+		Level        uint16           `json:"level"`
+		Upgrade      upgradeJSON      `json:"upgrade,omitzero"`
+		Regions      *nodeapi.Regions `json:"regions,omitempty"`
+		Members      []memberJSON     `json:"members"`
 	}{s.NodeID, s.ClusterID, health.Status, health.Detail, s.Role, s.Leader, s.Term, s.CommitIndex, s.AppliedIndex, s.FirstIndex, s.LastIndex,
 		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), s.Regions, membersJSON(s.Members)})
 }
@@ -84,7 +84,7 @@ func (c *call) clusterMembers() error {
 func (c *call) clusterLeader() error {
 	s := c.backend.Status()
 	if s.Leader == 0 {
-		return &member.Unavailable{Reason: member.NoLeader, Detail: "this node knows of no leader"}
+		return &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "this node knows of no leader"}
 	}
 	answer := struct {
 		Leader   uint64 `json:"leader"`

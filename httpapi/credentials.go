@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // authenticate finds who sent a request, by what it shows: a key in the Authorization header or, without one, a verified client

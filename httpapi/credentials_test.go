@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 func basic(text string) string {

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scribe-ledger/scribe/debuginfo"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // debugPart answers GET /v1/admin/debug/{part}. It needs no leader.
@@ -30,7 +30,7 @@ func (c *call) debugPart() error {
 	case errors.Is(err, debuginfo.ErrNoPart):
 		return badRequest(err.Error())
 	case errors.Is(err, debuginfo.ErrBusy):
-		return &member.Unavailable{Reason: member.Overloaded, Detail: err.Error()}
+		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: err.Error()}
 	case err != nil:
 		return err
 	}

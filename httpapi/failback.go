@@ -6,7 +6,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // Rejoiner is a member's part of a fail-back. *rejoin.Service is the real one, and a Backend has it by a method Rejoiner.
@@ -22,7 +22,7 @@ func rejoining(handle func(*call, Rejoiner) error) func(*call) error {
 		if b, ok := c.backend.(interface{ Rejoiner() Rejoiner }); ok {
 			return handle(c, b.Rejoiner())
 		}
-		return cmp.Or[error](c.barrier(&query{}), &member.Unavailable{Reason: member.ReadOnly, Detail: "this server is no member"})
+		return cmp.Or[error](c.barrier(&query{}), &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server is no member"})
 	}
 }
 

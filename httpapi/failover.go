@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // Failovers is a Backend that can take part in a fail-over.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/server/walk"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/walk"
 )
 
 // history answers /v1/history/<key>. Its cursor is the seq of the last version shown, in decimal, and works as

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/filter"
+	"github.com/scribe-ledger/scribe/internal/server/filter"
+	"github.com/scribe-ledger/scribe/internal/server/walk"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/walk"
 )
 
 // maxSeen and maxSeenBytes bound the entries, and their values, that are read for one page of a list that leaves some out. A page that

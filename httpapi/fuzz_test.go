@@ -11,7 +11,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // allocated runs f and returns the bytes it allocated, to about a span of each size class.
@@ -47,7 +47,7 @@ func FuzzDecodeChange(f *testing.F) {
 	f.Add([]byte(`{"node_id":4,"raft_addr":"h:1","instance":"00ff00ff00ff00ff"}`), true)
 	f.Add([]byte(`{"node_id":4,"instance":"0"}`), true)
 	f.Fuzz(func(t *testing.T, body []byte, join bool) {
-		var got member.JoinRequest
+		var got nodeapi.JoinRequest
 		var err error
 		checkAllocated(t, body, func(b []byte) { got, err = decodeChange(bytes.Clone(b), join) })
 		if err != nil {
@@ -64,12 +64,12 @@ func FuzzDecodeChange(f *testing.F) {
 		d := json.NewDecoder(bytes.NewReader(body))
 		d.DisallowUnknownFields()
 		err = d.Decode(&want)
-		asked := member.JoinRequest{NodeID: want.NodeID, RaftAddr: want.RaftAddr, HTTPAddr: want.HTTPAddr, Learner: want.Learner}
+		asked := nodeapi.JoinRequest{NodeID: want.NodeID, RaftAddr: want.RaftAddr, HTTPAddr: want.HTTPAddr, Learner: want.Learner}
 		if want.Instance != "" {
 			asked.Instance, _ = strconv.ParseUint(want.Instance, 16, 64)
 		}
 		if err != nil || got != asked ||
-			!join && got != (member.JoinRequest{NodeID: got.NodeID}) {
+			!join && got != (nodeapi.JoinRequest{NodeID: got.NodeID}) {
 			t.Fatalf("%q: %+v, encoding/json: %+v, %v", body, got, want, err)
 		}
 	})

@@ -14,8 +14,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/httpserver"
-	"github.com/scribe-ledger/scribe/inflight"
+	"github.com/scribe-ledger/scribe/internal/base/inflight"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
 // rig is an API over a model behind a real server.

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/httpfield"
+	"github.com/scribe-ledger/scribe/internal/server/httpfield"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 

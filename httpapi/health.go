@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/runbook"
+	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // vitalsJSON is what everybody may know of a node, also where the ledger is protected.
@@ -64,7 +64,7 @@ type damageJSON struct {
 }
 
 // healthOf is what a node's status comes to.
-func healthOf(s member.Status) (status int, body healthJSON) {
+func healthOf(s nodeapi.Status) (status int, body healthJSON) {
 	body = healthJSON{vitalsJSON: vitalsJSON{Status: "ok", NodeID: s.NodeID, Role: s.Role, Leader: s.Leader}, Term: s.Term, TreeSize: s.TreeSize}
 	switch {
 	case s.Fault != "":

@@ -7,20 +7,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // ailing is a model whose clock is not set, and whose checkpoints nobody signs.
 type ailing struct{ *clocked }
 
-func (ailing) SigningStatus() member.SigningStatus {
-	return member.SigningStatus{Problem: "p", Witnesses: []member.WitnessStatus{{Problem: "p"}}}
+func (ailing) SigningStatus() nodeapi.SigningStatus {
+	return nodeapi.SigningStatus{Problem: "p", Witnesses: []nodeapi.WitnessStatus{{Problem: "p"}}}
 }
 
 func TestEveryProblemNamesItsHeading(t *testing.T) {
 	m := ailing{&clocked{model: newModel()}}
-	m.status.WritesFault, m.status.Damaged = "the disk is full", []member.Damage{{What: "file", Problem: "p"}}
-	m.tiered = member.TierStatus{Store: "s", Problem: "p"}
+	m.status.WritesFault, m.status.Damaged = "the disk is full", []nodeapi.Damage{{What: "file", Problem: "p"}}
+	m.tiered = nodeapi.TierStatus{Store: "s", Problem: "p"}
 	old := Certificate{Expires: time.Now(), Problem: "p"}
 	api := New(Options{Backend: Always(m), Access: func() Access { return Access{Open: "p", Client: old, Cluster: old} }})
 	got := strings.Join(regexp.MustCompile(`#[a-z-]+`).FindAllString(ask(api, "GET /health", "").body, -1), "")

@@ -4,24 +4,24 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 func TestHealthMetrics(t *testing.T) {
-	members := []member.View{{NodeID: 1, Healthy: true}, {NodeID: 2}}
+	members := []nodeapi.View{{NodeID: 1, Healthy: true}, {NodeID: 2}}
 	for name, c := range map[string]struct {
-		status member.Status
+		status nodeapi.Status
 		has    []string
 		lacks  string
 	}{
-		"leader": {member.Status{NodeID: 1, Leader: 1, Ready: true, Members: members},
+		"leader": {nodeapi.Status{NodeID: 1, Leader: 1, Ready: true, Members: members},
 			[]string{"leading 1", `member_healthy{member="1"} 1`, `member_healthy{member="2"} 0`}, `problem{part="serving"} 1`},
-		"follower": {member.Status{NodeID: 2, Leader: 1, Ready: true, Members: members}, []string{"has_leader 1", "leading 0"}, "member_healthy"},
-		"alone":    {member.Status{NodeID: 2}, []string{"has_leader 0", `problem{part="serving"} 1`}, "leading 1"},
-		"failed": {member.Status{NodeID: 1, Leader: 1, Ready: true, Fault: "diverged", Members: members},
+		"follower": {nodeapi.Status{NodeID: 2, Leader: 1, Ready: true, Members: members}, []string{"has_leader 1", "leading 0"}, "member_healthy"},
+		"alone":    {nodeapi.Status{NodeID: 2}, []string{"has_leader 0", `problem{part="serving"} 1`}, "leading 1"},
+		"failed": {nodeapi.Status{NodeID: 1, Leader: 1, Ready: true, Fault: "diverged", Members: members},
 			[]string{"has_leader 0", `problem{part="serving"} 1`}, "member_healthy"},
-		"reader": {member.Status{Ready: true}, []string{`problem{part="serving"} 0`}, "has_leader"},
-		"damage": {member.Status{Damaged: []member.Damage{{What: "file"}, {What: "object"}, {What: "upload"}}},
+		"reader": {nodeapi.Status{Ready: true}, []string{`problem{part="serving"} 0`}, "has_leader"},
+		"damage": {nodeapi.Status{Damaged: []nodeapi.Damage{{What: "file"}, {What: "object"}, {What: "upload"}}},
 			[]string{"damaged_copies 2"}, `problem{part="tier"} 1`},
 	} {
 		r := newRig(t, nil)

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/httpfield"
-	"github.com/scribe-ledger/scribe/payload"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/httpfield"
+	"github.com/scribe-ledger/scribe/internal/server/payload"
 )
 
 // keyRequest is what the body asks for of a key that is made or rotated.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // keyring has the secrets of a protected ledger's keys, by name. Their names say what they are for: a role and, behind a hyphen, the

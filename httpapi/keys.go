@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // defaultOverlap is how long the secrets before a rotation go on, when nothing else is asked for.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 const keysPath = "/v1/admin/keys"
@@ -178,7 +178,7 @@ func TestMembersAreRecorded(t *testing.T) {
 	m := newModel()
 	ring := protect(t, m)
 	api := New(Options{Backend: Always(m)})
-	m.changeErr = &member.ChangeError{Problem: member.Conflict, Reason: "why"}
+	m.changeErr = &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "why"}
 	ask(api, "POST /cluster/leave", `{"node_id":4}`, bearer(ring["operator"]), jsonType, "X-Request-Id: scribe_"+strings.Repeat("a", 52)).problem(t, 409, codeMemberConflict)
 	e := m.log[len(m.log)-1]
 	var value map[string]any
@@ -202,5 +202,5 @@ func TestMembersAreRecorded(t *testing.T) {
 type unrecorded struct{ *model }
 
 func (unrecorded) Record(context.Context, string, string, []byte) error {
-	return &member.Unavailable{Reason: member.DiskFull, Detail: "why"}
+	return &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: "why"}
 }

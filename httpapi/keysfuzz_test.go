@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 func FuzzKeyRequest(f *testing.F) {

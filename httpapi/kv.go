@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/httpfield"
+	"github.com/scribe-ledger/scribe/internal/server/httpfield"
+	"github.com/scribe-ledger/scribe/internal/server/payload"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/payload"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

@@ -4,9 +4,9 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/httpfield"
+	"github.com/scribe-ledger/scribe/internal/server/httpfield"
+	"github.com/scribe-ledger/scribe/internal/server/walk"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/walk"
 )
 
 const (

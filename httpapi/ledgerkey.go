@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/payload"
+	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -56,8 +56,8 @@ func (c *call) rotateSigningKey() error {
 }
 
 // decodeReplacement reads the body of a rotation, which may be empty.
-func decodeReplacement(body []byte) (member.KeyReplacement, error) {
-	r := member.KeyReplacement{KeepOld: defaultOverlap}
+func decodeReplacement(body []byte) (nodeapi.KeyReplacement, error) {
+	r := nodeapi.KeyReplacement{KeepOld: defaultOverlap}
 	if len(body) == 0 {
 		return r, nil
 	}
@@ -90,11 +90,11 @@ func scanVerifier(s *payload.Scanner, name string) (string, error) {
 
 // signingProblem is the answer to a rotation that was refused.
 func signingProblem(err error) error {
-	var refused *member.ChangeError
+	var refused *nodeapi.ChangeError
 	switch {
-	case errors.As(err, &refused) && refused.Problem == member.Conflict:
+	case errors.As(err, &refused) && refused.Problem == nodeapi.Conflict:
 		return &problem{status: http.StatusConflict, code: codeSigningConflict, detail: refused.Reason}
-	case errors.As(err, new(*member.KeyElsewhereError)), errors.Is(err, sign.ErrNoSigner):
+	case errors.As(err, new(*nodeapi.KeyElsewhereError)), errors.Is(err, sign.ErrNoSigner):
 		return &problem{status: http.StatusConflict, code: codeSigningConflict, detail: err.Error()}
 	}
 	return err

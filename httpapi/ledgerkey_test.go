@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
 func (m *model) KeyChanges() ([]string, error) { return nil, nil }
 
-func (m *model) ReplaceKey(context.Context, string, member.KeyReplacement) (member.ReplacedKey, error) {
-	return member.ReplacedKey{}, &member.KeyElsewhereError{NodeID: 2, HTTPAddr: "10.0.0.2:8001"}
+func (m *model) ReplaceKey(context.Context, string, nodeapi.KeyReplacement) (nodeapi.ReplacedKey, error) {
+	return nodeapi.ReplacedKey{}, &nodeapi.KeyElsewhereError{NodeID: 2, HTTPAddr: "10.0.0.2:8001"}
 }
 
 func TestDecodeReplacement(t *testing.T) {
@@ -22,7 +22,7 @@ func TestDecodeReplacement(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for body, want := range map[string]member.KeyReplacement{
+	for body, want := range map[string]nodeapi.KeyReplacement{
 		``:                             {KeepOld: 24 * time.Hour},
 		`{"overlap":"0s","lost":true}`: {Lost: true},
 		`{"overlap":"1h","key":"` + key.Verifier() + `\n"}`: {KeepOld: time.Hour, Key: key.Verifier()},

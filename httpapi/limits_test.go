@@ -15,7 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // A connection that net/http closes behind an unread body lingers for half a second, on a goroutine of net/http's.
@@ -326,7 +326,7 @@ type unconfirmed struct{ *model }
 
 func (unconfirmed) Barrier(ctx context.Context) error {
 	_ = outlast(ctx)
-	return &member.Unavailable{Reason: member.NotReady, Detail: "the read could not be confirmed in time"}
+	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the read could not be confirmed in time"}
 }
 
 // TestBarriersHaveADeadline: that of a read, and the one before what an operator asks for.

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/walk"
+	"github.com/scribe-ledger/scribe/internal/server/walk"
 )
 
 // page is what a list route asks of list.

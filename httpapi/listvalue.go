@@ -5,7 +5,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/scribe-ledger/scribe/walk"
+	"github.com/scribe-ledger/scribe/internal/server/walk"
 )
 
 // valuePiece is how much of a value is encoded at a time; a multiple of 3, so that base64 pieces join.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // everybody marks a request that is answered without a key too.

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/payload"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 const (
@@ -76,22 +76,22 @@ func needsNodeID() *problem {
 }
 
 // readChange reads the body of a change: with addresses for a join, else a node's id alone.
-func (c *call) readChange(join bool) (member.JoinRequest, error) {
+func (c *call) readChange(join bool) (nodeapi.JoinRequest, error) {
 	if err := checkJSONType(c.r.Header.Get("Content-Type")); err != nil {
 		c.unread = true
-		return member.JoinRequest{}, err
+		return nodeapi.JoinRequest{}, err
 	}
 	body, err := c.readBody(maxChangeBody, func() error {
 		return badRequest("the body of a change of the members has at most " + strconv.Itoa(maxChangeBody) + " bytes")
 	})
 	if err != nil {
-		return member.JoinRequest{}, err
+		return nodeapi.JoinRequest{}, err
 	}
 	return decodeChange(body, join)
 }
 
 // decodeChange reads {"node_id":4,…}, as strictly as a batch is read: the wrong member could go.
-func decodeChange(body []byte, join bool) (m member.JoinRequest, err error) {
+func decodeChange(body []byte, join bool) (m nodeapi.JoinRequest, err error) {
 	err = payload.DecodeObject(body, func(s *payload.Scanner, name string) (known bool, err error) {
 		switch {
 		case name == "node_id":
@@ -150,7 +150,7 @@ func dialable(addr string) bool {
 }
 
 // change does a change and answers with the members, as this node knows them then.
-func (c *call) change(what string, m member.JoinRequest, do func(context.Context) (id uint64, err error)) error {
+func (c *call) change(what string, m nodeapi.JoinRequest, do func(context.Context) (id uint64, err error)) error {
 	c.aboutNode(m.NodeID)
 	wait, cancel := c.patience()
 	defer cancel()
@@ -189,7 +189,7 @@ func (c *call) aboutNode(id uint64) {
 
 // record puts a change of the members into the audit trail of a protected ledger. It does so before the change is made, so that none is
 // made without.
-func (c *call) record(ctx context.Context, what string, m member.JoinRequest) error {
+func (c *call) record(ctx context.Context, what string, m nodeapi.JoinRequest) error {
 	if c.who == nil || what == transferred {
 		return nil
 	}

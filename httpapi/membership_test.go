@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 const jsonType = "Content-Type: application/json"
@@ -86,11 +86,11 @@ func TestMembershipRefusals(t *testing.T) {
 		status int
 		code   string
 	}{
-		{&member.ChangeError{Problem: member.Invalid, Reason: "why"}, 400, codeBadRequest},
-		{&member.ChangeError{Problem: member.Unknown, Reason: "why"}, 404, codeMemberUnknown},
-		{fmt.Errorf("deep: %w", &member.ChangeError{Problem: member.Conflict, Reason: "why"}), 409, codeMemberConflict},
-		{&member.Unavailable{Reason: member.NoLeader, Detail: "why"}, 503, codeNoLeader},
-		{&member.Unavailable{Reason: member.OutcomeUnknown, Detail: "why"}, 504, codeOutcomeUnknown},
+		{&nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: "why"}, 400, codeBadRequest},
+		{&nodeapi.ChangeError{Problem: nodeapi.Unknown, Reason: "why"}, 404, codeMemberUnknown},
+		{fmt.Errorf("deep: %w", &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "why"}), 409, codeMemberConflict},
+		{&nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "why"}, 503, codeNoLeader},
+		{&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "why"}, 504, codeOutcomeUnknown},
 	} {
 		r.model.changeErr = c.err
 		m := r.do("POST", "/cluster/leave", `{"node_id":4}`, jsonType).problem(t, c.status, c.code)
@@ -103,10 +103,10 @@ func TestMembershipRefusals(t *testing.T) {
 // A change that is committed is told as done, whether or not this node can learn what the members are now.
 func TestMembershipAnswersWithoutABarrier(t *testing.T) {
 	r := newRig(t, nil)
-	r.model.fail = &member.Unavailable{Reason: member.NoLeader, Detail: "d"}
+	r.model.fail = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "d"}
 	r.do("POST", "/cluster/transfer", `{"node_id":2}`, jsonType).problem(t, 503, codeNoLeader) // it may not know of keys yet
 	r.model.fail = nil
 	r.do("POST", "/cluster/transfer", `{"node_id":2}`, jsonType).wants(t, 200)
-	r.model.fail = &member.Unavailable{Reason: member.NoLeader, Detail: "d"}
+	r.model.fail = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "d"}
 	r.do("POST", "/cluster/transfer", `{"node_id":2}`, jsonType).wants(t, 200)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/scribe-ledger/scribe/metricset"
+	"github.com/scribe-ledger/scribe/internal/base/metricset"
 )
 
 // metrics are the package's own. Labels are route class, method and class of status: never a key, an id or a path.

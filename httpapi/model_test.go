@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -23,7 +23,7 @@ type model struct {
 	mu      sync.Mutex
 	log     []ledger.Entry
 	done    map[string]remembered
-	status  member.Status
+	status  nodeapi.Status
 	sealed  uint64
 	started int64
 
@@ -41,12 +41,12 @@ type model struct {
 	opened    int // values that are not closed
 	readMost  int // bytes asked of a large value at once
 
-	tiered  member.TierStatus
+	tiered  nodeapi.TierStatus
 	tierErr error // answers Tier and Scrub
 	evicts  []bool
 
 	signing    signing
-	signatures member.SigningStatus
+	signatures nodeapi.SigningStatus
 
 	keys    *access.Table // nil: the ledger is open
 	keysErr error         // answers Access
@@ -65,8 +65,8 @@ func newModel() *model {
 	return &model{
 		done:    make(map[string]remembered),
 		started: 1_790_000_000_000_000,
-		status: member.Status{NodeID: 1, ClusterID: "c0ffee", Role: "leader", Leader: 1, Term: 3, Ready: true,
-			Members: []member.View{{NodeID: 1, RaftAddr: "127.0.0.1:9001", HTTPAddr: "127.0.0.1:8001", Role: "leader",
+		status: nodeapi.Status{NodeID: 1, ClusterID: "c0ffee", Role: "leader", Leader: 1, Term: 3, Ready: true,
+			Members: []nodeapi.View{{NodeID: 1, RaftAddr: "127.0.0.1:9001", HTTPAddr: "127.0.0.1:8001", Role: "leader",
 				Voter: true, Healthy: true, MatchIndex: 9}}},
 	}
 }
@@ -89,7 +89,7 @@ func outlast(ctx context.Context) error {
 	}
 	select {
 	case <-late:
-		return &member.Unavailable{Reason: member.OutcomeUnknown, Detail: "the write was not confirmed in time"}
+		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the write was not confirmed in time"}
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -162,62 +162,62 @@ func (m *model) Undecided(start, end []byte) error {
 	if m.undecided == nil || !m.undecided(start, end) {
 		return nil
 	}
-	return &member.Unavailable{Reason: member.NotReady, Detail: "it is not known yet"}
+	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "it is not known yet"}
 }
 
-func (m *model) Seal(context.Context) (member.SealResult, error) {
+func (m *model) Seal(context.Context) (nodeapi.SealResult, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n := uint64(len(m.log))
 	if n == 0 {
-		return member.SealResult{}, m.fail
+		return nodeapi.SealResult{}, m.fail
 	}
 	first := m.sealed
 	m.sealed = n
-	return member.SealResult{Segments: []string{tlog.SegmentID(first, n-1)}, SealedThrough: n - 1, Any: true}, m.fail
+	return nodeapi.SealResult{Segments: []string{tlog.SegmentID(first, n-1)}, SealedThrough: n - 1, Any: true}, m.fail
 }
 
-func (m *model) Compact(_ context.Context, all bool) (member.CompactResult, error) {
+func (m *model) Compact(_ context.Context, all bool) (nodeapi.CompactResult, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !all || m.fail != nil {
-		return member.CompactResult{Left: 2}, m.fail
+		return nodeapi.CompactResult{Left: 2}, m.fail
 	}
-	return member.CompactResult{Segments: []string{tlog.SegmentID(0, 1)}, Merged: 2, Left: 1}, nil
+	return nodeapi.CompactResult{Segments: []string{tlog.SegmentID(0, 1)}, Merged: 2, Left: 1}, nil
 }
 
-func (m *model) Tier(_ context.Context, evict bool) (member.TierResult, error) {
+func (m *model) Tier(_ context.Context, evict bool) (nodeapi.TierResult, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.evicts = append(m.evicts, evict)
-	r := member.TierResult{Uploaded: []string{tlog.SegmentID(0, 1)}, UploadedBytes: 100, Published: 2, Waiting: 1}
+	r := nodeapi.TierResult{Uploaded: []string{tlog.SegmentID(0, 1)}, UploadedBytes: 100, Published: 2, Waiting: 1}
 	if evict {
 		r.Evicted, r.EvictedBytes = r.Uploaded, 90
 	}
 	return r, m.tierErr
 }
 
-func (m *model) SigningStatus() member.SigningStatus {
+func (m *model) SigningStatus() nodeapi.SigningStatus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.signatures
 }
 
-func (m *model) TierStatus() member.TierStatus {
+func (m *model) TierStatus() nodeapi.TierStatus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.tiered
 }
 
-func (m *model) Scrub(context.Context) (member.ScrubResult, error) {
+func (m *model) Scrub(context.Context) (nodeapi.ScrubResult, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return member.ScrubResult{Segments: 2, Objects: 1, Bytes: 300, Findings: []member.ScrubFinding{
+	return nodeapi.ScrubResult{Segments: 2, Objects: 1, Bytes: 300, Findings: []nodeapi.ScrubFinding{
 		{Segment: tlog.SegmentID(0, 1), File: "segments/x.seg", Offset: 7, Reason: "checksum", Repaired: true, From: "store"},
 	}}, m.tierErr
 }
 
-func (m *model) Status() member.Status {
+func (m *model) Status() nodeapi.Status {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.status
@@ -235,8 +235,8 @@ func (m *model) change(ctx context.Context, what string, args ...any) error {
 	return m.changeErr
 }
 
-func (m *model) Join(ctx context.Context, r member.JoinRequest) (member.JoinResult, error) {
-	return member.JoinResult{}, m.change(ctx, "join ", r.NodeID, " ", r.RaftAddr, " ", r.HTTPAddr, " ", r.Learner)
+func (m *model) Join(ctx context.Context, r nodeapi.JoinRequest) (nodeapi.JoinResult, error) {
+	return nodeapi.JoinResult{}, m.change(ctx, "join ", r.NodeID, " ", r.RaftAddr, " ", r.HTTPAddr, " ", r.Learner)
 }
 
 func (m *model) Leave(ctx context.Context, id uint64) error { return m.change(ctx, "leave ", id) }

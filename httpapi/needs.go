@@ -3,7 +3,7 @@ package httpapi
 import (
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // unroutedNeeds is the row of all that has no route.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // TestEveryRouteHasNeeds walks the router itself, so that a route is found however it came there, and holds it against the table.

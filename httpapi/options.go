@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 //go:embed openapi.yaml

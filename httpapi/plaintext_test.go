@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/httpserver"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
 // TestRefusedByTLS: whatever the method and however long the body, a client that speaks plain HTTP is told so, and one without a

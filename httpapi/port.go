@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/httpserver"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
 // Port is the API on the connections of a port.

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scribe-ledger/scribe/httpserver"
-	"github.com/scribe-ledger/scribe/httpserver/servertest"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
 )
 
 func rawRequest(method, target, field, body string) string {

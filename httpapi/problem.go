@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/server/payload"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/payload"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -43,12 +43,12 @@ const (
 	codeKeyConflict      = "access_key_conflict"
 	codeSigningConflict  = "signing_key_conflict"
 	codeRateLimited      = "rate_limited"
-	codeOverloaded       = string(member.Overloaded)
-	codeNoLeader         = string(member.NoLeader)
-	codeNotReady         = string(member.NotReady)
-	codeOutcomeUnknown   = string(member.OutcomeUnknown)
-	codeDiskFull         = string(member.DiskFull)
-	codeReadOnly         = string(member.ReadOnly)
+	codeOverloaded       = string(nodeapi.Overloaded)
+	codeNoLeader         = string(nodeapi.NoLeader)
+	codeNotReady         = string(nodeapi.NotReady)
+	codeOutcomeUnknown   = string(nodeapi.OutcomeUnknown)
+	codeDiskFull         = string(nodeapi.DiskFull)
+	codeReadOnly         = string(nodeapi.ReadOnly)
 )
 
 // problem is an error as it is answered: an RFC 9457 body and the headers that go with it.
@@ -110,8 +110,8 @@ func classify(err error, write bool) *problem {
 		p           *problem
 		notFound    *ledger.NotFoundError
 		failed      *ledger.PreconditionError
-		unavailable *member.Unavailable
-		refused     *member.ChangeError
+		unavailable *nodeapi.Unavailable
+		refused     *nodeapi.ChangeError
 		invalid     *payload.Error
 		corrupt     *vfs.CorruptError
 	)
@@ -166,7 +166,7 @@ func classify(err error, write bool) *problem {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		if write {
-			return unavailableProblem(&member.Unavailable{Reason: member.OutcomeUnknown,
+			return unavailableProblem(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
 				Detail: "the write was not confirmed in time; it may or may not commit"}, write)
 		}
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: err,
@@ -185,19 +185,19 @@ func classify(err error, write bool) *problem {
 // readerMethods are what a reader of an archive takes, wherever it takes anything.
 const readerMethods = "GET, HEAD, OPTIONS"
 
-func unavailableProblem(u *member.Unavailable, write bool) *problem {
+func unavailableProblem(u *nodeapi.Unavailable, write bool) *problem {
 	p := &problem{status: http.StatusServiceUnavailable, code: string(u.Reason), detail: u.Detail, cause: u}
 	switch u.Reason {
-	case member.Overloaded, member.NoLeader, member.NotReady:
-	case member.OutcomeUnknown:
+	case nodeapi.Overloaded, nodeapi.NoLeader, nodeapi.NotReady:
+	case nodeapi.OutcomeUnknown:
 		p.status = http.StatusGatewayTimeout
 		if !write {
 			// A read has no outcome to be unsure of.
 			p.status, p.code = http.StatusServiceUnavailable, codeNotReady
 		}
-	case member.DiskFull:
+	case nodeapi.DiskFull:
 		p.status = http.StatusInsufficientStorage
-	case member.ReadOnly:
+	case nodeapi.ReadOnly:
 		p.status, p.allow = http.StatusMethodNotAllowed, readerMethods
 	default:
 		p.status, p.code = http.StatusInternalServerError, codeInternal
@@ -205,12 +205,12 @@ func unavailableProblem(u *member.Unavailable, write bool) *problem {
 	return p
 }
 
-func memberProblem(e *member.ChangeError) *problem {
+func memberProblem(e *nodeapi.ChangeError) *problem {
 	p := &problem{status: http.StatusBadRequest, code: codeBadRequest, detail: e.Reason, cause: e}
 	switch e.Problem {
-	case member.Unknown:
+	case nodeapi.Unknown:
 		p.status, p.code = http.StatusNotFound, codeMemberUnknown
-	case member.Conflict:
+	case nodeapi.Conflict:
 		p.status, p.code = http.StatusConflict, codeMemberConflict
 	}
 	return p

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/httpfield"
+	"github.com/scribe-ledger/scribe/internal/server/httpfield"
 )
 
 // timeOfDay is the cluster's time, by which keys end.

@@ -3,9 +3,9 @@ package httpapi
 import (
 	"bytes"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/walk"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/walk"
 )
 
 // scan answers /v1/range.

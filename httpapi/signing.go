@@ -3,8 +3,8 @@ package httpapi
 import (
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/runbook"
+	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // signingJSON is how the ledger's signatures are, in /health and /metrics.
@@ -27,7 +27,7 @@ type witnessJSON struct {
 }
 
 // signingOf is nil while nothing is known of signatures. A problem with them, or with a witness, is none of the node: it serves as before.
-func signingOf(s member.SigningStatus) *signingJSON {
+func signingOf(s nodeapi.SigningStatus) *signingJSON {
 	if s.Origin == "" && s.Problem == "" {
 		return nil
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -111,7 +111,7 @@ func TestSigningStatus(t *testing.T) {
 	if p := r.get("/health").wants(t, 200); strings.Contains(p.body, "signing") {
 		t.Errorf("a ledger without a key tells of signatures: %s", p.body)
 	}
-	s := member.SigningStatus{Origin: "example.com/ledger", HasKey: true, Signed: 9, Shown: 7, Witnesses: []member.WitnessStatus{
+	s := nodeapi.SigningStatus{Origin: "example.com/ledger", HasKey: true, Signed: 9, Shown: 7, Witnesses: []nodeapi.WitnessStatus{
 		{Name: "w1", Cosigned: 7, CosignedAt: time.Unix(1_790_000_000, 0)}, {Name: "w2", Problem: "it does not answer"}}}
 	r.model.signatures = s
 	const want = `"signing":{"origin":"example.com/ledger","has_key":true,"signed":9,"published":7,"witnesses":[` +

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scribe-ledger/scribe/freshness"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -56,7 +56,7 @@ func (c *call) briefly() (context.Context, context.CancelFunc) {
 }
 
 func tooOld(what string, age freshness.Age, bound time.Duration) error {
-	return &member.Unavailable{Reason: member.NotReady, Detail: fmt.Sprintf(
+	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf(
 		"this node's %s is %v, and max_staleness is %v; ask another node, or allow more", what, age, bound)}
 }
 

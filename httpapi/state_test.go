@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -252,15 +252,15 @@ func TestCluster(t *testing.T) {
 func TestHealth(t *testing.T) {
 	r := newRig(t, nil)
 	for _, c := range []struct {
-		change        func(*member.Status)
+		change        func(*nodeapi.Status)
 		health, ready int
 		status        string
 	}{
-		{func(*member.Status) {}, 200, 200, "ok"},
-		{func(s *member.Status) { s.Warning = "input/output error" }, 200, 200, "degraded"},
-		{func(s *member.Status) { s.Warning, s.WritesFault = "", "disk full" }, 200, 200, "degraded"},
-		{func(s *member.Status) { s.Ready = false }, 503, 503, "not_ready"},
-		{func(s *member.Status) { s.Fault = "diverged" }, 503, 503, "failed"},
+		{func(*nodeapi.Status) {}, 200, 200, "ok"},
+		{func(s *nodeapi.Status) { s.Warning = "input/output error" }, 200, 200, "degraded"},
+		{func(s *nodeapi.Status) { s.Warning, s.WritesFault = "", "disk full" }, 200, 200, "degraded"},
+		{func(s *nodeapi.Status) { s.Ready = false }, 503, 503, "not_ready"},
+		{func(s *nodeapi.Status) { s.Fault = "diverged" }, 503, 503, "failed"},
 	} {
 		c.change(&r.model.status)
 		p := r.get("/health").wants(t, c.health)
@@ -295,12 +295,12 @@ func TestBackendErrors(t *testing.T) {
 		readCode   string
 		readStatus int
 	}{
-		{&member.Unavailable{Reason: member.Overloaded, Detail: "d"}, codeOverloaded, 503, codeOverloaded, 503},
-		{&member.Unavailable{Reason: member.NoLeader, Detail: "d"}, codeNoLeader, 503, codeNoLeader, 503},
-		{&member.Unavailable{Reason: member.NotReady, Detail: "d"}, codeNotReady, 503, codeNotReady, 503},
-		{&member.Unavailable{Reason: member.OutcomeUnknown, Detail: "d"}, codeOutcomeUnknown, 504, codeNotReady, 503},
-		{&member.Unavailable{Reason: member.DiskFull, Detail: "d"}, codeDiskFull, 507, codeDiskFull, 507},
-		{fmt.Errorf("deep: %w", &member.Unavailable{Reason: member.NoLeader, Detail: "d"}), codeNoLeader, 503, codeNoLeader, 503},
+		{&nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "d"}, codeOverloaded, 503, codeOverloaded, 503},
+		{&nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "d"}, codeNoLeader, 503, codeNoLeader, 503},
+		{&nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "d"}, codeNotReady, 503, codeNotReady, 503},
+		{&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "d"}, codeOutcomeUnknown, 504, codeNotReady, 503},
+		{&nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: "d"}, codeDiskFull, 507, codeDiskFull, 507},
+		{fmt.Errorf("deep: %w", &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "d"}), codeNoLeader, 503, codeNoLeader, 503},
 		{&vfs.CorruptError{File: "/d/w.log", Offset: 5, Reason: "r"}, codeCorrupt, 500, codeCorrupt, 500},
 		{ledger.ErrClosed, codeNotReady, 503, codeNotReady, 503},
 		{fmt.Errorf("deep: %w", ledger.ErrRebuilding), codeNotReady, 503, codeNotReady, 503},

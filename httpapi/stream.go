@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/scribe-ledger/scribe/internal/server/payload"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/payload"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // A stream has three goroutines, so that reading, committing and answering overlap, and a client may send all before it reads:
@@ -127,7 +127,7 @@ func (s *streaming) guarded(work func() error) (err error) {
 	defer func() {
 		if fault := recover(); fault != nil {
 			s.c.logger().Error("panic in handler", "panic", fault, "stack", string(debug.Stack()))
-			err = &member.Unavailable{Reason: member.OutcomeUnknown, Detail: "an error that should not happen; the log has it under the request id"}
+			err = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "an error that should not happen; the log has it under the request id"}
 		}
 	}()
 	return work()
@@ -154,7 +154,7 @@ func (s *streaming) answer() {
 			n, err := s.appendReceipts(r)
 			if lines += n; err != nil {
 				c.logger().Warn("receipts cannot be read", "err", err)
-				last, end = true, &member.Unavailable{Reason: member.OutcomeUnknown,
+				last, end = true, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
 					Detail: "this node cannot read the next receipt; operations without an answer may have been applied"}
 			}
 		}

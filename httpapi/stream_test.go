@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 func (m *model) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
@@ -76,7 +76,7 @@ func TestStreamEnds(t *testing.T) {
 	r.idle()
 	r.get("/v1/kv/b").wants(t, 404)
 
-	r.model.fail = &member.Unavailable{Reason: member.OutcomeUnknown}
+	r.model.fail = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown}
 	r.stream("", mediaNDJSON).sends(putLine("a", "")).shows(`^{"status":504`, `^{"status":503,.*"resume":1}`).ends()
 	idle := r.stream("", mediaNDJSON)
 	r.api.close()

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/server/payload"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/payload"
 )
 
 // A group ends at so many commands, operations, or bytes of keys and values.

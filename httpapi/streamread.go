@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scribe-ledger/scribe/inflight"
+	"github.com/scribe-ledger/scribe/internal/base/inflight"
+	"github.com/scribe-ledger/scribe/internal/server/payload"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/payload"
 )
 
 const (

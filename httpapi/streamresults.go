@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/inflight"
+	"github.com/scribe-ledger/scribe/internal/base/inflight"
 )
 
 const (

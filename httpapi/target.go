@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/payload"
+	"github.com/scribe-ledger/scribe/internal/server/payload"
 )
 
 // splitTarget returns the path and the query of a request's target, both raw. The target is taken from the request

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/runbook"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/runbook"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // tierHealthJSON is how the cold tier is, in /health.
@@ -21,7 +21,7 @@ type tierHealthJSON struct {
 
 // tierHealthOf is nil for a node without a cold tier. A problem of the store is none of the node: what is here is
 // served, and written, as before.
-func tierHealthOf(s member.TierStatus) *tierHealthJSON {
+func tierHealthOf(s nodeapi.TierStatus) *tierHealthJSON {
 	if s.Store == "" {
 		return nil
 	}
@@ -46,7 +46,7 @@ type tierStatusJSON struct {
 	PublishedAt       string  `json:"published_at,omitempty"`
 }
 
-func tierStatusOf(s member.TierStatus) tierStatusJSON {
+func tierStatusOf(s nodeapi.TierStatus) tierStatusJSON {
 	out := tierStatusJSON{Store: s.Store, Report: s.Report, Usable: s.Usable, Problem: s.Problem, Waiting: s.Waiting,
 		WaitingBytes: s.WaitingBytes, WaitingAgeSeconds: s.WaitingAge.Seconds(), LocalSegments: s.LocalSegments,
 		LocalBytes: s.LocalBytes, ColdSegments: s.ColdSegments, ColdBytes: s.ColdBytes, Published: s.Published}
@@ -57,7 +57,7 @@ func tierStatusOf(s member.TierStatus) tierStatusJSON {
 }
 
 // tierDigest is nil for a node without a cold tier.
-func tierDigest(s member.TierStatus) *tierStatusJSON {
+func tierDigest(s nodeapi.TierStatus) *tierStatusJSON {
 	if s.Store == "" {
 		return nil
 	}
@@ -165,7 +165,7 @@ func coldProblem(err error) *problem {
 
 // storeProblem is for the routes of operators, who are told what the store said, and what to do about it.
 func storeProblem(err error) error {
-	var unused *member.TierError
+	var unused *nodeapi.TierError
 	var of *objstore.Error
 	switch {
 	case errors.Is(err, ledger.ErrNoCold):

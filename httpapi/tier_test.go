@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -55,8 +55,8 @@ func TestTierErrors(t *testing.T) {
 		{fmt.Errorf("round: %w", &objstore.Error{Op: "put", Key: "k", Err: objstore.ErrNoBucket}), 502, codeCold, "tier.s3.bucket", ""},
 		{&objstore.Error{Op: "put", Key: "k", Temporary: true, RetryAfter: 1500 * time.Millisecond, Err: errors.New("slow down")},
 			502, codeCold, "slow down", "2"},
-		{fmt.Errorf("round: %w", &member.TierError{Problem: "no such bucket"}), 502, codeCold, "no such bucket", ""},
-		{&member.Unavailable{Reason: member.NoLeader, Detail: "d"}, 503, codeNoLeader, "d", "1"},
+		{fmt.Errorf("round: %w", &nodeapi.TierError{Problem: "no such bucket"}), 502, codeCold, "no such bucket", ""},
+		{&nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "d"}, 503, codeNoLeader, "d", "1"},
 		{&vfs.CorruptError{File: "/x/a.seg", Reason: "r"}, 500, codeCorrupt, "a.seg", ""},
 	} {
 		r.model.tierErr = c.err
@@ -80,7 +80,7 @@ func TestTierStatus(t *testing.T) {
 	if p := r.get("/metrics").wants(t, 200); strings.Contains(p.body, `"tier"`) {
 		t.Errorf("a node without a tier tells of one: %s", p.body)
 	}
-	r.model.tiered = member.TierStatus{Store: "s3://b/p", Report: "s3://b/p has all that is needed", Problem: "no such bucket",
+	r.model.tiered = nodeapi.TierStatus{Store: "s3://b/p", Report: "s3://b/p has all that is needed", Problem: "no such bucket",
 		Waiting: 3, WaitingBytes: 30, WaitingAge: 90 * time.Second, LocalBytes: 100, LocalSegments: 5, ColdBytes: 70,
 		ColdSegments: 2, Published: 44, PublishedAt: time.UnixMicro(1_790_000_000_000_000)}
 	const want = `{"store":"s3://b/p","report":"s3://b/p has all that is needed","usable":false,"problem":"no such bucket",` +

@@ -3,8 +3,8 @@ package httpapi
 import (
 	"context"
 
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/payload"
+	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // upgradeJSON is how far an upgrade is, in /cluster/status.
@@ -21,7 +21,7 @@ type featureJSON struct {
 	WaitsFor []uint64 `json:"waits_for,omitempty"`
 }
 
-func upgradeOf(u member.Upgrade) upgradeJSON {
+func upgradeOf(u nodeapi.Upgrade) upgradeJSON {
 	out := upgradeJSON{State: u.State, Target: u.Target, WaitsFor: u.WaitsFor}
 	for _, f := range u.Features {
 		out.Features = append(out.Features, featureJSON(f))
@@ -38,7 +38,7 @@ func (c *call) confirmUpgrade() error {
 	if err != nil {
 		return err
 	}
-	return c.change("confirm upgrade", member.JoinRequest{}, func(ctx context.Context) (uint64, error) {
+	return c.change("confirm upgrade", nodeapi.JoinRequest{}, func(ctx context.Context) (uint64, error) {
 		return 0, c.backend.ConfirmUpgrade(ctx)
 	})
 }

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scribe-ledger/scribe/filter"
+	"github.com/scribe-ledger/scribe/internal/server/filter"
+	"github.com/scribe-ledger/scribe/internal/server/watch"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/watch"
 )
 
 // watching is a watch under way. Its walk is paused while it waits for its client, and it has none while it waits for entries.

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // live is a request whose answer is read while it comes.
@@ -120,7 +120,7 @@ type cutOff struct {
 
 func (b *cutOff) Barrier(context.Context) error {
 	if b.alone.Load() {
-		return &member.Unavailable{Reason: member.NoLeader}
+		return &nodeapi.Unavailable{Reason: nodeapi.NoLeader}
 	}
 	return nil
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/partition"
+	"github.com/scribe-ledger/scribe/internal/storage/partition"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

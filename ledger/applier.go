@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/command"
-	"github.com/scribe-ledger/scribe/idempotency"
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/memtable"
+	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
+	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 

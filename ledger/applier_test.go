@@ -9,8 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/scribe-ledger/scribe/command"
-	"github.com/scribe-ledger/scribe/memtable"
+	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )

@@ -3,7 +3,7 @@ package ledger
 import (
 	"fmt"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 // What is published of a ledger is the state at one of its seal points, with the segments that hold its entries now. These may

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // maxColdLookups is how many keys of one command are looked up at a time where a lookup may wait for the object store.

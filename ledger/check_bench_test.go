@@ -3,7 +3,7 @@ package ledger
 import (
 	"testing"
 
-	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // BenchmarkConditional is what a write with one condition costs beside a plain put: Check, on the node that it comes to, and

@@ -3,7 +3,7 @@ package ledger
 import (
 	"testing"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 // BenchmarkMerge is a merge of four segments, whose keys are all over each other's.

@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/scribe-ledger/scribe/memtable"
+	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )

@@ -5,7 +5,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/vfs"
 )

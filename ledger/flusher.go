@@ -7,8 +7,8 @@ import (
 	"path"
 	"runtime"
 
-	"github.com/scribe-ledger/scribe/idempotency"
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"

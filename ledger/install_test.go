@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/memtable"
+	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/sign"
 )
 

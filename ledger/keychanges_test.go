@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )

@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

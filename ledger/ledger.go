@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/fileuse"
-	"github.com/scribe-ledger/scribe/partition"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/fileuse"
+	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"

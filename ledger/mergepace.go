@@ -3,7 +3,7 @@ package ledger
 import (
 	"time"
 
-	"github.com/scribe-ledger/scribe/ratelimit"
+	"github.com/scribe-ledger/scribe/internal/base/ratelimit"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/command"
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/partition"
+	"github.com/scribe-ledger/scribe/internal/storage/partition"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )

@@ -3,8 +3,8 @@ package ledger
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/metricset"
+	"github.com/scribe-ledger/scribe/internal/base/metricset"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 // mover moves segments between their files here and the object store. A segment loses its file in this order, and each step is

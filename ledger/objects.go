@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"github.com/scribe-ledger/scribe/command"
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 // The replicated state says which segments have a verified object in the object store. Whoever has uploaded an object, and

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

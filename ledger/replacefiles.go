@@ -7,7 +7,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"

@@ -3,7 +3,7 @@ package ledger
 import (
 	"bytes"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

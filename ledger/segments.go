@@ -6,10 +6,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/scribe-ledger/scribe/fileuse"
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/internal/storage/fileuse"
+	"github.com/scribe-ledger/scribe/internal/storage/partition"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/partition"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )

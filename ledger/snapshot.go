@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 // Snapshot returns the state that the manifest on disk holds, encoded, and the raft index it is as of: together with

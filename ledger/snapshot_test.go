@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/command"
-	"github.com/scribe-ledger/scribe/idempotency"
+	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

@@ -9,7 +9,7 @@ import (
 	"path"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

@@ -1,6 +1,6 @@
 package ledger
 
-import "github.com/scribe-ledger/scribe/memtable"
+import "github.com/scribe-ledger/scribe/internal/storage/memtable"
 
 // maxUnsealedLooks bounds the keys that Unsealed looks at in each memtable.
 const maxUnsealedLooks = 1_000

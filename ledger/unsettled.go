@@ -3,8 +3,8 @@ package ledger
 import (
 	"sync"
 
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/partition"
+	"github.com/scribe-ledger/scribe/internal/storage/partition"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 // A ledger that was restored from its archive begins at a seal point, and the log behind it is lost. With it were lost the

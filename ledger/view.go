@@ -5,8 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/memtable"
+	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

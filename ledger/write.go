@@ -1,7 +1,7 @@
 package ledger
 
 import (
-	"github.com/scribe-ledger/scribe/command"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 )

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/partition"
+	"github.com/scribe-ledger/scribe/internal/storage/partition"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 // TestMergesWaitForRest: while memtables fill fast, merges are wide; what is due then waits until they do not.

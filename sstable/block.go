@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 
+	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/wire"
 )
 
 // A data block before compression is a header, columns of fixed width, then keys and values. It is searched as it

@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/wire"
 )
 
 // decode makes b the data block in data, of the segment with the seqs [first, last], and checks it: bounds, order,

@@ -3,8 +3,8 @@ package tier
 import (
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // backoff is the pause after work that has failed. The pause grows with each failure in a row.
@@ -37,7 +37,7 @@ type failure struct {
 
 // failed counts a failure and returns the length of the pause that follows.
 func (s *failure) failed(now time.Time, err error, random float64) time.Duration {
-	s.problem = member.Line(err.Error())
+	s.problem = nodeapi.Line(err.Error())
 	return s.backoff.failed(now, err, random)
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -47,7 +47,7 @@ func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 	switch {
 	case !t.recordOwnerCheck(ctx, err), r.stage == stageEnded: // the request was abandoned
 	case err != nil:
-		r.err = errors.Join(r.err, &member.TierError{Problem: t.problems[jobCheckOwner], Err: err})
+		r.err = errors.Join(r.err, &nodeapi.TierError{Problem: t.problems[jobCheckOwner], Err: err})
 	default:
 		for _, p := range t.evictable(t.host.Ledger().Placed()) {
 			if t.opts.Region != nil && t.verdictOn(p) != released {
@@ -149,7 +149,7 @@ func (t *Daemon) evict(ctx context.Context, p placement, r *request) {
 	}
 	waited := r != nil && r.stage != stageEnded
 	if waited && r.err == nil {
-		r.err = &member.TierError{Problem: s.problem, Err: err}
+		r.err = &nodeapi.TierError{Problem: s.problem, Err: err}
 	}
 	if t.streaks[jobEvict].failed(p.id, err) {
 		t.streaks[jobEvict], t.evictions = nil, nil

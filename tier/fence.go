@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"github.com/scribe-ledger/scribe/archive"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // startRound checks who owns the archive, then plans a round. When the check fails nothing is evicted in this round.
@@ -48,7 +48,7 @@ func (t *Daemon) fence(job job, err error) {
 	if owned := (*archive.OwnerError)(nil); errors.As(err, &owned) {
 		owner = owned.Owner.Cluster
 	}
-	o := storeAccess{report: t.access.report, problem: member.Line(objstore.Trouble(err)), backoff: t.access.backoff}
+	o := storeAccess{report: t.access.report, problem: nodeapi.Line(objstore.Trouble(err)), backoff: t.access.backoff}
 	o.failed(t.host.Now(), err, t.rand.Float64())
 	t.access = o
 	if t.fencedOwner != owner {

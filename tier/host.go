@@ -7,9 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/archive"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tier/archive"
 )
 
 // Host is what a Daemon and a Scrubber need of their node. Any goroutine may call its functions. They do not block, except

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 // The owner of a node in manual mode, a test or a simulation, calls the functions of this file. Each does at once what a

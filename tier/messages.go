@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/wire"
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // The first byte of a message is its kind. The numbers are of one range with the other requests between members.
@@ -63,7 +63,7 @@ func (a *answerMessage) encode() []byte {
 	b = binary.BigEndian.AppendUint64(b, a.number)
 	b = binary.BigEndian.AppendUint64(b, a.applied)
 	b = binary.BigEndian.AppendUint64(b, a.published)
-	problem := a.problem[:min(len(a.problem), member.MaxLineBytes)]
+	problem := a.problem[:min(len(a.problem), nodeapi.MaxLineBytes)]
 	b = binary.BigEndian.AppendUint16(b, uint16(len(problem)))
 	return append(b, problem...)
 }
@@ -73,7 +73,7 @@ func parseAnswer(b []byte) (a answerMessage, err error) {
 	kind := r.U8()
 	a = answerMessage{life: r.BE64(), number: r.BE64(), applied: r.BE64(), published: r.BE64(),
 		problem: string(r.Take(uint64(r.BE16())))}
-	return a, checkDecoded(&r, kind == KindAnswer && len(a.problem) <= member.MaxLineBytes)
+	return a, checkDecoded(&r, kind == KindAnswer && len(a.problem) <= nodeapi.MaxLineBytes)
 }
 
 // encodePublished encodes what is published. Encoding:

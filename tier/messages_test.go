@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // TestMessageCodec: each message decodes to what was encoded, and a cut one does not decode.
@@ -19,7 +19,7 @@ func TestMessageCodec(t *testing.T) {
 			t.Fatalf("%+v, %v", got, err)
 		}
 		answer := answerMessage{life: ask.life, number: ask.number, applied: rapid.Uint64().Draw(t, "applied"),
-			published: rapid.Uint64().Draw(t, "published"), problem: rapid.StringN(0, 100, member.MaxLineBytes).Draw(t, "problem")}
+			published: rapid.Uint64().Draw(t, "published"), problem: rapid.StringN(0, 100, nodeapi.MaxLineBytes).Draw(t, "problem")}
 		if got, err := parseAnswer(answer.encode()); err != nil || got != answer {
 			t.Fatalf("%+v, %v", got, err)
 		}

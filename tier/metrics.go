@@ -3,8 +3,8 @@ package tier
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/metricset"
+	"github.com/scribe-ledger/scribe/internal/base/metricset"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // metrics are those of the tier daemon. The gauges look at the node when they are scraped.
@@ -33,29 +33,29 @@ func newMetrics(t *Daemon) *metrics {
 	m.uploadedBytes = counter("scribe_tier_uploaded_bytes_total", "Bytes of their objects.", nil)
 	m.swept = counter("scribe_tier_swept_total", "Left over objects and uploads that this node has deleted from the "+
 		"object store.", nil)
-	gauge := func(name, help string, value func(*member.TierStatus) float64) {
+	gauge := func(name, help string, value func(*nodeapi.TierStatus) float64) {
 		m.set.GaugeFunc(name, help, func() float64 {
 			st := t.Status(t.host.Rebuilding())
 			return value(&st)
 		})
 	}
-	gauge("scribe_tier_usable", "1 when the object store was found to be usable.", func(st *member.TierStatus) float64 {
+	gauge("scribe_tier_usable", "1 when the object store was found to be usable.", func(st *nodeapi.TierStatus) float64 {
 		if st.Usable {
 			return 1
 		}
 		return 0
 	})
-	gauge("scribe_tier_waiting_segments", "Segments that are to be uploaded.", func(st *member.TierStatus) float64 {
+	gauge("scribe_tier_waiting_segments", "Segments that are to be uploaded.", func(st *nodeapi.TierStatus) float64 {
 		return float64(st.Waiting)
 	})
-	gauge("scribe_tier_waiting_bytes", "Bytes of the segments that are to be uploaded.", func(st *member.TierStatus) float64 {
+	gauge("scribe_tier_waiting_bytes", "Bytes of the segments that are to be uploaded.", func(st *nodeapi.TierStatus) float64 {
 		return float64(st.WaitingBytes)
 	})
-	gauge("scribe_tier_waiting_age_seconds", "How long the oldest of them has waited.", func(st *member.TierStatus) float64 {
+	gauge("scribe_tier_waiting_age_seconds", "How long the oldest of them has waited.", func(st *nodeapi.TierStatus) float64 {
 		return st.WaitingAge.Seconds()
 	})
 	gauge("scribe_tier_published_entries", "Entries in the newest published state of the archive, as far as this node knows.",
-		func(st *member.TierStatus) float64 { return float64(st.Published) })
+		func(st *nodeapi.TierStatus) float64 { return float64(st.Published) })
 	if t.opts.Region != nil {
 		m.addRegionGauges(t)
 	}

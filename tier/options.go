@@ -3,7 +3,7 @@ package tier
 import (
 	"time"
 
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // Options say which segments are uploaded, evicted and fetched, and when. A zero field means the default named beside it.

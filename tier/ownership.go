@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/scribe-ledger/scribe/archive"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

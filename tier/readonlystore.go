@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/scribe-ledger/scribe/archive"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -49,7 +49,7 @@ type request struct {
 	evictionsUnplanned bool // evictions is to be filled, once it is known who owns the archive
 	planningEvictions  bool // which has begun
 
-	result  member.TierResult
+	result  nodeapi.TierResult
 	problem string // why not all of it was done; sent to the node that asked
 	err     error
 	done    chan struct{}
@@ -71,7 +71,7 @@ func (t *Daemon) Begin(evict bool, deadline time.Time) *Pending {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.requests) >= maxRequests {
-		return &Pending{err: &member.Unavailable{Reason: member.Overloaded, Detail: "too many rounds of tiering are under way"}}
+		return &Pending{err: &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many rounds of tiering are under way"}}
 	}
 	r := t.newRequest(evict)
 	r.deadline = deadline
@@ -91,22 +91,22 @@ func (t *Daemon) newRequest(evict bool) *request {
 }
 
 // Outcome returns the result and error of the request once it is done.
-func (p *Pending) Outcome() (result member.TierResult, err error, done bool) {
+func (p *Pending) Outcome() (result nodeapi.TierResult, err error, done bool) {
 	if p.r == nil {
-		return member.TierResult{}, p.err, true
+		return nodeapi.TierResult{}, p.err, true
 	}
 	select {
 	case <-p.r.done:
 		return p.r.result, p.r.err, true
 	default:
-		return member.TierResult{}, nil, false
+		return nodeapi.TierResult{}, nil, false
 	}
 }
 
 // Wait returns the outcome of the request. When the context or the node ends first, the request is abandoned.
-func (p *Pending) Wait(ctx context.Context) (member.TierResult, error) {
+func (p *Pending) Wait(ctx context.Context) (nodeapi.TierResult, error) {
 	if p.r == nil {
-		return member.TierResult{}, p.err
+		return nodeapi.TierResult{}, p.err
 	}
 	select {
 	case <-p.r.done:
@@ -126,14 +126,14 @@ func (t *Daemon) abandonRequest(r *request) {
 	case r.stage == stageEnded:
 		return
 	case t.host.Failed() != nil:
-		r.err = &member.Unavailable{Reason: member.NotReady, Detail: "this node has failed"}
+		r.err = &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node has failed"}
 	case r.stage == stageFindLeader && r.askLeaderAt.IsZero():
-		r.err = &member.Unavailable{Reason: member.NoLeader, Detail: "no leader was found in time to tier segments"}
+		r.err = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "no leader was found in time to tier segments"}
 	default:
-		r.err = &member.Unavailable{Reason: member.OutcomeUnknown,
+		r.err = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
 			Detail: "not all segments were tiered in time; what was begun goes on"}
 		if p := t.problem(); p != "" {
-			r.err = &member.TierError{Problem: p}
+			r.err = &nodeapi.TierError{Problem: p}
 		}
 	}
 	switch {
@@ -141,7 +141,7 @@ func (t *Daemon) abandonRequest(r *request) {
 	case r.stage == stageFindLeader:
 		r.problem = notLeading
 	default:
-		r.problem = member.Line(r.err.Error())
+		r.problem = nodeapi.Line(r.err.Error())
 	}
 	t.endRequest(r)
 }
@@ -162,7 +162,7 @@ func (t *Daemon) endRequest(r *request) {
 	}
 	r.result.Published = t.archive.published.size
 	if r.err == nil && r.problem != "" {
-		r.err = &member.TierError{Problem: r.problem}
+		r.err = &nodeapi.TierError{Problem: r.problem}
 	}
 	if r.origin != 0 {
 		t.sendAnswer(r)

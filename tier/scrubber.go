@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/ratelimit"
+	"github.com/scribe-ledger/scribe/internal/base/ratelimit"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // The scrubber reads copies again that may not have been read for long, at a low rate, and has damaged ones repaired from

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -78,8 +78,8 @@ func TestScrubSkipsMergedSegments(t *testing.T) {
 func TestOnePassAtATime(t *testing.T) {
 	s := emptyScrubber(t)
 	s.passSlot <- struct{}{}
-	var busy *member.Unavailable
-	if _, err := s.Pass(t.Context()); !errors.As(err, &busy) || busy.Reason != member.Overloaded {
+	var busy *nodeapi.Unavailable
+	if _, err := s.Pass(t.Context()); !errors.As(err, &busy) || busy.Reason != nodeapi.Overloaded {
 		t.Fatalf("a second pass: %v", err)
 	}
 	<-s.passSlot

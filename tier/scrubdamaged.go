@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -129,15 +129,15 @@ func (s *Scrubber) ObjectLost(id string) {
 	s.wakeWaiters()
 }
 
-func (s *Scrubber) appendDamagedObjects(out []member.Damage) []member.Damage {
+func (s *Scrubber) appendDamagedObjects(out []nodeapi.Damage) []nodeapi.Damage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, b := range s.damagedObjects {
 		problem := "it was deleted to be made anew"
 		if b.damage != nil {
-			problem = member.Line(b.damage.Error())
+			problem = nodeapi.Line(b.damage.Error())
 		}
-		out = append(out, member.Damage{Segment: id, What: whatObject, Problem: problem})
+		out = append(out, nodeapi.Damage{Segment: id, What: whatObject, Problem: problem})
 	}
 	return out
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -45,8 +45,8 @@ func kindOf(c ledger.Copy) string {
 
 // checkFile reads one file of this member. If it is damaged, its repair has begun, or is over, when checkFile returns. The
 // finding is watched until the caller calls unwatch. An error means that the file was not read to its end.
-func (s *Scrubber) checkFile(ctx context.Context, c ledger.Copy, pace pacer) (*member.ScrubFinding, error) {
-	what, f := kindOf(c), &member.ScrubFinding{Segment: c.ID, File: c.File}
+func (s *Scrubber) checkFile(ctx context.Context, c ledger.Copy, pace pacer) (*nodeapi.ScrubFinding, error) {
+	what, f := kindOf(c), &nodeapi.ScrubFinding{Segment: c.ID, File: c.File}
 	s.watch(what, f) // before the file is read, since its repair may end at once
 	err := s.host.Ledger().VerifyCopy(ctx, c, func(ctx context.Context, n int) error {
 		s.metrics.bytes.WithLabelValues(what).Add(float64(n))
@@ -72,10 +72,10 @@ func (s *Scrubber) checkFile(ctx context.Context, c ledger.Copy, pace pacer) (*m
 }
 
 // renewMeta fetches a damaged meta tail from its object.
-func (s *Scrubber) renewMeta(ctx context.Context, f *member.ScrubFinding) {
+func (s *Scrubber) renewMeta(ctx context.Context, f *nodeapi.ScrubFinding) {
 	switch err := s.host.Ledger().RenewMeta(ctx, f.Segment); {
 	case err == nil || errors.Is(err, ledger.ErrNoSegment):
-		s.recordRepair(whatMeta, f, member.FromStore)
+		s.recordRepair(whatMeta, f, nodeapi.FromStore)
 	default:
 		s.addReason(f, "not repaired: "+err.Error())
 		s.log.Error("a meta tail cannot be fetched anew; it is tried again when it is read next", "segment", f.Segment,
@@ -86,12 +86,12 @@ func (s *Scrubber) renewMeta(ctx context.Context, f *member.ScrubFinding) {
 // FileRepaired reports that the repair of a segment's file is over. from is where the new file came from; empty when the file
 // was read again and is whole. The fetcher of package catchup calls it.
 func (s *Scrubber) FileRepaired(id, from string) {
-	switch f := (&member.ScrubFinding{Segment: id}); {
+	switch f := (&nodeapi.ScrubFinding{Segment: id}); {
 	case s.fileFetched(id):
-		s.markRepaired(whatFile, f, cmp.Or(from, member.FromLocal))
+		s.markRepaired(whatFile, f, cmp.Or(from, nodeapi.FromLocal))
 	case from == "":
 		s.log.Info("a segment's file proved whole when it was read again", "segment", id)
-		s.markRepaired(whatFile, f, member.FromLocal)
+		s.markRepaired(whatFile, f, nodeapi.FromLocal)
 	default:
 		s.recordRepair(whatFile, f, from)
 	}

@@ -5,8 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/metricset"
+	"github.com/scribe-ledger/scribe/internal/base/metricset"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // What is scrubbed, in metrics and logs.
@@ -42,7 +42,7 @@ func newScrubMetrics(s *Scrubber) *scrubMetrics {
 		m.copies.WithLabelValues(what)
 		m.findings.WithLabelValues(what)
 		// A counter that appears with 1 has not increased, so an alert would miss the first repair.
-		for _, from := range [...]string{member.FromStore, member.FromLocal, member.FromMember} {
+		for _, from := range [...]string{nodeapi.FromStore, nodeapi.FromLocal, nodeapi.FromMember} {
 			m.repairs.WithLabelValues(what, repairSource(from))
 		}
 	}
@@ -57,7 +57,7 @@ func newScrubMetrics(s *Scrubber) *scrubMetrics {
 
 // repairSource is the source of a good copy as the metrics name it: any member is "member".
 func repairSource(from string) string {
-	if strings.HasPrefix(from, member.FromMember) {
+	if strings.HasPrefix(from, nodeapi.FromMember) {
 		return "member"
 	}
 	return strings.ReplaceAll(from, " ", "_")

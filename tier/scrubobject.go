@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -78,7 +78,7 @@ func (s *Scrubber) scrubObject(r manifest.Recorded) {
 
 // checkObject reads an object whole, and repairs it when it is not what the log has recorded. The finding is watched until
 // the caller calls unwatch. An error means that the object may be good or damaged.
-func (s *Scrubber) checkObject(ctx context.Context, r manifest.Recorded, pace pacer) (*member.ScrubFinding, error) {
+func (s *Scrubber) checkObject(ctx context.Context, r manifest.Recorded, pace pacer) (*nodeapi.ScrubFinding, error) {
 	damage, err := s.confirmDamage(ctx, r.Object, pace)
 	if err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func (s *Scrubber) checkObject(ctx context.Context, r manifest.Recorded, pace pa
 	if !s.isRecorded(r) {
 		return nil, nil // the segment was merged, so the object may be deleted at any time
 	}
-	f := &member.ScrubFinding{Segment: objectID(r), File: damage.File}
+	f := &nodeapi.ScrubFinding{Segment: objectID(r), File: damage.File}
 	s.watch(whatObject, f)
 	s.describeDamage(f, damage)
 	s.reportDamage(whatObject, f, damage)

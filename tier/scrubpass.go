@@ -5,34 +5,34 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // scrubPass is one reading of all copies, for Pass.
 type scrubPass struct {
 	*Scrubber
-	out   member.ScrubResult
+	out   nodeapi.ScrubResult
 	found []passFinding
 }
 
 type passFinding struct {
 	what string
-	*member.ScrubFinding
+	*nodeapi.ScrubFinding
 }
 
 // Pass reads all copies of this member again, without a bound on the rate: its files and, on the leader, the objects. It
 // begins repairs and waits a while for them, but not in manual mode. After an error the result has what was read and found
 // until then. An object that cannot be read is a finding as long as others can be read.
 //
-// Errors: the context's; *objstore.UnavailableError when the store cannot be read; ledger.ErrClosed; *member.Unavailable
+// Errors: the context's; *objstore.UnavailableError when the store cannot be read; ledger.ErrClosed; *nodeapi.Unavailable
 // while another pass is under way.
-func (s *Scrubber) Pass(ctx context.Context) (member.ScrubResult, error) {
+func (s *Scrubber) Pass(ctx context.Context) (nodeapi.ScrubResult, error) {
 	select {
 	case s.passSlot <- struct{}{}:
 		defer func() { <-s.passSlot }()
 	default:
-		return member.ScrubResult{}, &member.Unavailable{Reason: member.Overloaded, Detail: "this node is being scrubbed already"}
+		return nodeapi.ScrubResult{}, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "this node is being scrubbed already"}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -93,8 +93,8 @@ func (p *scrubPass) readObjects(ctx context.Context) error {
 			if _, again := objstore.Temporary(err); again && row.failed(objectID(r), err) {
 				return first
 			}
-			unread = append(unread, passFinding{whatObject, &member.ScrubFinding{Segment: objectID(r),
-				File: p.store.Name() + "/" + r.Object.Name, Reason: "it cannot be read now: " + member.Line(err.Error())}})
+			unread = append(unread, passFinding{whatObject, &nodeapi.ScrubFinding{Segment: objectID(r),
+				File: p.store.Name() + "/" + r.Object.Name, Reason: "it cannot be read now: " + nodeapi.Line(err.Error())}})
 			continue
 		}
 		row = nil

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -51,7 +51,7 @@ func (s *Scrubber) repairStep(now time.Time) bool {
 		s.MarkGood(id)
 		return true
 	}
-	s.repairObject(s.ctx, due.recorded, &member.ScrubFinding{Segment: id, File: due.file}, due.damage, s.pace)
+	s.repairObject(s.ctx, due.recorded, &nodeapi.ScrubFinding{Segment: id, File: due.file}, due.damage, s.pace)
 	return true
 }
 
@@ -64,7 +64,7 @@ func (s *Scrubber) endRetry() {
 }
 
 // repairObject repairs an object that was found damaged twice, and writes the outcome into f.
-func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *member.ScrubFinding, damage *vfs.CorruptError,
+func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *nodeapi.ScrubFinding, damage *vfs.CorruptError,
 	pace pacer) {
 	id := objectID(r)
 	if !s.repairMu.TryLock() {
@@ -72,7 +72,7 @@ func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *mem
 		// The last holder of repairMu may have repaired this very object.
 		if damage, err := s.readObject(ctx, r.Object, pace); damage == nil && err == nil {
 			s.MarkGood(id)
-			s.recordRepair(whatObject, f, member.FromLocal)
+			s.recordRepair(whatObject, f, nodeapi.FromLocal)
 			s.repairMu.Unlock()
 			return
 		}
@@ -82,7 +82,7 @@ func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *mem
 	err := s.replaceObject(ctx, r, damage, pace)
 	if err == nil {
 		s.MarkGood(id)
-		s.recordRepair(whatObject, f, member.FromLocal)
+		s.recordRepair(whatObject, f, nodeapi.FromLocal)
 		return
 	}
 	s.addReason(f, "not repaired: "+err.Error())

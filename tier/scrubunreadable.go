@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // An object that cannot be read does not stop the pass: the others are read, and it is tried again after a pause of its own,

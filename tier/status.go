@@ -5,21 +5,21 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // Status returns this node's view of its cold tier, without waiting. While the node is rebuilding there is no state to look
 // at.
-func (t *Daemon) Status(rebuilding bool) member.TierStatus {
-	out := member.TierStatus{Store: t.opts.Store.Name()}
+func (t *Daemon) Status(rebuilding bool) nodeapi.TierStatus {
+	out := nodeapi.TierStatus{Store: t.opts.Store.Name()}
 	now := t.host.Now()
 	t.mu.Lock()
 	out.Report, out.Usable, out.Problem = t.access.report, t.access.usable, t.problem()
 	out.Published, out.PublishedAt = t.archive.published.size, t.archive.published.at
 	t.mu.Unlock()
 	if err := t.opts.Ranges.Failing(); err != nil && out.Problem == "" {
-		out.Problem = "read: " + member.Line(err.Error())
+		out.Problem = "read: " + nodeapi.Line(err.Error())
 	}
 	if rebuilding {
 		return out
@@ -49,7 +49,7 @@ func (t *Daemon) recordResult(job job, err error) {
 		t.problems[job] = ""
 		return
 	}
-	t.problems[job] = member.Line(err.Error())
+	t.problems[job] = nodeapi.Line(err.Error())
 	t.metrics.errors[job].Inc()
 }
 
@@ -95,19 +95,19 @@ func (t *Daemon) problemOf(job job) string {
 
 // Damaged appends the damaged objects and the failed uploads that this node knows of. Only a leader knows any. The daemon may
 // be nil.
-func (t *Daemon) Damaged(out []member.Damage) []member.Damage {
+func (t *Daemon) Damaged(out []nodeapi.Damage) []nodeapi.Damage {
 	if t == nil || !t.Leads() {
 		return out
 	}
 	return t.appendFailedUploads(t.scrubber.appendDamagedObjects(out))
 }
 
-func (t *Daemon) appendFailedUploads(out []member.Damage) []member.Damage {
+func (t *Daemon) appendFailedUploads(out []nodeapi.Damage) []nodeapi.Damage {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, u := range t.uploads {
 		if u.failures > 0 && !u.verified {
-			out = append(out, member.Damage{Segment: tlog.SegmentID(u.segment.FirstSeq, u.segment.LastSeq), What: "upload",
+			out = append(out, nodeapi.Damage{Segment: tlog.SegmentID(u.segment.FirstSeq, u.segment.LastSeq), What: "upload",
 				Problem: u.problem})
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // storeAccess says whether the daemon may use the store: its preflight passed, and the archive in it is this cluster's. Until
@@ -33,7 +33,7 @@ func (t *Daemon) openStore(ctx context.Context, token string) {
 	report, err := t.preflight(ctx, token)
 	line, problem := "", ""
 	if err == nil {
-		line = member.Line(report.String())
+		line = nodeapi.Line(report.String())
 	}
 	switch {
 	case err != nil:
@@ -63,7 +63,7 @@ func (t *Daemon) openStore(ctx context.Context, token string) {
 	}
 	t.metrics.errors[jobOpen].Inc()
 	was := o.problem
-	o.report, o.problem = line, member.Line(problem)
+	o.report, o.problem = line, nodeapi.Line(problem)
 	d := o.failed(now, err, t.rand.Float64())
 	if o.problem != was { // each problem is logged once, however often it is tried
 		t.host.Logger.Warn("the object store cannot be used; writes go on, and every segment stays here", "store",

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/manifest"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // sweepState is the progress of the sweep, which deletes objects that nobody needs.

@@ -3,7 +3,7 @@ package wal
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/metricset"
+	"github.com/scribe-ledger/scribe/internal/base/metricset"
 )
 
 type metrics struct {

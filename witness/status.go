@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/metricset"
+	"github.com/scribe-ledger/scribe/internal/base/metricset"
 	"github.com/scribe-ledger/scribe/sign"
 )
 

@@ -8,8 +8,8 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/bench/dataset"
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 

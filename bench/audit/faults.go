@@ -10,7 +10,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/scribe-ledger/scribe/audit"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scribe-ledger/scribe/audit"
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

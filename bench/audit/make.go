@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/bench/dataset"
-	"github.com/scribe-ledger/scribe/manifest"
+	"github.com/scribe-ledger/scribe/internal/test/dataset"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"

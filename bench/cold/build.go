@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/dataset"
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/node"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -31,7 +31,7 @@ func runBuild(p plan) (figures, error) {
 	if err == nil {
 		err = m.settle()
 	}
-	var r member.TierResult
+	var r nodeapi.TierResult
 	if err == nil {
 		r, err = m.Tier(context.Background(), false)
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
 var (

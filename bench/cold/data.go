@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/scribe-ledger/scribe/bench/dataset"
+	"github.com/scribe-ledger/scribe/internal/test/dataset"
 )
 
 // drawn is the i-th of n numbers below n, in an order that looks random; some come twice.

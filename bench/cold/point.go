@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/node"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // asked is the one request that a read makes.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
 // row of the table: a figure of ours, what it is held against, and the goal.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/phase"
-	"github.com/scribe-ledger/scribe/objstore/s3test"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
 // Options say what is measured. Zero means the default given.

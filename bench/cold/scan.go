@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/scribe-ledger/scribe/archive"
-	"github.com/scribe-ledger/scribe/bench/dataset"
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // runScan reads all entries of a cold ledger, in order of keys.

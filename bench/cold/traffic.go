@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // conditions of the way to the store.

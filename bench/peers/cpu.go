@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
 // clockTick is the unit of /proc/<pid>/stat on Linux: USER_HZ is 100 on every architecture that Go runs on.

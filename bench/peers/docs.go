@@ -11,7 +11,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/dataset"
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/sign"
 )
 

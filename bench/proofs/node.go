@@ -12,8 +12,8 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/dataset"
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
 const (

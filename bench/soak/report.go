@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
 // The columns of the report.

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 var (

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/certs"
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
 const (

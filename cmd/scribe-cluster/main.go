@@ -11,7 +11,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/scribe-ledger/scribe/certs"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
 func main() {

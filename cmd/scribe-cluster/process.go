@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 // process is one node.

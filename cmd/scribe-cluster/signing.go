@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/keyfile"
+	"github.com/scribe-ledger/scribe/internal/security/keyfile"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
 )

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/clock"
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/node"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -20,9 +20,9 @@ import (
 type absent struct {
 	id      uint64
 	why     string
-	failed  bool          // there was one, and it failed
-	rebuilt *node.Node    // what is to serve next, and tells how far it is; may be nil
-	members []member.View // this node alone while discovery runs: those with it in cluster.join need its raft address
+	failed  bool           // there was one, and it failed
+	rebuilt *node.Node     // what is to serve next, and tells how far it is; may be nil
+	members []nodeapi.View // this node alone while discovery runs: those with it in cluster.join need its raft address
 
 	keys    *access.Table // those of the node before, as it knew them last; nil for an open ledger, or none
 	keysErr error         // why that node did not tell
@@ -30,11 +30,11 @@ type absent struct {
 
 var _ httpapi.Backend = (*absent)(nil)
 
-func (a *absent) err() error { return &member.Unavailable{Reason: member.NotReady, Detail: a.why} }
+func (a *absent) err() error { return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: a.why} }
 
 // Status is that of the node which is to serve next, as far as there is one, with the reason why it does not yet.
-func (a *absent) Status() member.Status {
-	out := member.Status{NodeID: a.id, Role: "none", Members: a.members}
+func (a *absent) Status() nodeapi.Status {
+	out := nodeapi.Status{NodeID: a.id, Role: "none", Members: a.members}
 	if a.rebuilt != nil {
 		out = a.rebuilt.Status()
 	}
@@ -45,11 +45,11 @@ func (a *absent) Status() member.Status {
 	return out
 }
 
-func (a *absent) TierStatus() member.TierStatus { return member.TierStatus{} }
+func (a *absent) TierStatus() nodeapi.TierStatus { return nodeapi.TierStatus{} }
 
 func (a *absent) Clock() clock.Report { return clock.Alone(time.Now(), time.Time{}) }
 
-func (a *absent) SigningStatus() member.SigningStatus { return member.SigningStatus{} }
+func (a *absent) SigningStatus() nodeapi.SigningStatus { return nodeapi.SigningStatus{} }
 
 func (a *absent) Manifest() ledger.ManifestInfo { return ledger.ManifestInfo{} }
 
@@ -63,24 +63,24 @@ func (a *absent) Barrier(context.Context) error { return a.err() }
 
 func (a *absent) Undecided(_, _ []byte) error { return a.err() }
 
-func (a *absent) Seal(context.Context) (member.SealResult, error) {
-	return member.SealResult{}, a.err()
+func (a *absent) Seal(context.Context) (nodeapi.SealResult, error) {
+	return nodeapi.SealResult{}, a.err()
 }
 
-func (a *absent) Compact(context.Context, bool) (member.CompactResult, error) {
-	return member.CompactResult{}, a.err()
+func (a *absent) Compact(context.Context, bool) (nodeapi.CompactResult, error) {
+	return nodeapi.CompactResult{}, a.err()
 }
 
-func (a *absent) Tier(context.Context, bool) (member.TierResult, error) {
-	return member.TierResult{}, a.err()
+func (a *absent) Tier(context.Context, bool) (nodeapi.TierResult, error) {
+	return nodeapi.TierResult{}, a.err()
 }
 
-func (a *absent) Scrub(context.Context) (member.ScrubResult, error) {
-	return member.ScrubResult{}, a.err()
+func (a *absent) Scrub(context.Context) (nodeapi.ScrubResult, error) {
+	return nodeapi.ScrubResult{}, a.err()
 }
 
-func (a *absent) Join(context.Context, member.JoinRequest) (member.JoinResult, error) {
-	return member.JoinResult{}, a.err()
+func (a *absent) Join(context.Context, nodeapi.JoinRequest) (nodeapi.JoinResult, error) {
+	return nodeapi.JoinResult{}, a.err()
 }
 
 func (a *absent) Leave(context.Context, uint64) error { return a.err() }
@@ -106,8 +106,8 @@ func (a *absent) ChangeKeys(context.Context, string, func(*access.Table) (access
 	return a.err()
 }
 
-func (a *absent) ReplaceKey(context.Context, string, member.KeyReplacement) (member.ReplacedKey, error) {
-	return member.ReplacedKey{}, a.err()
+func (a *absent) ReplaceKey(context.Context, string, nodeapi.KeyReplacement) (nodeapi.ReplacedKey, error) {
+	return nodeapi.ReplacedKey{}, a.err()
 }
 
 func (a *absent) KeyChanges() ([]string, error) { return nil, a.err() }

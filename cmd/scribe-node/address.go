@@ -6,7 +6,7 @@ import (
 	"net"
 	"syscall"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 // addresses are where this node listens and what it tells others.

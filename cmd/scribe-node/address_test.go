@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 func TestAdvertised(t *testing.T) {

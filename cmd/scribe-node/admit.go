@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -22,10 +22,10 @@ type admitter struct {
 	logger *slog.Logger
 
 	mu       sync.Mutex
-	recorded []member.JoinRequest // the latest in the audit trail: a node that is refused asks again and again
+	recorded []nodeapi.JoinRequest // the latest in the audit trail: a node that is refused asks again and again
 }
 
-func (a *admitter) admit(ctx context.Context, r member.JoinRequest, authenticated bool) (member.JoinResult, error) {
+func (a *admitter) admit(ctx context.Context, r nodeapi.JoinRequest, authenticated bool) (nodeapi.JoinResult, error) {
 	backend := a.slot.backend()
 	keys, err := backend.Access()
 	switch {
@@ -36,7 +36,7 @@ func (a *admitter) admit(ctx context.Context, r member.JoinRequest, authenticate
 		err = a.record(ctx, r)
 	}
 	if err != nil {
-		return member.JoinResult{}, err
+		return nodeapi.JoinResult{}, err
 	}
 	result, err := backend.Join(ctx, r)
 	if err == nil {
@@ -46,7 +46,7 @@ func (a *admitter) admit(ctx context.Context, r member.JoinRequest, authenticate
 }
 
 // record puts a join into the audit trail before it is made, as the HTTP API does.
-func (a *admitter) record(ctx context.Context, r member.JoinRequest) error {
+func (a *admitter) record(ctx context.Context, r nodeapi.JoinRequest) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if slices.Contains(a.recorded, r) {
@@ -64,7 +64,7 @@ func (a *admitter) record(ctx context.Context, r member.JoinRequest) error {
 }
 
 // Status adds what discovery warns of to the node's own.
-func (o opened) Status() member.Status {
+func (o opened) Status() nodeapi.Status {
 	s := o.Node.Status()
 	if o.finder == nil {
 		return s

@@ -12,9 +12,9 @@ import (
 	"github.com/DeRuina/timberjack"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/quota"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 const (

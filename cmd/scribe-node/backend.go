@@ -4,12 +4,12 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/scribe-ledger/scribe/backup"
-	"github.com/scribe-ledger/scribe/discovery/finder"
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/node"
-	"github.com/scribe-ledger/scribe/rejoin"
+	"github.com/scribe-ledger/scribe/internal/admin/backup"
+	"github.com/scribe-ledger/scribe/internal/cluster/discovery/finder"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // opened joins the writes and barriers of a node with the reads of its ledger.
@@ -42,7 +42,7 @@ func newSlot(id uint64) *slot {
 
 // awaitKeys says, before there is a node, that its ledger is protected: until then nobody can show a key.
 func (s *slot) awaitKeys() {
-	s.fill(&absent{id: s.id, why: "this node is starting", keysErr: &member.Unavailable{Reason: member.NotReady,
+	s.fill(&absent{id: s.id, why: "this node is starting", keysErr: &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 		Detail: "the ledger is protected, and this node is starting and does not have its keys yet"}})
 }
 

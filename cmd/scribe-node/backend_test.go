@@ -12,13 +12,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/cluster/transport"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/transport"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -100,8 +100,8 @@ func TestSlotChangesHands(t *testing.T) {
 		return err
 	}
 	s.empty(&absent{why: "rebuilt", failed: true, rebuilt: m.Node})
-	var unavailable *member.Unavailable
-	if err := write(); !errors.As(err, &unavailable) || unavailable.Reason != member.NotReady {
+	var unavailable *nodeapi.Unavailable
+	if err := write(); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NotReady {
 		t.Errorf("a write before its time: %v", err)
 	}
 	if st := s.backend().Status(); st.Fault != "rebuilt" || st.Ready || st.ClusterID == "" || st.Leader != 1 {

@@ -3,7 +3,7 @@ package main
 import (
 	"fmt"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 // banner tells a person at a terminal where things are and what to try.

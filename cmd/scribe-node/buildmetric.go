@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/buildinfo"
+	"github.com/scribe-ledger/scribe/internal/base/buildinfo"
 )
 
 // buildMetric tells in its labels what this program was built from; its value is always 1.

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/node"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/witness"
 )
@@ -68,12 +68,12 @@ func (c *cosigning) close() {
 }
 
 // tell adds to a node's status how the witnesses are.
-func (c *cosigning) tell(s *member.SigningStatus) {
+func (c *cosigning) tell(s *nodeapi.SigningStatus) {
 	if c == nil {
 		return
 	}
 	for _, w := range c.Status() {
-		s.Witnesses = append(s.Witnesses, member.WitnessStatus{Name: w.Name, Cosigned: w.Entries, CosignedAt: w.Signed, Problem: w.Problem})
+		s.Witnesses = append(s.Witnesses, nodeapi.WitnessStatus{Name: w.Name, Cosigned: w.Entries, CosignedAt: w.Signed, Problem: w.Problem})
 	}
 	if s.Warning = c.Problem(); s.Warning == "" && s.Problem != "" && c.required {
 		s.Warning = "no newer checkpoint is published: " + s.Problem
@@ -81,7 +81,7 @@ func (c *cosigning) tell(s *member.SigningStatus) {
 }
 
 // SigningStatus is the node's, with the witnesses.
-func (o opened) SigningStatus() member.SigningStatus {
+func (o opened) SigningStatus() nodeapi.SigningStatus {
 	s := o.Node.SigningStatus()
 	o.witnesses.tell(&s)
 	return s

@@ -21,11 +21,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/cluster/transport"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/transport"
 )
 
 // willing is a witness that cosigns whatever it is sent, or nothing.
@@ -107,7 +107,7 @@ func TestRequiredWitness(t *testing.T) {
 	if s, err := now.Covering(t.Context(), 1); err == nil {
 		t.Errorf("shown without its witness: %+v", s)
 	}
-	await := func(what string, holds func(s member.SigningStatus) bool) {
+	await := func(what string, holds func(s nodeapi.SigningStatus) bool) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
@@ -117,12 +117,12 @@ func TestRequiredWitness(t *testing.T) {
 			}
 		}
 	}
-	await("a warning", func(s member.SigningStatus) bool {
+	await("a warning", func(s nodeapi.SigningStatus) bool {
 		return strings.Contains(s.Warning, "no newer checkpoint is published: too few witnesses have signed: w has not signed") &&
 			s.Shown == 0 && s.Signed == 1 && s.Witnesses[0].Cosigned == 0
 	})
 	w.away.Store(false)
-	await("its cosignature", func(s member.SigningStatus) bool {
+	await("its cosignature", func(s nodeapi.SigningStatus) bool {
 		return s.Warning == "" && s.Shown == 1 && s.Witnesses[0].Cosigned == 1 && s.Witnesses[0].Problem == ""
 	})
 	if _, err := policy.Open(now.Signing().Shown.Note, now.SigningStatus().Keys...); err != nil {

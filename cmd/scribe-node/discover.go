@@ -10,14 +10,14 @@ import (
 	"path"
 	"time"
 
-	"github.com/scribe-ledger/scribe/discovery"
-	"github.com/scribe-ledger/scribe/discovery/finder"
-	"github.com/scribe-ledger/scribe/founding"
-	"github.com/scribe-ledger/scribe/identity"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
+	"github.com/scribe-ledger/scribe/internal/cluster/discovery/finder"
+	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/transport"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
-	"github.com/scribe-ledger/scribe/transport"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -219,7 +219,7 @@ func seekerState(opts *node.Options) (discovery.State, error) {
 
 // tellSeeking returns what says why there is no node yet: to whoever asks this one, and now and then in the log.
 func (p *process) tellSeeking() func(why string) {
-	self := []member.View{{NodeID: p.config.Node.ID, RaftAddr: p.addrs.tellRaft, HTTPAddr: p.addrs.tellHTTP, Role: "learner"}}
+	self := []nodeapi.View{{NodeID: p.config.Node.ID, RaftAddr: p.addrs.tellRaft, HTTPAddr: p.addrs.tellHTTP, Role: "learner"}}
 	logAt := time.Now().Add(seekWait)
 	return func(why string) {
 		p.slot.empty(&absent{why: "discovery: " + why, members: self})

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/node"
-	"github.com/scribe-ledger/scribe/rejoin"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

@@ -7,12 +7,12 @@ import (
 	"os"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/identity"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -111,7 +111,7 @@ func (p *process) hasKeys() bool {
 func (o opened) Access() (*access.Table, error) {
 	keys, err := o.Node.Access()
 	if o.awaitsKey && err == nil && keys == nil && o.NextSeq() == 0 {
-		return nil, &member.Unavailable{Reason: member.NotReady, Detail: "the ledger is about to be protected with its first key"}
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the ledger is about to be protected with its first key"}
 	}
 	return keys, err
 }

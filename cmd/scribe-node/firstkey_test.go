@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/identity"
-	"github.com/scribe-ledger/scribe/member"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -28,7 +28,7 @@ type keyed struct {
 func (k *keyed) ChangeKeys(_ context.Context, _ string, change func(*access.Table) (access.Change, error)) error {
 	k.tries++
 	if k.tries <= k.unable {
-		return &member.Unavailable{Reason: member.NotReady, Detail: "node 2 runs an older version"}
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "node 2 runs an older version"}
 	}
 	c, err := change(k.keys)
 	if err == nil {

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/founding"
-	"github.com/scribe-ledger/scribe/identity"
-	"github.com/scribe-ledger/scribe/node"
-	"github.com/scribe-ledger/scribe/transport"
+	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scribe-ledger/scribe/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/raft"
-	"github.com/scribe-ledger/scribe/transport"
 )
 
 // TestKnownElsewhere: a new directory founds nothing alone once a member of a cluster looks for its node.

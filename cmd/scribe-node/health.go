@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 const (

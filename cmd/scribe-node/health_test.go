@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/certs"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
 func expectHealth(t *testing.T, args string, environ []string, code int, text string) {

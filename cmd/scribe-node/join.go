@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/member"
-	"github.com/scribe-ledger/scribe/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -221,7 +221,7 @@ func (j *joiner) accepted(m client.Membership) (*node.JoinInfo, error) {
 	}
 	info := &node.JoinInfo{ClusterID: m.ClusterID, LedgerID: m.LedgerID, Instance: j.instance}
 	for _, x := range m.Members {
-		info.Members = append(info.Members, member.View{NodeID: x.NodeID, RaftAddr: x.RaftAddr, HTTPAddr: x.HTTPAddr})
+		info.Members = append(info.Members, nodeapi.View{NodeID: x.NodeID, RaftAddr: x.RaftAddr, HTTPAddr: x.HTTPAddr})
 	}
 	j.logger.Info("the cluster has taken this node in", "cluster", m.ClusterID, "members", len(m.Members))
 	return info, nil

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 const someCluster = "000102030405060708090a0b0c0d0e0f"

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/discovery"
+	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 // statusTimeout is how long the nodes of cluster.join have to say what they are.

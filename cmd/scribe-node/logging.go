@@ -10,8 +10,8 @@ import (
 
 	"github.com/DeRuina/timberjack"
 
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 // logging is the process's logger, its level, which SIGHUP may change, and the file behind it, if any.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 func TestDebugLogLacksTheLinesOfTheSecretFile(t *testing.T) {

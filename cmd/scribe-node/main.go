@@ -12,8 +12,8 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/scribe-ledger/scribe/buildinfo"
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/base/buildinfo"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 const (

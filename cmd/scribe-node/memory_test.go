@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 // TestCollectorHasRoom: what is live beyond the limit moves the limit, and no longer than it lives.

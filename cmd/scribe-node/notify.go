@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/scribe-ledger/scribe/systemd"
+	"github.com/scribe-ledger/scribe/internal/server/systemd"
 )
 
 // notifySystemd reports on what is in the slot, if systemd has started this process.

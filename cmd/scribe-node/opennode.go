@@ -10,12 +10,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/certs"
-	"github.com/scribe-ledger/scribe/identity"
-	"github.com/scribe-ledger/scribe/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
+	"github.com/scribe-ledger/scribe/internal/cluster/transport"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/raft"
-	"github.com/scribe-ledger/scribe/rejoin"
-	"github.com/scribe-ledger/scribe/transport"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

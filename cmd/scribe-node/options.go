@@ -8,14 +8,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/failover"
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/regions"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/node"
-	"github.com/scribe-ledger/scribe/regions"
-	"github.com/scribe-ledger/scribe/roster"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
@@ -26,7 +26,7 @@ func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry pr
 	opts := node.Options{
 		FS: vfs.NewOS(), Dir: c.Node.DataDir, NodeID: c.Node.ID, RaftAddr: a.tellRaft, HTTPAddr: a.tellHTTP, Region: c.Node.Region,
 		Bootstrap: c.Cluster.Bootstrap,
-		Roster:    roster.Policy{Voters: c.Cluster.Voters, ReplaceAfter: c.Cluster.ReplaceAfter, AutoConfirm: c.Cluster.AutoConfirm},
+		Roster:    membership.Policy{Voters: c.Cluster.Voters, ReplaceAfter: c.Cluster.ReplaceAfter, AutoConfirm: c.Cluster.AutoConfirm},
 		Regions:   regions.Options{Preferred: c.Regions.Preferred, ReturnAfter: c.Regions.ReturnAfter},
 		Version:   version(),
 		Heartbeat: c.Raft.Heartbeat,

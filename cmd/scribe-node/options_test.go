@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/sstable"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/httpserver"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
 // serveHTTP has requests answered until the server is shut down. p.served tells when that has ended.

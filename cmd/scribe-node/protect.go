@@ -13,10 +13,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/access"
-	"github.com/scribe-ledger/scribe/certs"
-	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 // certificateInterval is the time between two looks at the files of the certificate.

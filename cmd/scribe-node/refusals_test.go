@@ -16,11 +16,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/certs"
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/cluster/transport"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/raft"
-	"github.com/scribe-ledger/scribe/transport"
 )
 
 // book is a log that can be read while it is written.

@@ -3,8 +3,8 @@ package main
 import (
 	"os"
 
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/objstore/open"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 )
 
 // reloadSettings opens the log file anew, and takes the log level and the object store's credentials from the configuration again.
@@ -22,7 +22,7 @@ func (p *process) reloadSettings() {
 	effective.Tier.S3.AccessKeyID, effective.Tier.S3.SecretAccessKey = c.Tier.S3.AccessKeyID, c.Tier.S3.SecretAccessKey
 	p.logs.record(effective)
 	if p.tier != nil {
-		open.RenewCredentials(p.tier.store, c.Tier)
+		objopen.RenewCredentials(p.tier.store, c.Tier)
 	}
 	p.logs.Info("reloaded", "log_level", c.Log.Level, "was", p.config.Log.Level)
 }

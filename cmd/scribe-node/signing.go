@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/identity"
-	"github.com/scribe-ledger/scribe/keyfile"
-	"github.com/scribe-ledger/scribe/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/keyfile"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/sign"
-	"github.com/scribe-ledger/scribe/signer"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )

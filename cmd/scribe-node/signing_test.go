@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/keyfile"
-	"github.com/scribe-ledger/scribe/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/keyfile"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"

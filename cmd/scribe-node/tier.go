@@ -10,11 +10,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/identity"
-	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/objstore/open"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -51,7 +51,7 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 		logger.Info("this member of a cluster has no cold tier: name a store all members reach: tier.backend, tier.dir or tier.s3")
 		return nil, nil
 	}
-	store, err := open.Store(c.Tier, open.Options{DataDir: c.Node.DataDir,
+	store, err := objopen.Store(c.Tier, objopen.Options{DataDir: c.Node.DataDir,
 		Found: c.Archive.ReadOnly || c.Archive.RestoreFrom != ""}) // an archive is not where there is no folder
 	if err != nil {
 		return nil, &config.Error{Source: "configuration", Key: "tier." + c.Tier.Backend, Problem: err.Error()}
@@ -75,7 +75,7 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 // segments nowhere else.
 func mayKeepFolder(c config.Config) bool {
 	fsys := vfs.NewOS()
-	if _, err := fsys.Stat(open.ColdDir(c.Node.DataDir)); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := fsys.Stat(objopen.ColdDir(c.Node.DataDir)); !errors.Is(err, fs.ErrNotExist) {
 		return true
 	}
 	if id, err := identity.Read(fsys, c.Node.DataDir); err == nil && id != nil {
@@ -147,5 +147,5 @@ func (t *coldTier) close() error {
 	if t.lock != nil {
 		err = errors.Join(err, t.lock.Close())
 	}
-	return errors.Join(err, open.Close(t.store))
+	return errors.Join(err, objopen.Close(t.store))
 }

@@ -14,12 +14,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/archive"
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/identity"
-	"github.com/scribe-ledger/scribe/node"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

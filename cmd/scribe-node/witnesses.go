@@ -8,7 +8,7 @@ import (
 	"os"
 	"runtime"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/witness"
 )

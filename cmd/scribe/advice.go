@@ -5,9 +5,9 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/archive"
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/objstore"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 func TestAdviceFitsTheCause(t *testing.T) {

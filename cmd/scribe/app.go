@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/buildinfo"
-	"github.com/scribe-ledger/scribe/certs"
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/buildinfo"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -204,7 +204,7 @@ func (a *app) client(o client.Options) (*client.Client, error) {
 	var warned sync.Once
 	o.Ignored = func(names string) {
 		warned.Do(func() {
-			fmt.Fprintf(a.stderr, "scribe: warning: the server does not know %s, and has ignored it\n", plain.Line(names))
+			fmt.Fprintf(a.stderr, "scribe: warning: the server does not know %s, and has ignored it\n", humanize.Line(names))
 		})
 	}
 	c, err := client.New(r.endpoints, o)

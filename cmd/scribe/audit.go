@@ -10,8 +10,8 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/audit"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/witness"
 )
 
@@ -141,7 +141,7 @@ func (a *app) endAudit(source, known, shown string, r *audit.Report) error {
 		return err
 	}
 	if !r.Clean() {
-		return &statusError{exitDamage, fmt.Sprintf("%s in %s", plain.Count(len(r.Findings), "thing does not hold", "things do not hold"), source)}
+		return &statusError{exitDamage, fmt.Sprintf("%s in %s", humanize.Count(len(r.Findings), "thing does not hold", "things do not hold"), source)}
 	}
 	return lagOf(source, r)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/scribe-ledger/scribe/audit"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 // rest is how much longer an audit that found something waits than it took: it reads the same again.
@@ -67,7 +67,7 @@ func (a *app) followLedger(ctx context.Context, o *auditing, from auditSource, a
 		break
 	}
 	if found > 0 {
-		return &statusError{exitDamage, fmt.Sprintf("%s in %s", plain.Count(found, "thing did not hold", "things did not hold"), from.name())}
+		return &statusError{exitDamage, fmt.Sprintf("%s in %s", humanize.Count(found, "thing did not hold", "things did not hold"), from.name())}
 	}
 	return last
 }

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/audit"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 // auditJSON is one step of an audit.
@@ -38,7 +38,7 @@ type findingJSON struct {
 	Offset  *uint64    `json:"offset,omitempty"`
 	Seq     *uint64    `json:"seq,omitempty"`
 	Last    *uint64    `json:"last_seq,omitempty"`
-	*plain.JSONKey
+	*humanize.JSONKey
 	Problem string `json:"problem"`
 }
 
@@ -56,7 +56,7 @@ func (a *app) reportAuditJSON(source, known, shown string, r *audit.Report) erro
 		f := &r.Findings[i]
 		j := findingJSON{Kind: f.Kind, Segment: f.Segment, File: f.File, Offset: f.Offset, Seq: f.Seq, Last: f.Last, Problem: f.Problem}
 		if f.Key != nil {
-			key := plain.KeyJSON(string(f.Key))
+			key := humanize.KeyJSON(string(f.Key))
 			j.JSONKey = &key
 		}
 		if f.Kind == audit.KindHistory {
@@ -74,22 +74,22 @@ func (a *app) reportAudit(source, known, shown string, r *audit.Report) error {
 	if a.json {
 		return a.reportAuditJSON(source, known, shown, r)
 	}
-	out := &plain.Printer{W: a.stdout}
+	out := &humanize.Printer{W: a.stdout}
 	if r.Checkpoint.Origin != "" {
-		out.Printf("ledger      %s, %s\n", plain.Key(r.Checkpoint.Origin), source)
+		out.Printf("ledger      %s, %s\n", humanize.Key(r.Checkpoint.Origin), source)
 		out.Printf("checkpoint  %d entries, root %s\n", r.Checkpoint.Size, r.Checkpoint.Root)
 	}
 	if shown != "" {
-		out.Printf("key         %s, as it is shown there; compare it with what the ledger's operator says\n", plain.Line(shown))
+		out.Printf("key         %s, as it is shown there; compare it with what the ledger's operator says\n", humanize.Line(shown))
 	}
 	if r.NewKeys != nil {
-		out.Printf("new key     %s, to which a trusted one has handed over\n", plain.Line(strings.Join(r.NewKeys, " ")))
+		out.Printf("new key     %s, to which a trusted one has handed over\n", humanize.Line(strings.Join(r.NewKeys, " ")))
 	}
 	if r.Before > 0 {
 		out.Printf("before      %d entries were audited; --all reads them again\n", r.Before)
 	}
 	if r.Entries > 0 {
-		out.Printf("read        %d entries, %s of values\n", r.Entries, plain.Size(r.ValueBytes))
+		out.Printf("read        %d entries, %s of values\n", r.Entries, humanize.Size(r.ValueBytes))
 		out.Printf("segments    %d records of segments compared with their sorted entries\n", r.Records)
 	}
 	if r.Uncovered > 0 {
@@ -107,7 +107,7 @@ func (a *app) reportAudit(source, known, shown string, r *audit.Report) error {
 	}
 	switch {
 	case r.Stopped != nil:
-		out.Printf("stopped     %s\n", plain.Line(oneLine(r.Stopped.Error())))
+		out.Printf("stopped     %s\n", humanize.Line(oneLine(r.Stopped.Error())))
 	case !r.Clean() || r.Behind:
 	case r.NoValues:
 		out.Printf("result      the records hold; values were not checked\n")
@@ -120,13 +120,13 @@ func (a *app) reportAudit(source, known, shown string, r *audit.Report) error {
 }
 
 // printFinding says what does not hold, then where, from the outside in.
-func printFinding(out *plain.Printer, f *audit.Finding) {
-	out.Printf("DOES NOT HOLD  %s: %s\n", f.Kind, plain.Line(f.Problem))
+func printFinding(out *humanize.Printer, f *audit.Finding) {
+	out.Printf("DOES NOT HOLD  %s: %s\n", f.Kind, humanize.Line(f.Problem))
 	if f.Segment != "" {
 		out.Printf("  segment  %s\n", f.Segment)
 	}
 	if f.File != "" {
-		out.Printf("  in       %s\n", plain.Key(f.File))
+		out.Printf("  in       %s\n", humanize.Key(f.File))
 	}
 	switch {
 	case f.Offset != nil && f.Seq != nil:
@@ -141,14 +141,14 @@ func printFinding(out *plain.Printer, f *audit.Finding) {
 		out.Printf("  entry    %d\n", *f.Seq)
 	}
 	if f.Key != nil {
-		out.Printf("  key      %s\n", plain.Key(string(f.Key)))
+		out.Printf("  key      %s\n", humanize.Key(string(f.Key)))
 	}
 }
 
 func indented(note string) string {
 	var b strings.Builder
 	for line := range strings.Lines(note) {
-		b.WriteString("    " + plain.Line(strings.TrimSuffix(line, "\n")) + "\n")
+		b.WriteString("    " + humanize.Line(strings.TrimSuffix(line, "\n")) + "\n")
 	}
 	return b.String()
 }

@@ -7,8 +7,8 @@ import (
 	"iter"
 	"time"
 
-	"github.com/scribe-ledger/scribe/audit"
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"

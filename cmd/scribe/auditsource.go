@@ -10,13 +10,13 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/audit"
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/identity"
-	"github.com/scribe-ledger/scribe/inspect"
-	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/objstore/open"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/admin/inspect"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -59,7 +59,7 @@ type auditedDirectory struct {
 	witnessed bool // cosignatures are asked for
 }
 
-func (d *auditedDirectory) name() string { return plain.Key(d.dir) }
+func (d *auditedDirectory) name() string { return humanize.Key(d.dir) }
 func (d *auditedDirectory) close()       {}
 
 // open reads the manifest, and keeps nodes away meanwhile.
@@ -95,7 +95,7 @@ func (d *auditedDirectory) step(ctx context.Context, a *audit.Auditor) (r *audit
 type auditedBucket struct{ store objstore.Store }
 
 func (b *auditedBucket) name() string { return b.store.Name() }
-func (b *auditedBucket) close()       { open.Close(b.store) }
+func (b *auditedBucket) close()       { objopen.Close(b.store) }
 
 func (b *auditedBucket) keys(ctx context.Context) ([]string, error) {
 	opened, err := audit.OpenBucket(ctx, b.store)

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/scribe-ledger/scribe/audit"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

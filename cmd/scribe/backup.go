@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/archive"
-	"github.com/scribe-ledger/scribe/backup"
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/objstore/open"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/backup"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -52,7 +52,7 @@ A protected ledger asks for an admin's key.` + backupNote,
 			return err
 		}
 		opts.Snapshot = c.Snapshot
-		return errors.Join(backupError(a.takeBackup(ctx, store, opts, *age)), open.Close(store))
+		return errors.Join(backupError(a.takeBackup(ctx, store, opts, *age)), objopen.Close(store))
 	})
 }
 
@@ -82,9 +82,9 @@ func (a *app) takeBackup(ctx context.Context, store objstore.Store, opts backup.
 		return json.NewEncoder(a.stdout).Encode(out)
 	}
 	p := out.print(a.stdout)
-	p.Printf("copied    %s, %s\n", plain.Count(r.Copied, "segment", "segments"), plain.Size(uint64(r.Bytes)))
+	p.Printf("copied    %s, %s\n", humanize.Count(r.Copied, "segment", "segments"), humanize.Size(uint64(r.Bytes)))
 	if pruneAge > 0 {
-		p.Printf("pruned    %s\n", plain.Size(uint64(out.PrunedBytes)))
+		p.Printf("pruned    %s\n", humanize.Size(uint64(out.PrunedBytes)))
 	}
 	return p.Err
 }
@@ -113,7 +113,7 @@ The ledger keeps its access keys, and goes on under a new signing key and origin
 		}
 		opts.FS, opts.Dir = a.fs, args[1]
 		err = cmp.Or(backupError(a.restoreBackup(cmd.Context(), store, opts)), vfs.KeepOwner(opts.Dir))
-		return errors.Join(err, open.Close(store))
+		return errors.Join(err, objopen.Close(store))
 	}
 	return cmd
 }
@@ -136,7 +136,7 @@ func (a *app) restoreBackup(ctx context.Context, store objstore.Store, opts back
 		return json.NewEncoder(a.stdout).Encode(out)
 	}
 	p := out.print(a.stdout)
-	p.Printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", plain.Key(opts.Dir), opts.NodeID)
+	p.Printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", humanize.Key(opts.Dir), opts.NodeID)
 	return p.Err
 }
 
@@ -154,10 +154,10 @@ func backupOf(store objstore.Store, p *archive.Published) backupJSON {
 	return backupJSON{store.Name(), p.Checkpoint.Size, p.Checkpoint.Root.String(), len(p.State.Segments), signatures != ""}
 }
 
-func (b *backupJSON) print(w io.Writer) *plain.Printer {
-	p := &plain.Printer{W: w}
-	p.Printf("backup    %s\n", plain.Key(b.Backup))
-	p.Printf("entries   %d in %s\n", b.Entries, plain.Count(b.Segments, "segment", "segments"))
+func (b *backupJSON) print(w io.Writer) *humanize.Printer {
+	p := &humanize.Printer{W: w}
+	p.Printf("backup    %s\n", humanize.Key(b.Backup))
+	p.Printf("entries   %d in %s\n", b.Entries, humanize.Count(b.Segments, "segment", "segments"))
 	p.Printf("root      %s\n", b.Root)
 	return p
 }

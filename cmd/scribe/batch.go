@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 // maxBatchOps is the most that any ledger takes in a batch.
@@ -53,12 +53,12 @@ Fields: op (put or delete), key or key_b64, value or value_b64, content_type, if
 		if err != nil {
 			return err
 		}
-		at := r.Time.Format(plain.TimeLayout)
+		at := r.Time.Format(humanize.TimeLayout)
 		return a.told(struct {
 			FirstSeq uint64 `json:"first_seq"`
 			Count    uint64 `json:"count"`
 			Time     string `json:"time"`
-		}{r.FirstSeq, r.Count, at}, "%s  %s", plain.Indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
+		}{r.FirstSeq, r.Count, at}, "%s  %s", humanize.Indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
 	})
 }
 

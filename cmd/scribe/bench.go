@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 // Bounds of a benchmark, which keeps every latency, the keys that it reads, and a value for each client.
@@ -91,7 +91,7 @@ func (a *app) benchPuts(_ context.Context, c *client.Client, f benchFlags) (benc
 	}
 	prefix := fmt.Sprintf("%s%012x/", f.prefix, rand.Uint64()>>16) // so that no key of anybody gets a new version
 	err = a.agree(f.yes, fmt.Sprintf("appends %s with %s of values below %s, which can never be removed",
-		plain.Count(f.requests, "entry", "entries"), plain.Size(uint64(size)*uint64(f.requests)), plain.Key(f.prefix)))
+		humanize.Count(f.requests, "entry", "entries"), humanize.Size(uint64(size)*uint64(f.requests)), humanize.Key(f.prefix)))
 	return func(ctx context.Context, n int) (time.Duration, error) {
 		value := make([]byte, 0, size+8)
 		for int64(len(value)) < size {
@@ -112,7 +112,7 @@ func benchGets(ctx context.Context, c *client.Client, f benchFlags) (benchReques
 		keys = append(keys, e.Key)
 	}
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("%s: %w; name the keys to read with --prefix", plain.Key(f.prefix), errNoKeys)
+		return nil, fmt.Errorf("%s: %w; name the keys to read with --prefix", humanize.Key(f.prefix), errNoKeys)
 	}
 	return func(ctx context.Context, _ int) (time.Duration, error) {
 		began := time.Now()

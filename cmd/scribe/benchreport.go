@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 // benchReport is what a benchmark has measured. Latencies are in milliseconds.
@@ -50,7 +50,7 @@ func newBenchReport(op string, clients int, took time.Duration, latencies []time
 func (r benchReport) String() string {
 	const width = 50 // of a bar with all requests
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s by %s in %.2f s: %.0f a second\n", plain.Count(r.Requests, r.Op, r.Op+"s"), plain.Count(r.Clients, "client", "clients"),
+	fmt.Fprintf(&b, "%s by %s in %.2f s: %.0f a second\n", humanize.Count(r.Requests, r.Op, r.Op+"s"), humanize.Count(r.Clients, "client", "clients"),
 		r.Seconds, r.PerSecond)
 	fmt.Fprintf(&b, "p50 %.2f ms, p95 %.2f ms, p99 %.2f ms, max %.2f ms\n", r.P50, r.P95, r.P99, r.Max)
 	for _, bucket := range r.Histogram {

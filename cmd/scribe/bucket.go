@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/config"
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/objstore/open"
-	"github.com/scribe-ledger/scribe/readonly"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
+	"github.com/scribe-ledger/scribe/internal/storage/readonly"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 const bucketHelp = "read the ledger's archive at this `URL`, with no server: s3://bucket/prefix, dir:/path or a folder"
@@ -48,7 +48,7 @@ func (a *app) reading(cmd *cobra.Command, body func(ctx context.Context, c *clie
 			return err
 		}
 		err = withArchive(cmd.Context(), store, func(c *client.Client) error { return body(cmd.Context(), c, args) })
-		return errors.Join(err, open.Close(store))
+		return errors.Join(err, objopen.Close(store))
 	}
 	return cmd
 }
@@ -59,7 +59,7 @@ func (a *app) openBucket(url string) (objstore.Store, error) {
 	if err != nil {
 		return nil, &usageError{err.Error()}
 	}
-	return open.Store(c.Tier, open.Options{Existing: true})
+	return objopen.Store(c.Tier, objopen.Options{Existing: true})
 }
 
 // withArchive opens an archive for a client. They speak HTTP, as a client and a node do, through a pipe: so what an

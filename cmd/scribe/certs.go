@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/certs"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
 const (
@@ -140,6 +140,6 @@ func (a *app) issued(dir, name string, expires time.Time, err error) error {
 	if a.json {
 		return json.NewEncoder(a.stdout).Encode(made)
 	}
-	_, err = fmt.Fprintf(a.stdout, "%s and %s, valid until %s\n", plain.Key(made.Cert), plain.Key(made.Key), made.Expires)
+	_, err = fmt.Fprintf(a.stdout, "%s and %s, valid until %s\n", humanize.Key(made.Cert), humanize.Key(made.Key), made.Expires)
 	return err
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 func (a *app) members() *cobra.Command {
@@ -150,7 +150,7 @@ func (a *app) memberList(members []client.Member) error {
 	fmt.Fprintln(w, "NODE\t"+regionCell(members, "REGION")+"ROLE\tVOTES\tHTTP\tRAFT\tHEARD")
 	for _, m := range members {
 		fmt.Fprintf(w, "%d\t%s%s\t%s\t%s\t%s\t%s\n", m.NodeID, regionCell(members, m.Region),
-			plain.Key(m.Role), yesNo(m.Voter), plain.Address(m.HTTPAddr), plain.Address(m.RaftAddr), heard(m))
+			humanize.Key(m.Role), yesNo(m.Voter), humanize.Address(m.HTTPAddr), humanize.Address(m.RaftAddr), heard(m))
 	}
 	return w.Flush() // no notes follow: scripts take each line for a member
 }
@@ -183,7 +183,7 @@ func (a *app) memberNotes(members []client.Member) {
 				note += " or more"
 			}
 			if m.Detail != "" {
-				note += "; " + plain.Key(m.Detail)
+				note += "; " + humanize.Key(m.Detail)
 			}
 			notes = append(notes, note+".")
 		case m.Standby:

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 func (a *app) seal() *cobra.Command {
@@ -24,7 +24,7 @@ func (a *app) seal() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.told(r, "all is sealed; %s", plain.Count(len(r.Segments), "new segment", "new segments"))
+		return a.told(r, "all is sealed; %s", humanize.Count(len(r.Segments), "new segment", "new segments"))
 	})
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/schollz/progressbar/v3"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 var errNoKeys = errors.New("no live key has this prefix")
@@ -36,10 +36,10 @@ func (a *app) deletePrefix(ctx context.Context, c *client.Client, prefix string,
 		d.Counted, d.newest = d.Counted+1, max(d.newest, e.Seq)
 	}
 	if d.Counted == 0 {
-		return fmt.Errorf("%s: %w", plain.Key(prefix), errNoKeys)
+		return fmt.Errorf("%s: %w", humanize.Key(prefix), errNoKeys)
 	}
-	keys := plain.Count(d.Counted, "key", "keys")
-	if err := a.agree(yes, fmt.Sprintf("deletes %s with the prefix %s", keys, plain.Key(prefix))); err != nil {
+	keys := humanize.Count(d.Counted, "key", "keys")
+	if err := a.agree(yes, fmt.Sprintf("deletes %s with the prefix %s", keys, humanize.Key(prefix))); err != nil {
 		return err
 	}
 	move, end := a.progressWith("deleting", progressbar.OptionShowCount())

@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/debuginfo"
-	"github.com/scribe-ledger/scribe/doctor"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/doctor"
+	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 // The configuration and the user of a node that the package has installed.
@@ -126,7 +126,7 @@ line. With --detailed-exit-codes a critical finding is 6.`,
 		if err != nil || report.Status < doctor.Warning {
 			return err
 		}
-		failure := &statusError{exitFailure, plain.Line(report.Findings[0].Problem)}
+		failure := &statusError{exitFailure, humanize.Line(report.Findings[0].Problem)}
 		if report.Status == doctor.Critical && a.detailedExit {
 			failure.code = exitUnavailable
 		}
@@ -172,7 +172,7 @@ is scribe-debug-TIME.tar.gz, and - is standard output. A protected ledger asks f
 		for _, line := range contents.Missing {
 			fmt.Fprintln(told, "missing:", line)
 		}
-		_, err = fmt.Fprintf(told, "wrote %d files into %s; nodes that answered: %d\n", contents.Files, plain.Key(name), contents.Nodes)
+		_, err = fmt.Fprintf(told, "wrote %d files into %s; nodes that answered: %d\n", contents.Files, humanize.Key(name), contents.Nodes)
 		return err
 	})
 }

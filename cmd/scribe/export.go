@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/bulk"
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/dataset"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk"
+	"github.com/scribe-ledger/scribe/internal/admin/dataset"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 // exportFlags are the flags of export.
@@ -110,7 +110,7 @@ func (a *app) exportTo(ctx context.Context, c *client.Client, o *exportFlags) (e
 	if end(); err == nil && a.json {
 		_, err = fmt.Fprintf(a.stdout, "{\"records\":%d}\n", n)
 	} else if err == nil {
-		_, err = fmt.Fprintf(a.stdout, "%s written to %s\n", plain.Count(int(n), "record", "records"), cmp.Or(o.dir, o.output))
+		_, err = fmt.Fprintf(a.stdout, "%s written to %s\n", humanize.Count(int(n), "record", "records"), cmp.Or(o.dir, o.output))
 	}
 	return err
 }

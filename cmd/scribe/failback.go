@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/failback"
-	"github.com/scribe-ledger/scribe/identity"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/failback"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 )
 
 // tailTimeout bounds a request that has a member read or save its tail.
@@ -104,7 +104,7 @@ It appends none of the writes that only the lost region had: scribe reconcile do
 		}
 		ctx, cancel := context.WithTimeoutCause(ctx, timeout, errors.New("--timeout has passed"))
 		defer cancel()
-		if err := survey.Do(ctx, plan, func(line string) { fmt.Fprintln(a.stderr, plain.Line(line)) }); err != nil {
+		if err := survey.Do(ctx, plan, func(line string) { fmt.Fprintln(a.stderr, humanize.Line(line)) }); err != nil {
 			return fmt.Errorf("%w; repeat the command to go on", err)
 		}
 		return a.told(plan, "The fail-back is done. scribe reconcile shows the writes that only the lost region had.\n"+
@@ -122,5 +122,5 @@ func failbackText(p *failback.Plan) string {
 	add("has %s copy the ledger anew", p.Return)
 	add("gives a vote to %s", p.Promote)
 	add("takes the vote of %s", p.Demote)
-	return strings.Join(append(does, "leaves "+plain.Count(p.Voters, "voter", "voters")), "; ")
+	return strings.Join(append(does, "leaves "+humanize.Count(p.Voters, "voter", "voters")), "; ")
 }

@@ -15,11 +15,11 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/fsck"
-	"github.com/scribe-ledger/scribe/identity"
-	"github.com/scribe-ledger/scribe/inspect"
-	"github.com/scribe-ledger/scribe/objstore/open"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/fsck"
+	"github.com/scribe-ledger/scribe/internal/admin/inspect"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -107,7 +107,7 @@ func (a *app) fsckBucket(ctx context.Context, url string) error {
 	progress, done := a.progress("checking")
 	report, err := fsck.CheckBucket(ctx, fsck.BucketOptions{Store: store, Progress: progress})
 	done()
-	if err = errors.Join(err, open.Close(store)); errors.Is(err, fsck.ErrNoArchive) {
+	if err = errors.Join(err, objopen.Close(store)); errors.Is(err, fsck.ErrNoArchive) {
 		return fmt.Errorf("%s holds no ledger's archive; name another bucket, or a data directory without --bucket", store.Name())
 	}
 	if err != nil {
@@ -129,9 +129,9 @@ func (a *app) reportFsck(report *fsck.Report, what string) (err error) {
 	case err != nil:
 		return err
 	case report.Damaged > 0:
-		return &statusError{exitDamage, fmt.Sprintf("%s in %s", plain.Count(report.Damaged, "damage", "damages"), what)}
+		return &statusError{exitDamage, fmt.Sprintf("%s in %s", humanize.Count(report.Damaged, "damage", "damages"), what)}
 	case report.Unread > 0:
-		return fmt.Errorf("%s in %s could not be read", plain.Count(report.Unread, "thing", "things"), what)
+		return fmt.Errorf("%s in %s could not be read", humanize.Count(report.Unread, "thing", "things"), what)
 	}
 	return nil
 }
@@ -163,30 +163,30 @@ func (a *app) progressWith(what string, count ...progressbar.Option) (move func(
 }
 
 // printArchive prints what a bucket holds.
-func printArchive(out *plain.Printer, r *fsck.Report) {
-	out.Printf("archive    %s, ledger %s, %s\n", plain.Key(r.Dir), plain.OrDash(r.ClusterID), plain.Count(r.Archive.Objects, "object", "objects"))
-	out.Printf("published  version %d, %s\n", r.Archive.Version, plain.OrDash(r.Archive.Manifest))
-	out.Printf("checkpoint %d entries, root %s\n", r.Archive.CheckpointSize, plain.OrDash(r.Archive.CheckpointRoot))
-	out.Printf("beside     %s, %s, %s\n", plain.Count(r.Archive.Manifests, "manifest", "manifests"),
-		plain.Count(r.Archive.Checkpoints, "checkpoint", "checkpoints"), plain.Count(r.Checked.Tiles, "tile", "tiles"))
+func printArchive(out *humanize.Printer, r *fsck.Report) {
+	out.Printf("archive    %s, ledger %s, %s\n", humanize.Key(r.Dir), humanize.OrDash(r.ClusterID), humanize.Count(r.Archive.Objects, "object", "objects"))
+	out.Printf("published  version %d, %s\n", r.Archive.Version, humanize.OrDash(r.Archive.Manifest))
+	out.Printf("checkpoint %d entries, root %s\n", r.Archive.CheckpointSize, humanize.OrDash(r.Archive.CheckpointRoot))
+	out.Printf("beside     %s, %s, %s\n", humanize.Count(r.Archive.Manifests, "manifest", "manifests"),
+		humanize.Count(r.Archive.Checkpoints, "checkpoint", "checkpoints"), humanize.Count(r.Checked.Tiles, "tile", "tiles"))
 }
 
 func printReport(w io.Writer, r *fsck.Report) error {
-	out := &plain.Printer{W: w}
+	out := &humanize.Printer{W: w}
 	for _, f := range r.Findings {
-		out.Printf("%-10s  %s", strings.ToUpper(string(f.Severity)), plain.Key(f.File))
+		out.Printf("%-10s  %s", strings.ToUpper(string(f.Severity)), humanize.Key(f.File))
 		if f.Offset > 0 {
 			out.Printf(" at %d", f.Offset)
 		}
 		if f.Section != "" {
 			out.Printf(" (%s)", f.Section)
 		}
-		out.Printf("\n            %s\n", plain.Line(f.Problem))
+		out.Printf("\n            %s\n", humanize.Line(f.Problem))
 		if f.Lost != "" {
-			out.Printf("      lost  %s\n", plain.Line(f.Lost))
+			out.Printf("      lost  %s\n", humanize.Line(f.Lost))
 		}
 		if f.Do != "" {
-			out.Printf("        do  %s\n", plain.Line(f.Do))
+			out.Printf("        do  %s\n", humanize.Line(f.Do))
 		}
 		out.Printf("\n")
 	}
@@ -196,18 +196,18 @@ func printReport(w io.Writer, r *fsck.Report) error {
 	if r.Archive != nil {
 		printArchive(out, r)
 	} else {
-		out.Printf("directory  %s, node %d of cluster %s\n", plain.Key(r.Dir), r.NodeID, plain.OrDash(r.ClusterID))
+		out.Printf("directory  %s, node %d of cluster %s\n", humanize.Key(r.Dir), r.NodeID, humanize.OrDash(r.ClusterID))
 	}
-	out.Printf("segments   %d, %d of %d entries read, root %s\n", r.Checked.Segments, r.Checked.Entries, r.Entries, plain.OrDash(r.Root))
+	out.Printf("segments   %d, %d of %d entries read, root %s\n", r.Checked.Segments, r.Checked.Entries, r.Entries, humanize.OrDash(r.Root))
 	if r.Archive == nil {
-		out.Printf("log        %s, %s, term %d, committed %d, tail %s\n", plain.Count(r.Checked.LogFiles, "file", "files"),
-			plain.Indexes(r.Log.First, r.Log.Last), r.Log.Term, r.Log.Commit, plain.OrDash(r.Log.Tail))
+		out.Printf("log        %s, %s, term %d, committed %d, tail %s\n", humanize.Count(r.Checked.LogFiles, "file", "files"),
+			humanize.Indexes(r.Log.First, r.Log.Last), r.Log.Term, r.Log.Commit, humanize.OrDash(r.Log.Tail))
 	}
 	verdict := "clean"
 	if !r.Clean {
 		verdict = "NOT CLEAN"
 	}
 	out.Printf("result     %s: %d damaged, %d unreadable, %s\n", verdict, r.Damaged, r.Unread,
-		plain.Count(r.Notices, "notice", "notices"))
+		humanize.Count(r.Notices, "notice", "notices"))
 	return out.Err
 }

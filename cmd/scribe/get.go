@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 func (a *app) get() *cobra.Command {
@@ -60,7 +60,7 @@ no newer version was written longer ago than that. Only a ledger with regions si
 		}
 		v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: fresh})
 		if err != nil {
-			return fmt.Errorf("%s: %w", plain.Key(args[0]), err)
+			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 		}
 		if a.json {
 			return a.printVersion(args[0], v, output)
@@ -78,13 +78,13 @@ func (a *app) printVersion(key string, v *client.Value, output string) error {
 	doc := struct {
 		Seq  uint64 `json:"seq"`
 		Time string `json:"time"`
-		plain.JSONKey
+		humanize.JSONKey
 		Value       *string   `json:"value,omitempty"`
 		ValueB64    []byte    `json:"value_b64,omitempty"`
 		Size        int       `json:"size"`
 		ContentType string    `json:"content_type,omitempty"`
 		NewestAt    time.Time `json:"newest_at,omitzero"`
-	}{Seq: v.Seq, Time: v.Time.Format(plain.TimeLayout), JSONKey: plain.KeyJSON(key), Size: len(v.Data), ContentType: v.ContentType, NewestAt: v.NewestAt}
+	}{Seq: v.Seq, Time: v.Time.Format(humanize.TimeLayout), JSONKey: humanize.KeyJSON(key), Size: len(v.Data), ContentType: v.ContentType, NewestAt: v.NewestAt}
 	switch {
 	case output != "":
 		if err := writeOutput(output, v.Data); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 // destination is where a new key goes.
@@ -35,7 +35,7 @@ func (a *app) handOut(to destination, ask func(secret string) (key client.Access
 		}
 		if isFree(to.pending()) != nil { // it may hold the only key of the ledger
 			return fmt.Errorf("%s holds the key of an earlier attempt, which the ledger may have taken; if scribe key list works with it, "+
-				"rename the file and use it, else remove it", plain.Key(to.pending()))
+				"rename the file and use it, else remove it", humanize.Key(to.pending()))
 		}
 		if err := a.keep(to.pending(), secret); err != nil {
 			return err
@@ -50,7 +50,7 @@ func (a *app) handOut(to destination, ask func(secret string) (key client.Access
 		}
 		return err
 	case unknown && to.file != "":
-		return fmt.Errorf("%w; if scribe key list works with the key in %s, it was made", err, plain.Key(to.pending()))
+		return fmt.Errorf("%w; if scribe key list works with the key in %s, it was made", err, humanize.Key(to.pending()))
 	case unknown:
 		if _, printed := fmt.Fprintln(a.stdout, secret); printed != nil {
 			return errors.Join(err, printed)
@@ -58,17 +58,17 @@ func (a *app) handOut(to destination, ask func(secret string) (key client.Access
 		return fmt.Errorf("%w; if scribe key list works with the key that was printed, it was made", err)
 	case to.file != "":
 		if err := a.fs.Rename(to.pending(), to.file); err != nil {
-			return fmt.Errorf("%w: the key is in %s", err, plain.Key(to.pending()))
+			return fmt.Errorf("%w: the key is in %s", err, humanize.Key(to.pending()))
 		}
 		return a.told(struct {
 			client.AccessKey
 			File string `json:"key_file"`
-		}{k, to.file}, "%s: %s; the key is in %s", k.Name, rights, plain.Key(to.file))
+		}{k, to.file}, "%s: %s; the key is in %s", k.Name, rights, humanize.Key(to.file))
 	}
 	if err := a.show(k, rights, secret); err != nil { // a full disk, or a pipe that nobody reads
 		file := k.Name + ".key"
 		if isFree(file) == nil && a.keep(file, secret) == nil {
-			return fmt.Errorf("%w; the key is in %s instead", err, plain.Key(file))
+			return fmt.Errorf("%w; the key is in %s instead", err, humanize.Key(file))
 		}
 		return fmt.Errorf("%w: the key is there, and is lost: rotate it, or revoke it", err)
 	}
@@ -92,7 +92,7 @@ func (a *app) show(k client.AccessKey, rights, secret string) error {
 // isFree refuses a name that a file has: it may hold another key.
 func isFree(name string) error {
 	if _, err := os.Lstat(name); err == nil {
-		return fmt.Errorf("%s is there already: name another file, or remove it", plain.Key(name))
+		return fmt.Errorf("%s is there already: name another file, or remove it", humanize.Key(name))
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func (a *app) keep(name, secret string) error {
 	err := writeFile(a.fs, name, []byte(secret+"\n"))
 	var path *fs.PathError
 	if errors.As(err, &path) {
-		return fmt.Errorf("cannot keep the key in %s: %w", plain.Key(name), path.Err)
+		return fmt.Errorf("cannot keep the key in %s: %w", humanize.Key(name), path.Err)
 	}
 	return err
 }

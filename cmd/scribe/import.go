@@ -12,10 +12,10 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/bulk"
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/dataset"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk"
+	"github.com/scribe-ledger/scribe/internal/admin/dataset"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 func (a *app) importFiles() *cobra.Command {
@@ -76,8 +76,8 @@ func (a *app) reportImport(r bulk.Result, dry bool) error {
 			DryRun bool `json:"dry_run"`
 		}{r, dry})
 	}
-	p := plain.Printer{W: a.stdout}
-	p.Printf("%s: %d added, %d updated, %d unchanged", plain.Count(int(r.Records), "record", "records"), r.Added, r.Updated, r.Unchanged)
+	p := humanize.Printer{W: a.stdout}
+	p.Printf("%s: %d added, %d updated, %d unchanged", humanize.Count(int(r.Records), "record", "records"), r.Added, r.Updated, r.Unchanged)
 	if r.Deleted > 0 {
 		p.Printf(", %d deleted", r.Deleted)
 	}
@@ -85,7 +85,7 @@ func (a *app) reportImport(r bulk.Result, dry bool) error {
 		p.Printf(", %d kept with another value", r.Kept)
 	}
 	if r.Duplicates > 0 {
-		p.Printf(", %s left out", plain.Count(int(r.Duplicates), "duplicate", "duplicates"))
+		p.Printf(", %s left out", humanize.Count(int(r.Duplicates), "duplicate", "duplicates"))
 	}
 	if dry {
 		p.Printf(" (dry run: nothing was written)")
@@ -135,7 +135,7 @@ func (a *app) observe(o *bulk.Observer) (end func()) {
 	}
 	o.Note = func(text string) {
 		end()
-		fmt.Fprintf(a.stderr, "scribe: %s\n", plain.Line(text))
+		fmt.Fprintf(a.stderr, "scribe: %s\n", humanize.Line(text))
 	}
 	o.Progress = func(stage string, done, total int64) {
 		if stage != current {

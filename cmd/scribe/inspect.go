@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/inspect"
-	"github.com/scribe-ledger/scribe/objstore/open"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/inspect"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 )
 
 func (a *app) inspect() *cobra.Command {
@@ -55,7 +55,7 @@ block. Exit status: 0, 1 when something was damaged or could not be read, 2 for 
 		in.FS, in.Lock, in.Out, in.JSON = a.fs, a.lock, a.stdout, a.json
 		damages, err := a.runInspect(cmd.Context(), *url, args, in)
 		if err == nil && damages > 0 {
-			return fmt.Errorf("%s; scribe fsck tells what is lost and what to do", plain.Count(damages, "damage", "damages"))
+			return fmt.Errorf("%s; scribe fsck tells what is lost and what to do", humanize.Count(damages, "damage", "damages"))
 		}
 		return err
 	}
@@ -71,5 +71,5 @@ func (a *app) runInspect(ctx context.Context, url string, names []string, o insp
 		return 0, err
 	}
 	damages, err = inspect.Archive(ctx, store, names, o)
-	return damages, errors.Join(err, open.Close(store))
+	return damages, errors.Join(err, objopen.Close(store))
 }

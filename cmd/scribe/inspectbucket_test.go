@@ -11,11 +11,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/archive"
-	"github.com/scribe-ledger/scribe/inspect"
+	"github.com/scribe-ledger/scribe/internal/admin/inspect"
+	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/readonly/buckettest"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/access"
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 func (a *app) key() *cobra.Command {
@@ -57,7 +57,7 @@ access.admin_key_file of the nodes, or --admin-key-file, and it becomes the firs
 		}
 		return a.told(struct {
 			File string `json:"key_file"`
-		}{args[0]}, "the key is in %s", plain.Key(args[0]))
+		}{args[0]}, "the key is in %s", humanize.Key(args[0]))
 	}
 	return cmd
 }
@@ -158,7 +158,7 @@ func (a *app) keyRevoke() *cobra.Command {
 		}
 		return a.told(struct {
 			Revoked string `json:"revoked"`
-		}{args[0]}, "%s: revoked", plain.Key(args[0]))
+		}{args[0]}, "%s: revoked", humanize.Key(args[0]))
 	})
 }
 
@@ -187,7 +187,7 @@ func (a *app) keyList() *cobra.Command {
 		w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(w, "NAME\tROLE\tPREFIXES\tEXPIRES\tCERTIFICATE")
 		for _, k := range keys {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", plain.Key(k.Name), plain.Key(k.Role), prefixes(k), when(k.Expires, "never"), yesNo(k.Certificate))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", humanize.Key(k.Name), humanize.Key(k.Role), prefixes(k), when(k.Expires, "never"), yesNo(k.Certificate))
 		}
 		return w.Flush()
 	})
@@ -197,16 +197,16 @@ func (a *app) keyList() *cobra.Command {
 func prefixes(k client.AccessKey) string {
 	all := make([]string, len(k.Prefixes))
 	for i, p := range k.Prefixes {
-		all[i] = plain.Key(p)
+		all[i] = humanize.Key(p)
 	}
-	return plain.OrDash(strings.Join(all, " "))
+	return humanize.OrDash(strings.Join(all, " "))
 }
 
 // rights says what a key is for.
 func rights(k client.AccessKey) string {
-	text := plain.Key(k.Role) + " of the whole ledger"
+	text := humanize.Key(k.Role) + " of the whole ledger"
 	if len(k.Prefixes) > 0 {
-		text = plain.Key(k.Role) + " of " + prefixes(k)
+		text = humanize.Key(k.Role) + " of " + prefixes(k)
 	}
 	if !k.Expires.IsZero() {
 		text += ", until " + when(k.Expires, "")

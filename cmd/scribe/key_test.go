@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/access"
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 func (a *app) history() *cobra.Command {
@@ -37,7 +37,7 @@ func (a *app) history() *cobra.Command {
 		}
 		o.Values = o.Values && a.json
 		if err := a.list(c.History(ctx, args[0], o)); err != nil {
-			return fmt.Errorf("%s: %w", plain.Key(args[0]), err)
+			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 		}
 		return nil
 	})
@@ -134,7 +134,7 @@ func (a *app) listTo(out io.Writer, entries iter.Seq2[*client.Entry, error], lim
 			err = encode.Encode(e)
 		} else {
 			_, err = fmt.Fprintf(out, "%10d  %s  %-7s  %12d  %s\n",
-				e.Seq, e.Time.Format(plain.TimeLayout), e.Op, e.Size, plain.Key(e.Key))
+				e.Seq, e.Time.Format(humanize.TimeLayout), e.Op, e.Size, humanize.Key(e.Key))
 		}
 		if listed++; err != nil || listed == limit {
 			return err

@@ -16,8 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/certs"
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
 // login is what scribe login keeps, as JSON in a file that its owner alone can read: how to reach one ledger, and who is there.

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 // maxValueBytes bounds what is read into memory for a put: no ledger takes more.
@@ -52,7 +52,7 @@ with @, or is a single -, goes through standard input. One that looks like a fla
 		}
 		r, err := c.Put(ctx, args[0], value, o)
 		if err != nil {
-			return fmt.Errorf("%s: %w", plain.Key(args[0]), err)
+			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 		}
 		return a.receipt(args[0], r)
 	})
@@ -98,7 +98,7 @@ count stay. A run that has stopped halfway can be repeated.`,
 		}
 		r, err := c.Delete(ctx, args[0], o)
 		if err != nil {
-			return fmt.Errorf("%s: %w", plain.Key(args[0]), err)
+			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 		}
 		return a.receipt(args[0], r)
 	})
@@ -163,14 +163,14 @@ func readAll(r io.Reader, name string) ([]byte, error) {
 func (a *app) receipt(key string, r client.Receipt) error {
 	if !a.json {
 		_, err := fmt.Fprintf(a.stdout, "entry %d  %s  %s  leaf %s\n",
-			r.Seq, r.Time.Format(plain.TimeLayout), plain.Key(key), r.LeafHash)
+			r.Seq, r.Time.Format(humanize.TimeLayout), humanize.Key(key), r.LeafHash)
 		return err
 	}
 	return json.NewEncoder(a.stdout).Encode(struct {
 		Seq      uint64 `json:"seq"`
 		Time     string `json:"time"`
 		LeafHash string `json:"leaf_hash"`
-		plain.JSONKey
+		humanize.JSONKey
 		Size uint64 `json:"size"`
-	}{r.Seq, r.Time.Format(plain.TimeLayout), r.LeafHash.String(), plain.KeyJSON(key), r.Size})
+	}{r.Seq, r.Time.Format(humanize.TimeLayout), r.LeafHash.String(), humanize.KeyJSON(key), r.Size})
 }

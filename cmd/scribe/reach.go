@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/certs"
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
 // Variables for a key of the ledger: itself, or the file that holds it. SCRIBE_KEY_FILE is the private key of a certificate.

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/failback"
-	"github.com/scribe-ledger/scribe/plain"
-	"github.com/scribe-ledger/scribe/reconcile"
-	"github.com/scribe-ledger/scribe/tail"
+	"github.com/scribe-ledger/scribe/internal/admin/failback"
+	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/cluster/tail"
 )
 
 // reconciling is one run of scribe reconcile.
@@ -129,5 +129,5 @@ func (r *reconciling) open(ctx context.Context, survey *failback.Survey) (*recon
 }
 
 func (r *reconciling) warn(format string, args ...any) {
-	fmt.Fprintf(r.stderr, "scribe: WARNING: %s\n", plain.Line(fmt.Sprintf(format, args...)))
+	fmt.Fprintf(r.stderr, "scribe: WARNING: %s\n", humanize.Line(fmt.Sprintf(format, args...)))
 }

@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
-	"github.com/scribe-ledger/scribe/reconcile"
+	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 const (
@@ -28,7 +28,7 @@ func (r *reconciling) report(ctx context.Context, c *client.Client, t *reconcile
 	visit := func(row *reconcile.Row) error {
 		if row.State == reconcile.KeyChange {
 			r.warn("the lost region changed a key, and that does NOT hold here: %s %s at %s; repeat it with scribe key or scribe signing",
-				row.Op, plain.Key(row.Key()), row.Time.Format(time.RFC3339))
+				row.Op, humanize.Key(row.Key()), row.Time.Format(time.RFC3339))
 		}
 		if r.json {
 			return json.NewEncoder(r.stdout).Encode(rowJSON(row))
@@ -84,7 +84,7 @@ func printRow(ctx context.Context, c *client.Client, w io.Writer, row *reconcile
 	if row.Unconfirmed {
 		state += ", unconfirmed"
 	}
-	_, err = fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", row.Seq, row.Time.Format(time.RFC3339), plain.Key(row.Key()),
+	_, err = fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", row.Seq, row.Time.Format(time.RFC3339), humanize.Key(row.Key()),
 		preview(row.Op, row.Size, row.Value, row.Principal), state, since)
 	return err
 }
@@ -92,12 +92,12 @@ func printRow(ctx context.Context, c *client.Client, w io.Writer, row *reconcile
 func preview(op client.Op, size uint64, value []byte, principal string) string {
 	text := string(op)
 	if size > previewBytes {
-		text += " " + plain.Size(size)
+		text += " " + humanize.Size(size)
 	} else if op == client.OpPut {
 		text += fmt.Sprintf(" %q", value)
 	}
 	if principal != "" {
-		text += " by " + plain.Key(principal)
+		text += " by " + humanize.Key(principal)
 	}
 	return text
 }
@@ -107,7 +107,7 @@ func (r *reconciling) summary(ctx context.Context, t *reconcile.Tail, counts rec
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprintf("Both histories have %s in common. Behind them node %d of the former cluster has", plain.Count(int(t.Common), "entry", "entries"),
+	text := fmt.Sprintf("Both histories have %s in common. Behind them node %d of the former cluster has", humanize.Count(int(t.Common), "entry", "entries"),
 		t.NodeID)
 	if len(counts) == 0 {
 		text += " no write."

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/founding"
-	"github.com/scribe-ledger/scribe/plain"
-	"github.com/scribe-ledger/scribe/recovery"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -73,7 +73,7 @@ func (a *app) runRecover(opts recovery.Options, yes bool) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	out := recoveryOutput{Printer: &plain.Printer{W: a.stdout}, json: a.json, dir: opts.Dir}
+	out := recoveryOutput{Printer: &humanize.Printer{W: a.stdout}, json: a.json, dir: opts.Dir}
 	if err := out.plan(r.Survivor, r.Plan); err != nil || r.Plan.Nothing && !r.Survivor.Identity.Unfinished() {
 		return err
 	}
@@ -115,7 +115,7 @@ type recoveryNode struct {
 
 // recoveryOutput prints what a recovery is about to do, and what it has done.
 type recoveryOutput struct {
-	*plain.Printer
+	*humanize.Printer
 	json bool
 	dir  string
 	doc  recoveryJSON
@@ -127,7 +127,7 @@ func (o *recoveryOutput) plan(s *recovery.Survivor, p *recovery.Plan) error {
 		Root: s.Root.String(), LastIndex: s.Last, LastTerm: s.LastTerm, Members: []recoveryNode{}, Lost: []recoveryNode{},
 		Notes: append([]string{}, p.Notes...)}
 	if !s.Newest.IsZero() {
-		o.doc.Newest = s.Newest.Format(plain.TimeLayout)
+		o.doc.Newest = s.Newest.Format(humanize.TimeLayout)
 	}
 	for _, m := range p.Members {
 		o.doc.Members = append(o.doc.Members, recoveryNode{m.NodeID, m.RaftAddr})
@@ -147,10 +147,10 @@ func (o *recoveryOutput) plan(s *recovery.Survivor, p *recovery.Plan) error {
 
 func (o *recoveryOutput) text(s *recovery.Survivor, p *recovery.Plan) {
 	d := &o.doc
-	o.Printf("directory  %s, node %d of cluster %s\n", plain.Key(d.Dir), d.NodeID, d.ClusterID)
-	o.Printf("ledger     %s, %s, root %s\n", plain.Key(d.LedgerID), plain.Count(int(d.Entries), "entry", "entries"), d.Root)
-	o.Printf("newest     %s\n", plain.OrDash(d.Newest))
-	o.Printf("log        %s, the last one of term %d\n", plain.Indexes(s.First, s.Last), s.LastTerm)
+	o.Printf("directory  %s, node %d of cluster %s\n", humanize.Key(d.Dir), d.NodeID, d.ClusterID)
+	o.Printf("ledger     %s, %s, root %s\n", humanize.Key(d.LedgerID), humanize.Count(int(d.Entries), "entry", "entries"), d.Root)
+	o.Printf("newest     %s\n", humanize.OrDash(d.Newest))
+	o.Printf("log        %s, the last one of term %d\n", humanize.Indexes(s.First, s.Last), s.LastTerm)
 	switch {
 	case d.Nothing:
 		o.Printf("\nNothing is to be done: the directory is as you want it.\n")
@@ -164,13 +164,13 @@ func (o *recoveryOutput) text(s *recovery.Survivor, p *recovery.Plan) {
 	}
 	o.Printf("cluster    %s\n", d.Becomes)
 	for _, m := range d.Members {
-		o.Printf("member     node %d, raft %s\n", m.NodeID, plain.Address(m.RaftAddr))
+		o.Printf("member     node %d, raft %s\n", m.NodeID, humanize.Address(m.RaftAddr))
 	}
 	for _, m := range d.Lost {
-		o.Printf("left out   node %d, raft %s\n", m.NodeID, plain.Address(m.RaftAddr))
+		o.Printf("left out   node %d, raft %s\n", m.NodeID, humanize.Address(m.RaftAddr))
 	}
 	for _, note := range d.Notes {
-		o.Printf("note       %s\n", plain.Line(note))
+		o.Printf("note       %s\n", humanize.Line(note))
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

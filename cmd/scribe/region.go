@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 func (a *app) region() *cobra.Command {
@@ -20,5 +20,5 @@ func regionCell(members []client.Member, text string) string {
 	if !slices.ContainsFunc(members, func(m client.Member) bool { return m.Region != "" }) {
 		return ""
 	}
-	return plain.Address(text) + "\t"
+	return humanize.Address(text) + "\t"
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 const (
@@ -119,7 +119,7 @@ func (a *app) showFailover(p client.FailoverPlan) (err error) {
 	default:
 		_, err = fmt.Fprintf(a.stdout, "The fail-over to region %s is %s: cluster %s goes on after %d entries, with the root %s.\n"+
 			"Fenced once they learn of it: %s.\nWhen they are back: scribe region failback, and scribe reconcile for what only they have.\n",
-			plain.Line(p.Region), plain.Line(p.State), plain.Line(p.NewCluster), p.TreeSize, plain.Line(p.Root), lostNames(p.Lost))
+			humanize.Line(p.Region), humanize.Line(p.State), humanize.Line(p.NewCluster), p.TreeSize, humanize.Line(p.Root), lostNames(p.Lost))
 	}
 	return err
 }
@@ -133,7 +133,7 @@ func (a *app) failoverTable(p client.FailoverPlan) error {
 		if m.Voter {
 			role = "voter"
 		}
-		if fmt.Fprintf(w, "%d\t%s\t%s\t", m.NodeID, plain.Address(m.Region), role); m.SurvivorProgress == nil {
+		if fmt.Fprintf(w, "%d\t%s\t%s\t", m.NodeID, humanize.Address(m.Region), role); m.SurvivorProgress == nil {
 			fmt.Fprintln(w, "-\t-\t-\t-\t-\t-")
 			continue
 		}
@@ -146,7 +146,7 @@ func (a *app) failoverTable(p client.FailoverPlan) error {
 	fmt.Fprintf(w, "It lacks %d log entries that are known to be committed, and whatever was written that no survivor has heard of.\n", head.Behind)
 	fmt.Fprintf(w, "To be fenced: %s.\n", lostNames(p.Lost))
 	for _, warning := range p.Warnings {
-		fmt.Fprintf(w, "Forced: %s.\n", plain.Line(warning))
+		fmt.Fprintf(w, "Forced: %s.\n", humanize.Line(warning))
 	}
 	return w.Flush()
 }
@@ -161,7 +161,7 @@ func timeAgo(t time.Time) string {
 func lostNames(lost []client.FailoverMember) string {
 	names := make([]string, len(lost))
 	for i, m := range lost {
-		names[i] = fmt.Sprintf("node %d (%s)", m.NodeID, plain.Address(m.Region))
+		names[i] = fmt.Sprintf("node %d (%s)", m.NodeID, humanize.Address(m.Region))
 	}
-	return plain.OrDash(strings.Join(names, ", "))
+	return humanize.OrDash(strings.Join(names, ", "))
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 func (a *app) regionStatus() *cobra.Command {
@@ -61,7 +61,7 @@ func (a *app) regionTable(s *client.Status) error {
 		head = fmt.Sprint("leader ", s.Leader)
 	}
 	if len(s.Regions.Preferred) > 0 {
-		head += "; preferred: " + plain.Line(strings.Join(s.Regions.Preferred, ", "))
+		head += "; preferred: " + humanize.Line(strings.Join(s.Regions.Preferred, ", "))
 	}
 	fmt.Fprintf(a.stdout, "as node %d sees it: %s\n\n", s.NodeID, head)
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
@@ -69,9 +69,9 @@ func (a *app) regionTable(s *client.Status) error {
 	for _, r := range s.Regions.List {
 		seen := "-"
 		if r.Checkpoint != nil {
-			seen = plain.Seconds(r.Checkpoint.AgeSeconds) + " ago"
+			seen = humanize.Seconds(r.Checkpoint.AgeSeconds) + " ago"
 		}
-		fmt.Fprintf(w, "%s\t%d\t%d of %d\t%s\t%s\t%s\t%s\n", plain.Key(r.Name), r.Voters, r.Heard, r.Members, lagCells(r.Lag), seen,
+		fmt.Fprintf(w, "%s\t%d\t%d of %d\t%s\t%s\t%s\t%s\n", humanize.Key(r.Name), r.Voters, r.Heard, r.Members, lagCells(r.Lag), seen,
 			linkCells(r.Link), regionState(r))
 	}
 	err := w.Flush()
@@ -87,7 +87,7 @@ func lagCells(l *client.RegionLag) string {
 	if l.AtLeast {
 		more = "+"
 	}
-	return strings.Join([]string{fmt.Sprint(l.Entries), plain.Size(l.Bytes), plain.Seconds(l.Seconds)}, more+"\t") + more
+	return strings.Join([]string{fmt.Sprint(l.Entries), humanize.Size(l.Bytes), humanize.Seconds(l.Seconds)}, more+"\t") + more
 }
 
 func linkCells(l *client.RegionLink) string {
@@ -97,13 +97,13 @@ func linkCells(l *client.RegionLink) string {
 	case l.RoundTripSeconds == 0:
 		return fmt.Sprint("-\t", l.Broken)
 	}
-	return fmt.Sprintf("%s ±%s\t%d", plain.Seconds(l.RoundTripSeconds), plain.Seconds(l.VariationSeconds), l.Broken)
+	return fmt.Sprintf("%s ±%s\t%d", humanize.Seconds(l.RoundTripSeconds), humanize.Seconds(l.VariationSeconds), l.Broken)
 }
 
 func regionState(r client.Region) string {
 	switch {
 	case r.Heard == 0:
-		return "silent for " + plain.Seconds(r.SilentSeconds)
+		return "silent for " + humanize.Seconds(r.SilentSeconds)
 	case r.Leads:
 		return "leads"
 	case r.Lag == nil:
@@ -119,9 +119,9 @@ func (a *app) regionNotes(r *client.Regions) {
 	}
 	fmt.Fprintln(a.stdout)
 	for _, n := range r.Notices {
-		fmt.Fprintf(a.stdout, "Note: %s.\n", plain.Line(n.Text))
+		fmt.Fprintf(a.stdout, "Note: %s.\n", humanize.Line(n.Text))
 	}
 	if r.HeldSeconds > 0 {
-		fmt.Fprintf(a.stdout, "Note: an operator has chosen this leader; regions.preferred applies again in %s.\n", plain.Seconds(r.HeldSeconds))
+		fmt.Fprintf(a.stdout, "Note: an operator has chosen this leader; regions.preferred applies again in %s.\n", humanize.Seconds(r.HeldSeconds))
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -27,7 +27,7 @@ func (a *app) report(key string, e *client.Evidence, ok bool) error {
 		return err
 	}
 	_, err := fmt.Fprintf(a.stdout, "%s: entry %d of %s is in the ledger of %d entries, root %s\n",
-		a.verdict(e.Pinned || e.Signed), e.Record.Seq, plain.Key(key), e.Checkpoint.Size, e.Checkpoint.Root)
+		a.verdict(e.Pinned || e.Signed), e.Record.Seq, humanize.Key(key), e.Checkpoint.Size, e.Checkpoint.Root)
 	return err
 }
 
@@ -63,7 +63,7 @@ func writtenJSON(r *tlog.Record) *jsonWritten {
 	if r.Op == 0 {
 		return nil
 	}
-	return &jsonWritten{r.Op.String(), time.UnixMicro(r.Time).UTC().Format(plain.TimeLayout), r.Principal, r.ContentType, r.ValueSize,
+	return &jsonWritten{r.Op.String(), time.UnixMicro(r.Time).UTC().Format(humanize.TimeLayout), r.Principal, r.ContentType, r.ValueSize,
 		r.ValueHash.String()}
 }
 
@@ -73,7 +73,7 @@ func (a *app) reportJSON(key string, e *client.Evidence, ok bool) error {
 		steps[i] = jsonStep(s)
 	}
 	return json.NewEncoder(a.stdout).Encode(struct {
-		plain.JSONKey
+		humanize.JSONKey
 		Verified     bool         `json:"verified"`
 		Seq          uint64       `json:"seq"`
 		TreeSize     uint64       `json:"tree_size"`
@@ -84,6 +84,6 @@ func (a *app) reportJSON(key string, e *client.Evidence, ok bool) error {
 		Sealed       bool         `json:"sealed"`
 		Written      *jsonWritten `json:"written,omitempty"`
 		Steps        []jsonStep   `json:"steps"`
-	}{plain.KeyJSON(key), ok, e.Record.Seq, e.Checkpoint.Size, e.Checkpoint.Root.String(), e.ValueChecked, e.Pinned, e.Signed,
+	}{humanize.KeyJSON(key), ok, e.Record.Seq, e.Checkpoint.Size, e.Checkpoint.Root.String(), e.ValueChecked, e.Pinned, e.Signed,
 		e.Segment != nil, writtenJSON(&e.Record), steps})
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 // memberTimeout bounds the wait for one member's own word.
@@ -148,7 +148,7 @@ func (a *app) statusTable(v clusterView) error {
 	if l.Leader != 0 {
 		leader = fmt.Sprintf("leader %d", l.Leader)
 	}
-	fmt.Fprintf(a.stdout, "cluster %s  %s, term %d\n", plain.Address(l.ClusterID), leader, l.Term)
+	fmt.Fprintf(a.stdout, "cluster %s  %s, term %d\n", humanize.Address(l.ClusterID), leader, l.Term)
 	fmt.Fprintf(a.stdout, "ledger  %d entries, root %s\n", l.TreeSize, l.Root)
 	fmt.Fprintf(a.stdout, "log     %d to %d, committed %d\n\n", l.FirstIndex, l.LastIndex, l.CommitIndex)
 	if len(l.Members) == 0 {
@@ -157,7 +157,7 @@ func (a *app) statusTable(v clusterView) error {
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\t"+regionCell(l.Members, "REGION")+"ROLE\tHEALTHY\tMATCH\tLAG\tAPPLIED\tHTTP\tRAFT\tSTATE")
 	for _, m := range l.Members {
-		applied, state := "-", plain.Key(cmp.Or(v.why[m.HTTPAddr], "no answer"))
+		applied, state := "-", humanize.Key(cmp.Or(v.why[m.HTTPAddr], "no answer"))
 		if own := v.own[m.NodeID]; own != nil {
 			applied, state = fmt.Sprint(own.AppliedIndex), stateOf(own)
 		}
@@ -166,7 +166,7 @@ func (a *app) statusTable(v clusterView) error {
 			healthy, match, lag = yesNo(m.Healthy), fmt.Sprint(m.MatchIndex), fmt.Sprint(m.Lag)
 		}
 		fmt.Fprintf(w, "%d\t%s%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", m.NodeID, regionCell(l.Members, m.Region),
-			plain.Key(m.Role), healthy, match, lag, applied, plain.Address(m.HTTPAddr), plain.Address(m.RaftAddr), state)
+			humanize.Key(m.Role), healthy, match, lag, applied, humanize.Address(m.HTTPAddr), humanize.Address(m.RaftAddr), state)
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -189,7 +189,7 @@ func (a *app) statusLoners(v clusterView) error {
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tSTATE")
 	for _, id := range slices.Sorted(maps.Keys(v.own)) {
-		fmt.Fprintf(w, "%d\t%s\t%s\n", id, plain.Address(v.own[id].Role), stateOf(v.own[id]))
+		fmt.Fprintf(w, "%d\t%s\t%s\n", id, humanize.Address(v.own[id].Role), stateOf(v.own[id]))
 	}
 	return w.Flush()
 }
@@ -210,7 +210,7 @@ func stateOf(s *client.Status) string {
 	if state == "" {
 		return "-"
 	}
-	return plain.Key(state)
+	return humanize.Key(state)
 }
 
 // statusJSON prints the leader's answer, or the first, with what each member said of itself.

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/failback"
-	"github.com/scribe-ledger/scribe/plain"
-	"github.com/scribe-ledger/scribe/rejoin"
+	"github.com/scribe-ledger/scribe/internal/admin/failback"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
 )
 
 // openSource opens the tail at a member's URL, in a stopped member's directory, or in a file. present is the cluster that has gone
@@ -70,6 +70,6 @@ A member that has not learnt of the fail-over needs --from-seq: the size that th
 		if err != nil {
 			return err
 		}
-		return a.told(h, "%s has %s of node %d, from seq %d on", args[1], plain.Count(int(h.Size-h.From), "entry", "entries"), h.NodeID, h.From)
+		return a.told(h, "%s has %s of node %d, from seq %d on", args[1], humanize.Count(int(h.Size-h.From), "entry", "entries"), h.NodeID, h.From)
 	})
 }

@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/archive"
-	"github.com/scribe-ledger/scribe/audit"
-	"github.com/scribe-ledger/scribe/objstore/open"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tier/archive"
 )
 
 func (a *app) tamperDemo() *cobra.Command {
@@ -47,7 +47,7 @@ The ledger itself is only read.`,
 		if !keep {
 			defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 		}
-		d := &tampering{a: a, dir: filepath.ToSlash(dir), out: &plain.Printer{W: a.stdout}}
+		d := &tampering{a: a, dir: filepath.ToSlash(dir), out: &humanize.Printer{W: a.stdout}}
 		if len(args) > 0 {
 			d.key = []byte(args[0])
 		}
@@ -61,7 +61,7 @@ type tampering struct {
 	a    *app
 	dir  string // of the copy
 	key  []byte // nil: any
-	out  *plain.Printer
+	out  *humanize.Printer
 	keys []string // of the ledger
 
 	copied auditSource
@@ -86,14 +86,14 @@ func (d *tampering) run(ctx context.Context, bucket string) error {
 	if !r.Clean() {
 		return errors.Join(d.a.reportAudit(d.copied.name(), "", "", r), &statusError{exitDamage, "the ledger does not hold as it is; see scribe audit"})
 	}
-	d.say("audited", "the copy: all %d entries are the ones that %s has signed", r.Checkpoint.Size, plain.Key(r.Checkpoint.Origin))
+	d.say("audited", "the copy: all %d entries are the ones that %s has signed", r.Checkpoint.Size, humanize.Key(r.Checkpoint.Origin))
 	f, file, err := d.forge()
 	if err != nil {
 		return err
 	}
 	d.say("changed", "one byte of %s, at offset %d, from %c to %c; then made all checksums right", file, f.Offset, f.From, f.To)
-	d.say("", "%s was   %s", plain.Key(string(f.Key)), f.Was)
-	d.say("", "%s is    %s", plain.Key(string(f.Key)), f.Now)
+	d.say("", "%s was   %s", humanize.Key(string(f.Key)), f.Was)
+	d.say("", "%s is    %s", humanize.Key(string(f.Key)), f.Now)
 	value, err := readCopied(file, f.Seq)
 	if err != nil {
 		return err
@@ -161,16 +161,16 @@ func (d *tampering) copyArchive(ctx context.Context, url string) error {
 		_, err = archive.Copy(ctx, from, to, archive.CopyOptions{Scratch: newScratch})
 	}
 	if err != nil {
-		return errors.Join(err, open.Close(from))
+		return errors.Join(err, objopen.Close(from))
 	}
 	d.say("copied", "%s to %s, and only read it", from.Name(), d.dir)
 	copied := &auditedBucket{store: to}
 	d.copied = copied
 	if d.keys, err = copied.keys(ctx); err != nil {
-		return errors.Join(err, open.Close(from))
+		return errors.Join(err, objopen.Close(from))
 	}
 	d.files, err = filepath.Glob(filepath.Join(d.dir, "segments", "*.seg"))
-	return errors.Join(err, open.Close(from))
+	return errors.Join(err, objopen.Close(from))
 }
 
 func (d *tampering) audit(ctx context.Context) (*audit.Report, error) {
@@ -204,7 +204,7 @@ func (d *tampering) forge() (*audit.Forgery, string, error) {
 		return f, name, err
 	}
 	if d.key != nil {
-		return nil, "", fmt.Errorf("%s has no short text for a value that one byte of the copy changes; name another key", plain.Key(string(d.key)))
+		return nil, "", fmt.Errorf("%s has no short text for a value that one byte of the copy changes; name another key", humanize.Key(string(d.key)))
 	}
 	return nil, "", errNoText
 }

@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 // privateKeyMark begins a private key of a ledger.

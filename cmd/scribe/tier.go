@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 // patient is for what takes as long as there is to upload, or to read.
@@ -59,10 +59,10 @@ func (a *app) tierRound(ctx context.Context, c *client.Client, evict bool) error
 	if a.json {
 		return json.NewEncoder(a.stdout).Encode(r)
 	}
-	p := &plain.Printer{W: a.stdout}
-	p.Printf("uploaded  %s, %s\n", plain.Count(len(r.Uploaded), "segment", "segments"), plain.Size(r.UploadedBytes))
-	p.Printf("evicted   %s, %s\n", plain.Count(len(r.Evicted), "segment", "segments"), plain.Size(r.EvictedBytes))
-	p.Printf("waiting   %s\n", plain.Count(r.Waiting, "segment", "segments"))
+	p := &humanize.Printer{W: a.stdout}
+	p.Printf("uploaded  %s, %s\n", humanize.Count(len(r.Uploaded), "segment", "segments"), humanize.Size(r.UploadedBytes))
+	p.Printf("evicted   %s, %s\n", humanize.Count(len(r.Evicted), "segment", "segments"), humanize.Size(r.EvictedBytes))
+	p.Printf("waiting   %s\n", humanize.Count(r.Waiting, "segment", "segments"))
 	p.Printf("archive   %s\n", published(r.Published))
 	return p.Err
 }
@@ -85,24 +85,24 @@ uploaded or evicted at the moment. What waits is due and has no verified object 
 		if a.json {
 			return json.NewEncoder(a.stdout).Encode(s)
 		}
-		p := &plain.Printer{W: a.stdout}
-		p.Printf("store     %s\n", plain.Line(s.Store))
+		p := &humanize.Printer{W: a.stdout}
+		p.Printf("store     %s\n", humanize.Line(s.Store))
 		if s.Report != "" {
-			p.Printf("report    %s\n", plain.Line(s.Report))
+			p.Printf("report    %s\n", humanize.Line(s.Report))
 		}
 		if s.Problem != "" {
-			p.Printf("problem   %s\n", plain.Line(s.Problem))
+			p.Printf("problem   %s\n", humanize.Line(s.Problem))
 		}
-		p.Printf("local     %s, %s\n", plain.Count(s.LocalSegments, "segment", "segments"), plain.Size(s.LocalBytes))
-		p.Printf("cold      %s, %s\n", plain.Count(s.ColdSegments, "segment", "segments"), plain.Size(s.ColdBytes))
-		waiting := plain.Count(s.Waiting, "segment", "segments")
+		p.Printf("local     %s, %s\n", humanize.Count(s.LocalSegments, "segment", "segments"), humanize.Size(s.LocalBytes))
+		p.Printf("cold      %s, %s\n", humanize.Count(s.ColdSegments, "segment", "segments"), humanize.Size(s.ColdBytes))
+		waiting := humanize.Count(s.Waiting, "segment", "segments")
 		if s.Waiting > 0 {
-			waiting += fmt.Sprintf(", %s, the oldest for %v", plain.Size(s.WaitingBytes), s.WaitingAge().Round(time.Second))
+			waiting += fmt.Sprintf(", %s, the oldest for %v", humanize.Size(s.WaitingBytes), s.WaitingAge().Round(time.Second))
 		}
 		p.Printf("waiting   %s\n", waiting)
 		at := ""
 		if s.Published > 0 && s.PublishedAt != "" {
-			at = ", at " + plain.Line(s.PublishedAt)
+			at = ", at " + humanize.Line(s.PublishedAt)
 		}
 		p.Printf("archive   %s%s\n", published(s.Published), at)
 		return p.Err
@@ -143,7 +143,7 @@ tier.scrub_bytes_per_second. Exit status: 5 when damage was found that could not
 			}
 		}
 		if bad > 0 {
-			return &statusError{exitDamage, plain.Count(bad, "copy is", "copies are") + " damaged and not repaired"}
+			return &statusError{exitDamage, humanize.Count(bad, "copy is", "copies are") + " damaged and not repaired"}
 		}
 		return nil
 	})
@@ -153,11 +153,11 @@ func (a *app) printScrub(r client.ScrubResult) error {
 	if a.json {
 		return json.NewEncoder(a.stdout).Encode(r)
 	}
-	fmt.Fprintf(a.stdout, "%s and %s read, %s: %s\n", plain.Count(r.Segments, "file", "files"),
-		plain.Count(r.Objects, "object", "objects"), plain.Size(r.Bytes), plain.Count(len(r.Findings), "finding", "findings"))
+	fmt.Fprintf(a.stdout, "%s and %s read, %s: %s\n", humanize.Count(r.Segments, "file", "files"),
+		humanize.Count(r.Objects, "object", "objects"), humanize.Size(r.Bytes), humanize.Count(len(r.Findings), "finding", "findings"))
 	if r.SkippedObjects > 0 {
 		fmt.Fprintf(a.stdout, "%s NOT checked: only the leader reads objects, while it has the use of the store; "+
-			"run scribe scrub with its --endpoint (scribe status)\n", plain.Count(r.SkippedObjects, "object was", "objects were"))
+			"run scribe scrub with its --endpoint (scribe status)\n", humanize.Count(r.SkippedObjects, "object was", "objects were"))
 	}
 	if len(r.Findings) == 0 {
 		return nil
@@ -167,9 +167,9 @@ func (a *app) printScrub(r client.ScrubResult) error {
 	for _, f := range r.Findings {
 		repaired := "no"
 		if f.Repaired {
-			repaired = "from " + plain.OrDash(plain.Line(f.From))
+			repaired = "from " + humanize.OrDash(humanize.Line(f.From))
 		}
-		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\n", plain.Line(f.Segment), plain.Line(f.File), f.Offset, plain.Line(f.Reason), repaired)
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\n", humanize.Line(f.Segment), humanize.Line(f.File), f.Offset, humanize.Line(f.Reason), repaired)
 	}
 	return w.Flush()
 }

@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/archive"
-	"github.com/scribe-ledger/scribe/config"
-	"github.com/scribe-ledger/scribe/objstore"
-	"github.com/scribe-ledger/scribe/objstore/open"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -52,7 +52,7 @@ else the AWS SDK's usual chain. Exit status: 5 when an object is damaged; the ot
 			a.began = true
 			err = a.copyArchive(cmd.Context(), from, to, archive.CopyOptions{Scratch: newScratch, SegmentsOnly: *segments})
 		}
-		return errors.Join(err, open.Close(from), open.Close(to))
+		return errors.Join(err, objopen.Close(from), objopen.Close(to))
 	}
 	return cmd
 }
@@ -63,7 +63,7 @@ func (a *app) openCopy(url string) (objstore.Store, error) {
 	if err != nil {
 		return nil, &usageError{err.Error()}
 	}
-	return open.Store(c.Tier, open.Options{})
+	return objopen.Store(c.Tier, objopen.Options{})
 }
 
 // copyJSON is what a copy came to.
@@ -106,7 +106,7 @@ func (a *app) copyArchive(ctx context.Context, from, to objstore.Store, opts arc
 		return err
 	}
 	text := fmt.Sprintf("%s could not be copied, and %s names no new publication; when that is mended, copy again",
-		plain.Count(len(out.Failed), "object", "objects"), out.To)
+		humanize.Count(len(out.Failed), "object", "objects"), out.To)
 	if damaged {
 		return &statusError{exitDamage, text}
 	}
@@ -119,14 +119,14 @@ func (a *app) printCopy(out *copyJSON) error {
 		encode.SetEscapeHTML(false)
 		return encode.Encode(out)
 	}
-	p := &plain.Printer{W: a.stdout}
+	p := &humanize.Printer{W: a.stdout}
 	for _, f := range out.Failed {
-		p.Printf("failed    %s: %s\n", plain.Key(f.Object), plain.Line(f.Error))
+		p.Printf("failed    %s: %s\n", humanize.Key(f.Object), humanize.Line(f.Error))
 	}
-	p.Printf("copied    %s, %s, to %s\n", plain.Count(out.Objects, "object", "objects"), plain.Size(uint64(out.Bytes)), plain.Key(out.To))
-	p.Printf("present   %s\n", plain.Count(out.Present, "object", "objects"))
+	p.Printf("copied    %s, %s, to %s\n", humanize.Count(out.Objects, "object", "objects"), humanize.Size(uint64(out.Bytes)), humanize.Key(out.To))
+	p.Printf("present   %s\n", humanize.Count(out.Present, "object", "objects"))
 	if out.Foreign > 0 {
-		p.Printf("left out  %s that are not the ledger's\n", plain.Count(out.Foreign, "object", "objects"))
+		p.Printf("left out  %s that are not the ledger's\n", humanize.Count(out.Foreign, "object", "objects"))
 	}
 	p.Printf("archive   %s\n", published(out.TreeSize))
 	return p.Err

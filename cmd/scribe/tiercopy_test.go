@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/archive"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 func (a *app) upgrade() *cobra.Command {
@@ -85,12 +85,12 @@ func (a *app) upgradeTable(s *client.Status) error {
 		if m.Level != nil {
 			level = fmt.Sprint(*m.Level)
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\n", m.NodeID, plain.Key(m.Role), level, heard(m), plain.Address(m.Version))
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\n", m.NodeID, humanize.Key(m.Role), level, heard(m), humanize.Address(m.Version))
 	}
 	if s.Upgrade != nil && len(s.Upgrade.Features) > 0 {
 		fmt.Fprintln(w, "\nFEATURE\tLEVEL\tWAITS FOR")
 		for _, f := range s.Upgrade.Features {
-			fmt.Fprintf(w, "%s\t%d\t%s\n", plain.Key(f.Name), f.Level, cmp.Or(nodeNames(f.WaitsFor), "the confirmation"))
+			fmt.Fprintf(w, "%s\t%d\t%s\n", humanize.Key(f.Name), f.Level, cmp.Or(nodeNames(f.WaitsFor), "the confirmation"))
 		}
 	}
 	return w.Flush()

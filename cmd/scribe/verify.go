@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -131,7 +131,7 @@ func (a *app) verifyKey(ctx context.Context, c *client.Client, key string, v *ve
 	}
 	printed := a.report(key, e, err == nil)
 	if err != nil {
-		return fmt.Errorf("%s: %w", plain.Key(key), err)
+		return fmt.Errorf("%s: %w", humanize.Key(key), err)
 	}
 	return printed
 }
@@ -193,7 +193,7 @@ func (a *app) verifyFile(args []string, v *verifying) error {
 		err = e.CheckPolicy(policy, keys...)
 	}
 	if err == nil && len(args) > 0 && string(e.Record.Key) != args[0] {
-		err = &client.ProofError{Step: "record", Err: fmt.Errorf("it is of the key %s, not %s", plain.Key(string(e.Record.Key)), plain.Key(args[0]))}
+		err = &client.ProofError{Step: "record", Err: fmt.Errorf("it is of the key %s, not %s", humanize.Key(string(e.Record.Key)), humanize.Key(args[0]))}
 	}
 	if err == nil && v.o.HasValue {
 		var value []byte

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/plain"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -65,7 +65,7 @@ func (a *app) conclude(finding string, x jsonExtent, doc any) error {
 
 // jsonVersion is a key with its newest version, if it has one.
 type jsonVersion struct {
-	plain.JSONKey
+	humanize.JSONKey
 	Seq     *uint64      `json:"seq,omitempty"`
 	Written *jsonWritten `json:"written,omitempty"`
 }
@@ -92,12 +92,12 @@ func (a *app) verifyLatest(ctx context.Context, c *client.Client, key string, v 
 		err = v.keep(e)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", plain.Key(key), err)
+		return fmt.Errorf("%s: %w", humanize.Key(key), err)
 	}
-	version, finding := jsonVersion{JSONKey: plain.KeyJSON(key)}, plain.Key(key)+" has no version"
+	version, finding := jsonVersion{JSONKey: humanize.KeyJSON(key)}, humanize.Key(key)+" has no version"
 	if r := l.Newest; r != nil {
 		version.Seq, version.Written = &r.Seq, writtenJSON(r)
-		finding = fmt.Sprintf("entry %d, a %s, is the newest version of %s", r.Seq, r.Op, plain.Key(key))
+		finding = fmt.Sprintf("entry %d, a %s, is the newest version of %s", r.Seq, r.Op, humanize.Key(key))
 	}
 	x := a.extentOf(l.AsOf, l.Checkpoint, known)
 	return a.conclude(finding, x, struct {
@@ -151,9 +151,9 @@ func (a *app) listLive(records []tlog.Record) (live int, err error) {
 		}
 		live++
 		if written := writtenJSON(&r); a.json {
-			err = json.NewEncoder(out).Encode(jsonVersion{plain.KeyJSON(string(r.Key)), &r.Seq, written})
+			err = json.NewEncoder(out).Encode(jsonVersion{humanize.KeyJSON(string(r.Key)), &r.Seq, written})
 		} else {
-			_, err = fmt.Fprintf(out, "%10d  %s  %12d  %s\n", r.Seq, written.Time, r.ValueSize, plain.Key(string(r.Key)))
+			_, err = fmt.Fprintf(out, "%10d  %s  %12d  %s\n", r.Seq, written.Time, r.ValueSize, humanize.Key(string(r.Key)))
 		}
 		if err != nil {
 			return live, err

@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/buildinfo"
+	"github.com/scribe-ledger/scribe/internal/base/buildinfo"
 )
 
 func (a *app) version() *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/config"
+	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
 func check(t *testing.T, err error) {

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
 var sides = map[string]func(batch, size int) (*Group, error){"scribe": Scribe, "etcd": Etcd}

@@ -1,6 +1,6 @@
 package engine
 
-import "github.com/scribe-ledger/scribe/bench/dataset"
+import "github.com/scribe-ledger/scribe/internal/test/dataset"
 
 // absentFrom is where the numbers of keys begin that are in no store.
 const absentFrom = 1 << 40

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/dataset"
+	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/dataset"
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/internal/test/dataset"
 )
 
 var (

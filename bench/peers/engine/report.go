@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
 // goals are what the ratio Scribe to Pebble, or where absolute is set the figure of Scribe alone, should be.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/dataset"
-	"github.com/scribe-ledger/scribe/bench/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/internal/test/dataset"
 )
 
 // Options say what is measured. Zero means the default given.

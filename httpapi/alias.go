@@ -1,0 +1,36 @@
+package httpapi
+
+import (
+	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver"
+)
+
+// These aliases let other modules name the internal types that this package's API uses.
+type (
+	AccessChange     = access.Change
+	AccessHash       = access.Hash
+	AccessKey        = access.Key
+	AccessNeed       = access.Need
+	AccessPrincipal  = access.Principal
+	AccessRole       = access.Role
+	AccessSecret     = access.Secret
+	AccessSpan       = access.Span
+	AccessTable      = access.Table
+	ClockReport      = clock.Report
+	ClockTrouble     = clock.Trouble
+	DebugRecorder    = debuginfo.Recorder
+	FailoverAttempt  = failover.Attempt
+	FailoverPlan     = failover.Plan
+	FailoverProgress = failover.Progress
+	FailoverRequest  = failover.Request
+	FailoverState    = failover.State
+	FailoverSurvivor = failover.Survivor
+	FreshnessAge     = freshness.Age
+	FreshnessSigned  = freshness.Signed
+	HTTPOptions      = httpserver.Options
+	HTTPServer       = httpserver.Server
+)

@@ -1,0 +1,127 @@
+package audit
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/segfile"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// Bucket is a Copy: a ledger's archive as it was published last.
+type Bucket struct {
+	tileTree
+	store     objstore.Store
+	ranges    *objstore.Ranges
+	published *archive.Published
+	segments  []Segment
+	objects   map[string]objstore.SealedObject
+}
+
+// OpenBucket reads what is published in a store, which stays the caller's. Errors are those of archive.Read: a *vfs.CorruptError is
+// damage of the archive.
+func OpenBucket(ctx context.Context, store objstore.Store) (*Bucket, error) {
+	b := &Bucket{store: store, objects: make(map[string]objstore.SealedObject)}
+	err := objstore.Retry{}.Do(ctx, func(ctx context.Context) (err error) {
+		b.published, err = archive.Read(ctx, store)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range b.published.State.Segments {
+		b.segments = append(b.segments, Segment{First: g.FirstSeq, Last: g.LastSeq, Root: g.Root, File: g.Object.Name})
+		b.objects[g.Object.Name] = objstore.SealedObject{Name: g.Object.Name, Bytes: int64(g.Object.Bytes), SHA256: g.Object.SHA256,
+			MetaOffset: int64(g.Object.MetaOffset)}
+	}
+	b.ranges = objstore.NewRanges(store, objstore.RangesOptions{})
+	b.tileTree = tileTree{size: b.published.Checkpoint.Size, read: b.readTile}
+	return b, nil
+}
+
+// maxPublications bounds how often one step begins anew with a newer publication.
+const maxPublications = 3
+
+// Archive is Copy of what is published in a store. A ledger deletes merged segments and partial tiles some time after it has published
+// others in their place, so a long audit may miss them: then it goes on with the newer publication.
+func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (*Report, error) {
+	b, err := OpenBucket(ctx, store)
+	if err != nil {
+		return nil, err
+	}
+	for n := 1; ; n++ {
+		r, err := a.Copy(ctx, b)
+		if err = errors.Join(err, b.Close()); err != nil || r.Clean() || n == maxPublications {
+			return r, err
+		}
+		was := b.published.Version
+		if b, err = OpenBucket(ctx, store); err != nil {
+			return r, nil // nothing excuses the findings
+		}
+		if b.published.Version == was || slices.ContainsFunc(r.Findings, b.stands) {
+			return r, b.Close()
+		}
+	}
+}
+
+// stands says that a finding in an older publication cannot come from what this one has replaced.
+func (b *Bucket) stands(f Finding) bool {
+	_, listed := b.objects[f.File]
+	return f.Kind != KindTree && (f.Kind != KindFile || listed)
+}
+
+// Close ends its reads.
+func (b *Bucket) Close() error { return b.ranges.Close() }
+
+// Name implements Source.
+func (b *Bucket) Name() string { return b.store.Name() }
+
+// Keys are the public keys that the archive says sign for the ledger. They are worth as much as the archive.
+func (b *Bucket) Keys() []string {
+	signing, err := sign.Decode(b.published.State.Setting(signingSetting))
+	if err != nil {
+		return nil
+	}
+	return keysOf(signing)
+}
+
+// Checkpoint implements Source.
+func (b *Bucket) Checkpoint(context.Context) (string, error) { return string(b.published.Note), nil }
+
+// KeyChanges implements Source.
+func (b *Bucket) KeyChanges(ctx context.Context) ([]string, error) {
+	notes, err := keyChangesIn(ctx, b, b.published.State)
+	return b.published.KeyChanges(notes), err
+}
+
+// Segments implements Copy.
+func (b *Bucket) Segments() []Segment { return b.segments }
+
+// Open implements Copy.
+func (b *Bucket) Open(_ context.Context, s Segment) (segfile.Source, io.Closer, error) {
+	src, err := b.ranges.Open(b.objects[s.File], nil)
+	return src, io.NopCloser(nil), err
+}
+
+func (b *Bucket) readTile(ctx context.Context, t merkle.Tile) ([]merkle.Hash, error) {
+	data := make([]byte, t.Width*merkle.HashSize)
+	err := objstore.Retry{}.Do(ctx, func(ctx context.Context) error {
+		return objstore.ReadAt(ctx, b.store, objstore.TileName(t), data, 0)
+	})
+	if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrRange) {
+		return nil, damagef(objstore.TileName(t), "the tile is missing, or too short")
+	}
+	if err != nil {
+		return nil, err
+	}
+	hashes := make([]merkle.Hash, t.Width)
+	for i := range hashes {
+		hashes[i] = merkle.Hash(data[i*merkle.HashSize:])
+	}
+	return hashes, nil
+}

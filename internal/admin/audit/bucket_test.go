@@ -1,0 +1,162 @@
+package audit
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// archiveInFolder is a ledger whose archive is in a folder, where somebody may put other files.
+func archiveInFolder(t testing.TB) (*testLedger, vfs.FS) {
+	t.Helper()
+	fs := vfs.NewMem()
+	store, err := objstore.NewDir(fs, "a", objstore.DirOptions{})
+	must(t, err)
+	return newLedgerIn(t, store), fs
+}
+
+// segmentObject is the first segment, as a file to plant faults in.
+func (l *testLedger) segmentObject(fs vfs.FS) *planted {
+	l.t.Helper()
+	page, err := l.Store.List(l.t.Context(), objstore.SegmentPrefix, "", 0)
+	must(l.t, err)
+	key := page.Objects[0].Key
+	return &planted{t: l.t, fs: fs, file: "a/" + key, data: get(l.t, l.Store, key)}
+}
+
+// TestManyFaults: twenty values are edited in one segment, and everything in its file is made to fit. The tiles of the archive tell each.
+func TestManyFaults(t *testing.T) {
+	l, fs := archiveInFolder(t)
+	l.Fill(3000)
+	l.publish()
+	changed := map[uint64]string{}
+	p := l.segmentObject(fs)
+	var all []sstable.Entry
+	for it := p.table().ByOrdinal(sstable.ScanOptions{}); it.Next(); {
+		all = append(all, *it.Entry())
+	}
+	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(len(all))[:20] {
+		p.data[bytes.Index(p.data, all[i].Value)] ^= 1
+		changed[all[i].Seq] = string(all[i].Key)
+	}
+	p.mend()
+	r, saved := l.audit(nil, Options{})
+	for i := range r.Findings {
+		f := &r.Findings[i]
+		if f.Kind != KindEntry || f.Last != nil || f.Offset == nil || changed[*f.Seq] != string(f.Key) {
+			t.Errorf("%s: %v", f.Kind, f)
+			continue
+		}
+		delete(changed, *f.Seq)
+	}
+	if len(changed) > 0 || saved.Audited() > 0 || r.More {
+		t.Errorf("not found: %v", changed)
+	}
+}
+
+// TestArchiveFaults plants what only an archive can have.
+func TestArchiveFaults(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		plant func(*testLedger, vfs.FS)
+		kind  Kind
+		says  string
+	}{
+		{"an edited tile of leaves", func(l *testLedger, _ vfs.FS) { l.edit(objstore.TileName(merkle.Tile{Index: 2, Width: 256}), 99) }, KindTree, "tile/0/002"},
+		{"the last tile of leaves", func(l *testLedger, _ vfs.FS) { l.edit(objstore.TileName(merkle.Tile{Index: 4, Width: 76}), 99) }, KindTree, "tile/0/004"},
+		{"an edited tile above", func(l *testLedger, _ vfs.FS) { l.edit(objstore.TileName(merkle.Tile{Level: 1, Width: 4}), 40) }, KindTree, "root"},
+		{"a missing tile", func(l *testLedger, _ vfs.FS) {
+			must(l.t, l.Store.Delete(l.t.Context(), objstore.TileName(merkle.Tile{Index: 2, Width: 256})))
+		}, KindTree, "tile/0/002"},
+		{"a checkpoint that nobody signed", func(l *testLedger, _ vfs.FS) {
+			name := objstore.CheckpointNameAt(1100)
+			text, _, _ := bytes.Cut(get(l.t, l.Store, name), []byte("\n\n"))
+			put(l.t, l.Store, name, append(text, '\n'))
+		}, KindCheckpoint, "not signed"},
+		{"a checkpoint signed by another key", func(l *testLedger, _ vfs.FS) {
+			l.key = nil
+			origin := "scribe/" + l.Node.Ledger().Candidate().ClusterID
+			k, err := sign.NewKey(origin, rand.NewChaCha8([32]byte{9}))
+			must(l.t, err)
+			root, err := l.Node.Ledger().RootAt(1100)
+			must(l.t, err)
+			c := checkpoint(origin, 1100, root)
+			note, err := sign.Checkpoint(&c, k)
+			must(l.t, err)
+			put(l.t, l.Store, objstore.CheckpointNameAt(1100), []byte(note))
+			l.sign(1100)
+		}, KindCheckpoint, "not signed"},
+		{"a segment that was cut", func(l *testLedger, fs vfs.FS) {
+			p := l.segmentObject(fs)
+			p.data = p.data[:3000]
+			p.write()
+		}, KindFile, "bytes"},
+		{"a segment that is missing", func(l *testLedger, fs vfs.FS) { must(l.t, fs.Remove(l.segmentObject(fs).file)) }, KindFile, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			l, fs := archiveInFolder(t)
+			l.Fill(1100)
+			l.publish()
+			c.plant(l, fs)
+			r, saved := l.audit(nil, Options{})
+			text := ""
+			for i := range r.Findings {
+				text += fmt.Sprintf("\n  %s: %v", r.Findings[i].Kind, &r.Findings[i])
+			}
+			t.Log(text)
+			if len(r.Findings) != 1 || r.Findings[0].Kind != c.kind || !strings.Contains(text, c.says) || saved != nil && saved.Audited() > 0 {
+				t.Errorf("want %s with %q", c.kind, c.says)
+			}
+		})
+	}
+}
+
+func (l *testLedger) edit(object string, at int) {
+	l.t.Helper()
+	b := get(l.t, l.Store, object)
+	b[at] ^= 1
+	put(l.t, l.Store, object, b)
+}
+
+// TestHistory: what was seen before is not forgotten.
+func TestHistory(t *testing.T) {
+	l := newLedger(t)
+	l.Fill(300)
+	l.publish()
+	_, first := l.audit(nil, Options{})
+	latest := get(t, l.Store, objstore.LatestName)
+	l.Fill(300)
+	l.publish()
+	_, second := l.audit(first, Options{})
+
+	put(t, l.Store, objstore.LatestName, latest)
+	r, _ := l.audit(second, Options{})
+	if len(r.Findings) != 1 || r.Findings[0].Kind != KindHistory {
+		t.Errorf("an older archive is put back: %+v", r.Findings)
+	}
+
+	second.Source = "a server"
+	if r, _ = l.audit(second, Options{}); !r.Clean() || !r.Behind {
+		t.Errorf("an archive lags the server: %+v", r)
+	}
+
+	// Another ledger that goes by the same name, with the same key.
+	other := newLedger(t)
+	other.key = l.key
+	other.Fill(299)
+	other.Put("x", nil)
+	other.Fill(10)
+	other.publish()
+	r, _ = other.audit(first, Options{})
+	if len(r.Findings) != 1 || r.Findings[0].Kind != KindHistory {
+		t.Errorf("another history: %+v", r.Findings)
+	}
+}

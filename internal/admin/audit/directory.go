@@ -1,0 +1,196 @@
+package audit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/segfile"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// Directory is a Copy: the segments of a node's data directory, as its manifest lists them. What is in its log alone is not looked at.
+type Directory struct {
+	// Witnessed has Checkpoint prefer the one that was published, with its cosignatures, to a newer one that only the ledger has signed.
+	Witnessed bool
+
+	tileTree
+	fs       vfs.FS
+	dir      string
+	state    *manifest.State
+	signing  *sign.State
+	segments []Segment
+	upper    *merkle.Upper // of the ledger tree, as the segments store it; nil until it is needed
+	tables   map[uint64]*sstable.Table
+	files    []io.Closer
+}
+
+const (
+	maxManifestBytes = 512 << 20
+	signingSetting   = "signing"
+	segmentSuffix    = ".seg"
+)
+
+// ErrNoSigned says that a copy has no signed checkpoint of entries that are in its segments.
+var ErrNoSigned = errors.New("the manifest has no signed checkpoint of entries that are in segments; audit the running node")
+
+// OpenDirectory reads the manifest of a data directory, which nobody may write to meanwhile.
+func OpenDirectory(fsys vfs.FS, dir string) (*Directory, error) {
+	name := path.Join(dir, identity.ManifestName)
+	b, err := vfs.ReadFile(fsys, name, maxManifestBytes)
+	if err != nil {
+		return nil, vfs.Damage(name, 0, err)
+	}
+	d := &Directory{fs: fsys, dir: dir, tables: make(map[uint64]*sstable.Table)}
+	if d.state, err = manifest.Decode(b); err != nil {
+		return nil, damagef(name, "%v", err)
+	}
+	if d.signing, err = sign.Decode(d.state.Setting(signingSetting)); err != nil {
+		return nil, damagef(name, "%v", err)
+	}
+	for _, g := range d.state.Segments {
+		d.segments = append(d.segments, Segment{First: g.FirstSeq, Last: g.LastSeq, Root: g.Root,
+			File: path.Join(dir, identity.SegmentDir, tlog.SegmentID(g.FirstSeq, g.LastSeq)+segmentSuffix)})
+	}
+	d.tileTree = tileTree{size: d.state.TreeSize, read: d.readTile}
+	return d, nil
+}
+
+// Keys are the public keys that the directory says sign for the ledger. They are worth as much as the directory.
+func (d *Directory) Keys() []string { return keysOf(d.signing) }
+
+// KeyChanges implements Source.
+func (d *Directory) KeyChanges(ctx context.Context) ([]string, error) {
+	notes, err := keyChangesIn(ctx, d, d.state)
+	return d.signing.WithUnlisted(notes), err
+}
+
+// Close closes what proofs have opened.
+func (d *Directory) Close() (err error) {
+	for _, f := range d.files {
+		err = errors.Join(err, f.Close())
+	}
+	return err
+}
+
+// Name implements Source.
+func (d *Directory) Name() string { return d.dir }
+
+// Checkpoint implements Source. It is the newest one of entries that are in segments.
+func (d *Directory) Checkpoint(context.Context) (string, error) {
+	if d.signing != nil {
+		notes := []sign.Signed{d.signing.Newest, d.signing.Shown}
+		if d.Witnessed {
+			slices.Reverse(notes)
+		}
+		for _, c := range notes {
+			if c.Note != "" && c.Size > 0 && c.Size <= d.state.TreeSize {
+				return c.Note, nil
+			}
+		}
+	}
+	return "", ErrNoSigned
+}
+
+// Segments implements Copy.
+func (d *Directory) Segments() []Segment { return d.segments }
+
+// Open implements Copy.
+func (d *Directory) Open(_ context.Context, s Segment) (segfile.Source, io.Closer, error) {
+	f, err := d.fs.Open(s.File)
+	if errors.Is(err, fs.ErrNotExist) {
+		for _, g := range d.state.Segments {
+			if g.FirstSeq == s.First && g.Object.Exists() {
+				return nil, nil, fmt.Errorf("%s is in the object store alone, as %s: audit the archive there", s.File, g.Object.Name)
+			}
+		}
+		return nil, nil, damagef(s.File, "the file is missing")
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	size, err := f.Size()
+	if err == nil && size > 0 {
+		var m vfs.Mapping
+		if m, err = f.Map(size, false); err == nil {
+			return segfile.NewMappedSource(s.File, m), m, f.Close()
+		}
+	}
+	src, err := segfile.NewFileSource(s.File, f)
+	if err != nil {
+		return nil, nil, errors.Join(err, f.Close())
+	}
+	return src, f, nil
+}
+
+// table opens a segment for the proofs of the ledger tree, and keeps it open.
+func (d *Directory) table(ctx context.Context, seq uint64) (*sstable.Table, error) {
+	g, ok := d.state.Segment(seq)
+	if !ok {
+		return nil, merkle.ErrRange
+	}
+	if t := d.tables[g.FirstSeq]; t != nil {
+		return t, nil
+	}
+	src, file, err := d.Open(ctx, Segment{First: g.FirstSeq, Last: g.LastSeq,
+		File: path.Join(d.dir, identity.SegmentDir, tlog.SegmentID(g.FirstSeq, g.LastSeq)+segmentSuffix)})
+	if err != nil {
+		return nil, err
+	}
+	d.files = append(d.files, file)
+	t, err := sstable.Open(src, sstable.Options{ResidentBytes: -1})
+	if err == nil {
+		d.tables[g.FirstSeq] = t
+	}
+	return t, err
+}
+
+// readTile makes a tile of what the segments store of the ledger tree: leaves, and the hashes of their tiles.
+func (d *Directory) readTile(ctx context.Context, tile merkle.Tile) ([]merkle.Hash, error) {
+	first := tile.Index * merkle.TileWidth
+	out := make([]merkle.Hash, tile.Width)
+	if tile.Level == 0 {
+		for i := range out {
+			t, err := d.table(ctx, first+uint64(i))
+			if err == nil {
+				err = t.Leaves(first+uint64(i), out[i:i+1])
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
+		return out, nil
+	}
+	if d.upper == nil {
+		var level8 []merkle.Hash
+		for _, g := range d.segments {
+			t, err := d.table(ctx, g.First)
+			if err != nil {
+				return nil, err
+			}
+			nodes, err := t.LedgerNodes()
+			if err != nil {
+				return nil, err
+			}
+			level8 = append(level8, nodes...)
+		}
+		d.upper = merkle.NewUpper(level8)
+	}
+	for i := range out {
+		var err error
+		if out[i], err = d.upper.Node(uint(tile.Level)*merkle.TileHeight, first+uint64(i)); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}

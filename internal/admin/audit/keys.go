@@ -1,0 +1,141 @@
+package audit
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// signersOf returns the keys to trust from a checkpoint on: those that the trusted ones have handed over to, or else these, as long as one
+// has signed it. Otherwise problem says what is known of the checkpoint. An error is the source's.
+func signersOf(ctx context.Context, s Source, note string, trusted []string) (keys []string, problem string, err error) {
+	_, err = sign.Open(note, trusted...)
+	signed := err == nil
+	if signed && len(trusted) == 1 || !signed && !errors.Is(err, sign.ErrUnsigned) { // of several keys, one may have been retired
+		return trusted, "", err
+	}
+	c, signatures, _ := tlog.ParseCheckpoint(note) // Open has read it
+	if signatures == "" {
+		return nil, fmt.Sprintf("the checkpoint of %d entries is not signed at all", c.Size), nil
+	}
+	changes, err := s.KeyChanges(ctx)
+	keys, claim := successors(changes, note, trusted)
+	switch {
+	case keys != nil:
+		return keys, "", nil
+	case signed:
+		return trusted, "", nil
+	case err != nil:
+		return nil, "", fmt.Errorf("no trusted key has signed the checkpoint, and it is not known whether the keys have changed: %w", err)
+	}
+	if sign.Precedes(c.Origin, trusted) {
+		return nil, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; its origin is from before a fail-over or restore: "+
+			"ask a member of the new cluster", c.Origin), nil
+	}
+	return nil, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s: ask the ledger's operator for its key", c.Origin, claim), nil
+}
+
+// successors follows changes from the trusted keys to the first ones that have signed a checkpoint. When there are none, claim is the
+// reason that the changes give, which nobody vouches for.
+func successors(changes []string, note string, trusted []string) (keys []string, claim string) {
+	var signers []sign.Public
+	for _, k := range trusted {
+		signers = append(signers, sign.Public{Verifier: k})
+	}
+	claim = "nothing there leads from a trusted key to its signer"
+	origin, _, _ := strings.Cut(note, "\n")
+	if known, _, _ := strings.Cut(trusted[0], "+"); origin != known {
+		claim = "the trusted origin is " + known + ", and a restore or recovery gives a ledger a new one"
+	}
+	for _, text := range sign.InOrder(changes) { // an archive lists successions behind the changes that are entries
+		change, signed, err := sign.ParseChange(text, sign.VerifiersOf(signers)...)
+		if err != nil {
+			continue // clients of an open ledger can write anything there
+		}
+		next, ok := sign.HandOver(signers, &change, signed)
+		end, failedOver := change.End()
+		if failedOver {
+			next, ok = sign.Succeed(signers, &change, signed)
+		}
+		switch {
+		case ok:
+			// A key that was given an end is dropped at once: its successor signs beside it, and so no clock is needed.
+			signers = slices.DeleteFunc(next, func(k sign.Public) bool { return k.Until != 0 })
+			keys = sign.VerifiersOf(signers)
+			if _, err := sign.Open(note, keys...); err == nil {
+				return keys, ""
+			}
+		case change.Former.Origin != "" && !slices.ContainsFunc(trusted, func(k string) bool { return strings.HasPrefix(k, change.Origin+"+") }):
+			claim = fmt.Sprintf("it says that it was restored from the first %d entries of %s", change.Former.Size, change.Former.Origin)
+			if failedOver {
+				claim = fmt.Sprintf("it says that it has failed over with the first %d entries of %s, and no trusted key has signed that", end.Size, end.Origin)
+			}
+		case change.Reason == sign.Lost:
+			claim = "it says that a key was lost"
+		}
+	}
+	return nil, claim
+}
+
+// maxKeyChanges bounds the versions that are looked at for changes of the keys. The oldest ones are left out.
+const maxKeyChanges = 4096
+
+// keyChangesIn is Source.KeyChanges of a copy with this manifest. The entries are not audited yet; their own signatures say what they are
+// worth.
+func keyChangesIn(ctx context.Context, c Copy, state *manifest.State) ([]string, error) {
+	table, err := access.Decode(state.Access)
+	if err != nil {
+		return nil, damagef(c.Name(), "the keys of clients in its manifest: %v", err)
+	}
+	// Changes from before the ledger was protected stand below the default prefix.
+	keys := slices.CompactFunc([][]byte{command.SignersKey(table.Prefix()), command.SignersKey("")}, bytes.Equal)
+	var changes []string
+	for _, g := range slices.Backward(c.Segments()) {
+		t, file, err := openTable(ctx, c, g)
+		if err != nil {
+			return nil, err
+		}
+		for _, key := range keys {
+			if err == nil {
+				changes, err = appendVersions(changes, t, key)
+			}
+		}
+		if err = errors.Join(err, file.Close()); err != nil {
+			return nil, err
+		}
+	}
+	slices.Reverse(changes)
+	return changes, nil
+}
+
+// appendVersions appends the values of a key that are short enough to be a change, the newest first.
+func appendVersions(to []string, t *sstable.Table, key []byte) ([]string, error) {
+	it := t.Versions(key, ^uint64(0), true)
+	for len(to) < maxKeyChanges && it.Next() {
+		if e := it.Entry(); e.ValueSize <= sign.MaxChangeBytes {
+			whole, err := t.GetBySeq(e.Seq, false)
+			if err != nil {
+				return nil, err
+			}
+			to = append(to, string(whole.Value))
+		}
+	}
+	return to, it.Err()
+}
+
+func keysOf(s *sign.State) []string {
+	if s == nil {
+		return nil
+	}
+	return sign.VerifiersOf(s.Keys)
+}

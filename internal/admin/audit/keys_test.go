@@ -1,0 +1,120 @@
+package audit
+
+import (
+	"crypto/sha256"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+// rotate returns a new key, and the change by which an old one hands over to it.
+func rotate(t *testing.T, old *sign.Key) (*sign.Key, string) {
+	next, err := sign.NewKey(old.Origin(), rand.NewChaCha8(sha256.Sum256([]byte(old.Verifier()))))
+	must(t, err)
+	c := sign.Change{Origin: old.Origin(), After: 1, Cluster: "c", Reason: sign.Replaced,
+		Keys: []sign.Public{{Verifier: next.Verifier()}, {Verifier: old.Verifier(), Until: 1}}}
+	change, err := c.Sign(old, next)
+	must(t, err)
+	return next, change
+}
+
+// TestKeysOfState: a key that is given replaces the state's, and a retired one does not come back by being given again.
+func TestKeysOfState(t *testing.T) {
+	f := mergedLedger(t).feed(nil)
+	old := f.key
+	next, change := rotate(t, old)
+	audit := func(was *State, keys ...string) (*Report, *State) {
+		a := New(was, Options{Keys: keys})
+		return f.follow(a), a.State()
+	}
+	_, first := audit(nil, old.Verifier(), old.Verifier())
+	r, _ := audit(first, next.Verifier())
+	wantKind(t, r, KindCheckpoint)
+
+	for _, given := range [][]string{{old.Verifier()}, {old.Verifier(), next.Verifier()}} {
+		f.key, f.changes = next, []string{"rubbish", change}
+		r, second := audit(first, given...)
+		if clean(t, r); !slices.Equal(r.NewKeys, []string{next.Verifier()}) {
+			t.Errorf("new keys: %v", r.NewKeys)
+		}
+		second, err := DecodeState(second.Encode())
+		must(t, err)
+		f.key, f.changes = old, nil
+		r, _ = audit(second, given...)
+		wantKind(t, r, KindCheckpoint)
+	}
+}
+
+// TestNewKeysInArchive: the entries of an archive lead from its first key to its third.
+func TestNewKeysInArchive(t *testing.T) {
+	l := newLedger(t)
+	l.Fill(10)
+	l.publish()
+	first := l.key.Verifier()
+	for range 2 {
+		var change string
+		l.key, change = rotate(t, l.key)
+		l.Put(string(command.SignersKey("")), []byte(change))
+		l.publish()
+	}
+	r, err := New(nil, Options{Keys: []string{first}}).Archive(t.Context(), l.Store)
+	must(t, err)
+	clean(t, r)
+}
+
+// TestDamagedKeyInState is the state's fault, and not the ledger's.
+func TestDamagedKeyInState(t *testing.T) {
+	l := newLedger(t)
+	l.Fill(10)
+	l.publish()
+	_, s := l.audit(nil, Options{})
+	s.Keys = []string{"rubbish"}
+	if _, err := DecodeState(s.Encode()); !errors.Is(err, ErrState) {
+		t.Error(err)
+	}
+}
+
+func TestAuditAcrossFailover(t *testing.T) {
+	f := mergedLedger(t).feed(nil)
+	old := f.key
+	next, err := sign.NewKey("test/us", rand.NewChaCha8([32]byte{1}))
+	must(t, err)
+	last, rotation := rotate(t, next)
+	root := merkle.RootOf(f.leafTree[:10])
+	for _, c := range []struct {
+		seen    uint64
+		root    merkle.Hash
+		by      []*sign.Key
+		finding string
+	}{
+		{5, root, []*sign.Key{old, next}, ""},
+		{20, root, []*sign.Key{old, next}, "scribe reconcile"},
+		{5, merkle.Hash{1}, []*sign.Key{old, next}, "does not continue the 10 entries"},
+		{5, root, []*sign.Key{next}, "has failed over with the first 10 entries of test, and no trusted key"},
+	} {
+		f.key, f.size, f.changes = old, c.seen, nil
+		a := New(nil, Options{Keys: []string{old.Verifier()}})
+		clean(t, f.follow(a))
+		change := sign.Change{Origin: next.Origin(), Cluster: "d", Reason: sign.Restored,
+			Former: sign.Former{Origin: "test", Size: 10, Root: c.root}, Keys: []sign.Public{{Verifier: next.Verifier()}}}
+		text, err := change.Sign(c.by...)
+		must(t, err)
+		f.key, f.size, f.changes = last, 15, []string{rotation, text}
+		if r := f.follow(a); c.finding == "" {
+			clean(t, r)
+			f.key, f.size, f.changes = old, 20, nil
+			r = f.follow(a)
+			if wantKind(t, r, KindCheckpoint); !strings.Contains(r.Findings[0].Problem, "or restore: ask a member of the new cluster") {
+				t.Error(r.Findings[0].Problem)
+			}
+		} else if len(r.Findings) != 1 || !strings.Contains(r.Findings[0].Problem, c.finding) {
+			t.Errorf("%+v, want %q", r.Findings, c.finding)
+		}
+	}
+}

@@ -1,0 +1,193 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// survey finds out what the store has published, and which segments it has.
+func (t *taker) survey(ctx context.Context) (err error) {
+	t.before, err = archive.Read(ctx, t.store)
+	if err != nil && !errors.Is(err, archive.ErrNothingPublished) {
+		return err
+	}
+	if t.before != nil && t.before.Owner.Cluster != "" {
+		return fmt.Errorf("%s is the cold tier of cluster %.64s, or a copy of it; give the backup a place of its own", t.store.Name(),
+			t.before.Owner.Cluster)
+	}
+	for after := ""; ; {
+		page, err := t.store.List(ctx, objstore.SegmentPrefix, after, 0)
+		if err != nil {
+			return err
+		}
+		for _, o := range page.Objects {
+			if _, err := objstore.ParseSegmentName(o.Key); err == nil && successor(t.before, o.Key) == "" {
+				t.objects[o.Key] = manifest.Object{}
+			}
+		}
+		if after = page.Next; after == "" {
+			return t.trustPublished(ctx)
+		}
+	}
+}
+
+// trustPublished takes the objects of the last backup as verified, where the store describes them as the manifest does.
+func (t *taker) trustPublished(ctx context.Context) error {
+	if t.before == nil || t.Recheck {
+		return nil
+	}
+	for i := range t.before.State.Segments {
+		want := t.before.State.Segments[i].Object
+		is, err := t.store.Head(ctx, want.Name)
+		if err != nil && !isLost(err) {
+			return err
+		}
+		if err == nil && uint64(is.Size) == want.Bytes && bytes.Equal(is.SHA256, want.SHA256[:]) {
+			t.objects[want.Name] = want
+		}
+	}
+	return nil
+}
+
+// isLost says that an object is missing or damaged.
+func isLost(err error) bool {
+	return errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrMismatch) || vfs.IsCorrupt(err)
+}
+
+// copySegments receives and uploads the segments that the store lacks.
+func (t *taker) copySegments(ctx context.Context, in receiver, segments []manifest.Segment) error {
+	return eachSegment(segments, t.Progress, func(g *manifest.Segment) error {
+		if _, ok := t.objects[objectName(g)]; ok {
+			return nil
+		}
+		return t.copySegment(ctx, in, g)
+	})
+}
+
+// eachSegment works on one segment after the other, and tells progress, which may be nil.
+func eachSegment(segments []manifest.Segment, progress func(done, total int64), work func(*manifest.Segment) error) error {
+	var done, total int64
+	for i := range segments {
+		total += int64(segments[i].Bytes)
+	}
+	for i := range segments {
+		if err := work(&segments[i]); err != nil {
+			return err
+		}
+		if done += int64(segments[i].Bytes); progress != nil {
+			progress(done, total)
+		}
+	}
+	return nil
+}
+
+func (t *taker) copySegment(ctx context.Context, in receiver, g *manifest.Segment) error {
+	name := objectName(g)
+	if _, err := in.next(name, 1, manifest.MaxObjectBytes); err != nil {
+		return err
+	}
+	scratch, err := t.Scratch()
+	if err != nil {
+		return err
+	}
+	defer scratch.Close()
+	f, err := spool(ctx, scratch, in, "the node's segment "+tlog.SegmentID(g.FirstSeq, g.LastSeq), g)
+	if vfs.IsCorrupt(err) {
+		return retryError{err}
+	} else if err != nil {
+		return err
+	}
+	checkOther := func(ctx context.Context, _ objstore.SealedObject, _ objstore.SegmentMetadata) error {
+		return t.verifyObject(ctx, g)
+	}
+	o, _, err := objstore.NewUploader(t.store, objstore.UploaderOptions{CheckOther: checkOther}).Upload(ctx, f)
+	if err != nil {
+		return err
+	}
+	t.objects[name] = manifest.Object{Name: name, Bytes: uint64(o.Bytes), SHA256: o.SHA256, MetaOffset: uint64(o.MetaOffset)}
+	t.result.Copied++
+	t.result.Bytes += f.Size
+	return nil
+}
+
+// verifyFound reads the objects that were found in the store and that nothing vouches for, such as those of a backup that was cut short.
+// Damaged ones are asked for with the next snapshot.
+func (t *taker) verifyFound(ctx context.Context, segments []manifest.Segment) (lost error) {
+	for i := range segments {
+		g := &segments[i]
+		if o := t.objects[objectName(g)]; o.Exists() {
+			continue
+		}
+		err := t.retry.Do(ctx, func(ctx context.Context) error { return t.verifyObject(ctx, g) })
+		if isLost(err) {
+			delete(t.objects, objectName(g))
+			lost = retryError{err}
+		} else if err != nil {
+			return err
+		}
+	}
+	return lost
+}
+
+// verifyObject reads all of a segment's object, and notes it as verified.
+func (t *taker) verifyObject(ctx context.Context, g *manifest.Segment) error {
+	scratch, err := t.Scratch()
+	if err != nil {
+		return err
+	}
+	defer scratch.Close()
+	o, err := download(ctx, scratch, t.store, objectName(g), g)
+	if err == nil {
+		t.objects[o.Name] = o
+	}
+	return err
+}
+
+// download copies a segment's object into a file, verifies it, and describes it by its bytes.
+func download(ctx context.Context, to file, store objstore.Store, name string, g *manifest.Segment) (manifest.Object, error) {
+	r, err := store.Get(ctx, name, 0, objstore.Rest)
+	if err != nil {
+		return manifest.Object{}, err
+	}
+	defer r.Close()
+	f, err := spool(ctx, to, r, store.Name()+"/"+name, g)
+	if err != nil {
+		return manifest.Object{}, err
+	}
+	return manifest.Object{Name: name, Bytes: uint64(f.Size), SHA256: *f.SHA256, MetaOffset: uint64(f.MetaOffset)}, nil
+}
+
+// successor names the published object that a segment's object was merged into; empty for none. p may be nil.
+func successor(p *archive.Published, name string) string {
+	s, err := objstore.ParseSegmentName(name)
+	if p == nil || err != nil {
+		return ""
+	}
+	if g, ok := p.State.Segment(s.FirstSeq); ok && s.LastSeq <= g.LastSeq && g.Object.Name != name {
+		return g.Object.Name
+	}
+	return ""
+}
+
+// Prune deletes the segments and manifests that the published ones have replaced at least age ago, and uploads that were abandoned as
+// long ago. It returns the bytes that were freed.
+func Prune(ctx context.Context, store objstore.Store, p *archive.Published, age time.Duration) (freed int64, err error) {
+	opts := objstore.SweepOptions{Published: p.State.TreeSize, Age: age,
+		Keep:    func(name string) bool { return successor(p, name) == "" },
+		Instead: func(name string) string { return successor(p, name) }}
+	for at := new(objstore.SweepCursor); ; {
+		r, err := objstore.Sweep(ctx, store, opts, at)
+		if freed += r.Bytes; err != nil || r.Done {
+			return freed, err
+		}
+	}
+}

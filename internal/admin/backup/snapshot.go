@@ -1,0 +1,137 @@
+package backup
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// Snapshot is what a node sends of its ledger. The files of its segments stay until Close, also when they are merged meanwhile.
+type Snapshot struct {
+	ledger     *ledger.Ledger
+	held       *ledger.Held
+	state      *manifest.State
+	checkpoint string
+}
+
+// Open seals what clients have written, and returns a snapshot with all that the node had applied. A ledger that was not written to since
+// its last seal gets no new segment.
+func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
+	if err := n.Provable(ctx, nil, nil, 0); err != nil {
+		return nil, err
+	}
+	held, err := n.Ledger().Hold()
+	if err != nil {
+		return nil, err
+	}
+	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State()}
+	if s.state.TreeSize > 0 {
+		s.checkpoint, err = n.ArchiveCheckpoint(ctx, s.state.TreeSize)
+	}
+	if err == nil {
+		s.state, err = tier.WithKeyChanges(s.ledger, s.state)
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// Close lets the files go.
+func (s *Snapshot) Close() { s.held.Release() }
+
+// Send writes the snapshot for a backup that has published so many entries, and has the objects of these names.
+func (s *Snapshot) Send(ctx context.Context, w io.Writer, entries uint64, have []string) error {
+	id, err := json.Marshal(archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()})
+	if err != nil {
+		return err
+	}
+	out := sender{tar.NewWriter(w)}
+	// A tar.Writer keeps its first error, and writes nothing behind it.
+	err = cmp.Or(out.file(identityFile, id), out.file(checkpointFile, []byte(s.checkpoint)), out.file(manifestFile, s.state.Encode()))
+	if err == nil {
+		err = s.sendHashes(out, nodesFile, 1, 0)
+	}
+	if err == nil {
+		err = s.sendHashes(out, leavesFile, 0, min(entries, s.state.TreeSize)/merkle.TileWidth)
+	}
+	if err == nil {
+		err = s.sendSegments(ctx, out, slices.Sorted(slices.Values(have)))
+	}
+	if err != nil {
+		return err
+	}
+	return out.Close()
+}
+
+// sendHashes sends the tiles of one level from an index on, as one file.
+func (s *Snapshot) sendHashes(out sender, name string, level int, from uint64) error {
+	size := s.state.TreeSize
+	hashes := size >> (level * merkle.TileHeight)
+	if err := out.begin(name, (hashes-from*merkle.TileWidth)*merkle.HashSize); err != nil {
+		return err
+	}
+	for i := from; i*merkle.TileWidth < hashes; i++ {
+		tile, err := s.ledger.TileHashes(merkle.Tile{Level: level, Index: i, Width: merkle.TileWidthAt(level, i, size)})
+		for k := 0; k < len(tile) && err == nil; k++ {
+			_, err = out.Write(tile[k][:])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendSegments sends the segments whose names are not in have, which is sorted.
+func (s *Snapshot) sendSegments(ctx context.Context, out sender, have []string) error {
+	for i := range s.state.Segments {
+		name := objectName(&s.state.Segments[i])
+		if _, ok := slices.BinarySearch(have, name); ok {
+			continue
+		}
+		r, size, err := s.held.ReadSegment(ctx, i)
+		if err != nil {
+			return out.file(errorFile, []byte(err.Error()))
+		}
+		if err = out.begin(name, size); err == nil {
+			_, err = io.Copy(out, r)
+		}
+		if err = errors.Join(err, r.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func objectName(g *manifest.Segment) string {
+	return objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root)
+}
+
+// sender writes the files of a snapshot.
+type sender struct{ *tar.Writer }
+
+func (s sender) begin(name string, size uint64) error {
+	return s.WriteHeader(&tar.Header{Name: name, Size: int64(size), Mode: 0o600})
+}
+
+func (s sender) file(name string, data []byte) error {
+	if err := s.begin(name, uint64(len(data))); err != nil {
+		return err
+	}
+	_, err := s.Write(data)
+	return err
+}

@@ -1,0 +1,107 @@
+package backup
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// receiveTree sends the hashes of these leaves to a backup that has known ones. The leaf at flip, if any, is damaged on the way.
+func receiveTree(t *testing.T, leaves []merkle.Hash, known, flip int) *tree {
+	var stream bytes.Buffer
+	out := sender{tar.NewWriter(&stream)}
+	send := func(name string, hashes []merkle.Hash) {
+		var b []byte
+		for _, h := range hashes {
+			b = append(b, h[:]...)
+		}
+		if err := out.file(name, b); err != nil {
+			t.Fatal(err)
+		}
+	}
+	send(nodesFile, above(leaves))
+	if leaves = slices.Clone(leaves); flip >= 0 {
+		leaves[flip][0] ^= 1
+	}
+	send(leavesFile, leaves[known/merkle.TileWidth*merkle.TileWidth:])
+	f, err := os.Create(filepath.Join(t.TempDir(), "leaves"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { f.Close() })
+	got, err := receiver{tar.NewReader(&stream)}.tree(f, uint64(known), uint64(len(leaves)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got
+}
+
+func someLeaves(n int) (out []merkle.Hash) {
+	for i := range n {
+		out = append(out, merkle.LeafHash([]byte(strconv.Itoa(i))))
+	}
+	return out
+}
+
+func TestTreeAtTheEdgesOfTiles(t *testing.T) {
+	sizes := []int{1, 255, 256, 257, 65536, 66000}
+	leaves := someLeaves(66000)
+	for i, size := range sizes {
+		for _, known := range sizes[:i+1] {
+			got := receiveTree(t, leaves[:size], known, -1)
+			for _, at := range []int{known, size} {
+				if root, err := got.RootAt(uint64(at)); err != nil || root != merkle.RootOf(leaves[:at]) {
+					t.Errorf("from %d to %d: the root at %d is %s, %v", known, size, at, root, err)
+				}
+			}
+		}
+	}
+}
+
+func TestTreeRefusesDamagedLeaves(t *testing.T) {
+	leaves := someLeaves(300)
+	note, err := (&tlog.Checkpoint{Origin: "test", Size: 300, Root: merkle.RootOf(leaves)}).Text()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, flip := range []int{-1, 7, 299} {
+		got := receiveTree(t, leaves, 0, flip)
+		_, err := got.TileHashes(merkle.Tile{Width: merkle.TileWidth})
+		if err = cmp.Or(err, got.check([]byte(note))); (err == nil) != (flip < 0) {
+			t.Errorf("leaf %d damaged: %v", flip, err)
+		}
+	}
+}
+
+// FuzzReceive: whatever a node sends is accepted or refused, without a panic.
+func FuzzReceive(f *testing.F) {
+	leaf := someLeaves(1)[0]
+	note, _ := (&tlog.Checkpoint{Origin: "test", Size: 1, Root: leaf}).Text()
+	state := manifest.State{TreeSize: 1, Segments: []manifest.Segment{{Entries: 1}}}
+	var seed bytes.Buffer
+	out := sender{tar.NewWriter(&seed)}
+	if err := cmp.Or(out.file(identityFile, []byte("{}")), out.file(checkpointFile, []byte(note)), out.file(manifestFile, state.Encode()),
+		out.file(nodesFile, nil), out.file(leavesFile, leaf[:])); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(seed.Bytes())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		leaves, err := os.Create(filepath.Join(t.TempDir(), "leaves"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer leaves.Close()
+		if _, err := new(taker).accept(receiver{tar.NewReader(bytes.NewReader(b))}, leaves); err != nil && bytes.Equal(b, seed.Bytes()) {
+			t.Fatal(err)
+		}
+	})
+}

@@ -1,0 +1,108 @@
+package bulk
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/dataset"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+)
+
+// ExportOptions say what an export holds.
+type ExportOptions struct {
+	Observer
+	Range client.RangeOptions
+	File  dataset.WriteOptions
+	ByKey bool // in the order of the keys, not that of their writes
+}
+
+// list calls each with the live versions, in key order. It leaves out the ledger's records of its access keys, which no other ledger can
+// take, unless the prefix asks for them.
+func (o *ExportOptions) list(ctx context.Context, c *client.Client, each func(*item) error) error {
+	step, own := o.stage("reading", -1), 0
+	for e, err := range c.Range(ctx, o.Range) {
+		switch {
+		case err != nil:
+			return err
+		case strings.HasPrefix(e.Key, access.DefaultPrefix) && !strings.HasPrefix(o.Range.Prefix, access.DefaultPrefix):
+			own++
+			continue
+		case !e.HasValue:
+			return errors.New("the ledger lists keys without their values; an export takes a role that reads values")
+		}
+		step(len(e.Value))
+		if err := each(&item{Record: dataset.Record{Key: e.Key, Value: e.Value, ContentType: e.ContentType}, order: e.Seq}); err != nil {
+			return err
+		}
+	}
+	if own > 0 {
+		o.notef("keys below %s, the ledger's own prefix, are left out (%d); name that prefix to export them", access.DefaultPrefix, own)
+	}
+	return nil
+}
+
+// Export writes the live versions of a range as of one moment, and returns their number. Nothing is written before all are read.
+func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOptions) (int64, error) {
+	all := sorter{compare: byOrder}
+	if o.ByKey {
+		all.compare = byKey
+	}
+	defer all.close()
+	o.File.Note = o.Note
+	w := dataset.NewWriter(out, o.File)
+	err := o.list(ctx, c, func(it *item) error {
+		if err := w.Survey(it.Record); err != nil {
+			return err
+		}
+		return all.add(it)
+	})
+	if err != nil {
+		return 0, err
+	}
+	step := o.stage("writing", all.count)
+	err = all.drain(ctx, func(it *item) error {
+		step(len(it.Value))
+		return w.Write(it.Record)
+	})
+	if err != nil {
+		return 0, err
+	}
+	return all.count, w.Close()
+}
+
+// ExportFile is Export to a file. A regular file appears, or is replaced, only once it is whole.
+func ExportFile(ctx context.Context, c *client.Client, name string, o ExportOptions) (int64, error) {
+	if target, err := filepath.EvalSymlinks(name); err == nil {
+		name = target
+	}
+	mode := os.FileMode(0o666)
+	if old, err := os.Stat(name); err == nil {
+		mode = old.Mode()
+	}
+	if !mode.IsRegular() { // a pipe or a device must not be replaced
+		f, err := os.OpenFile(name, os.O_WRONLY, 0)
+		if err != nil {
+			return 0, err
+		}
+		n, err := Export(ctx, c, f, o)
+		return n, errors.Join(err, f.Close())
+	}
+	f, err := os.OpenFile(name+"."+rand.Text()[:8]+".partial", os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode.Perm())
+	if err != nil {
+		return 0, err
+	}
+	n, err := Export(ctx, c, f, o)
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		err = os.Rename(f.Name(), name)
+	}
+	if err != nil {
+		return 0, errors.Join(err, os.Remove(f.Name()))
+	}
+	return n, nil
+}

@@ -1,0 +1,152 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+)
+
+// Where says where this machine has its node.
+type Where struct {
+	ConfigFile string // empty for none
+	Dir        string // empty for that of the configuration
+	User       string // of the package's service; empty for the owner of Dir
+	Environ    []string
+}
+
+// ReadLocal reads a node's configuration, certificates and data directory. The directory of a node that is down is searched for damage
+// until ctx ends.
+func ReadLocal(ctx context.Context, w Where) *Local {
+	l := &Local{ConfigFile: w.ConfigFile, Dir: w.Dir}
+	c, loaded := l.readConfig(w)
+	if loaded {
+		l.Dir, l.settings, l.logFile, l.secrets = c.Node.DataDir, c.Shareable(), c.Log.File, c.Secrets(w.Environ, debuginfo.ReadSecrets)
+		l.readCertificate(certs.Files{Cert: c.TLS.CertFile, Key: c.TLS.KeyFile, CA: c.TLS.ClientCAFile})
+		if c.Cluster.TLS != "off" {
+			l.readCertificate(certs.Files{Cert: c.Cluster.TLSCertFile, Key: c.Cluster.TLSKeyFile, CA: c.Cluster.TLSCAFile})
+		}
+	}
+	var record *identity.Record
+	if l.Dir != "" && !c.Archive.ReadOnly {
+		record = l.readDir(ctx, c.Storage, w.User)
+	}
+	var addrs []string
+	if record != nil {
+		addrs = recordedAddrs(l.Dir, record)
+	}
+	if record != nil && loaded && l.Stopped {
+		l.compare(c, record)
+	}
+	if own := config.Dialable(cmp.Or(c.Network.AdvertiseHTTP, c.Network.ListenAddr)); len(addrs) == 0 || w.ConfigFile != "" || isSet(c, "network.listen_addr") {
+		addrs = slices.Insert(addrs, 0, own)
+	}
+	scheme := "http://"
+	if c.TLS.On() {
+		scheme = "https://"
+	}
+	for _, addr := range addrs {
+		l.Endpoints = append(l.Endpoints, scheme+addr)
+	}
+	return l
+}
+
+// readConfig returns the defaults where the configuration cannot be loaded.
+func (l *Local) readConfig(w Where) (c config.Config, loaded bool) {
+	args := []string{"config", "print"} // which tells where each value is from
+	if w.ConfigFile != "" {
+		args = append(args, "--config="+w.ConfigFile)
+	}
+	if w.Dir != "" {
+		args = append(args, "--data-dir="+w.Dir)
+	}
+	var last error
+	c, err := config.Load(args, w.Environ, func(name string) (b []byte, _ error) {
+		b, last = os.ReadFile(name)
+		return b, last
+	})
+	if err == nil {
+		return c, true
+	}
+	if wrong := new(config.Error); !l.denied(last) && errors.As(err, &wrong) {
+		l.ConfigError, l.configWhere = wrong.Error(), wrong.Source+": "+wrong.Key+" is refused"
+	}
+	return config.Default(), false
+}
+
+// denied notes an error that says nothing about the node, because it is about this user's permissions.
+func (l *Local) denied(err error) bool {
+	if !errors.Is(err, fs.ErrPermission) {
+		return false
+	}
+	l.Unreadable = cmp.Or(l.Unreadable, err.Error())
+	return true
+}
+
+func (l *Local) readCertificate(files certs.Files) {
+	if files.Cert == "" {
+		return
+	}
+	for _, name := range []string{files.Cert, files.Key, files.CA} {
+		if f, err := os.Open(name); err == nil {
+			f.Close()
+		} else if l.denied(err) {
+			return
+		}
+	}
+	if s, err := certs.NewServer(certs.ServerOptions{Files: files}); err != nil {
+		l.BadCertificates = append(l.BadCertificates, err.Error())
+	} else if problem := s.Problem(); problem != "" {
+		l.ExpiringCertificates = append(l.ExpiringCertificates, files.Cert+": "+problem)
+	}
+}
+
+// compare finds where the configuration no longer fits the directory or the machine.
+func (l *Local) compare(c config.Config, record *identity.Record) {
+	id := record.NodeID // unless it is set here, the node may get it by a flag
+	if isSet(c, "node.id") {
+		id = c.Node.ID
+	}
+	var listed []founding.Founder
+	for _, p := range c.Cluster.Founders() {
+		listed = append(listed, founding.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
+	}
+	moved := func(a, b founding.Founder) bool { return a.NodeID == b.NodeID && a.RaftAddr != b.RaftAddr }
+	if err := record.Check(l.Dir, id, listed); err != nil {
+		if id == record.NodeID && slices.EqualFunc(listed, record.Listed(), moved) {
+			l.Moved = fmt.Sprintf("%s has the members at %s, and cluster.initial at %s", l.Dir, founding.List(record.Listed()), founding.List(listed))
+		} else {
+			l.Mismatch = err.Error()
+		}
+	} else if c.Node.ID == id && isElsewhere(c.Network.RaftAddr) {
+		l.Moved = fmt.Sprintf("node %d is to listen on %s, and this machine has no such address", id, c.Network.RaftAddr)
+	}
+}
+
+func isSet(c config.Config, key string) bool {
+	return slices.ContainsFunc(c.Settings, func(s config.Setting) bool { return s.Key == key && s.Origin != "default" })
+}
+
+// isElsewhere says that the host of addr is an IP address which no interface of this machine has.
+func isElsewhere(addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	ip := net.ParseIP(host)
+	if ip == nil || ip.IsLoopback() || ip.IsUnspecified() {
+		return false
+	}
+	own, err := net.InterfaceAddrs()
+	return err == nil && !slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && network.IP.Equal(ip)
+	})
+}

@@ -1,0 +1,60 @@
+package failback
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/tail"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// spread is a cluster whose voters were 1, 2 and 3. Nodes 1 and 2 were lost, and 3 and 4 have gone on with votes.
+func spread() (*Survey, []*Lost) {
+	var former []raft.Member
+	var lost []*Lost
+	header := new(tail.Header)
+	s := &Survey{Ledger: tail.Ledger{ClusterID: "new"}, Failover: new(identity.Failover)}
+	for i, role := range []raft.MemberRole{raft.Voter, raft.Voter, raft.Voter, raft.Learner} {
+		m := identity.RegionMember{Member: identity.Member{NodeID: uint64(i + 1), RaftAddr: fmt.Sprint("n:", i+1)}, Voter: true}
+		former = append(former, raft.Member{ID: m.NodeID, RaftAddr: m.RaftAddr, Role: role})
+		if i < 2 {
+			lost = append(lost, &Lost{RegionMember: m, Contact: new(Contact), Tail: tail.Found{Header: header}})
+			continue
+		}
+		s.Failover.Members, s.members = append(s.Failover.Members, m), append(s.members, client.Member{NodeID: m.NodeID, Voter: true})
+	}
+	members, _ := raft.NewMembership(former...)
+	header.Members = raft.AppendMembership(nil, members)
+	return s, lost
+}
+
+func TestPlan(t *testing.T) {
+	for want, edit := range map[string]func(*Survey, []*Lost){
+		"[1 2] [1 2] [4] 3":   func(s *Survey, _ []*Lost) { s.members = append(s.members, client.Member{NodeID: 1, RaftAddr: "n:1"}) },
+		"[1 2] [1 2 3] [4] 3": func(s *Survey, _ []*Lost) { s.members[0].Voter = false },
+		"[2] [2] [4] 3": func(s *Survey, lost []*Lost) {
+			lost[0].Contact.ClusterID, s.members = "new", append(s.members, client.Member{NodeID: 1, Voter: true})
+		},
+		"--without 2": func(_ *Survey, lost []*Lost) { lost[1].Contact, lost[1].Err = nil, errors.New("down") },
+		"another member": func(s *Survey, _ []*Lost) {
+			s.members = append(s.members, client.Member{NodeID: 1, RaftAddr: "other:1"})
+		},
+		"removed since": func(_ *Survey, lost []*Lost) { lost[0].Contact.ClusterID = "new" },
+		"no voter":      func(_ *Survey, lost []*Lost) { lost[0].Voter, lost[1].Voter = false, false },
+	} {
+		s, lost := spread()
+		edit(s, lost)
+		p, err := s.Plan(lost)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(p.Return, p.Promote, p.Demote, p.Voters)
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package inspect
+
+import (
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+)
+
+// accessJSON is who may use the ledger. Nothing of the secrets is in it, not even their hashes.
+type accessJSON struct {
+	ReservedPrefix string          `json:"reserved_prefix"`
+	Keys           []clientKeyJSON `json:"keys"`
+}
+
+type clientKeyJSON struct {
+	Name     string   `json:"name"`
+	Role     string   `json:"role"`
+	Prefixes []string `json:"prefixes,omitempty"`
+	Expires  string   `json:"expires,omitempty"`
+}
+
+// describe says what the key is for.
+func (k *clientKeyJSON) describe() string {
+	text := k.Role
+	for i, p := range k.Prefixes {
+		text += [...]string{" of ", ", "}[min(i, 1)] + humanize.Key(p)
+	}
+	if k.Expires != "" {
+		text += " until " + k.Expires
+	}
+	return text
+}
+
+func accessOf(t *access.Table) *accessJSON {
+	if !t.Protected() {
+		return nil
+	}
+	out := &accessJSON{ReservedPrefix: t.Prefix(), Keys: []clientKeyJSON{}}
+	for _, k := range t.Keys() {
+		key := clientKeyJSON{Name: k.Name, Role: string(k.Role), Prefixes: k.Prefixes}
+		if !k.Expires.IsZero() {
+			key.Expires = timeOf(k.Expires.UnixMicro())
+		}
+		out.Keys = append(out.Keys, key)
+	}
+	return out
+}
+
+// printAccess prints nothing for a ledger that is open to everyone.
+func (in *inspection) printAccess(a *accessJSON) {
+	if a == nil {
+		return
+	}
+	in.row("access", "%s; only the ledger writes below %s", humanize.Count(len(a.Keys), "key", "keys"), humanize.Key(a.ReservedPrefix))
+	for i := range a.Keys {
+		in.row("key", "%s, %s", humanize.Key(a.Keys[i].Name), a.Keys[i].describe())
+	}
+}

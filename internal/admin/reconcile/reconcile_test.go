@@ -1,0 +1,265 @@
+package reconcile
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/tail"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+	"github.com/scribe-ledger/scribe/wal"
+)
+
+// Histories are written as words: "k=v" is a put, "k" a delete. A value that begins with L is too large for a batch.
+const largePadding = 9000
+
+func valueOf(short string) []byte {
+	if strings.HasPrefix(short, "L") {
+		return append([]byte(short), make([]byte, largePadding)...)
+	}
+	return []byte(short)
+}
+
+// fork is a running ledger, and the tail of another history of it.
+type fork struct {
+	*testing.T
+	user   *client.Client
+	tail   *Tail
+	before func() error // is called before each write of tail
+	older  atomic.Bool  // the cluster speaks level 3
+}
+
+func (f *fork) must(err error) {
+	f.Helper()
+	if err != nil {
+		f.Fatal(err)
+	}
+}
+
+func (f *fork) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method != http.MethodGet && f.before != nil {
+		if err := f.before(); err != nil {
+			return nil, err
+		}
+	}
+	return http.DefaultTransport.RoundTrip(r)
+}
+
+func newFork(t *testing.T, common, lost, since string) *fork {
+	f := &fork{T: t}
+	n, err := node.Open(node.Options{FS: vfs.NewMem(), Dir: "data", NodeID: 1, RaftAddr: "a:1", WAL: wal.Options{FileBytes: 1 << 20}})
+	f.must(err)
+	t.Cleanup(func() { n.Close() })
+	<-n.Ready()
+	f.must(n.ConfirmUpgrade(t.Context()))
+	backend := struct {
+		httpapi.Reader
+		*node.Node
+	}{n.Ledger(), n}
+	server := httptest.NewServer(httpapi.New(httpapi.Options{MaxBatchBytes: largePadding, Backend: func() httpapi.Backend {
+		if f.older.Load() {
+			return unconfirmed{backend}
+		}
+		return backend
+	}}))
+	t.Cleanup(server.Close)
+	f.user, err = client.New([]string{server.URL}, client.Options{})
+	f.must(err)
+	f.write(common)
+	found := f.tailOf(lost)
+	f.write(since)
+	c, err := client.New([]string{server.URL}, client.Options{Rounds: 1, HTTPClient: &http.Client{Transport: f}})
+	f.must(err)
+	f.tail, err = Open(t.Context(), c, found, "")
+	f.must(err)
+	t.Cleanup(f.tail.Close)
+	return f
+}
+
+// tailOf has all of the ledger so far, and then other writes.
+func (f *fork) tailOf(lost string) tail.Found {
+	var tree tlog.Frontier
+	var entries, file bytes.Buffer
+	members, _ := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter, RaftAddr: "a:1"})
+	h := &tail.Header{ClusterID: strings.Repeat("a", 32), Reserved: "own/", Members: raft.AppendMembership(nil, members),
+		FromRoot: tree.Root().String(), Frontier: tree.Marshal()}
+	add := func(key string, value []byte, put bool, time int64) {
+		e := tail.Entry{Value: value, Record: tlog.Record{Op: tlog.OpDelete, Seq: tree.Size(), Time: time, Key: []byte(key),
+			ValueSize: uint64(len(value)), ValueHash: sha256.Sum256(value)}}
+		if put {
+			e.Op, e.ContentType = tlog.OpPut, "text/x"
+		}
+		f.must(tail.WriteEntry(&entries, &e))
+		tree.Append(e.LeafHash())
+	}
+	for e, err := range f.user.Entries(f.Context(), client.EntriesOptions{}) {
+		f.must(err)
+		add(e.Key, e.Value, e.Op == client.OpPut, e.Time.UnixMicro())
+	}
+	for word := range strings.FieldsSeq(lost) {
+		key, value, put := strings.Cut(word, "=")
+		add(key, valueOf(value), put, 1)
+	}
+	h.Size, h.Root = tree.Size(), tree.Root().String()
+	f.must(tail.WriteHeader(&file, h))
+	return tail.Found{Header: h, Source: func(context.Context, uint64) (io.ReadCloser, error) {
+		return io.NopCloser(io.MultiReader(&file, &entries)), nil
+	}}
+}
+
+func (f *fork) write(words string) {
+	for word := range strings.FieldsSeq(words) {
+		var err error
+		if key, value, put := strings.Cut(word, "="); put {
+			_, err = f.user.Put(f.Context(), key, valueOf(value), client.PutOptions{ContentType: "text/x"})
+		} else {
+			_, err = f.user.Delete(f.Context(), key, client.DeleteOptions{})
+		}
+		f.must(err)
+	}
+}
+
+func (f *fork) append(choice Choice) error {
+	_, err := f.tail.Append(f.Context(), choice, func(*Row) error { return nil })
+	return err
+}
+
+// want compares all versions behind the common ones, and the number of companions.
+func (f *fork) want(history string, companions int) {
+	f.Helper()
+	var words []string
+	for e, err := range f.user.Entries(f.Context(), client.EntriesOptions{From: f.tail.Common}) {
+		f.must(err)
+		switch short := strings.TrimRight(string(e.Value), "\x00"); {
+		case strings.HasPrefix(e.Key, f.tail.names.companions()):
+			companions--
+		case strings.HasPrefix(e.Key, Prefix):
+		case e.Op == client.OpDelete:
+			words = append(words, e.Key)
+		case e.ContentType == "text/x" && bytes.Equal(e.Value, valueOf(short)):
+			words = append(words, e.Key+"="+short)
+		}
+	}
+	if got := strings.Join(words, " "); got != history || companions != 0 {
+		f.Fatalf("the ledger has %q, want %q; %d companions are missing", got, history, companions)
+	}
+}
+
+const (
+	common = "old=0 both=0 gone=0"
+	lost   = "a=1 both=1 a=2 old gone \xff= q=1 q q=2 own/keys/bob own/members/4=x big=L1 big=L2 big=3 both=2"
+	since  = "both=new gone"
+
+	unchanged = " a=1 a=2 old \xff= q=1 q q=2 big=L1 big=L2 big=3"
+)
+
+// TestCutShortAnywhere: each choice leads to the same history, whichever of its writes fails first.
+func TestCutShortAnywhere(t *testing.T) {
+	for choice, want := range map[Choice]struct {
+		history    string
+		companions int
+	}{None: {"", 0}, Unchanged: {unchanged, 10}, All: {" a=1 both=1 a=2 old \xff= q=1 q q=2 big=L1 big=L2 big=3 both=2", 13}} {
+		for cut, more := 0, true; more; cut++ {
+			more = false
+			t.Run(fmt.Sprint(choice, cut), func(t *testing.T) {
+				f, writes := newFork(t, common, lost, since), 0
+				f.before = func() error {
+					if writes++; writes > cut {
+						more = true
+						return errors.New("cut")
+					}
+					return nil
+				}
+				if err := f.append(choice); (err != nil) != more {
+					t.Fatal(err)
+				}
+				f.before = nil
+				f.must(f.append(choice))
+				f.want(since+want.history, want.companions)
+				if d, err := f.tail.Decided(t.Context()); d == nil || d.Choice != choice || !d.Done || d.Counts[KeyChange] != 1 {
+					t.Errorf("recorded: %+v, %v", d, err)
+				}
+			})
+		}
+	}
+}
+
+func TestAWiderChoiceAddsTheRest(t *testing.T) {
+	f := newFork(t, common, lost, since)
+	for _, choice := range []Choice{None, Unchanged, All, Unchanged} {
+		f.must(f.append(choice))
+	}
+	f.write("gone=again") // the delete of it is dealt with
+	f.must(f.append(All))
+	f.want(since+unchanged+" both=1 both=2 gone=again", 13)
+}
+
+// race has something happen before the nth write of the tail.
+func (f *fork) race(nth int, do func()) {
+	f.before = func() error {
+		if nth--; nth == 0 {
+			do()
+		}
+		return nil
+	}
+}
+
+func TestUnchangedBuriesNoConcurrentWrite(t *testing.T) {
+	for _, c := range []struct{ lost, racing string }{
+		{"old=1", "old=new"}, {"old=1", "old"}, {"old", "old=new"}, {"k=1", "k=new"}, {"k=1", "k=new k"}, {"k=L", "k=new k"},
+	} {
+		f := newFork(t, common, c.lost+" other=1", "")
+		f.race(2, func() { f.write(c.racing) })
+		f.must(f.append(Unchanged))
+		f.want(c.racing+" other=1", 1)
+	}
+}
+
+func TestTwoRunsAtOnce(t *testing.T) {
+	for _, lost := range []string{"k=1", "k=L"} {
+		f := newFork(t, "", lost, "")
+		f.race(2, func() { f.must(f.append(All)) })
+		f.must(f.append(All))
+		f.want(lost, 1)
+	}
+}
+
+func TestVersionsOfAKeyInSeveralWindows(t *testing.T) {
+	var words []string
+	for i := range windowEntries + 9 {
+		words = append(words, fmt.Sprintf("k%d=%d", i%3, i))
+	}
+	f := newFork(t, common, strings.Join(words, " "), "")
+	f.must(f.append(Unchanged))
+	f.want(strings.Join(words, " "), len(words))
+}
+
+// unconfirmed is a node whose cluster may still have members of the version before.
+type unconfirmed struct{ httpapi.Backend }
+
+func (unconfirmed) Status() nodeapi.Status { return nodeapi.Status{Level: 3} }
+
+func TestOlderMembersGetNoNewCondition(t *testing.T) {
+	for _, lost := range []string{"k=1", "k=L"} {
+		f := newFork(t, "", lost, "")
+		f.older.Store(true)
+		if err := f.append(Unchanged); err == nil || !strings.Contains(err.Error(), "scribe upgrade") {
+			t.Errorf("%s: %v", lost, err)
+		}
+		f.want("", 0)
+	}
+}

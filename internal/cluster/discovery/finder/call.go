@@ -1,0 +1,163 @@
+package finder
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
+	"github.com/scribe-ledger/scribe/internal/cluster/transport"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+const (
+	callTimeout = 2 * time.Second
+	// joinTimeout is how long a member works at a join. The caller waits longer, to hear why it failed.
+	joinTimeout     = 5 * time.Second
+	maxMessageBytes = 64 << 10
+)
+
+// message is what each side of a call sends, once.
+type message struct {
+	Card    discovery.Card `json:"card"`
+	Join    *application   `json:"join,omitempty"`
+	Joined  *admission     `json:"joined,omitempty"`
+	Refusal string         `json:"refusal,omitempty"` // of the join
+}
+
+// application asks that the node on the card become a member.
+type application struct {
+	HTTPAddr string `json:"http_addr"`
+}
+
+// admission says that the caller is a member of the cluster on the card.
+type admission struct {
+	NodeID   uint64            `json:"node_id"`
+	LedgerID string            `json:"ledger_id"`
+	Members  map[uint64]string `json:"members"` // raft addresses
+}
+
+func readMessage(r io.Reader) (m message, err error) {
+	if err := json.NewDecoder(io.LimitReader(r, maxMessageBytes)).Decode(&m); err != nil {
+		return m, err
+	}
+	return m, m.Card.Check()
+}
+
+// receive reads a message, and holds its card to the certificate of the connection.
+func (f *Finder) receive(conn net.Conn) (message, error) {
+	m, err := readMessage(conn)
+	if secure, ok := conn.(*tls.Conn); ok && err == nil {
+		err = f.o.Guard.Verify(m.Card.NodeID, secure.ConnectionState())
+	}
+	return m, err
+}
+
+// send writes a message with this node's present card.
+func (f *Finder) send(conn net.Conn, m message) error {
+	f.locked(func(time.Duration) { m.Card = f.core.Card() })
+	m.Card.Fenced = f.fenced()
+	return json.NewEncoder(conn).Encode(m)
+}
+
+// exchangeCards makes a call that the core has asked for.
+func (f *Finder) exchangeCards(ctx context.Context, addr string) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	answer, err := f.call(ctx, addr, message{})
+	f.metrics.calls.Inc()
+	if err != nil {
+		f.metrics.failedCalls.Inc()
+		f.update(func(time.Duration) { f.core.Failed(addr, err) })
+		return
+	}
+	f.update(func(now time.Duration) { f.core.Answered(now, addr, answer.Card) })
+}
+
+func (f *Finder) call(ctx context.Context, addr string, m message) (message, error) {
+	conn, err := f.dial(ctx, addr)
+	if err != nil {
+		return message{}, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
+	host, welcome, err := transport.Visit(conn)
+	if err != nil {
+		return message{}, err
+	}
+	if !welcome {
+		card := discovery.Card{Name: f.o.Self.Name, Addr: addr, NodeID: host.ID, State: discovery.State{Instance: host.Instance}, Closed: true}
+		if !host.Founding {
+			card.Cluster = host.Cluster.String()
+		}
+		return message{Card: card, Refusal: "it has discovery off"}, nil
+	}
+	if err := f.send(conn, m); err != nil {
+		return message{}, err
+	}
+	return f.receive(conn)
+}
+
+var errBeyondLoopback = errors.New("this node listens on loopback, and calls nobody beyond it; set network.raft_addr")
+
+func (f *Finder) dial(ctx context.Context, addr string) (net.Conn, error) {
+	if f.o.Bound.Addr().IsLoopback() && config.Loopback(f.o.Self.Addr) && !config.Loopback(addr) {
+		host, _, _ := net.SplitHostPort(addr) // the core has checked it
+		ips, err := f.o.Resolver.LookupNetIP(ctx, "ip", host)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(ips, func(ip netip.Addr) bool { return !ip.IsLoopback() }) {
+			return nil, errBeyondLoopback
+		}
+	}
+	if f.o.Guard != nil {
+		return f.o.Guard.DialAny(ctx, addr)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
+// Guest answers a call. It is a transport.Guest.
+func (f *Finder) Guest(ctx context.Context, conn net.Conn) error {
+	m, err := f.receive(conn)
+	if err != nil {
+		return err
+	}
+	f.update(func(now time.Duration) { f.core.Called(now, m.Card) })
+	var answer message
+	if m.Join != nil {
+		if answer.Joined, err = f.admit(ctx, conn, &m); err != nil {
+			answer.Refusal = err.Error()
+		}
+	}
+	return f.send(conn, answer)
+}
+
+func (f *Finder) admit(ctx context.Context, conn net.Conn, m *message) (*admission, error) {
+	if m.Card.Name != f.o.Self.Name {
+		return nil, errors.New("it has another cluster.name")
+	}
+	if err := conn.SetDeadline(time.Now().Add(joinTimeout + callTimeout)); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	_, authenticated := conn.(*tls.Conn)
+	result, err := f.o.Admit(ctx, nodeapi.JoinRequest{NodeID: m.Card.NodeID, Instance: m.Card.Instance, RaftAddr: m.Card.Addr,
+		HTTPAddr: m.Join.HTTPAddr, Region: m.Card.Region, Learner: m.Card.Learner}, authenticated)
+	if err != nil {
+		return nil, err
+	}
+	a := &admission{NodeID: result.NodeID, LedgerID: result.LedgerID, Members: map[uint64]string{}}
+	for _, v := range result.Members {
+		a.Members[v.NodeID] = v.RaftAddr
+	}
+	return a, nil
+}

@@ -1,0 +1,38 @@
+package identity
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+)
+
+// TestCheck holds a directory against what a configuration says of its node and cluster. Each refusal names what to do.
+func TestCheck(t *testing.T) {
+	a, b, c := founding.Founder{NodeID: 1, RaftAddr: "a:1"}, founding.Founder{NodeID: 2, RaftAddr: "b:1"}, founding.Founder{NodeID: 3, RaftAddr: "c:1"}
+	founded := &Record{NodeID: 1, ClusterID: first, Founding: []Member{{1, "a:1", ""}, {2, "b:1", ""}}}
+	joined := &Record{NodeID: 1, ClusterID: first}
+	moved := founded.Recover(second, []MovedMember{{NodeID: 1, RaftAddr: "c:1"}}, nil)
+	type list = []founding.Founder
+	for name, tc := range map[string]struct {
+		has    *Record
+		node   uint64
+		listed list
+		says   string // empty: it is this node's
+	}{
+		"no list":                 {has: founded, node: 1},
+		"another node's":          {founded, 2, nil, "it belongs to node 1, and this is node 2"},
+		"its founders, any order": {has: founded, node: 1, listed: list{b, a}},
+		"one founder only":        {founded, 1, list{a}, "the list it was founded with"},
+		"one was absent":          {founded, 1, list{a, b, c}, "--initial-absent 3"},
+		"a node that joined":      {joined, 1, list{a}, "leave the list away"},
+		"recovered, old list":     {moved, 1, list{a, b}, "it was recovered with the members 1=c:1"},
+		"recovered, new list":     {has: moved, node: 1, listed: list{{NodeID: 1, RaftAddr: "c:1"}}},
+	} {
+		err := tc.has.Check("d", tc.node, tc.listed)
+		if tc.says == "" && err != nil || tc.says != "" && (!errors.As(err, new(*RefusedError)) || !strings.Contains(err.Error(), tc.says)) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

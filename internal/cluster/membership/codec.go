@@ -1,0 +1,68 @@
+package membership
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// KindChange is the first byte of a Change on its way to the leader.
+const KindChange = 5
+
+// levelKeyed is the level from which on a leader reads Change.Keyed.
+const levelKeyed = 2
+
+var errChange = errors.New("roster: malformed change")
+
+// Encode is the request to a leader of that level. All numbers are big-endian:
+//
+//	kind u8 = 5 · life u64 · number u64 · op u8 · node u64 · learner u8 · raft address text · HTTP address text
+//	· of a join that names it: instance u64 · from level 2 on: keyed u8
+//	· from level 4 on, of a join that names one: region text; the instance is then there, too, and may be 0
+func (c Change) Encode(level uint16) []byte {
+	b := binary.BigEndian.AppendUint64([]byte{KindChange}, c.Life)
+	b = binary.BigEndian.AppendUint64(b, c.Number)
+	b = binary.BigEndian.AppendUint64(append(b, byte(c.Op)), c.NodeID)
+	b = wire.AppendText(wire.AppendBool(b, c.Learner), c.RaftAddr, raft.MaxAddrBytes)
+	b = wire.AppendText(b, c.HTTPAddr, raft.MaxAddrBytes)
+	region := c.Region != "" && level >= identity.LevelRegions
+	if c.Instance != 0 || region {
+		b = binary.BigEndian.AppendUint64(b, c.Instance)
+	}
+	if level >= levelKeyed {
+		b = wire.AppendBool(b, c.Keyed)
+	}
+	if region {
+		b = wire.AppendText(b, c.Region, raft.MaxRegionBytes)
+	}
+	return b
+}
+
+// ParseChange reads what Encode has made of a valid change.
+func ParseChange(b []byte) (Change, error) {
+	d := wire.NewDecoder(b)
+	kind := d.U8()
+	c := Change{Life: d.BE64(), Number: d.BE64(), Op: Op(d.U8())}
+	c.NodeID, c.Learner, c.RaftAddr, c.HTTPAddr = d.BE64(), d.Bool(), d.Text(raft.MaxAddrBytes), d.Text(raft.MaxAddrBytes)
+	long := c.Op == Join && d.Left() >= 8
+	if long {
+		if c.Instance = d.BE64(); c.Instance == 0 && d.Left() <= 1 {
+			d.Fail()
+		}
+	}
+	if d.Left() > 0 {
+		c.Keyed = d.Bool()
+	}
+	if long && d.Left() > 0 {
+		if c.Region = d.Text(raft.MaxRegionBytes); c.Region == "" {
+			d.Fail()
+		}
+	}
+	if !d.Done() || kind != KindChange || c.Op < Join || c.Op > Demote || c.Validate() != nil {
+		return Change{}, errChange
+	}
+	return c, nil
+}

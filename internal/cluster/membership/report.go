@@ -1,0 +1,77 @@
+package membership
+
+import (
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// KindReport is the first byte of a Report.
+const KindReport = 21
+
+const (
+	maxVersionBytes = 128
+	contactBytes    = 8 + 8 + 8
+	// maxAgo keeps sums of durations from overflowing.
+	maxAgo = 100 * 365 * 24 * time.Hour
+)
+
+var errReport = errors.New("roster: malformed report")
+
+// Report is what a member tells each of the others about once a second, with or without a leader.
+type Report struct {
+	Version string    // of its program
+	HasKeys bool      // it has the private part of every key that signs for the ledger
+	Heard   []Contact // only what it has heard itself, so that no rumour keeps a dead member alive
+}
+
+// Contact says when a member was last heard. It is an age, so that clocks need not agree.
+type Contact struct {
+	ID, Instance uint64
+	Ago          time.Duration
+}
+
+// Encode is the request, for members of Level or more. All numbers are big-endian:
+//
+//	kind u8 = 21 · version text · has keys u8 · count u8 · contacts (id u64 · instance u64 · nanoseconds ago u64)
+func (r Report) Encode() []byte {
+	b := wire.AppendBool(wire.AppendText([]byte{KindReport}, r.Version, maxVersionBytes), r.HasKeys)
+	b = append(b, byte(len(r.Heard)))
+	for _, c := range r.Heard {
+		for _, v := range [...]uint64{c.ID, c.Instance, uint64(c.Ago)} {
+			b = binary.BigEndian.AppendUint64(b, v)
+		}
+	}
+	return b
+}
+
+// ParseReport reads what Encode has made.
+func ParseReport(b []byte) (Report, error) {
+	d := wire.NewDecoder(b)
+	kind := d.U8()
+	r := Report{Version: d.Text(maxVersionBytes), HasKeys: d.Bool()}
+	for range d.Count(uint64(d.U8()), contactBytes) {
+		c := Contact{ID: d.BE64(), Instance: d.BE64(), Ago: time.Duration(d.BE64())}
+		if c.Ago < 0 || c.Ago > maxAgo {
+			d.Fail()
+		}
+		r.Heard = append(r.Heard, c)
+	}
+	if !d.Done() || kind != KindReport || len(r.Heard) > raft.MaxMembers {
+		return Report{}, errReport
+	}
+	return r, nil
+}
+
+// ReportOf is the report of a leader that sends none, out of what it tells of its followers.
+func ReportOf(peers []raft.PeerStatus, members raft.Membership) (r Report) {
+	for _, p := range peers {
+		if m, ok := members.Get(p.ID); ok && answers(p) {
+			r.Heard = append(r.Heard, Contact{ID: m.ID, Instance: m.Instance})
+		}
+	}
+	return r
+}

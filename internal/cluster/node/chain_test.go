@@ -1,0 +1,74 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// chainOf begins a chain of puts.
+func chainOf(t *testing.T, n *Node, length int) []*proposal {
+	t.Helper()
+	cmds := make([]*ledger.Command, length)
+	for i := range cmds {
+		cmds[i] = &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("key"), Value: []byte{byte(i)}}}}
+	}
+	chain, err := n.beginChain(t.Context(), cmds)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return chain
+}
+
+// TestChainIsForwardedWhole: two chains that do not fit into one batch go in two, each whole, and take effect in their order.
+func TestChainIsForwardedWhole(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	n := c.follower()
+	c.mustWrite(n, "key", "v")
+	const length = maxBatchProposals/2 + 1
+	all := append(chainOf(t, n, length), chainOf(t, n, length)...)
+	if _, err := n.Turn(); err != nil {
+		t.Fatal(err)
+	}
+	if sent := n.forwards.sent; len(sent) != 2 || len(sent[0].batch) != length {
+		t.Fatalf("%d batches were sent, want two of %d writes", len(sent), length)
+	}
+	var last uint64
+	for i, p := range all {
+		c.until("an outcome", func() bool { return len(p.done) > 0 })
+		o := <-p.done
+		if o.err != nil || o.result.Receipt.FirstSeq <= last {
+			t.Fatalf("write %d, behind entry %d: %+v", i, last, o)
+		}
+		last = o.result.Receipt.FirstSeq
+	}
+}
+
+// TestChainIsNotRetried: what a deposed leader had of a chain goes to no other, where its parts could meet in any order.
+func TestChainIsNotRetried(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	n := c.leader()
+	c.mustWrite(n, "key", "v")
+	c.lost = func(p packet) bool { return p.from == n.opts.NodeID || p.to == n.opts.NodeID }
+	chain := chainOf(t, n, 3)
+	c.tick(100)
+	c.lost = nil
+	c.mustWrite(c.leader(), "key", "later")
+	for i := range 3 { // so that entries stand at all places of the chain
+		c.mustWrite(c.leader(), "other", fmt.Sprint(i))
+	}
+	for i, p := range chain {
+		c.until("an outcome", func() bool { return len(p.done) > 0 })
+		var refused *nodeapi.Unavailable
+		if o := <-p.done; !errors.As(o.err, &refused) || refused.Reason != nodeapi.NoLeader {
+			t.Errorf("write %d: %+v", i, o)
+		}
+	}
+	if queued := n.queued.Load(); queued != 0 {
+		t.Errorf("%d writes still count as waiting", queued)
+	}
+}

@@ -1,0 +1,20 @@
+package node
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// TestDamageIsFoundEarly: what a merge meets while the node is being opened is repaired as well.
+func TestDamageIsFoundEarly(t *testing.T) {
+	n := &Node{opts: Options{Logger: slog.New(slog.DiscardHandler)}}
+	n.segmentDamaged(&vfs.CorruptError{File: "data/segments/early.seg"})
+	n.setCopier(catchup.New(catchup.Options{}))
+	n.segmentDamaged(&vfs.CorruptError{File: "data/segments/late.seg"})
+	if d := n.copier.Damaged(); len(d) != 2 || d["early"] == "" || d["late"] == "" {
+		t.Fatalf("in doubt are %v", d)
+	}
+}

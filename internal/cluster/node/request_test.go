@@ -1,0 +1,169 @@
+package node
+
+import (
+	"bytes"
+	"reflect"
+	"runtime"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/forward"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// requests are examples of every request, encoded.
+func requests() [][]byte {
+	f := forward.Batch{Term: 7, Life: 1 << 63, ID: 3, Commands: []forward.Command{{Remaining: 0, Data: []byte("a")}, {Remaining: 1500, Data: nil}, {Remaining: 1, Data: bytes.Repeat([]byte("x"), 300)}}}
+	intro := introduction{instance: 9, raftAddr: "a:1", httpAddr: "a:2"}
+	join := membership.Change{Op: membership.Join, Keyed: true, Life: 6, Number: 2,
+		JoinRequest: nodeapi.JoinRequest{NodeID: 4, RaftAddr: "d:1", HTTPAddr: "d:2", Learner: true}}
+	transfer := membership.Change{Op: membership.Transfer, Life: 7, Number: 3}
+	members, _ := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter, RaftAddr: "a:1"}, raft.Member{ID: 2, Role: raft.Joining})
+	report := rootReport{term: 4, segments: []tlog.Descriptor{{FirstSeq: 0, LastSeq: 9, Entries: 10, Root: merkle.Hash{1}}},
+		checks: []ledger.RootCheck{{Size: 65536, Root: merkle.Hash{2}}}}
+	view := outlook{term: 3, last: 9, short: true, members: []raft.PeerStatus{{ID: 2, Match: 8, Active: true}, {ID: 3}},
+		lacking: []bool{false, true}, basis: 7}
+	disk := spaceReport{term: 3, short: true, free: 1 << 40, reserve: 5}
+	all := [][]byte{view.encode(levelKeys), disk.encode(), f.Append(nil), forward.EncodeAnswers(5, someAnswers()), intro.encode(), join.Encode(levelKeys), transfer.Encode(levelKeys),
+		report.encode(), (&rootReport{}).encode()}
+	for _, err := range []error{nil, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "no"}, &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: "full"}, forward.ErrElsewhere} {
+		c := forward.Changed{Life: 1, Number: 2, Err: err}
+		if err == nil {
+			c.Members = members
+		}
+		all = append(all, c.Encode())
+	}
+	return all
+}
+
+func someAnswers() []forward.Answer {
+	return []forward.Answer{
+		{ID: 1, Ordinal: 0, Result: ledger.Result{Receipt: ledger.Receipt{FirstSeq: 4, Count: 2, Time: 5, LeafHash: merkle.Hash{6}, Replayed: true}}},
+		{ID: 1, Ordinal: 1, Result: ledger.Result{Err: &ledger.NotFoundError{Tombstone: true, Seq: 3, OpIndex: 1}}},
+		{ID: 2, Ordinal: 0, Result: ledger.Result{Err: &ledger.PreconditionError{Exists: true, Seq: 3, OpIndex: 2}}},
+		{ID: 2, Ordinal: 1, Result: ledger.Result{Err: ledger.ErrIdempotencyMismatch}},
+		{ID: 3, Ordinal: 0, Result: ledger.Result{Err: ledger.ErrAnonymous}},
+		{ID: 3, Ordinal: 1, Result: ledger.Result{Err: ledger.ErrReserved}},
+		{ID: 3, Ordinal: 2, Result: ledger.Result{Err: ledger.ErrKeysChanged}},
+		{ID: 2, Ordinal: 2, Err: &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too much"}},
+		{ID: 2, Ordinal: 3, Err: forward.ErrElsewhere},
+	}
+}
+
+// reencode parses a request and encodes what came of it; nil when it is refused.
+func reencode(b []byte) []byte {
+	if len(b) == 0 {
+		return nil
+	}
+	switch requestKind(b[0]) {
+	case requestForward:
+		if f, err := forward.ParseBatch(b); err == nil {
+			return f.Append(nil)
+		}
+	case requestAnswers:
+		if life, answers, err := forward.ParseAnswers(b); err == nil {
+			return forward.EncodeAnswers(life, answers)
+		}
+	case requestSpace:
+		if r, err := parseSpaceReport(b); err == nil {
+			return r.encode()
+		}
+	case requestIntroduce:
+		if i, err := parseIntroduction(b); err == nil {
+			return i.encode()
+		}
+	case requestChange:
+		if c, err := membership.ParseChange(b); err == nil {
+			return c.Encode(levelKeys)
+		}
+	case requestChanged:
+		if c, err := forward.ParseChanged(b); err == nil {
+			return c.Encode()
+		}
+	case requestClock:
+		if m, err := parseClockMessage(b); err == nil {
+			return m.encode()
+		}
+	case requestOutlook:
+		if o, err := parseOutlook(b); err == nil {
+			return o.encode(levelKeys)
+		}
+	case requestRoots:
+		if r, err := parseRootReport(b); err == nil {
+			return r.encode()
+		}
+	}
+	return nil
+}
+
+// newer is how many bytes members of level 2 have put behind the end of some requests. Without them these are whole.
+var newer = map[requestKind]int{requestChange: 1, requestOutlook: 8}
+
+// TestRequestsComeBack: what is parsed from an encoding encodes to the same, and nothing cut or lengthened is accepted.
+func TestRequestsComeBack(t *testing.T) {
+	for _, b := range requests() {
+		if got := reencode(b); !bytes.Equal(got, b) {
+			t.Errorf("%x comes back as %x", b, got)
+		}
+		for n := range b {
+			if reencode(b[:n]) != nil && len(b)-n != newer[requestKind(b[0])] {
+				t.Errorf("the first %d of %d bytes of a request of kind %d are accepted", n, len(b), b[0])
+			}
+		}
+		if reencode(append(bytes.Clone(b), 0)) != nil {
+			t.Errorf("a request of kind %d is accepted with a byte after its end", b[0])
+		}
+	}
+}
+
+func TestAnswersComeBack(t *testing.T) {
+	want := someAnswers()
+	life, got, err := forward.ParseAnswers(forward.EncodeAnswers(3, want))
+	if err != nil || life != 3 || !reflect.DeepEqual(got, want) {
+		t.Errorf("%d, %+v, %v", life, got, err)
+	}
+}
+
+// TestHostileCounts: a count that promises more than there is allocates nothing.
+func TestHostileCounts(t *testing.T) {
+	for _, b := range requests() {
+		for at := 1; at+4 <= len(b); at++ {
+			hostile := bytes.Clone(b)
+			copy(hostile[at:], []byte{0xff, 0xff, 0xff, 0xff})
+			if grown := allocated(func() { reencode(hostile) }); grown > 64<<10 {
+				t.Fatalf("a request of %d bytes and kind %d makes its parser allocate %d", len(hostile), b[0], grown)
+			}
+		}
+	}
+}
+
+func allocated(do func()) uint64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	do()
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc
+}
+
+// FuzzRequests: no request makes a parser panic, and what is accepted is understood: it encodes, and parses to the same.
+func FuzzRequests(f *testing.F) {
+	for _, b := range requests() {
+		f.Add(b)
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		once := reencode(bytes.Clone(b))
+		if once == nil {
+			return
+		}
+		if len(once) > 2*len(b)+forward.MaxDetailBytes {
+			t.Fatalf("%d bytes become %d", len(b), len(once))
+		}
+		if again := reencode(bytes.Clone(once)); !bytes.Equal(again, once) {
+			t.Fatalf("%x becomes %x", once, again)
+		}
+	})
+}

@@ -1,0 +1,797 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// newScrubCluster returns a cluster with some segments, all of which have objects.
+func newScrubCluster(t *testing.T, size, segments int, tune func(*tier.Options), edit func(*Options)) *tierCluster {
+	t.Helper()
+	c := newTierCluster(t, size, tune, edit)
+	c.leader()
+	c.fill(segments)
+	if _, err := c.round(c.leader(), false); err != nil {
+		t.Fatal(err)
+	}
+	c.until("all segments have objects", c.tiered)
+	return c
+}
+
+func (c *tierCluster) scrub(n *Node) nodeapi.ScrubResult {
+	c.t.Helper()
+	r, err := n.Scrub(context.Background())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return r
+}
+
+// found is the only finding of a pass over a node.
+func (c *tierCluster) found(n *Node) nodeapi.ScrubFinding {
+	c.t.Helper()
+	r := c.scrub(n)
+	if len(r.Findings) != 1 {
+		c.t.Fatalf("node %d: findings are %+v", n.opts.NodeID, r.Findings)
+	}
+	return r.Findings[0]
+}
+
+// clean says that a pass over every node finds nothing.
+func (c *tierCluster) clean() {
+	c.t.Helper()
+	for _, m := range c.nodes {
+		if r := c.scrub(m.node); len(r.Findings) > 0 {
+			c.t.Fatalf("node %d: %+v", m.id, r.Findings)
+		}
+	}
+}
+
+func (c *tierCluster) fileOf(n *Node, i int) string { return n.ledger.Copies()[i].File }
+
+func (c *tierCluster) fsys(n *Node) *vfs.Mem { return c.member(n.opts.NodeID).fsys }
+
+// flip flips one bit of a file.
+func flip(t *testing.T, fsys vfs.FS, name string, at int64) {
+	t.Helper()
+	f, err := fsys.OpenRW(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	var b [1]byte
+	if _, err := f.ReadAt(b[:], at); err != nil {
+		t.Fatal(err)
+	}
+	b[0] ^= 0x10
+	if _, err := f.WriteAt(b[:], at); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func repairs(n *Node, what, source string) int { return int(scrubbed(n, "repairs", what, source)) }
+
+// What is scrubbed, in metrics and findings.
+const (
+	whatFile   = "file"
+	whatMeta   = "meta"
+	whatObject = "object"
+)
+
+func segmentID(r manifest.Recorded) string { return tlog.SegmentID(r.FirstSeq, r.LastSeq) }
+
+// scrubbed is the value of a counter of the scrubber, by the labels what and, where it has that, source.
+func scrubbed(n *Node, name string, labels ...string) float64 {
+	families, err := n.opts.Registerer.(*prometheus.Registry).Gather()
+	if err != nil {
+		panic(err)
+	}
+	for _, f := range families {
+		if f.GetName() != "scribe_scrub_"+name+"_total" {
+			continue
+		}
+		for _, m := range f.Metric {
+			var has []string
+			for _, l := range m.Label { // sorted by name: source, what
+				has = append([]string{l.GetValue()}, has...)
+			}
+			if slices.Equal(has, labels) {
+				return m.Counter.GetValue()
+			}
+		}
+	}
+	return 0
+}
+
+// evictAll gives up all files of a node.
+func (c *tierCluster) evictAll(n *Node) {
+	c.t.Helper()
+	for _, cp := range n.ledger.Copies() {
+		if err := n.ledger.Evict(context.Background(), cp.ID); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	c.settle()
+}
+
+// TestScrubOfHealthyNodes finds nothing, and reads every file of each node, every meta tail, and on the leader every object.
+func TestScrubOfHealthyNodes(t *testing.T) {
+	c := newScrubCluster(t, 3, 3, nil, nil)
+	c.evictAll(c.follower())
+	for _, m := range c.nodes {
+		n := m.node
+		var local, objects uint64
+		copies := n.ledger.Copies()
+		for _, cp := range copies {
+			local += cp.Bytes
+		}
+		recorded := n.ledger.Objects()
+		for _, r := range recorded {
+			objects += r.Object.Bytes
+		}
+		if n != c.leader() {
+			recorded, objects = nil, 0
+		}
+		gets := c.store.Count(objstore.OpGet)
+		r := c.scrub(n)
+		if r.Segments != len(copies) || r.Objects != len(recorded) || r.Objects+r.SkippedObjects != len(n.ledger.Objects()) || len(r.Findings) != 0 {
+			t.Fatalf("node %d: %+v of %d copies and %d objects", m.id, r, len(copies), len(recorded))
+		}
+		if r.Bytes < local+objects || r.Bytes > 4*local+objects { // what a table keeps is read twice
+			t.Fatalf("node %d: %d bytes were read of %d and %d", m.id, r.Bytes, local, objects)
+		}
+		counted := scrubbed(n, "bytes", whatFile) +
+			scrubbed(n, "bytes", whatMeta) +
+			scrubbed(n, "bytes", whatObject)
+		if uint64(counted) != r.Bytes {
+			t.Fatalf("node %d: %v bytes are counted, %d were read", m.id, counted, r.Bytes)
+		}
+		if got := c.store.Count(objstore.OpGet) - gets; got != int64(len(recorded)) {
+			t.Fatalf("node %d: %d requests for %d objects", m.id, got, len(recorded))
+		}
+	}
+}
+
+// TestScrubRepairsFiles: whatever bit of a segment's file flips, the scrubber finds it, and the file comes from a member.
+func TestScrubRepairsFiles(t *testing.T) {
+	c := newScrubCluster(t, 3, 3, nil, nil)
+	n := c.follower()
+	size := int64(n.ledger.Copies()[1].Bytes)
+	rounds := 0
+	for at := int64(3); at < size; at += size/7 + 1 {
+		flip(t, c.fsys(n), c.fileOf(n, 1), at)
+		f := c.found(n)
+		if f.File != c.fileOf(n, 1) || f.Segment != n.ledger.Copies()[1].ID || f.Repaired || f.Reason == "" {
+			t.Fatalf("a flip at %d is found as %+v", at, f)
+		}
+		c.until("the repair", func() bool { return !n.copier.AwaitsRepair(f.Segment) })
+		rounds++
+		if got := repairs(n, whatFile, "member"); got != rounds {
+			t.Fatalf("%d repairs are counted after %d", got, rounds)
+		}
+	}
+	c.clean()
+	c.checkAll()
+}
+
+// TestScrubFindsMissingFiles, though the node has them open.
+func TestScrubFindsMissingFiles(t *testing.T) {
+	c := newScrubCluster(t, 3, 2, nil, nil)
+	n := c.follower()
+	if err := c.fsys(n).Remove(c.fileOf(n, 0)); err != nil {
+		t.Fatal(err)
+	}
+	if f := c.found(n); !strings.Contains(f.Reason, "gone from its directory") {
+		t.Fatalf("%+v", f)
+	}
+	c.until("the repair", func() bool { return repairs(n, whatFile, "member") == 1 })
+	c.clean()
+}
+
+// TestScrubAlone: a node without others has its files repaired from the store. When the object is damaged, too, the node
+// says so and goes on, and is repaired once the object is good again.
+func TestScrubAlone(t *testing.T) {
+	c := newScrubCluster(t, 1, 3, nil, nil)
+	n := c.node(1)
+	flip(t, c.fsys(n), c.fileOf(n, 1), 100)
+	id := c.found(n).Segment
+	c.until("the repair", func() bool { return repairs(n, whatFile, "object_store") == 1 })
+	c.clean()
+	c.checkAll()
+
+	object := n.ledger.Objects()[2].Object.Name
+	good, _, err := objstore.ReadAll(context.Background(), c.store, object, 1<<30)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.store.Tamper(object, func(b []byte) []byte { b[200] ^= 1; return b })
+	flip(t, c.fsys(n), c.fileOf(n, 2), 100)
+	r := c.scrub(n)
+	if len(r.Findings) != 2 || r.Findings[0].Repaired || r.Findings[1].Repaired ||
+		!strings.Contains(r.Findings[1].Reason, "not repaired") {
+		t.Fatalf("%+v", r.Findings)
+	}
+	if d := n.Status().Damaged; len(d) != 2 || d[0].What != whatFile || d[1].What != whatObject || d[0].Segment != r.Findings[0].Segment ||
+		!strings.Contains(d[1].Problem, object) {
+		t.Errorf("the status lists %+v", d)
+	}
+	gets := 0
+	c.asked = func(_ *machine, r objstore.Request, answered bool) {
+		if r.Op == objstore.OpGet && r.Key == object && !answered {
+			gets++
+		}
+	}
+	c.tick(100)
+	if n.Err() != nil || repairs(n, whatFile, "object_store") != 1 || !n.scrubber.HasDamagedObject(r.Findings[1].Segment) {
+		t.Fatalf("after a while: %v, %d repairs", n.Err(), repairs(n, whatFile, "object_store"))
+	}
+	if gets == 0 || gets > 10 {
+		t.Fatalf("a damaged object was asked for %d times in ten seconds", gets)
+	}
+	c.store.Tamper(object, func([]byte) []byte { return good })
+	c.tick(int(time.Minute / (100 * time.Millisecond))) // a store that gave damage is asked again
+	c.until("the repair", func() bool { return repairs(n, whatFile, "object_store") == 2 })
+	c.clean()
+	c.checkAll()
+	if d := n.Status().Damaged; len(d) != 0 {
+		t.Errorf("all is mended, and the status lists %+v", d)
+	}
+	if n.scrubber.HasDamagedObject(r.Findings[1].Segment) || id == "" {
+		t.Fatal("the object is distrusted yet")
+	}
+}
+
+// TestScrubWithoutOthersOrStore: nothing can be repaired, and nothing else happens.
+func TestScrubWithoutOthersOrStore(t *testing.T) {
+	c := newCluster(t, 1, unmerged)
+	c.leader()
+	c.fillSegments(3)
+	n := c.node(1)
+	flip(t, c.member(1).fsys, n.ledger.Copies()[0].File, 100)
+	r, err := n.Scrub(context.Background())
+	if err != nil || len(r.Findings) != 1 || r.Findings[0].Repaired || r.Objects != 0 {
+		t.Fatalf("%+v, %v", r, err)
+	}
+	c.tick(30)
+	if n.Err() != nil || n.copier.Progress() != "" {
+		t.Fatal("it does something:", n.Err())
+	}
+}
+
+// TestScrubRenewsMetaTails from their objects; when one is damaged there, too, that is said.
+func TestScrubRenewsMetaTails(t *testing.T) {
+	c := newScrubCluster(t, 1, 3, nil, nil)
+	n := c.node(1)
+	c.evictAll(n)
+	size := int64(n.ledger.Copies()[1].Bytes)
+	for at := int64(0); at < size; at += size/9 + 1 {
+		flip(t, c.fsys(n), c.fileOf(n, 1), at)
+		f := c.found(n)
+		if !strings.HasSuffix(f.File, ".meta") || f.File != c.fileOf(n, 1) || !f.Repaired || f.From != nodeapi.FromStore ||
+			f.Offset > size {
+			t.Fatalf("a flip at %d of %d is found as %+v", at, size, f)
+		}
+	}
+	c.clean()
+	c.checkAll()
+	if err := c.fsys(n).Remove(c.fileOf(n, 0)); err != nil {
+		t.Fatal(err)
+	}
+	if f := c.found(n); !f.Repaired {
+		t.Fatalf("%+v", f)
+	}
+	flip(t, c.fsys(n), c.fileOf(n, 1), size/2)
+	c.faults = func(r objstore.Request) objstore.Fault {
+		if r.Op == objstore.OpGet {
+			return objstore.Fault{Kind: objstore.Overloaded}
+		}
+		return objstore.Fault{}
+	}
+	r, err := n.Scrub(context.Background())
+	if err == nil || len(r.Findings) != 1 || r.Findings[0].Repaired || !strings.Contains(r.Findings[0].Reason, "not repaired") {
+		t.Fatalf("while the store is away: %+v, %v", r, err)
+	}
+	c.faults = nil
+	if f := c.found(n); !f.Repaired {
+		t.Fatalf("%+v", f)
+	}
+	c.clean()
+}
+
+// TestScrubMendsObjects: whatever is wrong with an object, the leader finds it and puts its own file there.
+func TestScrubMendsObjects(t *testing.T) {
+	c := newScrubCluster(t, 3, 3, nil, nil)
+	lead := c.leader()
+	o := lead.ledger.Objects()[1].Object
+	bodies := map[string]func(b []byte) []byte{
+		"truncated": func(b []byte) []byte { return b[:len(b)-1] },
+		"longer":    func(b []byte) []byte { return append(b, 0) },
+		"empty":     func([]byte) []byte { return nil },
+	}
+	for at := uint64(0); at < o.Bytes; at += o.Bytes/5 + 1 {
+		bodies[fmt.Sprintf("flipped at %d", at)] = func(b []byte) []byte { b[at] ^= 0x80; return b }
+	}
+	fixed := 0
+	check := func(name string) {
+		t.Helper()
+		f := c.found(lead)
+		if !f.Repaired || f.From != nodeapi.FromLocal || !strings.HasSuffix(f.File, o.Name) {
+			t.Fatalf("%s: %+v", name, f)
+		}
+		if fixed++; repairs(lead, whatObject, "local_file") != fixed {
+			t.Fatalf("%s: %d repairs are counted after %d", name, repairs(lead, whatObject, "local_file"), fixed)
+		}
+		data, head, err := objstore.ReadAll(context.Background(), c.store, o.Name, 1<<30)
+		if err != nil || sha256.Sum256(data) != o.SHA256 || !bytes.Equal(head.SHA256, o.SHA256[:]) {
+			t.Fatalf("%s: the object is not what is recorded: %v", name, err)
+		}
+		if m, err := objstore.ParseSegmentMetadata(head.Metadata); err != nil || m.Root != lead.ledger.Objects()[1].Root ||
+			uint64(m.MetaOffset) != o.MetaOffset {
+			t.Fatalf("%s: it says of itself %+v, %v", name, m, err)
+		}
+	}
+	for name, change := range bodies {
+		c.store.Tamper(o.Name, change)
+		check(name)
+	}
+	if err := c.store.Delete(context.Background(), o.Name); err != nil {
+		t.Fatal(err)
+	}
+	check("missing")
+	foreign := objstore.BytesBody(make([]byte, o.Bytes))
+	if err := c.store.Delete(context.Background(), o.Name); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.store.Put(context.Background(), o.Name, foreign, objstore.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	check("another object")
+	c.clean()
+	c.checkOneEach()
+}
+
+// TestScrubMendsOnlyWhatIsWrongTwice: what an answer spoils on its way is no damage.
+func TestScrubMendsOnlyWhatIsWrongTwice(t *testing.T) {
+	c := newScrubCluster(t, 1, 2, nil, nil)
+	n := c.node(1)
+	gets := 0
+	c.faults = func(r objstore.Request) objstore.Fault {
+		if r.Op == objstore.OpGet {
+			if gets++; gets%2 == 1 {
+				return objstore.Fault{Kind: objstore.Flipped, At: 1000}
+			}
+		}
+		return objstore.Fault{}
+	}
+	if r := c.scrub(n); len(r.Findings) != 0 || r.Objects != 2 || gets != 4 {
+		t.Fatalf("%+v by %d requests", r, gets)
+	}
+	for _, kind := range []objstore.FaultKind{objstore.Overloaded, objstore.Stalled, objstore.Cut, objstore.Refused} {
+		c.faults = func(r objstore.Request) objstore.Fault {
+			if r.Op == objstore.OpGet {
+				return objstore.Fault{Kind: kind, At: 100}
+			}
+			return objstore.Fault{}
+		}
+		r, err := n.Scrub(context.Background())
+		if !errors.Is(err, objstore.ErrUnavailable) || len(r.Findings) != 0 || r.Segments != 2 {
+			t.Fatalf("%v: %+v, %v", kind, r, err)
+		}
+	}
+	if deletes := c.store.Count(objstore.OpDelete); len(c.objects()) != 2 {
+		t.Fatalf("%d objects are left after %d deletes", len(c.objects()), deletes)
+	}
+}
+
+// TestScrubDeletesNothingOnABadWay: an object that is read wrong in another way each time is good, and one that is damaged stays
+// as long as the store does not take what would come in its place.
+func TestScrubDeletesNothingOnABadWay(t *testing.T) {
+	c := newScrubCluster(t, 1, 2, nil, nil)
+	n := c.node(1)
+	o := n.ledger.Objects()[0].Object
+	deletes, gets := 0, int64(0)
+	with := func(faults func(r objstore.Request) objstore.Fault) {
+		gets = 0
+		c.faults = func(r objstore.Request) objstore.Fault {
+			if r.Op == objstore.OpDelete && strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
+				deletes++
+			}
+			return faults(r)
+		}
+	}
+	deleted := func() bool { return deletes > 0 }
+	with(func(r objstore.Request) objstore.Fault {
+		if r.Op == objstore.OpGet {
+			gets++
+			return objstore.Fault{Kind: objstore.Flipped, At: 100 + gets}
+		}
+		return objstore.Fault{}
+	})
+	if r, err := n.Scrub(context.Background()); err == nil || len(r.Findings) != 0 || deleted() {
+		t.Fatalf("%+v, %v", r, err)
+	}
+	c.store.Tamper(o.Name, func(b []byte) []byte { b[77] ^= 1; return b })
+	with(func(r objstore.Request) objstore.Fault {
+		if r.Op == objstore.OpPut {
+			return objstore.Fault{Kind: objstore.Refused}
+		}
+		return objstore.Fault{}
+	})
+	if f := c.found(n); f.Repaired || deleted() {
+		t.Fatalf("%+v", f)
+	}
+	with(func(r objstore.Request) objstore.Fault {
+		if r.Op == objstore.OpGet && r.Key == o.Name {
+			if gets++; gets > 2 {
+				return objstore.Fault{Kind: objstore.Flipped, At: 100 + gets}
+			}
+		}
+		return objstore.Fault{}
+	})
+	if f := c.found(n); f.Repaired || deleted() || !strings.Contains(f.Reason, "on the way") {
+		t.Fatalf("%+v", f)
+	}
+	rehearsals := 0
+	with(func(r objstore.Request) objstore.Fault {
+		switch {
+		case r.Op == objstore.OpPut && strings.HasPrefix(r.Key, objstore.ScratchPrefix+"mend-"):
+			rehearsals++
+		case r.Op == objstore.OpDelete && r.Key == o.Name:
+			return objstore.Fault{Kind: objstore.Overloaded}
+		}
+		return objstore.Fault{}
+	})
+	for range 3 {
+		if f := c.found(n); f.Repaired || rehearsals > 1 {
+			t.Fatalf("%+v, %d rehearsals", f, rehearsals)
+		}
+	}
+	with(func(objstore.Request) objstore.Fault { return objstore.Fault{} })
+	if f := c.found(n); !f.Repaired || !deleted() {
+		t.Fatalf("%+v", f)
+	}
+	c.clean()
+	if err := c.store.Delete(t.Context(), o.Name); err != nil {
+		t.Fatal(err)
+	}
+	deletes = 0
+	if f := c.found(n); !f.Repaired || deleted() { // somebody else may have put it by then
+		t.Fatalf("%+v", f)
+	}
+	c.clean()
+}
+
+// TestRepairKeepsItsFile: a file whose object is being repaired does not go for an eviction that was planned before.
+func TestRepairKeepsItsFile(t *testing.T) {
+	c := newScrubCluster(t, 1, 2, nil, nil)
+	n := c.node(1)
+	r := n.ledger.Objects()[0]
+	id := segmentID(r)
+	c.store.Tamper(r.Object.Name, func(b []byte) []byte { b[77] ^= 1; return b })
+	evict := func() {
+		n.tier.Evict(context.Background(), id)
+		if n.ledger.Placed()[0].Cold {
+			t.Fatal("the last file of the segment is gone")
+		}
+	}
+	c.faults = func(q objstore.Request) objstore.Fault {
+		if q.Op == objstore.OpPut {
+			return objstore.Fault{Kind: objstore.Overloaded}
+		}
+		return objstore.Fault{}
+	}
+	if f := c.found(n); f.Repaired {
+		t.Fatalf("%+v", f)
+	}
+	evict() // between two tries
+	deleted, tried := false, 0
+	c.faults = func(q objstore.Request) objstore.Fault {
+		if q.Op == objstore.OpDelete && q.Key == r.Object.Name {
+			deleted = true
+		}
+		if deleted && q.Op == objstore.OpPut {
+			return objstore.Fault{Kind: objstore.Overloaded}
+		}
+		return objstore.Fault{}
+	}
+	c.asked = func(_ *machine, q objstore.Request, _ bool) {
+		if q.Op != objstore.OpHead && n.scrubber.HasDamagedObject(id) { // the repair is at work
+			tried++
+			evict()
+		}
+	}
+	if f := c.found(n); f.Repaired || !deleted || tried == 0 {
+		t.Fatalf("%+v, deleted %v, %d evictions", f, deleted, tried)
+	}
+	evict()
+	c.faults, c.asked = nil, nil
+	c.until("the object is there again", func() bool {
+		c.tick(20)
+		n.ScrubStep()
+		return !n.scrubber.HasDamagedObject(id)
+	})
+	c.checkAll()
+	c.clean()
+}
+
+// TestMendAfterItWasForgotten: a pass has read the object, good, between its repair and what the repair reads last, which
+// fails. What is tried again then must not rely on what was found before.
+func TestMendAfterItWasForgotten(t *testing.T) {
+	c := newScrubCluster(t, 1, 2, nil, nil)
+	n := c.node(1)
+	r := n.ledger.Objects()[0]
+	c.store.Tamper(r.Object.Name, func(b []byte) []byte { b[77] ^= 1; return b })
+	put := false
+	c.faults = func(q objstore.Request) objstore.Fault {
+		switch {
+		case q.Key != r.Object.Name:
+		case q.Op == objstore.OpPut:
+			put = true
+		case put && q.Op == objstore.OpGet:
+			n.scrubber.MarkGood(segmentID(r))
+			return objstore.Fault{Kind: objstore.Overloaded}
+		}
+		return objstore.Fault{}
+	}
+	if f := c.found(n); f.Repaired || !put {
+		t.Fatalf("%+v", f)
+	}
+	gets := int64(0)
+	c.faults = func(q objstore.Request) objstore.Fault {
+		if q.Op == objstore.OpGet && q.Key == r.Object.Name {
+			gets++
+			return objstore.Fault{Kind: objstore.Flipped, At: 100 + gets%50}
+		}
+		return objstore.Fault{}
+	}
+	for range 200 {
+		c.tick(10)
+		n.ScrubStep()
+	}
+	c.faults = nil
+	c.clean()
+	if !slices.Contains(c.objects(), r.Object.Name) {
+		t.Fatal("the good object is gone")
+	}
+}
+
+// TestScrubMendsObjectsOfEvicted: the leader has no file of the segment, and gets one from a member. When nobody has one,
+// that is said, and every node goes on.
+func TestScrubMendsObjectsOfEvicted(t *testing.T) {
+	c := newScrubCluster(t, 3, 2, nil, nil)
+	lead := c.leader()
+	c.evictAll(lead)
+	r := lead.ledger.Objects()[0]
+	c.store.Tamper(r.Object.Name, func(b []byte) []byte { b[50] ^= 4; return b })
+	f := c.found(lead)
+	if f.Repaired || !strings.Contains(f.Reason, "from a member") || !lead.scrubber.HasDamagedObject(f.Segment) {
+		t.Fatalf("%+v", f)
+	}
+	c.until("a file of the segment", func() bool { return !lead.ledger.Copies()[0].Meta })
+	requests, underWay := 0, 0
+	c.faults = func(q objstore.Request) objstore.Fault {
+		if q.Key == r.Object.Name {
+			if requests++; lead.scrubber.UnderRepair(whatObject, f.Segment) {
+				underWay++
+			}
+		}
+		return objstore.Fault{}
+	}
+	for range 10 {
+		if _, err := lead.ScrubStep(); err != nil {
+			t.Fatal(err)
+		}
+		c.tick(1)
+	}
+	if repairs(lead, whatObject, "local_file") != 1 || lead.scrubber.HasDamagedObject(f.Segment) {
+		t.Fatal("the object is not repaired")
+	}
+	if requests == 0 || underWay != requests { // else who waits for the repair gives it up
+		t.Fatalf("the repair is under way at %d of its %d requests", underWay, requests)
+	}
+	c.faults = nil
+	c.clean()
+	c.checkAll()
+
+	for _, m := range c.nodes {
+		c.evictAll(m.node)
+	}
+	c.store.Tamper(r.Object.Name, func(b []byte) []byte { b[50] ^= 4; return b })
+	if f := c.found(lead); f.Repaired {
+		t.Fatalf("%+v", f)
+	}
+	c.until("nobody has it", func() bool { return !lead.copier.AwaitsRepair(f.Segment) })
+	c.tick(50)
+	for _, m := range c.nodes {
+		if m.node.Err() != nil {
+			t.Fatal(m.node.Err())
+		}
+	}
+	if !lead.scrubber.HasDamagedObject(f.Segment) || repairs(lead, whatObject, "local_file") != 1 {
+		t.Fatal("the object is said to be good")
+	}
+}
+
+// lockingStore keeps sealed objects for good.
+type lockingStore struct{ objstore.Store }
+
+func (s *lockingStore) Delete(ctx context.Context, key string) error {
+	if strings.HasPrefix(key, objstore.SegmentPrefix) {
+		return &objstore.Error{Op: "delete", Key: key, Err: objstore.ErrLocked}
+	}
+	return s.Store.Delete(ctx, key)
+}
+
+// TestScrubSaysWhatIsLocked: the store keeps a damaged object under lock. The files of its segment stay.
+func TestScrubSaysWhatIsLocked(t *testing.T) {
+	c := newScrubCluster(t, 1, 2, func(o *tier.Options) { o.Store = &lockingStore{o.Store} }, nil)
+	n := c.node(1)
+	name := n.ledger.Objects()[0].Object.Name
+	c.store.Tamper(name, func(b []byte) []byte { b[50] ^= 4; return b })
+	rehearsals := 0
+	c.faults = func(r objstore.Request) objstore.Fault {
+		if r.Op == objstore.OpPut && strings.HasPrefix(r.Key, objstore.ScratchPrefix+"mend-") {
+			rehearsals++
+		}
+		return objstore.Fault{}
+	}
+	var f nodeapi.ScrubFinding
+	for range 3 { // what is put to try it may be locked as well
+		f = c.found(n)
+		if f.Repaired || !strings.Contains(f.Reason, objstore.ErrLocked.Error()) || !strings.Contains(f.Reason, "retention") ||
+			rehearsals != 1 {
+			t.Fatalf("%+v after %d rehearsals", f, rehearsals)
+		}
+	}
+	if got := c.objects(); !slices.Contains(got, name) || !n.scrubber.HasDamagedObject(f.Segment) {
+		t.Fatalf("the store has %q", got)
+	}
+	r, err := c.round(n, true)
+	if err != nil || len(r.Evicted) != 1 || r.Evicted[0] == f.Segment || n.ledger.Copies()[0].Meta {
+		t.Fatalf("evicted: %+v, %v", r, err)
+	}
+}
+
+// TestScrubLooksAtWhatReadsMeet: a read that meets damage in an object, or in the meta tail kept of it, has it repaired,
+// also on a node that does not lead, and that scrubs nothing by itself.
+func TestScrubLooksAtWhatReadsMeet(t *testing.T) {
+	c := newScrubCluster(t, 3, 2, nil, func(o *Options) { o.ScrubBytesPerSecond, o.Ledger.BlockCacheBytes = -1, -1 })
+	n := c.follower()
+	c.evictAll(n)
+	read := func() error {
+		it, err := n.ledger.Entries(0, false)
+		if err != nil {
+			return err
+		}
+		for it.Next() {
+		}
+		_, err = n.ledger.Prove([]byte("key-00001"), ledger.Selector{}, nil)
+		return errors.Join(it.Close(), err)
+	}
+	step := func() {
+		t.Helper()
+		for range 5 {
+			if _, err := n.ScrubStep(); err != nil {
+				t.Fatal(err)
+			}
+			c.tick(1)
+		}
+	}
+	if step(); read() != nil || n.scrubber.Wait() != 0 {
+		t.Fatal("something is wrong from the beginning")
+	}
+	name := n.ledger.Objects()[0].Object.Name
+	c.store.Tamper(name, func(b []byte) []byte { b[50] ^= 4; return b })
+	if err := read(); !vfs.IsCorrupt(err) {
+		t.Fatalf("the damage is not seen: %v", err)
+	}
+	step()
+	if err := read(); err != nil || repairs(n, whatObject, "local_file") != 1 {
+		t.Fatalf("after the repair: %v", err)
+	}
+	meta := n.ledger.Copies()[1]
+	size := int64(meta.Bytes)
+	for at := int64(0); at < size && read() == nil; at += 16 {
+		flip(t, c.fsys(n), meta.File, at)
+	}
+	if err := read(); !vfs.IsCorrupt(err) {
+		t.Fatalf("the damage is not seen: %v", err)
+	}
+	step()
+	if err := read(); err != nil || repairs(n, whatMeta, "object_store") != 1 {
+		t.Fatalf("after the repair: %v", err)
+	}
+	c.store.Tamper(name, func(b []byte) []byte { b[50] ^= 4; return b })
+	gets := c.store.Count(objstore.OpGet)
+	for range 20 {
+		_ = read()
+		step()
+	}
+	if got := c.store.Count(objstore.OpGet) - gets; got > 200 {
+		t.Fatalf("%d requests for a damaged object", got)
+	}
+}
+
+// TestScrubKeepsItsRate: step reads no more than the rate allows, spreads a pass over its interval, comes by every copy and
+// every object in it, and goes on where it was.
+func TestScrubKeepsItsRate(t *testing.T) {
+	const rate = 64 << 10
+	c := newScrubCluster(t, 1, 4, nil, func(o *Options) {
+		o.ScrubBytesPerSecond, o.ScrubInterval, o.ScrubObjectsInterval = rate, 20*time.Second, 60*time.Second
+	})
+	n := c.node(1)
+	largest := uint64(0)
+	for _, cp := range n.ledger.Copies() {
+		largest = max(largest, cp.Bytes)
+	}
+	read := func() (sum float64) {
+		for _, what := range []string{whatFile, whatMeta, whatObject} {
+			sum += scrubbed(n, "bytes", what)
+		}
+		return sum
+	}
+	count := func(what string) float64 { return scrubbed(n, "copies", what) }
+	begun := c.now
+	for c.now.Sub(begun) < 120*time.Second {
+		for worked := true; worked; {
+			var err error
+			if worked, err = n.ScrubStep(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if most := rate*c.now.Sub(begun).Seconds() + float64(2*largest); read() > most {
+			t.Fatalf("%v bytes are read after %v", read(), c.now.Sub(begun))
+		}
+		c.now = c.now.Add(50 * time.Millisecond)
+	}
+	copies := float64(len(n.ledger.Copies()))
+	if got := count(whatFile); got < 5*copies || got > 7*copies {
+		t.Errorf("%v files were read in six intervals, there are %v", got, copies)
+	}
+	if got := count(whatObject); got < 1.5*copies || got > 2*copies+1 {
+		t.Errorf("%v objects were read in two intervals, there are %v", got, copies)
+	}
+}
+
+// TestScrubStepFinds what is damaged by itself, with the same steps every time.
+func TestScrubStepFinds(t *testing.T) {
+	var last string
+	for range 2 {
+		c := newScrubCluster(t, 1, 3, nil, func(o *Options) { o.ScrubInterval, o.ScrubObjectsInterval = time.Second, time.Second })
+		n := c.node(1)
+		flip(t, c.fsys(n), c.fileOf(n, 2), 77)
+		name := n.ledger.Objects()[0].Object.Name
+		c.store.Tamper(name, func(b []byte) []byte { b[50] ^= 4; return b })
+		var log strings.Builder
+		for range 40 {
+			worked, err := n.ScrubStep()
+			fmt.Fprintln(&log, worked, err, n.scrubber.Wait())
+			c.tick(1)
+		}
+		if repairs(n, whatFile, "object_store") != 1 || repairs(n, whatObject, "local_file") != 1 {
+			t.Fatal("it does not repair:\n" + log.String())
+		}
+		c.clean()
+		if last != "" && last != log.String() {
+			t.Fatalf("other steps:\n%s\nand before\n%s", &log, last)
+		}
+		last = log.String()
+	}
+}

@@ -1,0 +1,96 @@
+package recovery
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+const before = "00000000000000000000000000000001"
+
+var fresh = raft.ClusterID{15: 2}
+
+// survivor is node 1 of three, whose log ends at entry 9 of term 2, in term 4.
+func survivor(t *testing.T) *Survivor {
+	t.Helper()
+	members, err := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter, RaftAddr: "a:1", Instance: 7},
+		raft.Member{ID: 2, Role: raft.Voter, RaftAddr: "b:1"}, raft.Member{ID: 3, Role: raft.Voter, RaftAddr: "c:1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &Survivor{Identity: identity.Record{NodeID: 1, ClusterID: before, Instance: 7}, RaftAddr: "a:1", Members: members,
+		First: 1, Last: 9, LastTerm: 2, Term: 4, Commit: 9, dialled: members.Members}
+}
+
+// TestAlone: the new cluster has another id, and its configuration a place and a term that no other leader can have used.
+func TestAlone(t *testing.T) {
+	s := survivor(t)
+	p, err := makePlan(s, nil, fresh)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !p.Alone || p.Nothing || p.ClusterID != fresh.String() || len(p.Lost) != 2 || p.entry.Index != 10 || p.entry.Term != 5 {
+		t.Errorf("%+v, %+v", p, p.entry)
+	}
+	if m, err := raft.ParseMembership(p.entry.Members); err != nil || !m.SoleVoter(1) || len(m.Members) != 1 {
+		t.Errorf("%+v, %v", m, err)
+	}
+	s.Members, err = raft.ParseMembership(p.entry.Members)
+	if p, again := makePlan(s, nil, fresh); err != nil || again != nil || !p.Nothing || p.ClusterID != before {
+		t.Errorf("a cluster of one: %+v, %v, %v", p, err, again)
+	}
+}
+
+// TestNotes: whoever decides is told what may be missing.
+func TestNotes(t *testing.T) {
+	for says, change := range map[string]func(*Survivor){
+		"the others may have had more":        func(*Survivor) {},
+		"may never have been confirmed":       func(s *Survivor) { s.Commit = 8 },
+		"knew node 1 with other data":         func(s *Survivor) { s.Identity.Instance = 8 },
+		"node 4 was removed from the cluster": func(s *Survivor) { s.Identity.NodeID = 4 },
+	} {
+		s := survivor(t)
+		change(s)
+		p, err := makePlan(s, nil, fresh)
+		if err != nil || !slices.ContainsFunc(p.Notes, func(note string) bool { return strings.Contains(note, says) }) {
+			t.Errorf("%q is not in %q, %v", says, p.Notes, err)
+		}
+	}
+}
+
+// TestMoved: each member that gets the same list comes to the same cluster, which is another one than before.
+func TestMoved(t *testing.T) {
+	list := []founding.Founder{{NodeID: 1, RaftAddr: "x:1"}, {NodeID: 2, RaftAddr: "b:1"}, {NodeID: 3, RaftAddr: "z:1"}}
+	clusters := make(map[string]bool)
+	for id := uint64(1); id <= 3; id++ {
+		s := survivor(t)
+		s.Identity.NodeID = id
+		p, err := makePlan(s, list, fresh)
+		if err != nil || p.entry != nil || len(p.Lost) != 0 {
+			t.Fatalf("%+v, %v", p, err)
+		}
+		if want := []identity.MovedMember{{NodeID: 1, RaftAddr: "x:1", Was: "a:1"}, {NodeID: 2, RaftAddr: "b:1"},
+			{NodeID: 3, RaftAddr: "z:1", Was: "c:1"}}; !slices.Equal(p.moved, want) {
+			t.Errorf("%+v", p.moved)
+		}
+		clusters[p.ClusterID] = true
+	}
+	if len(clusters) != 1 || clusters[before] || clusters[fresh.String()] {
+		t.Errorf("clusters %v", clusters)
+	}
+}
+
+// TestMovedWithoutAMajority: new addresses for fewer than a majority of the voters are refused, since they could decide nothing.
+func TestMovedWithoutAMajority(t *testing.T) {
+	for second, ok := range map[uint64]bool{2: true, 4: false} {
+		_, err := makePlan(survivor(t), []founding.Founder{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: second, RaftAddr: "b:1"}}, fresh)
+		if errors.As(err, new(*identity.RefusedError)) == ok || ok && err != nil {
+			t.Errorf("nodes 1 and %d: %v", second, err)
+		}
+	}
+}

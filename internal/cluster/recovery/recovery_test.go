@@ -1,0 +1,124 @@
+package recovery
+
+import (
+	"bytes"
+	"errors"
+	"path"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+	"github.com/scribe-ledger/scribe/wal"
+)
+
+// What a recovered node does in a cluster, and what becomes of a power cut, is tested where clusters are: in package node.
+
+// stopped is the directory of a node that was alone, wrote ten entries and was stopped, with the ledger that it had.
+func stopped(t *testing.T) (fsys *vfs.Mem, size uint64, root merkle.Hash) {
+	t.Helper()
+	fsys = vfs.NewMem()
+	n, err := node.Open(node.Options{FS: fsys, Dir: "data", NodeID: 1, Seed: 5, RaftAddr: "a:1",
+		WAL: wal.Options{FileBytes: 64 << 10}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 10 {
+		if _, err := n.Write(t.Context(), &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte{byte(i)}, Value: []byte("v")}}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	size, root = n.Ledger().Root()
+	if err := n.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return fsys, size, root
+}
+
+// contents are the files of a directory and those below it, but for the lock's.
+func contents(t *testing.T, fsys vfs.FS, dir string) map[string][]byte {
+	t.Helper()
+	out := make(map[string][]byte)
+	names, err := fsys.List(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range names {
+		file := path.Join(dir, name)
+		if b, err := vfs.ReadFile(fsys, file, 1<<30); err == nil && name != identity.LockName {
+			out[file] = b
+		} else if err != nil {
+			for file, b := range contents(t, fsys, file) {
+				out[file] = b
+			}
+		}
+	}
+	return out
+}
+
+// TestPrepareChangesNothing, and knows the whole ledger, with what is in the log alone.
+func TestPrepareChangesNothing(t *testing.T) {
+	fsys, size, root := stopped(t)
+	was := contents(t, fsys, "data")
+	r, err := Prepare(Options{FS: fsys, Dir: "data", Members: []founding.Founder{{NodeID: 1, RaftAddr: "b:1"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s := r.Survivor; s.Entries != size || s.Root != root || s.Unread != "" || s.RaftAddr != "a:1" || r.Plan.Nothing {
+		t.Errorf("%+v, of %d entries with root %s", s, size, root)
+	}
+	if _, err := Prepare(Options{FS: fsys, Dir: "data"}); !errors.Is(err, vfs.ErrLocked) {
+		t.Errorf("a second recovery beside it: %v", err)
+	}
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	is := contents(t, fsys, "data")
+	if len(is) != len(was) || len(is) < 3 {
+		t.Errorf("%d files, and %d before", len(is), len(was))
+	}
+	for file, b := range was {
+		if !bytes.Equal(is[file], b) {
+			t.Errorf("%s is another one", file)
+		}
+	}
+}
+
+// TestRefusals: what is no survivor's directory is refused in words that say what it is, and gets no lock's file.
+func TestRefusals(t *testing.T) {
+	fsys, _, _ := stopped(t)
+	note := func(name string) func(t *testing.T, fsys *vfs.Mem) {
+		return func(t *testing.T, fsys *vfs.Mem) {
+			if err := vfs.WriteFileAtomic(fsys, "data", name, []byte("for a reason\n")); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for says, change := range map[string]func(*testing.T, *vfs.Mem){
+		"its IDENTITY file is missing": func(t *testing.T, fsys *vfs.Mem) {
+			if err := fsys.Remove("data/" + identity.FileName); err != nil {
+				t.Fatal(err)
+			}
+		},
+		"as the file REBUILD says": note(identity.RebuildName),
+	} {
+		disk := fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
+		if err := disk.Remove("data/" + identity.LockName); err != nil {
+			t.Fatal(err)
+		}
+		change(t, disk)
+		_, err := Prepare(Options{FS: disk, Dir: "data"})
+		var refused *identity.RefusedError
+		if !errors.As(err, &refused) || refused.Dir != "data" || !strings.Contains(err.Error(), says) {
+			t.Errorf("%q: %v", says, err)
+		}
+		if _, err := disk.Stat("data/" + identity.LockName); err == nil {
+			t.Errorf("%q: it was locked", says)
+		}
+	}
+}

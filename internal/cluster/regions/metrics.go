@@ -1,0 +1,78 @@
+package regions
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+// Metrics collects a Monitor's view of the moment, so that a region which is gone has no series.
+type Metrics struct {
+	region string
+	view   func() *nodeapi.Regions
+	all    []*prometheus.Desc
+
+	info, members, voters, heard, leads, entries, bytes, seconds, checkpoint *prometheus.Desc
+}
+
+// NewMetrics returns the collector of a member in that region. No label is called "region", which Prometheus often attaches itself.
+func NewMetrics(region string, view func() *nodeapi.Regions) *Metrics {
+	m := &Metrics{region: region, view: view}
+	m.info = prometheus.NewDesc("scribe_region_info", "1, with the region in which this node stands.", []string{"node_region"}, nil)
+	m.all = append(m.all, m.info)
+	desc := func(name, help string) *prometheus.Desc {
+		d := prometheus.NewDesc(name, help, []string{"peer_region"}, nil)
+		m.all = append(m.all, d)
+		return d
+	}
+	m.members = desc("scribe_region_members", "Members in that region.")
+	m.voters = desc("scribe_region_voters", "Voters in that region.")
+	m.heard = desc("scribe_region_heard_members", "Members in that region that any member within this node's reach hears.")
+	m.leads = desc("scribe_region_leads", "1 while the leader stands in that region.")
+	m.entries = desc("scribe_region_lag_entries", "Committed log entries that no member in that region has acknowledged, as the leader tells.")
+	m.bytes = desc("scribe_region_lag_bytes", "Bytes of the committed log entries that no member in that region has acknowledged.")
+	m.seconds = desc("scribe_region_lag_seconds", "Age of the oldest committed log entry that no member in that region has acknowledged.")
+	m.checkpoint = desc("scribe_region_checkpoint_age_seconds", "Time since that region saw a new signed checkpoint. It grows while no entries come.")
+	return m
+}
+
+// Describe implements prometheus.Collector.
+func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
+	for _, d := range m.all {
+		to <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (m *Metrics) Collect(to chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, region string, v float64) {
+		if g, err := prometheus.NewConstMetric(d, prometheus.GaugeValue, v, region); err == nil { // else the name is no UTF-8
+			to <- g
+		}
+	}
+	if m.region != "" {
+		gauge(m.info, m.region, 1)
+	}
+	view := m.view()
+	if view == nil {
+		return
+	}
+	for _, r := range view.List {
+		leads := 0.0
+		if r.Leads {
+			leads = 1
+		}
+		gauge(m.leads, r.Name, leads)
+		gauge(m.members, r.Name, float64(r.Members))
+		gauge(m.voters, r.Name, float64(r.Voters))
+		gauge(m.heard, r.Name, float64(r.Heard))
+		if r.Lag != nil {
+			gauge(m.entries, r.Name, float64(r.Lag.Entries))
+			gauge(m.bytes, r.Name, float64(r.Lag.Bytes))
+			gauge(m.seconds, r.Name, r.Lag.Seconds)
+		}
+		if r.Checkpoint != nil {
+			gauge(m.checkpoint, r.Name, r.Checkpoint.AgeSeconds)
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package rejoin
+
+import (
+	"bufio"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"io"
+	"io/fs"
+	"math"
+	"path"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/cluster/tail"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+const tailSuffix = ".tail"
+
+// history is a member's ledger with all of its log applied.
+type history struct {
+	*recovery.Survivor
+	ledger *ledger.Ledger
+}
+
+func (h history) header(from uint64) (*tail.Header, error) {
+	l, id := h.ledger, &h.Identity
+	from = min(from, h.Entries)
+	root, err := l.RootAt(from)
+	if err != nil {
+		return nil, err
+	}
+	out := &tail.Header{LedgerID: id.LedgerID(), ClusterID: id.ClusterID, NodeID: id.NodeID, Origin: l.Origin(), Reserved: l.Access().Prefix(),
+		LastTerm: h.LastTerm, LastIndex: h.Last, Members: raft.AppendMembership(nil, h.Members),
+		From: from, FromRoot: root.String(), Size: h.Entries, Root: h.Root.String(), Committed: h.Committed}
+	if id.Fenced != nil { // the fence has counted all of the log as committed, so only a signed checkpoint tells
+		out.Committed = 0
+	}
+	if s := l.Signing(); s != nil {
+		out.Origin, out.Committed = s.Origin, max(out.Committed, s.Newest.Size)
+	}
+	if from == h.Entries {
+		return out, nil
+	}
+	// The proof of a tree's last leaf is the frontier before that leaf, from right to left.
+	proof, err := l.Inclusion(from, from+1)
+	out.Frontier = binary.BigEndian.AppendUint64(nil, from)
+	for _, node := range slices.Backward(proof) {
+		out.Frontier = append(out.Frontier, node[:]...)
+	}
+	return out, err
+}
+
+func (h history) write(ctx context.Context, to io.Writer, header *tail.Header) error {
+	if err := tail.WriteHeader(to, header); err != nil {
+		return err
+	}
+	it, err := h.ledger.Entries(header.From, false)
+	if err != nil {
+		return err
+	}
+	defer it.Close()
+	w := bufio.NewWriterSize(to, 64<<10)
+	for ctx.Err() == nil && it.Next() {
+		e := tail.Entry{Record: it.Entry().Record, Value: it.Entry().Value}
+		e.ValueHash = sha256.Sum256(e.Value)
+		if err := tail.WriteEntry(w, &e); err != nil {
+			return err
+		}
+	}
+	return errors.Join(ctx.Err(), it.Err(), w.Flush())
+}
+
+// open is a tail.Source. A goroutine writes until the reader is closed.
+func (h history) open(ctx context.Context, from uint64) (io.ReadCloser, error) {
+	header, err := h.header(from)
+	if err != nil {
+		return nil, err
+	}
+	r, w := io.Pipe()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		w.CloseWithError(h.write(ctx, w, header))
+	}()
+	return closing{r, func() error {
+		err := r.Close()
+		<-done
+		return err
+	}}, nil
+}
+
+// closing is a reader with what ends it.
+type closing struct {
+	io.Reader
+	close func() error
+}
+
+func (c closing) Close() error { return c.close() }
+
+func savedName(dir, cluster string) string {
+	return path.Join(dir, identity.TailDir, cluster+tailSuffix)
+}
+
+func openFile(fsys vfs.FS, name string) (io.ReadCloser, error) {
+	f, err := fsys.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	return closing{io.NewSectionReader(f, 0, math.MaxInt64), f.Close}, nil
+}
+
+// Save makes a file of a tail. The name shows a tail only once that is durable, and was read back whole.
+func Save(fsys vfs.FS, name string, from io.Reader) (h *tail.Header, err error) {
+	tmp := name + ".tmp"
+	if err := fsys.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	f, err := fsys.Create(tmp)
+	if err != nil {
+		return nil, err
+	}
+	size, err := io.Copy(&vfs.Appender{File: f}, from)
+	if err == nil {
+		err = f.Sync()
+	}
+	if err == nil {
+		h, err = tail.Check(io.NewSectionReader(f, 0, size))
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = fsys.Rename(tmp, name)
+	}
+	if err != nil {
+		return nil, errors.Join(err, fsys.Remove(tmp))
+	}
+	return h, fsys.SyncDir(path.Dir(name))
+}

@@ -1,0 +1,184 @@
+package rejoin
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/cluster/tail"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+	"github.com/scribe-ledger/scribe/wal"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func options(fsys vfs.FS) node.Options {
+	return node.Options{FS: fsys, Dir: "data", NodeID: 1, RaftAddr: "a:1", Initial: []node.Founder{{NodeID: 1, RaftAddr: "a:1"}},
+		WAL: wal.Options{FileBytes: 64 << 10}}
+}
+
+func put(key string) *command.Write {
+	return &command.Write{Ops: []command.Op{{Op: tlog.OpPut, Key: []byte(key), Value: []byte(key)}}}
+}
+
+// lostKeys are behind the three entries that both sides have: one in a segment, one in the log, and one not known to be committed.
+const lostKeys = "sealed logged unconfirmed"
+
+// fenced makes the directory of a fenced member.
+func fenced(t *testing.T) (*vfs.Mem, nodeapi.Status) {
+	mem := vfs.NewMem()
+	n, err := node.Open(options(mem))
+	must(t, err)
+	<-n.Ready()
+	for _, key := range strings.Fields("a b c sealed logged") {
+		_, err = n.Write(t.Context(), put(key))
+		if must(t, err); key == "sealed" {
+			_, err = n.Seal(t.Context())
+			must(t, err)
+		}
+	}
+	st := n.Status()
+	st.Fenced = &identity.Failover{Former: st.ClusterID, Cluster: strings.Repeat("b", 32), Size: 3}
+	st.Fenced.Root, err = n.Ledger().RootAt(3)
+	must(t, errors.Join(err, n.Close()))
+
+	id, err := identity.Read(mem, "data")
+	must(t, err)
+	id.Fenced = st.Fenced
+	owner, err := id.LogOwner()
+	must(t, errors.Join(err, id.Write(mem, "data")))
+	log, err := wal.Open(wal.Options{FS: mem, Dir: "data/wal", Owner: owner, FileBytes: 64 << 10})
+	must(t, err)
+	data, err := command.EncodeWrite(put("unconfirmed"))
+	must(t, err)
+	must(t, log.Append(nil, []raft.Entry{{Index: log.LastIndex() + 1, Term: log.HardState().Term, Kind: raft.EntryNormal, Data: data}}))
+	must(t, log.Close())
+	return mem, st
+}
+
+func begin(t *testing.T, fsys vfs.FS, st nodeapi.Status, edit func(*Order, *nodeapi.Status)) error {
+	was, l, err := recovery.Replay(fsys, "data")
+	must(t, err)
+	defer l.Close()
+	if was.Committed < 4 || was.Committed >= was.Entries {
+		t.Errorf("%d of %d entries count as committed", was.Committed, was.Entries)
+	}
+	s := NewService(Options{FS: fsys, Dir: "data", Ledger: l, Status: func() nodeapi.Status { return st },
+		LogEnd: func() (uint64, uint64, raft.Membership, error) { return was.Last, was.LastTerm, was.Members, nil }})
+	order := Order{ClusterID: st.Fenced.Cluster, Instance: s.instance, From: 3, FromRoot: st.Fenced.Root.String(),
+		Members: []identity.Member{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: 2, RaftAddr: "b:1"}}}
+	if edit != nil {
+		edit(&order, &st)
+	}
+	body, err := json.Marshal(order)
+	must(t, err)
+	return s.Begin(t.Context(), body)
+}
+
+func wantTail(t *testing.T, fsys vfs.FS, dir string) {
+	t.Helper()
+	stored, err := OpenStored(fsys, dir, strings.Repeat("b", 32))
+	must(t, err)
+	defer stored.Close()
+	in, err := stored.Source(t.Context(), *stored.From)
+	must(t, err)
+	defer in.Close()
+	r, err := tail.NewReader(in)
+	must(t, err)
+	var keys []string
+	for e, err := r.Next(); err != io.EOF; e, err = r.Next() {
+		if must(t, err); e.Op == tlog.OpPut {
+			keys = append(keys, string(e.Value))
+		}
+	}
+	if got := strings.Join(keys, " "); got != lostKeys || r.Committed >= r.Size {
+		t.Fatalf("%s has the tail %q, with %d of %d entries committed", dir, got, r.Committed, r.Size)
+	}
+}
+
+// TestPowerCutAnywhere: the tail can be read at every moment, and a start leads to the fenced member or to an empty new one.
+func TestPowerCutAnywhere(t *testing.T) {
+	mem, st := fenced(t)
+	var crashes []*vfs.Mem
+	draw := rand.New(rand.NewPCG(1, 2))
+	crash := func() {
+		crashes = append(crashes, mem.CrashClone(vfs.CrashOptions{}), mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepRandom, Rand: draw}))
+	}
+	watched := vfs.NewInject(mem, vfs.OnOp(func(op vfs.Op) {
+		if op.Kind.Mutates() {
+			crash()
+		}
+	}))
+	must(t, begin(t, watched, st, nil))
+	answered := len(crashes)
+	aside, err := Finish(watched, "data", options(nil).WAL)
+	must(t, err)
+	crash()
+	for i, disk := range crashes {
+		wantTail(t, disk, "data")
+		_, err := Finish(disk, "data", options(nil).WAL)
+		must(t, err)
+		wantTail(t, disk, "data")
+		if cluster, _ := identity.ClusterOf(disk, "data"); cluster == st.ClusterID && i < answered {
+			continue
+		}
+		wantTail(t, disk, aside)
+		n, err := node.Open(options(disk))
+		must(t, err)
+		if now := n.Status(); now.ClusterID != st.Fenced.Cluster || now.LedgerID != st.LedgerID || now.TreeSize+now.LastIndex > 0 {
+			t.Errorf("crash %d: %+v", i, now)
+		}
+		must(t, n.Close())
+	}
+}
+
+func TestRefusedOrders(t *testing.T) {
+	mem, st := fenced(t)
+	for name, edit := range map[string]func(*Order, *nodeapi.Status){
+		"not fenced":       func(_ *Order, st *nodeapi.Status) { st.Fenced = nil },
+		"another cluster":  func(o *Order, _ *nodeapi.Status) { o.ClusterID = strings.Repeat("c", 32) },
+		"another instance": func(o *Order, _ *nodeapi.Status) { o.Instance++ },
+		"no common root":   func(o *Order, _ *nodeapi.Status) { o.From++ },
+		"no members":       func(o *Order, _ *nodeapi.Status) { o.Members = nil },
+	} {
+		if err := begin(t, mem, st, edit); !errors.As(err, new(*nodeapi.ChangeError)) {
+			t.Errorf("%s: %v", name, err)
+		}
+		if aside, err := Finish(mem, "data", wal.Options{}); aside != "" || err != nil {
+			t.Fatalf("%s: the state is set aside: %v", name, err)
+		}
+	}
+}
+
+func TestLostAgainGivesNoEarlierTail(t *testing.T) {
+	mem, st := fenced(t)
+	id, err := identity.Read(mem, "data")
+	must(t, err)
+	id.Fenced, id.Failover = nil, &identity.Failover{Former: strings.Repeat("e", 32), Cluster: id.ClusterID}
+	must(t, errors.Join(id.Write(mem, "data"), mem.MkdirAll("data/tails")))
+	must(t, vfs.WriteFileAtomic(mem, "data/tails", id.Failover.Former+tailSuffix, []byte("earlier")))
+	stored, err := OpenStored(mem, "data", st.Fenced.Cluster)
+	must(t, err)
+	defer stored.Close()
+	in, err := stored.Source(t.Context(), 3)
+	must(t, err)
+	defer in.Close()
+	if h, err := tail.Check(in); err != nil || h.ClusterID != st.ClusterID {
+		t.Errorf("%+v, %v", h, err)
+	}
+}

@@ -1,0 +1,155 @@
+package keyfile_test
+
+import (
+	"errors"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/security/keyfile"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+func newKey(t testing.TB, seed byte) *sign.Key {
+	t.Helper()
+	k, err := sign.NewKey("example.com/ledger", rand.NewChaCha8([32]byte{seed}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return k
+}
+
+func verifiers(keys []*sign.Key) (out []string) {
+	for _, k := range keys {
+		out = append(out, k.Verifier())
+	}
+	return out
+}
+
+// TestRead: what editors and shells leave around a key means nothing. A file that is wrong is named with the cause, in one line that has
+// nothing of what is in it.
+func TestRead(t *testing.T) {
+	a, b := newKey(t, 1), newKey(t, 2)
+	secret := a.Secret()[strings.LastIndexByte(a.Secret(), '+')+1:]
+	dir := t.TempDir()
+	write := func(text string, mode os.FileMode) string {
+		t.Helper()
+		name := filepath.Join(dir, "key")
+		if err := errors.Join(os.RemoveAll(name), os.WriteFile(name, []byte(text), 0o600), os.Chmod(name, mode)); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+	for name, c := range map[string]struct {
+		text string
+		mode os.FileMode
+		want []string
+	}{
+		"as it is written":   {a.Secret() + "\n", 0o600, []string{a.Verifier()}},
+		"without a line end": {a.Secret(), 0o400, []string{a.Verifier()}},
+		"by a Windows":       {"\ufeff" + a.Secret() + " \t\r\n\r\n", 0o600, []string{a.Verifier()}},
+		"two, of a group":    {a.Secret() + "\n\n" + b.Secret() + "\n", 0o440, []string{a.Verifier(), b.Verifier()}},
+	} {
+		if keys, err := keyfile.Read(vfs.NewOS(), write(c.text, c.mode)); err != nil || !slices.Equal(verifiers(keys), c.want) {
+			t.Errorf("%s: %v, %v", name, keys, err)
+		}
+	}
+	for says, c := range map[string]struct {
+		text string
+		mode os.FileMode
+	}{
+		"others can read or change (mode 0644)": {a.Secret(), 0o644},
+		"others can read or change (mode 0620)": {a.Secret(), 0o620},
+		"holds a public key":                    {a.Verifier(), 0o600},
+		"UTF-16":                                {"\xff\xfeP\x00", 0o600},
+		"is empty":                              {" \n", 0o600},
+		"is too large":                          {strings.Repeat(a.Secret()+"\n", 1000), 0o600},
+		"holds more than 64 keys":               {strings.Repeat(a.Secret()+"\n", 65), 0o600},
+		"must hold a private key of a ledger":   {a.Secret() + secret, 0o600},
+		"and nothing else":                      {"key: " + a.Secret(), 0o600},
+	} {
+		file := write(c.text, c.mode)
+		_, err := keyfile.Read(vfs.NewOS(), file)
+		if err == nil || !strings.HasPrefix(err.Error(), file+" ") || !strings.Contains(err.Error(), says) ||
+			strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), secret[:8]) {
+			t.Errorf("%v, which does not say %q", err, says)
+		}
+	}
+	if _, err := keyfile.Read(vfs.NewOS(), a.Secret()); err == nil || strings.Contains(err.Error(), secret[:8]) {
+		t.Errorf("a key in place of a file's name: %v", err)
+	}
+	for says, file := range map[string]string{"is a directory": dir, "is not there": filepath.Join(dir, "none"),
+		"cannot be read": filepath.Join(write("", 0o600), "below")} {
+		if _, err := keyfile.Read(vfs.NewOS(), file); err == nil || err.Error()[:len(file)] != file || !strings.Contains(err.Error(), says) {
+			t.Errorf("%v, which does not say %q", err, says)
+		}
+	}
+}
+
+// TestAdd: a key that was added outlives a power cut, at whatever step the next one is cut short.
+func TestAdd(t *testing.T) {
+	mem := vfs.NewMem()
+	if err := mem.MkdirAll("d"); err != nil {
+		t.Fatal(err)
+	}
+	if keys, err := keyfile.Own(mem, "d"); keys != nil || err != nil {
+		t.Fatal(keys, err)
+	}
+	rnd := rand.New(rand.NewPCG(1, 2))
+	var all []string
+	for i := range byte(66) {
+		if i > 3 && i < 62 { // between the first ones and those that push them out
+			k := newKey(t, i)
+			if err := keyfile.Add(mem, "d", k); err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, k.Verifier())
+			continue
+		}
+		before := slices.Clone(all)
+		var disks []*vfs.Mem
+		watched := vfs.NewInject(mem, vfs.OnOp(func(op vfs.Op) {
+			disks = append(disks, mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepRandom, Rand: rnd}))
+		}))
+		k := newKey(t, i)
+		if err := errors.Join(keyfile.Add(watched, "d", k), keyfile.Add(watched, "d", k)); err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, k.Verifier())
+		all = all[max(0, len(all)-64):]
+		for _, disk := range disks {
+			if keys, err := keyfile.Own(disk, "d"); err != nil || !slices.Equal(verifiers(keys), before) && !slices.Equal(verifiers(keys), all) {
+				t.Fatalf("key %d, cut short: %v, %v", i, keys, err)
+			}
+		}
+		after := mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
+		if keys, err := keyfile.Own(after, "d"); err != nil || !slices.Equal(verifiers(keys), all) {
+			t.Fatalf("key %d: %v, %v", i, keys, err)
+		}
+	}
+}
+
+func FuzzRead(f *testing.F) {
+	f.Add(newKey(f, 1).Secret() + "\r\n" + newKey(f, 2).Secret())
+	f.Add("\ufeff" + newKey(f, 1).Verifier())
+	f.Fuzz(func(t *testing.T, text string) {
+		mem := vfs.NewMem()
+		if err := errors.Join(mem.MkdirAll("d"), vfs.WriteFileAtomic(mem, "d", "k", []byte(text))); err != nil {
+			t.Fatal(err)
+		}
+		keys, err := keyfile.Read(mem, "d/k")
+		if err != nil {
+			return
+		}
+		if err := keyfile.Write(mem, "d", "k", keys...); err != nil {
+			t.Fatal(err)
+		}
+		if again, err := keyfile.Read(mem, "d/k"); err != nil || !slices.Equal(verifiers(again), verifiers(keys)) {
+			t.Errorf("%v is read back as %v, %v", keys, again, err)
+		}
+	})
+}

@@ -1,0 +1,47 @@
+package signer
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/scribe-ledger/scribe/internal/base/metricset"
+	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+)
+
+type metrics struct {
+	set        metricset.Set
+	signatures prometheus.Counter
+	refusals   *prometheus.CounterVec
+}
+
+func newMetrics(d *Daemon) *metrics {
+	m := &metrics{refusals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_signing_refusals_total",
+		Help: "How often a checkpoint could not be signed, or shown, by reason."}, []string{"reason"})}
+	for _, r := range reasons {
+		m.refusals.WithLabelValues(string(r))
+	}
+	m.set.Add(m.refusals)
+	m.signatures = m.set.Counter("scribe_signing_signatures_total", "Checkpoints that this node has signed.")
+	m.set.GaugeFunc("scribe_signing_checkpoint_entries", "Entries that the newest signed checkpoint covers.", func() float64 {
+		return float64(d.Status().Signed)
+	})
+	m.set.GaugeFunc("scribe_signing_checkpoint_age_seconds", "Time since this node learned of the newest signed checkpoint. "+
+		"It grows while no entries come.", func() float64 {
+		at := d.Status().SignedAt
+		if at.IsZero() {
+			return 0
+		}
+		return d.host.Now().Sub(at).Seconds()
+	})
+	m.set.GaugeFunc("scribe_signing_unsigned_entries", "Entries that no signed checkpoint covers yet.", func() float64 {
+		st := d.Status()
+		return float64(st.Entries - min(st.Signed, st.Entries))
+	})
+	m.set.GaugeFunc("scribe_signing_has_key", "1 when this node has a private key of the ledger.", func() float64 {
+		if d.Status().HasKey {
+			return 1
+		}
+		return 0
+	})
+	m.set.GaugeFunc(freshness.MetricName, freshness.MetricHelp, func() float64 { return d.Staleness().Gauge() })
+	return m
+}

@@ -1,0 +1,47 @@
+package signer
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// A leader answers only once a quorum has confirmed it, with the time from before that, and only questions from before that time.
+func TestTimeIsTakenBeforeTheQuorum(t *testing.T) {
+	l, err := ledger.Open(ledger.Options{FS: vfs.NewMem(), Dir: "data", ClusterID: "times", Manual: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	st := &raft.Status{Members: raft.Membership{Members: []raft.Member{{ID: 1}, {ID: 2}}}}
+	began := time.Unix(1_800_000_000, 0)
+	now, done := began, false
+	var refusal error
+	var sent [][]byte
+	d := New(&Host{NodeID: 1, TimeOfDay: func() time.Time { return now },
+		Ledger: func() *ledger.Ledger { return l }, Status: func() *raft.Status { return st },
+		Confirm: func(time.Time) func() (error, bool) { return func() (error, bool) { return refusal, done } },
+		Send:    func(_ uint64, b []byte) bool { sent = append(sent, b); return true },
+	}, Options{})
+	ask := func(life uint64, answers int) {
+		t.Helper()
+		d.takeTime(2, &freshness.Message{Kind: freshness.KindQuestion, Question: freshness.Question{Life: life}})
+		if d.confirm(st, now); len(sent) != answers {
+			t.Fatalf("%d answers after question %d, want %d", len(sent), life, answers)
+		}
+		now = now.Add(time.Minute)
+	}
+	ask(1, 0)
+	done = true
+	ask(2, 1)
+	if m, err := freshness.Parse(sent[0]); err != nil || !m.At.Equal(began) || m.Life != 1 {
+		t.Fatalf("%+v, %v", m, err)
+	}
+	refusal = errors.New("no quorum")
+	ask(3, 1)
+}

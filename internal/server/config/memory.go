@@ -1,0 +1,80 @@
+package config
+
+import (
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/server/memlimit"
+)
+
+const (
+	// fullMemory is what the defaults are made for, minMemory the least in which a node bears a write load.
+	fullMemory = 2 << 30
+	minMemory  = 256 << 20
+	// baseMemory is what a node takes whatever its settings: program, stacks, buffers, idempotency keys.
+	baseMemory = 64 << 20
+	// memoryPerConnection leaves most of the memory to others: a connection takes some ten KiB for its stack and buffers.
+	memoryPerConnection = 256 << 10
+)
+
+// Memory is how much the process may use.
+type Memory struct {
+	Bytes  int64  // 0 when it is not known
+	Origin string // the file or key that says so
+}
+
+func (m Memory) String() string { return fmt.Sprintf("%dMiB of memory (%s)", m.Bytes>>20, m.Origin) }
+
+// Small says that there is less than the defaults are made for.
+func (m Memory) Small() bool { return m.Bytes > 0 && m.Bytes < fullMemory }
+
+// Scale shrinks a default in proportion to a small memory, to whole MiB.
+func (m Memory) Scale(size int64) int64 {
+	if !m.Small() {
+		return size
+	}
+	return max(size*m.Bytes/fullMemory>>20, 1) << 20
+}
+
+// fitMemory finds out how much memory there is, and lowers the sizes that nobody has set.
+func (l *loader) fitMemory() {
+	c, limits := l.c, &l.c.Limits
+	if limits.MemoryBytes > 0 {
+		c.Memory = Memory{limits.MemoryBytes, "limits.memory_bytes"}
+	} else if l.readFile != nil {
+		found := memlimit.Find(l.readFile)
+		c.Memory = Memory{found.Bytes, found.File}
+	}
+	lower := func(key string, size *int64, to int64) {
+		if _, set := l.source[key]; !set && to < *size {
+			*size = to
+			l.scaled = append(l.scaled, key)
+		}
+	}
+	scale := c.Memory.Scale
+	lower("storage.seal_bytes", &c.Storage.SealBytes, scale(Default().Storage.SealBytes))
+	lower("storage.block_cache_bytes", &c.Storage.BlockCacheBytes, scale(Default().Storage.BlockCacheBytes))
+	// A write is in memory several times: as a body, as a command, and in a memtable.
+	largest := scale(fullMemory / 16)
+	lower("limits.max_value_bytes", &limits.MaxValueBytes, largest)
+	lower("limits.max_batch_bytes", &limits.MaxBatchBytes, largest)
+	lower("limits.max_inflight_bytes", &limits.MaxInflightBytes,
+		max(scale(Default().Limits.MaxInflightBytes), limits.MaxValueBytes, limits.MaxBatchBytes))
+	if connections := int64(limits.MaxConnections); c.Memory.Small() {
+		lower("limits.max_connections", &connections, max(c.Memory.Bytes/memoryPerConnection, 1))
+		limits.MaxConnections = int(connections)
+	}
+}
+
+// MemoryWarning says why the node may be killed under load; empty when its settings fit its memory.
+func (c *Config) MemoryWarning() string {
+	need := baseMemory + 5*float64(c.Storage.SealBytes) + float64(c.Storage.BlockCacheBytes) + 2*float64(c.Limits.MaxInflightBytes)
+	switch {
+	case c.Memory.Bytes == 0:
+	case c.Memory.Bytes < minMemory:
+		return fmt.Sprintf("the node has %v and may be killed under load; give it %s or more", c.Memory, FormatSize(minMemory))
+	case need > float64(c.Memory.Bytes):
+		return fmt.Sprintf("the settings may take %.0fMiB under load, and the node has %v; lower storage.seal_bytes, "+
+			"storage.block_cache_bytes or limits.max_inflight_bytes, or leave them and the largest value and batch unset", need/(1<<20), c.Memory)
+	}
+	return ""
+}

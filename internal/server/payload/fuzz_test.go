@@ -1,0 +1,159 @@
+package payload
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+	runtimemetrics "runtime/metrics"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// allocated runs f and returns the bytes it allocated, to about a span of each size class.
+func allocated(f func()) uint64 {
+	sample := []runtimemetrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
+	runtimemetrics.Read(sample)
+	before := sample[0].Value.Uint64()
+	f()
+	runtimemetrics.Read(sample)
+	return sample[0].Value.Uint64() - before
+}
+
+// checkAllocated runs f on a copy of the input, and checks that it took no more memory than the input and a mebibyte.
+// What other goroutines allocate meanwhile is counted too, so a run that is over gets two more chances.
+func checkAllocated(t *testing.T, input []byte, f func(input []byte)) {
+	t.Helper()
+	most := uint64(len(input)) + 1<<20
+	var got uint64
+	for range 3 {
+		own := bytes.Clone(input)
+		if got = allocated(func() { f(own) }); got <= most || raceDetector {
+			return
+		}
+	}
+	t.Fatalf("%d bytes of input took %d bytes of memory", len(input), got)
+}
+
+func FuzzDecodeBatchBinary(f *testing.F) {
+	f.Add([]byte(binaryPut("key", "value") + binaryDelete("key")))
+	f.Add([]byte("\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01a\x00"))
+	f.Add([]byte("\x01\x81\x00a\x00"))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		limits := Limits{Key: 4096, Value: 1 << 20, Ops: command.MaxBatchOps}
+		var ops []command.Op
+		var err error
+		checkAllocated(t, body, func(b []byte) { ops, err = DecodeBinary(b, limits) })
+		if err != nil {
+			return
+		}
+		// There is one encoding of a list of operations, so what is read writes back as it was.
+		var again []byte
+		for i := range ops {
+			again = appendBatchBinary(again, &ops[i])
+		}
+		if !bytes.Equal(again, body) {
+			t.Fatalf("%q reads as %q", body, again)
+		}
+	})
+}
+
+func FuzzDecodeBatchJSON(f *testing.F) {
+	f.Add([]byte(`{"ops":[{"op":"put","key":"a","value":"b","if_match":7},{"op":"delete","key":"c"}]}`))
+	f.Add([]byte(`{"ops":[{"op":"put","key_b64":"/w==","value_b64":"","content_type":"t","if_none_match":"*"}]}`))
+	f.Add([]byte(`{"ops":[{"op":"put","key":"\ud83d\ude00\u0000","value":"\"\\\/\b\f\n\r\t"}]}`))
+	f.Add([]byte(`{"ops":[{"op":"put","key":"\ud83d","value":null}]} `))
+	type wireOp struct {
+		Op          string  `json:"op"`
+		Key         *string `json:"key"`
+		KeyB64      []byte  `json:"key_b64"`
+		Value       *string `json:"value"`
+		ValueB64    []byte  `json:"value_b64"`
+		ContentType string  `json:"content_type"`
+		IfMatch     *uint64 `json:"if_match"`
+		IfNoneMatch *string `json:"if_none_match"`
+	}
+	f.Fuzz(func(t *testing.T, body []byte) {
+		var ops []command.Op
+		var err error
+		limits := Limits{Key: 4096, Value: 1 << 20, Ops: command.MaxBatchOps}
+		checkAllocated(t, body, func(b []byte) { ops, err = DecodeJSON(b, limits) })
+		if err != nil {
+			return
+		}
+		// What passes here passes encoding/json, which is laxer, and means the same there.
+		var want struct {
+			Ops []wireOp `json:"ops"`
+		}
+		d := json.NewDecoder(bytes.NewReader(body))
+		d.DisallowUnknownFields()
+		if err := d.Decode(&want); err != nil || len(want.Ops) != len(ops) {
+			t.Fatalf("%q: %d ops, encoding/json: %d, %v", body, len(ops), len(want.Ops), err)
+		}
+		for i, op := range ops {
+			w := want.Ops[i]
+			key, value := w.KeyB64, w.ValueB64
+			if w.Key != nil {
+				key = []byte(*w.Key)
+			}
+			if w.Value != nil {
+				value = []byte(*w.Value)
+			}
+			conditions := 0
+			if w.IfMatch != nil {
+				conditions++
+			}
+			if w.IfNoneMatch != nil {
+				conditions++
+			}
+			if !bytes.Equal(op.Key, key) || !bytes.Equal(op.Value, value) || op.Op.String() != w.Op ||
+				op.ContentType != w.ContentType || len(op.Conditions) != conditions {
+				t.Fatalf("%q: op %d is %+v, encoding/json has %+v", body, i, op, w)
+			}
+			if op.Op != tlog.OpPut && op.Op != tlog.OpDelete || len(op.Key) == 0 {
+				t.Fatalf("op %d is %+v", i, op)
+			}
+		}
+	})
+}
+
+// The densest batches there can be: what they decode to stays within the input and a mebibyte.
+func TestBatchMemory(t *testing.T) {
+	bin := []byte(strings.Repeat(binaryPut("k", ""), command.MaxBatchOps+1))
+	checkAllocated(t, bin, func(b []byte) { _, _ = DecodeBinary(b, testLimits) })
+	op := `{"op":"put","key_b64":"aw==","value":"","content_type":"t","if_match":1,"if_none_match":"*"},`
+	text := []byte(`{"ops":[` + strings.Repeat(op, command.MaxBatchOps+1))
+	checkAllocated(t, text, func(b []byte) { _, _ = DecodeJSON(b, testLimits) })
+	braces := []byte(`{"ops":[` + strings.Repeat("{", 1<<20))
+	checkAllocated(t, braces, func(b []byte) { _, _ = DecodeJSON(b, testLimits) })
+}
+
+// FuzzCutters: where a body is cut into reads changes nothing.
+func FuzzCutters(f *testing.F) {
+	f.Add([]byte(`{"op":"put","key":"a\n","value":"v","if_match":1}`+"\n\n{\n"+`{"op":"put","key":"b","value":"v"}`), uint8(2))
+	f.Add([]byte("\x01\x01a\x80\x01"+strings.Repeat("v", 128)+"\x02\x01a\x00\x01\x81\x00"), uint8(0))
+	f.Fuzz(func(t *testing.T, body []byte, step uint8) {
+		read := func(c Cutter, step int) (ops []StreamOp, malformed bool) {
+			var buf []byte
+			for rest := body; len(rest) > 0 && !malformed; {
+				more := min(step, len(rest))
+				buf, rest = append(buf, rest[:more]...), rest[more:]
+				n, most, err := c.Whole(buf, len(rest) == 0)
+				found := c.Decode(nil, bytes.Clone(buf[:n]))
+				if len(found) > most {
+					t.Fatalf("%d operations, of at most %d", len(found), most)
+				}
+				ops, buf, malformed = append(ops, found...), buf[n:], err != nil
+			}
+			return ops, malformed
+		}
+		for _, c := range []Cutter{&LineCutter{}, BinaryCutter{}} {
+			want, bad := read(c, len(body))
+			if got, malformed := read(c, int(step)+1); malformed != bad || !reflect.DeepEqual(got, want) {
+				t.Fatalf("%T: %+v in pieces, and %+v at once", c, got, want)
+			}
+		}
+	})
+}

@@ -1,0 +1,83 @@
+package readonly_test
+
+import (
+	"errors"
+	"math/rand/v2"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/readonly"
+	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// TestKeysOfAnArchive: a reader asks for the keys that were published with the ledger, and goes back to no older ones.
+func TestKeysOfAnArchive(t *testing.T) {
+	store := objstore.NewMem(objstore.MemOptions{})
+	w := buckettest.New(t, store, buckettest.Options{})
+	w.Put("own/a", []byte("mine"))
+	w.Put("b", []byte("not mine"))
+	w.Publish()
+	a := open(t, store)
+
+	var keys *access.Table
+	secrets := map[string]string{}
+	add := func(k access.Key) {
+		secret, err := access.NewSecret(rand.NewChaCha8([32]byte{byte(len(secrets))}))
+		must(t, err)
+		hash, err := access.HashSecret(secret)
+		must(t, err)
+		secrets[k.Name], k.Secrets = "Bearer "+secret, []access.Secret{{SHA256: hash}}
+		c, err := keys.Add(k, "", time.Now())
+		must(t, err)
+		keys = keys.With(c.Prefix, uint64(2+len(secrets)), c.Key, c.Value)
+	}
+	publish := func(encoded []byte) {
+		w.Put("b", nil)
+		state := w.Seal()
+		state.Access = encoded
+		w.PublishState(state)
+	}
+	ask := func(a *readonly.Archive, name, target string, want int) {
+		t.Helper()
+		r := httptest.NewRequest("GET", target, nil)
+		if name != "" {
+			r.Header.Set("Authorization", secrets[name])
+		}
+		answer := httptest.NewRecorder()
+		httpapi.New(httpapi.Options{Backend: httpapi.Always(a)}).ServeHTTP(answer, r)
+		if answer.Code != want {
+			t.Errorf("%s with %q: %d %s", target, name, answer.Code, answer.Body)
+		}
+	}
+	ask(a, "", "/v1/kv/b", 200)
+
+	add(access.Key{Name: "root", Role: access.Admin})
+	first := keys.Encode()
+	add(access.Key{Name: "own", Role: access.Reader, Prefixes: []string{"own/"}})
+	publish(keys.Encode())
+	_, err := a.Refresh(t.Context())
+	must(t, err)
+	ask(a, "", "/v1/kv/b", 401)
+	ask(a, "root", "/v1/kv/b", 200)
+	ask(a, "own", "/v1/kv/b", 403)
+	ask(a, "own", "/v1/kv/own/a", 200)
+	ask(a, "own", "/v1/range", 200)
+
+	for name, older := range map[string][]byte{"fewer keys": first, "none": nil} {
+		publish(older)
+		if _, err := a.Refresh(t.Context()); !errors.Is(err, readonly.ErrContradiction) {
+			t.Errorf("%s: %v", name, err)
+		}
+		ask(a, "", "/v1/kv/b", 401)
+	}
+
+	publish(keys.Encode())
+	bucket, err := readonly.Open(t.Context(), store, readonly.Options{Interval: -1, Open: true})
+	must(t, err)
+	defer func() { must(t, bucket.Close()) }()
+	ask(bucket, "", "/v1/kv/own/a", 200)
+}

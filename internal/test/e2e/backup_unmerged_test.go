@@ -1,0 +1,79 @@
+package e2e
+
+import (
+	"archive/tar"
+	"bytes"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// snapshotFiles returns the files of a node's snapshot, and its manifest.
+func (s *scribe) snapshotFiles() (map[string][]byte, *manifest.State) {
+	out := make(map[string][]byte)
+	files := tar.NewReader(bytes.NewReader(s.do("POST", "/v1/admin/backup", nil).want(200).body))
+	for h, err := files.Next(); err == nil; h, err = files.Next() {
+		out[h.Name], _ = io.ReadAll(files)
+	}
+	state, err := manifest.Decode(out["manifest"])
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return out, state
+}
+
+// TestBackupOfAMemberThatLags: a member may have yet to build a merge that the log has recorded. Its snapshot makes a good backup, but
+// does not replace one that has the merge: the next endpoint is asked then. The moment is short, so the snapshot is put together here.
+func TestBackupOfAMemberThatLags(t *testing.T) {
+	s := start(t, options{env: small()})
+	for _, key := range []string{"a", "b"} {
+		s.put(key, "1")
+		s.seal()
+	}
+	files, unmerged := s.snapshotFiles()
+	s.do("POST", "/v1/admin/compact?full=1", nil).want(200)
+	s.put("c", "1")
+	later, state := s.snapshotFiles()
+	maps.Copy(files, later)
+	state.Segments = append(unmerged.Segments, state.Segments[1:]...)
+	if err := state.Validate(); err != nil || len(state.Segments) != 3 || len(state.Recorded) != 1 {
+		t.Fatalf("%v: %+v", err, state)
+	}
+	files["manifest"] = state.Encode()
+	names := []string{"ledger.json", "checkpoint", "manifest", "nodes", "leaves"}
+	for _, g := range state.Segments {
+		names = append(names, objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root))
+	}
+	lagging := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		out := tar.NewWriter(w)
+		defer out.Close()
+		for _, name := range names {
+			_ = out.WriteHeader(&tar.Header{Name: name, Size: int64(len(files[name]))})
+			_, _ = out.Write(files[name])
+		}
+	}))
+	defer lagging.Close()
+
+	place, dir := shelf{url: t.TempDir()}, t.TempDir()
+	place.restore(t, dir, place.report(t, "backup", place.url, "--endpoint", lagging.URL))
+	key := strings.TrimSpace(string(s.get("/checkpoint/key").body))
+	place.ends(t, 0, "", "audit", "--key", key, "--bucket", place.url)
+	place.ends(t, 0, "", "verify", "a", "--latest", "--key", key, "--bucket", place.url)
+	for _, o := range []options{{dir: dir}, {args: []string{"--restore-from", place.url}}} {
+		r := start(t, o)
+		r.put("d", "1")
+		r.do("POST", "/v1/admin/compact?full=1", nil).want(200)
+		r.get("/v1/kv/a").wantBody("1")
+		r.get("/v1/proof/latest/a").want(200)
+	}
+
+	place.report(t, "backup", place.url, "--endpoint", s.url(""))
+	place.ends(t, 1, "has been merged", "backup", place.url, "--endpoint", lagging.URL)
+	place.ends(t, 0, "trying again", "backup", place.url, "--endpoint", lagging.URL+","+s.url(""))
+}

@@ -1,0 +1,127 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
+)
+
+// air is a bad broadcast domain on loopback. Each node has a UDP port of its own, and hears only what is carried over from the others.
+type air struct {
+	ports []*net.UDPAddr
+	out   *net.UDPConn
+
+	mu   sync.Mutex
+	tape [][]byte // all that the nodes have sent
+}
+
+func newAir(t *testing.T, nodes []*peer) *air {
+	listen := func(ip net.IP) *net.UDPConn {
+		conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: ip})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { conn.Close() })
+		return conn
+	}
+	a := &air{out: listen(net.IPv4(127, 0, 0, 1))}
+	var conns []*net.UDPConn
+	for i, p := range nodes {
+		conn := listen(net.IPv4(127, 255, 255, 255))
+		raw, err := conn.SyscallConn()
+		if err != nil {
+			t.Fatal(err)
+		}
+		closed := raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1) })
+		if err := errors.Join(closed, err); err != nil {
+			t.Fatal(err)
+		}
+		conns, a.ports = append(conns, conn), append(a.ports, conn.LocalAddr().(*net.UDPAddr))
+		p.ownEnv = append(p.ownEnv, fmt.Sprint("SCRIBE_DISCOVERY_PORT=", a.ports[i].Port))
+	}
+	for i, conn := range conns {
+		go a.carry(conn, i)
+	}
+	return a
+}
+
+// carry loses 30% of a node's datagrams. Of the rest it doubles 30%, and delays 30%.
+func (a *air) carry(conn *net.UDPConn, node int) {
+	draw := rand.New(rand.NewPCG(uint64(node), 0))
+	for {
+		b := make([]byte, discovery.MaxDatagram)
+		n, from, err := conn.ReadFromUDP(b)
+		if err != nil {
+			return
+		}
+		if from.Port != a.ports[node].Port {
+			continue
+		}
+		a.mu.Lock()
+		a.tape = append(a.tape, b[:n])
+		a.mu.Unlock()
+		for to := range a.ports {
+			if to == node || draw.Float64() < 0.3 {
+				continue
+			}
+			var late time.Duration
+			if draw.Float64() < 0.3 {
+				late = time.Duration(draw.IntN(1000)) * time.Millisecond
+			}
+			if time.AfterFunc(late, func() { a.send(to, b[:n]) }); draw.Float64() < 0.3 {
+				time.AfterFunc(late, func() { a.send(to, b[:n]) })
+			}
+		}
+	}
+}
+
+func (a *air) send(to int, b []byte) { _, _ = a.out.WriteToUDP(b, a.ports[to]) }
+
+func TestDiscoveryByBadBroadcast(t *testing.T) {
+	t.Parallel()
+	c := unlisted(t, 4, expectThree)
+	a, members, foreign := newAir(t, c.nodes), c.nodes[:3], c.nodes[3]
+	foreign.start(foreignSecret)
+	for _, p := range members {
+		p.start(sharedSecret)
+	}
+	c.awaitOneLedger(3, members...)
+	foreign.awaitSeeking("1 of the 3")
+
+	// A new node hears only what was recorded, and rubbish.
+	for _, p := range c.nodes {
+		p.kill()
+	}
+	p := members[0]
+	p.wipe()
+	p.start(sharedSecret)
+	a.mu.Lock()
+	tape := append(slices.Clone(a.tape), []byte("rubbish"), make([]byte, 2000), []byte("SCRD\x09"),
+		discovery.NewBeacons("another", p.raft, rand.Uint64).Due(0, nil))
+	a.mu.Unlock()
+	const received = "scribe_discovery_datagrams_received_total"
+	for _, result := range []string{"unconfirmed", "replayed", "other_secret", "other_name", "other_version", "malformed"} {
+		eventually(t, func() string {
+			for _, i := range rand.Perm(len(tape)) {
+				a.send(0, tape[i])
+			}
+			if n, err := p.metric(received, `result="`+result+`"`); n == 0 {
+				return fmt.Sprintf("no datagram counts as %s (%v)", result, err)
+			}
+			return ""
+		})
+	}
+	if n := p.mustMetric(received, `result="accepted"`) + p.mustMetric("scribe_discovery_calls_total"); n != 0 {
+		t.Errorf("%v datagrams were accepted or led to calls", n)
+	}
+	p.awaitSeeking("1 of the 3")
+}

@@ -1,0 +1,154 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/storage/s3test"
+)
+
+// shellBlock is a fenced block of commands. The line before it is <!-- test:NAME --> or <!-- untested: REASON -->.
+type shellBlock struct {
+	at           int // its line in the page
+	test, reason string
+	lines        []string
+}
+
+// readFiles returns the files of the repository that match, by their paths in it.
+func readFiles(t *testing.T, patterns ...string) map[string]string {
+	files := map[string]string{}
+	for _, pattern := range patterns {
+		names, err := filepath.Glob(filepath.Join("../../..", pattern))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range names {
+			b, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			files[strings.TrimPrefix(name, "../../../")] = string(b)
+		}
+	}
+	return files
+}
+
+// shellBlocks returns the blocks of all pages. In a block with prompts, the lines without one are output.
+func shellBlocks(t *testing.T) map[string][]shellBlock {
+	fenced := regexp.MustCompile("(?m)^(?:<!-- test:(\\S+) -->\n| *<!-- untested: (.+) -->\n)? *```(?:console|sh|bash|shell)\n((?s).*?)```")
+	blocks := map[string][]shellBlock{}
+	for page, text := range readFiles(t, "*.md", "docs/*.md", "docs/*/*.md") {
+		places := fenced.FindAllStringIndex(text, -1)
+		for i, m := range fenced.FindAllStringSubmatch(text, -1) {
+			b := shellBlock{at: 1 + strings.Count(text[:places[i][0]], "\n"), test: m[1], reason: m[2]}
+			for line := range strings.Lines(strings.ReplaceAll(m[3], "\\\n", "")) {
+				line, prompt := strings.CutPrefix(strings.TrimSpace(line), "$ ")
+				if line != "" && line[0] != '#' && prompt == strings.HasPrefix(strings.TrimSpace(m[3]), "$ ") {
+					b.lines = append(b.lines, line)
+				}
+			}
+			blocks[page] = append(blocks[page], b)
+		}
+	}
+	if len(blocks["README.md"]) == 0 {
+		t.Fatal("no commands were found in the README")
+	}
+	return blocks
+}
+
+// hasRunner says that a test runs the blocks with this mark: one that takes all pages, or one whose file names page and mark.
+func hasRunner(tests map[string]string, page, mark string) bool {
+	if mark == "sample" || filepath.Dir(page) == "docs" && slices.Contains([]string{"curl", "scribe", "cluster"}, mark) {
+		return true
+	}
+	for _, source := range tests {
+		if strings.Contains(source, page+`"`) && strings.Contains(source, `"`+mark+`"`) {
+			return true
+		}
+	}
+	return false
+}
+
+// TestEveryBlockRuns: a test runs each block of commands, or the page says why none can. What those name exists all the same.
+func TestEveryBlockRuns(t *testing.T) {
+	tests := readFiles(t, "internal/test/e2e/*_test.go", "internal/tools/dist/*_test.go")
+	ours := regexp.MustCompile(`(^|[|;&(] *)(\w+=\S+ )*(\.bin/)?(scribe|scribe-node|curl)( |$)`)
+	tested, untested := 0, 0
+	for page, blocks := range shellBlocks(t) {
+		for _, b := range blocks {
+			switch {
+			case b.test != "" && hasRunner(tests, page, b.test):
+				tested += len(b.lines)
+			case b.reason == "":
+				t.Errorf("%s:%d: no test runs this block; put <!-- test:sample --> before it, or <!-- untested: REASON -->", page, b.at)
+			default:
+				untested += len(b.lines)
+				for _, line := range b.lines {
+					if ours.MatchString(line) {
+						t.Errorf("%s:%d: %s: every line of scribe, scribe-node and curl needs a test that runs it", page, b.at, line)
+					}
+					if wrong := toolMistakes(t, line); wrong != nil {
+						t.Errorf("%s:%d: %s: there is no %q", page, b.at, line, wrong)
+					}
+				}
+			}
+		}
+	}
+	t.Logf("%d lines run, and %d do not", tested, untested)
+}
+
+// TestSamplePages runs the blocks marked test:sample, page by page, on a sample ledger whose keys are sealed and published.
+func TestSamplePages(t *testing.T) {
+	store := s3test.Start(t)
+	if err := store.MakeBucket(t.Context(), "my-ledger", false); err != nil {
+		t.Fatal(err)
+	}
+	// What the text around the blocks takes for granted.
+	given := map[string]string{
+		"docs/inspect.md":   "scribe tier copy ./scribe-data/cold s3://my-ledger/prod",
+		"docs/tiering.md":   "mkdir -p /mnt/archive/scribe; scribe tier copy ./scribe-data/cold dir:/mnt/archive/scribe",
+		"docs/security.md":  "scribe certs ca",
+		"docs/witnesses.md": "scribe checkpoint --key > ledger.key; umask 077; echo 'quorum none' > witnesses.policy",
+	}
+	for page, blocks := range shellBlocks(t) {
+		if blocks = slices.DeleteFunc(blocks, func(b shellBlock) bool { return b.test != "sample" }); len(blocks) == 0 {
+			continue
+		}
+		t.Run(page, func(t *testing.T) {
+			t.Parallel()
+			s := newSample(t)
+			s.store = "s3://" + store.Bucket + "/" + page + "/"
+			s.env = append(s.env, "SCRIBE_TIER_S3_ENDPOINT="+store.Endpoint, "SCRIBE_TIER_S3_REGION="+store.Region,
+				"SCRIBE_TIER_S3_ACCESS_KEY_ID="+store.AccessKey, "SCRIBE_TIER_S3_SECRET_ACCESS_KEY="+store.SecretKey)
+			s.must("scribe seal; scribe tier; " + given[page])
+			// The store has one region, and the ledger is younger than any time that a page can name.
+			here := strings.NewReplacer("eu-central-1", store.Region, "--as-of-time 20", "--as-of-time 21")
+			for _, b := range blocks {
+				for _, line := range b.lines {
+					if line == "scribe fsck ./scribe-data" {
+						s.stop()
+					}
+					t.Logf("%s\n%s", line, s.must(here.Replace(line)))
+				}
+			}
+		})
+	}
+}
+
+// TestLastCheckpointPage: a recovered ledger that is started as the page says keeps its key.
+func TestLastCheckpointPage(t *testing.T) {
+	s := newSample(t)
+	key := s.must("scribe signing keygen example.com/ledger signing.key")
+	s.scribe = start(t, options{cwd: s.work, args: []string{"--signing-key-file", "signing.key"}})
+	s.env = append(s.env, "SCRIBE_ENDPOINT="+s.url(""))
+	s.must("scribe put k v; scribe verify k; scribe checkpoint > newest.checkpoint")
+	s.stop()
+	s.must("scribe recover --yes " + s.dir)
+	s.scribe = start(t, options{cwd: s.work, dir: s.dir, args: strings.Fields(commands(t, "docs/signing.md", "last-checkpoint")[0])[1:]})
+	s.env = append(s.env, "SCRIBE_ENDPOINT="+s.url(""))
+	s.must("scribe put k w; scribe verify k --key " + key)
+}

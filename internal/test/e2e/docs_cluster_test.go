@@ -1,0 +1,82 @@
+package e2e
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestClusterPages runs, in one shell per page, what README.md and the pages in docs mark for a cluster of three.
+func TestClusterPages(t *testing.T) {
+	pages, err := filepath.Glob("../../../docs/*.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("no pages: %v", err)
+	}
+	c := formCluster(t, clusterOptions{})
+	c.awaitMembers(c.nodes, c.nodes...)
+	var addrs []string // as the pages have them, and as they are here
+	for i, p := range c.nodes {
+		addrs = append(addrs, fmt.Sprintf("http://127.0.0.1:%d", 8001+i), "http://"+p.addr)
+	}
+	marked := 0
+	for _, page := range append(pages, "../../../README.md") {
+		lines := commands(t, strings.TrimPrefix(page, "../../../"), "cluster")
+		if len(lines) == 0 {
+			continue
+		}
+		marked++
+		script := "set -e -x\ncurl() { command curl --silent --show-error --fail-with-body \"$@\"; }\n" +
+			strings.NewReplacer(addrs...).Replace(strings.Join(lines, "\n"))
+		cmd := exec.Command("bash", "-c", script)
+		cmd.Dir, cmd.Env = filepath.Dir(programs()), cleanEnv()
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Errorf("%s: %v\n%s", page, err, out)
+		}
+		t.Logf("%s\n%s", page, out)
+		if page == "../../../README.md" && !strings.Contains(string(out), "hello, cluster") {
+			t.Errorf("what one node was given, another does not give:\n%s", out)
+		}
+	}
+	if marked < 2 {
+		t.Errorf("%d pages have commands for a cluster", marked)
+	}
+}
+
+// TestFoundingPages founds one cluster by the lines of two pages. Their machines are addresses of this one here.
+func TestFoundingPages(t *testing.T) {
+	blocks, ports := shellBlocks(t), freePorts(t, 2)
+	var nodes []*scribe
+	for i, page := range []string{"README.md", "docs/operations.md", "README.md"} {
+		at := slices.IndexFunc(blocks[page], func(b shellBlock) bool { return b.test == "founding" })
+		if at < 0 || len(blocks[page][at].lines) != 1 {
+			t.Fatalf("%s has no block of one line that founds a cluster", page)
+		}
+		line := strings.Replace(blocks[page][at].lines[0], "--node-id 1 --listen 10.0.0.1", fmt.Sprintf("--node-id %d --listen 10.0.0.%[1]d", i+1), 1)
+		line = strings.NewReplacer("10.0.0.", "127.0.78.", " /", " ./",
+			":8001", strings.TrimPrefix(ports[0], "127.0.0.1"), ":9001", strings.TrimPrefix(ports[1], "127.0.0.1")).Replace(line)
+		wantLoopback(t, line)
+		// The shell drops the flags that the harness adds.
+		nodes = append(nodes, launch(t, options{cwd: t.TempDir(), env: small(), wrap: []string{"sh", "-c", "exec " + programs() + "/" + line}}))
+	}
+	for _, s := range nodes {
+		s.awaitReady()
+	}
+	if out, err := nodes[0].shell(".bin/scribe put k founded && .bin/scribe get k --endpoint " + nodes[1].addr); err != nil || !strings.HasSuffix(out, "founded") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// wantLoopback ends a test whose text, taken from a page, still has the address of another machine.
+func wantLoopback(t *testing.T, text string) {
+	t.Helper()
+	for _, addr := range regexp.MustCompile(`[\w.-]+:\d+`).FindAllString(text, -1) {
+		if !strings.HasPrefix(addr, "127.") {
+			t.Fatalf("%s is no server of this test:\n%s", addr, text)
+		}
+	}
+}

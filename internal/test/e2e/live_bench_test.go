@@ -1,0 +1,190 @@
+package e2e
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/hex"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/test/dataset"
+)
+
+var (
+	streamed = flag.Int("streamed", 1_000_000, "writes of each BenchmarkStream")
+	watched  = flag.Int("watched", 10_000_000, "entries of BenchmarkWatchHistory")
+)
+
+// streamForms append operation i, with a key of 16 bytes and a value of 256.
+var streamForms = []struct {
+	name, media string
+	add         func(b []byte, i uint64) []byte
+}{
+	{"binary", "application/x-scribe-batch", func(b []byte, i uint64) []byte {
+		return dataset.AppendValue(append(dataset.AppendKey(append(b, 1, 16), i), 0x80, 2), i)
+	}},
+	{"ndjson", "application/x-ndjson", func(b []byte, i uint64) []byte { return append(appendPut(b, i), "}\n"...) }},
+	{"idempotent", "application/x-ndjson", func(b []byte, i uint64) []byte {
+		return append(strconv.AppendUint(append(appendPut(b, i), `,"idempotency_key":"`...), i, 10), "\"}\n"...)
+	}},
+}
+
+func appendPut(b []byte, i uint64) []byte {
+	var space [256]byte
+	value := dataset.AppendValue(space[:0], i)
+	b = hex.AppendEncode(append(b, `{"op":"put","key":"`...), value[:8])
+	return append(hex.AppendEncode(append(b, `","value":"`...), value[:128]), '"')
+}
+
+// streamAll writes over one connection, and counts the receipts.
+func (s *scribe) streamAll(media string, n int, add func([]byte, uint64) []byte) {
+	body, w := io.Pipe()
+	go func() {
+		out := bufio.NewWriterSize(w, 64<<10)
+		for i := range uint64(n) {
+			out.Write(add(out.AvailableBuffer(), i))
+		}
+		w.CloseWithError(out.Flush())
+	}()
+	resp, err := http.Post(s.url("/v1/stream"), media, body)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	countEntries(s.t, resp.Body, n)
+}
+
+// countEntries reads n lines that begin with a seq.
+func countEntries(t testing.TB, r io.Reader, n int) {
+	lines := bufio.NewScanner(r)
+	lines.Buffer(make([]byte, 64<<10), 1<<20)
+	for n > 0 {
+		if !lines.Scan() || len(lines.Bytes()) > 0 && !bytes.HasPrefix(lines.Bytes(), []byte(`{"seq":`)) {
+			t.Fatalf("%d lines are missing: %s %v", n, lines.Bytes(), lines.Err())
+		}
+		n -= min(1, len(lines.Bytes()))
+	}
+}
+
+// BenchmarkStream is durable writes over one connection to the leader.
+func BenchmarkStream(b *testing.B) {
+	for _, nodes := range []int{1, 3} {
+		for _, form := range streamForms {
+			b.Run(fmt.Sprintf("nodes=%d/%s", nodes, form.name), func(b *testing.B) {
+				lead := formCluster(b, clusterOptions{nodes: nodes}).leader()
+				b.ResetTimer()
+				lead.streamAll(form.media, *streamed, form.add)
+				b.ReportMetric(float64(*streamed)/b.Elapsed().Seconds(), "writes/s")
+			})
+		}
+	}
+}
+
+// openWatch begins a watch as NDJSON.
+func (s *scribe) openWatch(query string) (io.Reader, net.Conn) {
+	conn := s.dial()
+	conn.SetDeadline(time.Time{})
+	fmt.Fprintf(conn, "GET /v1/watch?%s HTTP/1.1\r\nHost: x\r\nAccept: application/x-ndjson\r\n\r\n", query)
+	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil || resp.StatusCode != 200 {
+		s.t.Fatalf("%+v, %v", resp, err)
+	}
+	return resp.Body, conn
+}
+
+// BenchmarkWatchHistory is what a watch over all entries adds to the memory of a node that has just started.
+func BenchmarkWatchHistory(b *testing.B) {
+	o := options{env: []string{"SCRIBE_TIER_BACKEND=none"}}
+	s := start(b, o)
+	s.streamAll(streamForms[0].media, *watched, streamForms[0].add)
+	s.cli(0, "seal")
+	s.cli(0, "compact")
+	s.stop()
+	o.dir = s.dir
+	s = start(b, o)
+	before := s.rss("VmRSS")
+	b.ResetTimer()
+	entries, conn := s.openWatch("from=0")
+	defer conn.Close()
+	countEntries(b, entries, *watched)
+	b.ReportMetric(float64(*watched)/b.Elapsed().Seconds(), "entries/s")
+	b.ReportMetric(float64(s.rss("VmHWM")-before)/(1<<20), "MiB-more")
+}
+
+// pacedPuts sends PUTs at a steady rate for some seconds, below a thousand prefixes. It returns the rate that was reached, and the sorted
+// times from sending to the receipt.
+func (s *scribe) pacedPuts(rate int) (reached float64, took []time.Duration) {
+	const conns, seconds = 100, 3
+	took = make([]time.Duration, rate*seconds)
+	value, began := strings.Repeat("v", 256), time.Now()
+	var writers sync.WaitGroup
+	for first := range conns {
+		conn := s.dial()
+		writers.Go(func() {
+			defer conn.Close()
+			answer := make([]byte, 4096)
+			for i := first; i < len(took); i += conns {
+				<-time.After(time.Until(began.Add(time.Duration(i) * time.Second / time.Duration(rate))))
+				sent := time.Now()
+				fmt.Fprintf(conn, "PUT /v1/kv/%03d/%012d HTTP/1.1\r\nHost: x\r\nContent-Length: 256\r\n\r\n%s", i%1000, i, value)
+				if n, err := conn.Read(answer); err != nil || !bytes.HasPrefix(answer, []byte("HTTP/1.1 201")) {
+					s.t.Errorf("%s, %v", answer[:n], err)
+					return
+				}
+				took[i] = time.Since(sent)
+			}
+		})
+	}
+	writers.Wait()
+	reached = float64(len(took)) / time.Since(began).Seconds()
+	slices.Sort(took)
+	return reached, took
+}
+
+const turns = 5
+
+// compareTurns has writers take turns without and with others beside them, and reports the medians.
+func compareTurns(b *testing.B, s *scribe, rate int, others func() (end func())) {
+	figures := make(map[string][]float64)
+	turn := func(name string) {
+		reached, took := s.pacedPuts(rate)
+		for unit, v := range map[string]float64{"writes/s": reached, "p50-ms": 1e3 * quantile(took, 0.5).Seconds(), "p99-ms": 1e3 * quantile(took, 0.99).Seconds()} {
+			figures[unit+name] = append(figures[unit+name], v)
+		}
+	}
+	for range turns {
+		turn("-alone")
+		end := others()
+		turn("-beside")
+		end()
+	}
+	for unit, all := range figures {
+		slices.Sort(all)
+		b.ReportMetric(all[len(all)/2], unit)
+	}
+}
+
+// BenchmarkWatchers is what 1,000 watchers, each of a thousandth of the keys, cost 10,000 writes a second.
+func BenchmarkWatchers(b *testing.B) {
+	s := start(b, options{})
+	compareTurns(b, s, 10_000, func() func() {
+		var watchers sync.WaitGroup
+		for i := range 1000 {
+			entries, conn := s.openWatch(fmt.Sprintf("prefix=%03d/", i))
+			watchers.Go(func() {
+				defer conn.Close()
+				countEntries(b, entries, 30)
+			})
+		}
+		return watchers.Wait
+	})
+}

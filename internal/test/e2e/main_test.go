@@ -1,0 +1,68 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+)
+
+var (
+	built   string   // where the binaries under test are. TestMain sets it, and sources.
+	sources []string // the files and folders that they are built from
+)
+
+// programs returns where the binaries under test are: scribe-node and scribe. The first test that asks looks at their
+// sources: what a test looks at, go test holds against the present state before it repeats a result from its cache.
+var programs = sync.OnceValue(func() string {
+	for _, name := range sources {
+		_, _ = os.Stat(name)
+	}
+	return built
+})
+
+// sourcesFormat has go list print, for each package of this module, its folder and its files.
+const sourcesFormat = `{{if and .Module .Module.Main}}{{$dir := .Dir}}{{.Module.GoMod}}
+{{$dir}}{{range .GoFiles}}
+{{$dir}}/{{.}}{{end}}{{range .EmbedFiles}}
+{{$dir}}/{{.}}{{end}}{{end}}`
+
+func TestMain(m *testing.M) {
+	os.Exit(buildAndRun(m))
+}
+
+func buildAndRun(m *testing.M) int {
+	dir, err := os.MkdirTemp("", "scribe-e2e-")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer os.RemoveAll(dir)
+	built = filepath.Join(dir, ".bin")
+	if err := os.Mkdir(built, 0o755); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	args := []string{"build", "-o", built + "/"}
+	if raceEnabled {
+		args = append(args, "-race")
+	}
+	build := exec.Command("go", append(args, "./cmd/scribe-node", "./cmd/scribe")...)
+	build.Dir = "../../.."
+	if out, err := build.CombinedOutput(); err != nil {
+		fmt.Fprintf(os.Stderr, "build the programs: %v\n%s", err, out)
+		return 1
+	}
+	list := exec.Command("go", "list", "-deps", "-f", sourcesFormat, "./cmd/scribe-node", "./cmd/scribe")
+	list.Dir = "../../.."
+	out, err := list.Output()
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "list the sources of the programs: %v\n", err)
+		return 1
+	}
+	sources = strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' })
+	return m.Run()
+}

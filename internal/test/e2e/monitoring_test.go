@@ -1,0 +1,130 @@
+package e2e
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const (
+	rulesFile     = "deploy/prometheus/alerts.yml"
+	ruleTestsFile = "deploy/prometheus/alerts_test.yml"
+	dashboardFile = "deploy/grafana/scribe.json"
+	alertsPage    = "docs/alerts.md"
+)
+
+func repositoryFile(t *testing.T, name string) string { return readFiles(t, name)[name] }
+
+// alertRule is a rule as it is shipped.
+type alertRule struct{ name, expr, wait, severity, runbook string }
+
+func alertRules(t *testing.T) (rules []alertRule) {
+	fields := regexp.MustCompile(`(?s)^(\w+)\s+expr: (.*?)\s+(?:for: (\w+)\s+)?labels: \{severity: (\w+)\}.*runbook_url: (\S+)`)
+	for _, text := range strings.Split(repositoryFile(t, rulesFile), "- alert: ")[1:] {
+		m := fields.FindStringSubmatch(text)
+		if m == nil {
+			t.Fatalf("a rule has expr, for, a severity and a runbook_url, in this order:\n%s", text)
+		}
+		rules = append(rules, alertRule{m[1], m[2], m[3], m[4], m[5]})
+	}
+	if len(rules) == 0 {
+		t.Fatalf("%s has no rules", rulesFile)
+	}
+	return rules
+}
+
+func dashboardQueries(t *testing.T) (queries []string) {
+	var dashboard struct {
+		Panels []struct{ Targets []struct{ Expr string } }
+	}
+	if err := json.Unmarshal([]byte(repositoryFile(t, dashboardFile)), &dashboard); err != nil || len(dashboard.Panels) == 0 {
+		t.Fatalf("%s has no panels: %v", dashboardFile, err)
+	}
+	for _, panel := range dashboard.Panels {
+		for _, target := range panel.Targets {
+			queries = append(queries, target.Expr)
+		}
+	}
+	return queries
+}
+
+// TestMonitoringCoversEveryAlert: an alert has a row and a section on its page, a rule test and a drill.
+func TestMonitoringCoversEveryAlert(t *testing.T) {
+	page, tests, rules, drills := repositoryFile(t, alertsPage), repositoryFile(t, ruleTestsFile), alertRules(t), ""
+	for _, source := range readFiles(t, "internal/test/e2e/alerts_*_test.go") {
+		drills += source
+	}
+	for _, r := range rules {
+		anchor := "#" + strings.ToLower(r.name)
+		row := regexp.MustCompile(anchor + `\) \| ` + r.severity + ` \|.*\| ` + r.wait + `–? \|\n`)
+		for what, has := range map[string]bool{
+			"row with its severity and duration": row.MatchString(page),
+			"section":                            strings.Contains(page, "\n### "+r.name+"\n"),
+			"link to its section":                strings.HasSuffix(r.runbook, alertsPage+anchor),
+			"rule test":                          strings.Contains(tests, `alertname="`+r.name+`"`),
+			"drill":                              strings.Contains(drills, `.respond("`+r.name+`"`),
+		} {
+			if !has {
+				t.Errorf("%s has no %s", r.name, what)
+			}
+		}
+	}
+	if sections := strings.Count(page, "\n### Scribe"); sections != len(rules) {
+		t.Errorf("%d sections for %d rules", sections, len(rules))
+	}
+}
+
+// TestMonitoringQueriesWhatExists: a leader with all features, or its auditor, has every metric and label value that is asked for.
+func TestMonitoringQueriesWhatExists(t *testing.T) {
+	certs := newCA(t)
+	c := newCluster(t, clusterOptions{env: append(onFolder(t), newCosigner(t).env, "SCRIBE_NODE_REGION=eu")})
+	for _, p := range c.nodes {
+		p.start(append(p.certify(certs, "365"), "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)...)
+	}
+	c.awaitReady(c.nodes...)
+	c.leader().put("k", "v")
+	secure := startTLS(t, secured(certs, "node1"))
+	queries := dashboardQueries(t)
+	for _, r := range alertRules(t) {
+		queries = append(queries, r.expr)
+	}
+	auditor := startAuditor(t, c.leader(), filepath.Join(t.TempDir(), "ledger.key"))
+	eventually(t, func() string {
+		exposed := ""
+		for _, url := range []string{c.leader().url("/metrics/prometheus"), "https://" + secure.addr + "/metrics/prometheus", auditor.url("/metrics")} {
+			text, err := fetchText(trusting(t, certs, false), url)
+			if err != nil {
+				return err.Error()
+			}
+			exposed += text
+		}
+		return strings.Join(missingSeries(strings.Join(queries, "\n"), exposed), ", ")
+	})
+}
+
+// missingSeries are the metrics, and values of their own labels, that queries name and exposed lacks.
+func missingSeries(queries, exposed string) (missing []string) {
+	selector := regexp.MustCompile(`\b((?:scribe|process|go)_\w+)(\{[^}]*\})?`)
+	matcher := regexp.MustCompile(`(\w+)[=!~]+"([\w|]+)"`) // not those of targets, which have variables or wildcards
+	for _, s := range selector.FindAllStringSubmatch(queries, -1) {
+		series := ""
+		for line := range strings.Lines(exposed) {
+			if rest, ok := strings.CutPrefix(line, s[1]); ok && (rest[0] == ' ' || rest[0] == '{') {
+				series += line
+			}
+		}
+		if series == "" {
+			missing = append(missing, s[1])
+		}
+		for _, m := range matcher.FindAllStringSubmatch(s[2], -1) {
+			for value := range strings.SplitSeq(m[2], "|") {
+				if label := m[1] + `="` + value + `"`; !strings.Contains(series, label) {
+					missing = append(missing, s[1]+"{"+label+"}")
+				}
+			}
+		}
+	}
+	return missing
+}

@@ -1,0 +1,84 @@
+package e2e
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/scribe-ledger/scribe/internal/storage/s3test"
+)
+
+// TestTierMoves: a cold tier goes from the node's own folder to a bucket and from there to another folder, each time as the
+// help of the command says, and all that was given up is read from the new place.
+func TestTierMoves(t *testing.T) {
+	store := s3test.Start(t)
+	dir, last := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "last")
+	url := "s3://" + store.Bucket + "/moved"
+	copyTier := func(from, to string) {
+		t.Helper()
+		if code, out, stderr := run(t, store.Environ(), "scribe", "tier", "copy", from, to); code != 0 {
+			t.Fatalf("exit status %d: %s%s", code, out, stderr)
+		}
+	}
+	var values map[string]string
+	from := filepath.Join(dir, "cold")
+	for _, place := range []struct {
+		env []string
+		to  string // what the node's store is copied to
+	}{
+		{env: small(), to: url},
+		{env: append(small(), onStore(store, "SCRIBE_TIER_S3_PREFIX=moved")...), to: last},
+		{env: append(small(), "SCRIBE_TIER_DIR="+last)},
+	} {
+		s := start(t, options{dir: dir, env: place.env})
+		if values != nil {
+			s.readsBack(values)
+		}
+		s.fill("on " + filepath.Base(from))
+		s.evict()
+		if place.to != "" {
+			copyTier(from, place.to)
+		}
+		values = s.fill("since")
+		s.evict()
+		s.readsBack(values)
+		s.stop()
+		if place.to != "" {
+			copyTier(from, place.to)
+			from = place.to
+		}
+	}
+}
+
+// TestTierCopiedAsFiles: a folder's files that another program has put into a bucket are no objects of a ledger. The node says
+// so, and how it is done, and does not call its data damaged.
+func TestTierCopiedAsFiles(t *testing.T) {
+	store, dir := s3test.Start(t), filepath.Join(t.TempDir(), "data")
+	s := start(t, options{dir: dir, env: small()})
+	s.fill("one")
+	s.evict()
+	s.stop()
+	for _, file := range append(files(t, filepath.Join(dir, "cold"), "segments/*.seg"), filepath.Join(dir, "cold", "ledger.json")) {
+		b, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		key, err := filepath.Rel(filepath.Join(dir, "cold"), file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := store.Client().PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String(store.Bucket), Key: aws.String(key),
+			Body: bytes.NewReader(b)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	other := launch(t, options{dir: dir, env: onStore(store)})
+	if code := other.wait(); code != 1 || !strings.Contains(other.log.String(), "scribe tier copy") {
+		t.Fatalf("exit status %d\n%s", code, other.log)
+	}
+}

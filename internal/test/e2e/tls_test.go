@@ -1,0 +1,293 @@
+package e2e
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/certs"
+)
+
+// newCA makes a CA by the command that users have.
+func newCA(t *testing.T) (dir string) {
+	t.Helper()
+	dir = filepath.Join(t.TempDir(), "certs")
+	issue(t, dir, "ca")
+	return dir
+}
+
+func issue(t *testing.T, dir string, args ...string) {
+	t.Helper()
+	if code, _, errs := run(t, nil, "scribe", append(append([]string{"certs"}, args...), "--dir", dir, "--overwrite")...); code != 0 {
+		t.Fatalf("scribe certs %v: exit status %d, %s", args, code, errs)
+	}
+}
+
+// secured is what a node with a certificate of dir is started with.
+func secured(dir, name string) options {
+	return options{args: []string{"--tls-cert-file", filepath.Join(dir, name+".pem"), "--tls-key-file", filepath.Join(dir, name+"-key.pem")}}
+}
+
+// startTLS is start for a node that serves https.
+func startTLS(t *testing.T, o options) *scribe {
+	t.Helper()
+	const line = "  API      https://"
+	s := launch(t, o)
+	s.addr = strings.TrimSuffix(strings.TrimPrefix(s.awaitLine(line), line), "/")
+	return s
+}
+
+// TestTLS: a value goes in and out over https; who does not trust the node, or whom it does not let in, is told why in one line.
+func TestTLS(t *testing.T) {
+	dir, other := newCA(t), newCA(t)
+	issue(t, dir, "node", "node", "127.0.0.1")
+	issue(t, dir, "client", "client")
+	issue(t, other, "client", "client")
+	file := func(dir, name string) string { return filepath.Join(dir, name) }
+	o := secured(dir, "node")
+	o.args = append(o.args, "--tls-client-ca-file", file(dir, "ca.pem"))
+	s := startTLS(t, o)
+	issue(t, dir, "node", "elsewhere", "10.0.0.1")
+	misnamed := startTLS(t, secured(dir, "elsewhere"))
+	ask := func(endpoint, ca, client string, args ...string) (int, string, string) {
+		t.Helper()
+		env := []string{"SCRIBE_ENDPOINT=" + endpoint}
+		if ca != "" {
+			env = append(env, "SCRIBE_CA_FILE="+file(ca, "ca.pem"))
+		}
+		if client != "" {
+			env = append(env, "SCRIBE_CERT_FILE="+file(client, "client.pem"), "SCRIBE_KEY_FILE="+file(client, "client-key.pem"))
+		}
+		return run(t, env, "scribe", args...)
+	}
+	url := "https://" + s.addr
+	if code, _, errs := ask(url, dir, dir, "put", "greeting", "hello"); code != 0 {
+		t.Fatalf("put: %d, %s", code, errs)
+	}
+	if code, out, errs := ask(url, dir, dir, "get", "greeting"); code != 0 || strings.TrimSpace(out) != "hello" {
+		t.Errorf("get: %d, %q, %s", code, out, errs)
+	}
+	if code, out, errs := ask(url, dir, dir, "status"); code != 0 || !strings.Contains(out, "leader 1") {
+		t.Errorf("status: %d, %q, %s", code, out, errs)
+	}
+	for name, tc := range map[string]struct {
+		endpoint, ca, client string
+		says                 []string
+	}{
+		"no CA":                 {url, "", "", []string{"unknown authority", "--ca-file"}},
+		"the wrong CA":          {url, other, dir, []string{"unknown authority", "--ca-file"}},
+		"the wrong name":        {"https://" + misnamed.addr, dir, dir, []string{"valid for 10.0.0.1, not 127.0.0.1"}},
+		"no certificate":        {url, dir, "", []string{"certificate required", "--cert-file"}},
+		"another CA's client":   {url, dir, other, []string{"unknown certificate authority", "--cert-file"}},
+		"no TLS":                {"http://" + s.addr, "", "", []string{"400", "use https://"}},
+		"no TLS, and a CA file": {"http://" + s.addr, dir, "", []string{"--ca-file", "use https://"}},
+	} {
+		code, out, errs := ask(tc.endpoint, tc.ca, tc.client, "put", "wrong", "x")
+		if code == 0 || out != "" || strings.Count(errs, "\n") != 1 || strings.Contains(errs, "may or may not") {
+			t.Errorf("%s: exit status %d, %q, %s", name, code, out, errs)
+		}
+		for _, text := range tc.says {
+			if !strings.Contains(errs, text) {
+				t.Errorf("%s: the line does not say %q: %s", name, text, errs)
+			}
+		}
+	}
+	s.awaitLine("TLS handshake error")
+	large := filepath.Join(t.TempDir(), "large")
+	if err := os.WriteFile(large, make([]byte, 8<<20), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for range 5 {
+		if code, _, errs := ask(url, dir, "", "put", "wrong", "@"+large); code != 1 || !strings.Contains(errs, "certificate required") ||
+			strings.Contains(errs, "may or may not") {
+			t.Errorf("a large value without a certificate: exit status %d, %s", code, errs)
+		}
+	}
+	if code, _, errs := ask(url, dir, dir, "get", "wrong"); code != 1 || !strings.Contains(errs, "key_not_found") {
+		t.Errorf("a refused write: %d, %s", code, errs)
+	}
+	s.stop()
+
+	plain := start(t, options{})
+	if code, _, errs := ask("https://"+plain.addr, dir, dir, "get", "a"); code != 1 || !strings.Contains(errs, "speaks no TLS there") {
+		t.Errorf("TLS on a port without: %d, %s", code, errs)
+	}
+}
+
+// trusting is a client that knows a CA. Without keep, each request has a connection of its own.
+func trusting(t *testing.T, dir string, keep bool) *http.Client {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(b)
+	c := plain()
+	c.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: !keep, ForceAttemptHTTP2: keep}
+	t.Cleanup(c.CloseIdleConnections)
+	return c
+}
+
+// TestNewCertificateUnderLoad: certificates are replaced, by files alone and by SIGHUP, and one of them is bad; no request fails.
+func TestNewCertificateUnderLoad(t *testing.T) {
+	dir := newCA(t)
+	issue(t, dir, "node", "node", "127.0.0.1")
+	s := startTLS(t, secured(dir, "node"))
+	var stop atomic.Bool
+	var written atomic.Int64
+	var load sync.WaitGroup
+	for i := range 4 {
+		c := trusting(t, dir, i%2 == 0)
+		load.Go(func() {
+			for n := 0; !stop.Load(); n++ {
+				req, err := http.NewRequest("PUT", fmt.Sprintf("https://%s/v1/kv/%d-%d", s.addr, i, n), bytes.NewReader([]byte("x")))
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				resp, err := c.Do(req)
+				if err != nil {
+					t.Errorf("a write failed: %v", err)
+					return
+				}
+				resp.Body.Close()
+				if resp.StatusCode != 201 {
+					t.Errorf("a write was answered %d", resp.StatusCode)
+				}
+				written.Add(1)
+			}
+		})
+	}
+	defer load.Wait()
+	defer stop.Store(true)
+	fresh := trusting(t, dir, false)
+	served := func() string {
+		resp, err := fresh.Get("https://" + s.addr + "/health")
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		return resp.TLS.PeerCertificates[0].SerialNumber.String()
+	}
+	for _, signal := range []bool{false, true} {
+		before, count := served(), written.Load()
+		issue(t, dir, "node", "node", "127.0.0.1")
+		if signal {
+			s.signal(syscall.SIGHUP)
+		}
+		eventually(t, func() string {
+			if served() == before || written.Load() < count+20 {
+				return "the old certificate is served, or nothing is written"
+			}
+			return ""
+		})
+	}
+	before := served()
+	if err := os.WriteFile(filepath.Join(dir, "node.pem"), []byte("nothing"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.awaitLine("the new certificate is not used")
+	if served() != before {
+		t.Error("a bad file took the place of a certificate")
+	}
+}
+
+// TestExpiredCertificate: a node does not start with one; one that expires while it is served is named on both sides, and a new one
+// mends that without a restart.
+func TestExpiredCertificate(t *testing.T) {
+	dir := newCA(t)
+	ca, err := certs.OpenAuthority(dir, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	lasting := func(d time.Duration, from time.Time) {
+		t.Helper()
+		if _, err := ca.Issue(certs.Node, "node", []string{"127.0.0.1"}, d, from, true); err != nil {
+			t.Fatal(err)
+		}
+	}
+	o := secured(dir, "node")
+	lasting(time.Hour, time.Now().Add(-2*time.Hour))
+	for _, flag := range []string{"--bootstrap", "--check-config"} {
+		code, _, errs := run(t, nil, "scribe-node", append([]string{flag, "--listen", "127.0.0.1:0", "--raft-listen", "127.0.0.1:0"}, o.args...)...)
+		if code != 2 || strings.Count(errs, "\n") != 1 || !strings.Contains(errs, "expired on") || !strings.Contains(errs, "tls.cert_file") {
+			t.Errorf("%s: exit status %d, %s", flag, code, errs)
+		}
+	}
+	lasting(5*time.Second, time.Now())
+	s := startTLS(t, o)
+	s.awaitLine("the certificate expired on")
+	env := []string{"SCRIBE_ENDPOINT=https://" + s.addr, "SCRIBE_CA_FILE=" + filepath.Join(dir, "ca.pem")}
+	if code, _, errs := run(t, env, "scribe", "put", "a", "b"); code != 1 || !strings.Contains(errs, "expired") {
+		t.Errorf("exit status %d, %s", code, errs)
+	}
+	lasting(time.Hour, time.Now())
+	eventually(t, func() string {
+		if code, _, errs := run(t, env, "scribe", "put", "a", "b"); code != 0 {
+			return errs
+		}
+		return ""
+	})
+}
+
+// TestSecurityPage runs what docs/security.md tells, in its order: first with TLS alone, then with certificates on both sides.
+func TestSecurityPage(t *testing.T) {
+	const page = "docs/security.md"
+	work := t.TempDir()
+	shell := func(addr string, lines []string) {
+		t.Helper()
+		script := "set -e\ncurl() { command curl --silent --show-error --fail-with-body \"$@\"; }\n" +
+			strings.NewReplacer("10.0.0.1:8001", addr, "10.0.0.1", "127.0.0.2").Replace(strings.Join(lines, "\n"))
+		cmd := exec.Command("bash", "-c", script)
+		cmd.Dir, cmd.Env = work, append(cleanEnv(), "PATH="+programs()+":"+os.Getenv("PATH"))
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s\n%s", err, script, out)
+		}
+	}
+	shell("", commands(t, page, "tls-certs"))
+	use := commands(t, page, "tls-use")
+	second := slices.Index(use[1:], use[0]) + 1
+	nodes := commands(t, page, "tls-node")
+	if len(nodes) != 2 || second < 2 {
+		t.Fatalf("the page has %d nodes, and uses the second from line %d on", len(nodes), second)
+	}
+	for i, lines := range [][]string{use[:second], use[second:]} {
+		args := strings.Fields(strings.ReplaceAll(nodes[i], "certs/", work+"/certs/"))
+		s := startTLS(t, options{args: args[3:]}) // without the program and its address
+		shell(s.addr, lines)
+		s.stop()
+	}
+}
+
+// TestJoinOverTLS: a node becomes a member through a member that serves https and asks for a certificate.
+func TestJoinOverTLS(t *testing.T) {
+	dir := newCA(t)
+	issue(t, dir, "node", "node", "127.0.0.1")
+	o := secured(dir, "node")
+	ca := filepath.Join(dir, "ca.pem")
+	o.args = append(o.args, "--tls-client-ca-file", ca)
+	first := startTLS(t, o)
+	o.args = append(o.args, "--node-id", "2", "--join", first.addr)
+	o.env = []string{"SCRIBE_CLUSTER_TLS_CA_FILE=" + ca}
+	second := startTLS(t, o)
+	env := []string{"SCRIBE_CA_FILE=" + ca, "SCRIBE_CERT_FILE=" + filepath.Join(dir, "node.pem"), "SCRIBE_KEY_FILE=" + filepath.Join(dir, "node-key.pem")}
+	if code, _, errs := run(t, env, "scribe", "put", "a", "b", "--endpoint", "https://"+second.addr); code != 0 {
+		t.Errorf("put at the new member: %d, %s", code, errs)
+	}
+	if code, out, errs := run(t, env, "scribe", "status", "--endpoint", "https://"+first.addr); code != 0 || strings.Count(out, " ok\n") != 2 {
+		t.Errorf("status: %d, %s%s", code, out, errs)
+	}
+}

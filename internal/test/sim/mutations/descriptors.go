@@ -1,0 +1,43 @@
+package mutations
+
+// descriptors are those of a process that cannot open files: 100 to 102.
+func descriptors() []Mutation {
+	return []Mutation{
+		{Bug: 100, Name: "failed-open-poisons", What: "a log file that cannot be opened poisons the log",
+			Edits: []Edit{{File: "wal/append.go", In: "func (l *Log) poisonUnlessShortage(",
+				Old: "vfs.IsShortage", New: "vfs.IsNoSpace"}},
+			Tests: []string{"./wal"}},
+		{Bug: 100, Name: "failed-open-ends-writer", What: "the log writer ends the node when it finds no descriptor",
+			Edits: []Edit{{File: "internal/cluster/node/writer.go", In: "func (n *Node) persist(",
+				Old: "vfs.IsShortage", New: "vfs.IsNoSpace"}},
+			Tests: []string{"./internal/cluster/node"}},
+		{Bug: 100, Name: "failed-open-is-failed-sync", What: "a directory that cannot be opened counts as one whose sync has failed",
+			Edits: []Edit{{File: "internal/cluster/node/life.go", In: "func Open(",
+				Old: "opts.FS, n.awaitDescriptor", New: "opts.FS, nil"}},
+			Tests: []string{"./internal/cluster/node"}},
+		{Bug: 100, Name: "failed-open-ends-install", What: "the installation of a snapshot is left half done",
+			Edits: []Edit{{File: "internal/cluster/node/open.go", In: "func (n *Node) open(",
+				Old: "= n.awaitDescriptor", New: "= nil"}},
+			Tests: []string{"./internal/cluster/node"}},
+		{Bug: 101, Name: "failed-open-is-full-disk", What: "a want of descriptors is told as a full disk",
+			Edits: []Edit{{File: "internal/cluster/node/diskspace.go", In: "func (n *Node) setDiskFull(",
+				Old: "vfs.IsNoDescriptor(err)", New: "false"}},
+			Tests: []string{"./internal/cluster/node"}},
+		{Bug: 101, Name: "failed-open-is-refusal", What: "a member that cannot open a segment says that it has none",
+			Edits: []Edit{{File: "internal/cluster/catchup/server.go", In: "func (s *server) step(",
+				Old: "vfs.IsNoDescriptor(err)", New: "false"}},
+			Tests: []string{"./internal/cluster/catchup"}},
+		{Bug: 101, Name: "failed-open-loses-spare", What: "a spare that cannot be opened is forgotten",
+			Edits: []Edit{{File: "wal/spare.go", In: "func (l *Log) openSpare(",
+				Old: "vfs.IsNoDescriptor(err)", New: "false"}},
+			Tests: []string{"./wal"}, Unseen: "it does not count spare files"},
+		{Bug: 102, Name: "failed-open-takes-writes", What: "writes enter a log that cannot begin its next file, and get no answer",
+			Edits: []Edit{{File: "internal/cluster/node/descriptors.go", In: "func (n *Node) admitDescriptors(",
+				Old: "<= n.log.Rest()", New: ">= 0"}},
+			Tests: []string{"./internal/cluster/node"}, Unseen: "an unknown outcome is a legal answer"},
+		{Bug: 102, Name: "unbounded-strangers", What: "silent connections to the raft port take as many descriptors as members may",
+			Edits: []Edit{{File: "internal/cluster/transport/accept.go", In: "func (t *Transport) take(",
+				Old: ">= t.o.MaxStrangers", New: "< 0"}},
+			Tests: []string{"./internal/cluster/transport"}, Unseen: "its network has no connections"},
+	}
+}

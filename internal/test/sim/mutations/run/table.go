@@ -1,0 +1,152 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/internal/test/sim/mutations"
+)
+
+// width is how far the lines of the table go before they are broken.
+const width = 120
+
+// printTable prints the bugs that the options choose, and below each its mutations: the name, what the program then does
+// wrong, and what fate says of the mutation of that index.
+func printTable(out io.Writer, o *options, chosen []mutations.Mutation, fate func(i int) string) {
+	names := 0
+	for i := range chosen {
+		names = max(names, len(chosen[i].Name))
+	}
+	for _, b := range mutations.Bugs() {
+		planted := slices.ContainsFunc(chosen, func(m mutations.Mutation) bool { return m.Bug == b.Number })
+		if !planted && (b.Nowhere == "" || !o.covers(b.Number) || len(o.only) > 0) {
+			continue
+		}
+		printWrapped(out, fmt.Sprintf("\n%2d. ", b.Number), 4, b.What)
+		if b.Nowhere != "" {
+			printWrapped(out, "    ", 4, "not planted: "+b.Nowhere)
+		}
+		for i := range chosen {
+			if m := &chosen[i]; m.Bug == b.Number {
+				printWrapped(out, fmt.Sprintf("    %-*s  ", names, m.Name), names+6, m.What)
+				printWrapped(out, strings.Repeat(" ", names+6), names+6, fate(i))
+			}
+		}
+	}
+}
+
+// printWrapped prints a text behind a prefix, and the lines that it is broken into below its beginning.
+func printWrapped(out io.Writer, prefix string, indent int, text string) {
+	fmt.Fprint(out, prefix)
+	column := indent
+	for i, word := range strings.Fields(text) {
+		switch length := utf8.RuneCountInString(word); {
+		case i == 0:
+			column += length
+		case column+1+length > width:
+			fmt.Fprint(out, "\n", strings.Repeat(" ", indent))
+			column = indent + length
+		default:
+			fmt.Fprint(out, " ")
+			column += 1 + length
+		}
+		fmt.Fprint(out, word)
+	}
+	fmt.Fprintln(out)
+}
+
+// expected says who is to notice a mutation.
+func expected(m *mutations.Mutation) string {
+	tests := "the tests of " + strings.Join(m.Tests, ", ")
+	if m.Unseen != "" {
+		return "to be killed by " + tests + "; not by the simulator: " + m.Unseen
+	}
+	return "to be killed by the simulator or " + tests
+}
+
+// maxTests bounds the tests that the table names for a mutation.
+const maxTests = 3
+
+// fate says what killed the mutant.
+func (v *verdict) fate() string {
+	switch {
+	case v.err != nil:
+		return "CANNOT BE JUDGED"
+	case v.survived():
+		return "SURVIVES"
+	}
+	var killers []string
+	if v.seed != 0 {
+		killers = append(killers, fmt.Sprintf("seed %d (%s)", v.seed, checker(v.says)))
+	}
+	killers = append(killers, v.tests[:min(len(v.tests), maxTests)]...)
+	out := "killed by " + strings.Join(killers, ", ")
+	if more := len(v.tests) - maxTests; more > 0 {
+		out += fmt.Sprintf(" and %d more", more)
+	}
+	if v.seed == 0 && v.seeds > 0 {
+		out += fmt.Sprintf("; by none of %d seeds", v.seeds)
+	}
+	return out
+}
+
+// checkers name what the simulator says by the check that it comes from. The first that fits counts.
+var checkers = []struct{ says, name string }{
+	{"election safety", "election safety"},
+	{"leader append-only", "leader append-only"},
+	{"log matching", "log matching"},
+	{"leader completeness", "leader completeness"},
+	{"state machine safety", "state machine safety"},
+	{"answered a linearizable read", "stale read"},
+	{"is not linearizable", "linearizability"},
+	{"has taken effect twice", "a write took effect twice"},
+	{"was acknowledged as entry", "an acknowledged write is lost"},
+	{"was refused as not applied", "a refused write was applied"},
+	{"was given up as not done", "a refused write was applied"},
+	{"which is not what they hold", "a wrong read"},
+	{"got seq", "an old seq"},
+	{"with root", "roots differ"},
+	{", roots ", "roots differ"},
+	{"has gone back", "state goes back"},
+	{"cannot start", "a node cannot start"},
+	{"has failed, and nothing was done to it", "a node fails"},
+	{"the healed cluster does not", "the healed cluster does not recover"},
+	{"after the heal", "the healed cluster does not recover"},
+	{"its log cannot give it", "an applied entry is not in the log"},
+	{"panic: ", "panic"},
+}
+
+func checker(says string) string {
+	i := slices.IndexFunc(checkers, func(c struct{ says, name string }) bool { return strings.Contains(says, c.says) })
+	if i < 0 {
+		return says
+	}
+	return checkers[i].name
+}
+
+// summarize says how many died, and fails unless all did.
+func summarize(out io.Writer, verdicts []verdict, took time.Duration) error {
+	var simulated, tested, both int
+	var errs []error
+	for i := range verdicts {
+		v := &verdicts[i]
+		switch {
+		case v.err != nil || v.survived():
+			errs = append(errs, errors.New(v.String()))
+		case v.seed != 0 && len(v.tests) > 0:
+			both++
+		case v.seed != 0:
+			simulated++
+		default:
+			tested++
+		}
+	}
+	fmt.Fprintf(out, "\n%d mutants in %.0f s: %d killed by simulator and tests, %d by the simulator alone, %d by tests alone, %d "+
+		"not killed\n", len(verdicts), took.Seconds(), both, simulated, tested, len(errs))
+	return errors.Join(errs...)
+}

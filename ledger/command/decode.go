@@ -1,0 +1,155 @@
+package command
+
+import (
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// maxOpRoom bounds for how many ops a command that is decoded into again keeps room.
+const maxOpRoom = 1024
+
+// Decode parses an encoded command.
+func Decode(data []byte) (Command, error) {
+	var c Command
+	if err := c.Decode(data); err != nil {
+		return Command{}, err
+	}
+	return c, nil
+}
+
+// Reset drops what a decoded command aliases, and keeps room for the ops of the next one.
+func (c *Command) Reset() {
+	clear(c.Write.Ops)
+	if cap(c.Write.Ops) > maxOpRoom {
+		c.Write.Ops = nil
+	}
+}
+
+// Decode parses an encoded command into c, which is empty or was reset. It allocates no more than a small multiple of len(data).
+func (c *Command) Decode(data []byte) error {
+	room := c.Write.Ops[:0]
+	d := wire.NewDecoder(data)
+	*c = Command{Kind: Kind(d.U8()), Time: int64(d.BE64())}
+	c.Write.Ops = room
+	switch c.Kind {
+	case KindWrite:
+		decodeWrite(&d, &c.Write)
+		c.Findings = decodeFindings(&d, c.Write.Ops)
+	case KindReserved:
+		c.Reserved = Reserved{Prefix: string(d.Take(uint64(d.BE16()))), Basis: d.BE64()}
+		decodeWrite(&d, &c.Write)
+	case KindSeal:
+		c.First = d.BE64()
+	case KindRecord:
+		desc, err := tlog.ParseDescriptor(d.Take(uint64(d.Left())))
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrMalformed, err)
+		}
+		c.Record = desc
+	case KindCheck:
+		c.Check.Size = d.BE64()
+		d.Copy(c.Check.Root[:])
+	case KindMerge:
+		c.Merge = manifest.Range{FirstSeq: d.BE64(), LastSeq: d.BE64()}
+	case KindTiered:
+		c.Tiered = decodeTiered(&d)
+	case KindSigned:
+		c.Signed = decodeSigned(&d)
+	case KindSigners:
+		c.Signers = decodeSigners(&d)
+	default:
+		return fmt.Errorf("%w: kind %d", ErrMalformed, c.Kind)
+	}
+	if !d.Done() {
+		return fmt.Errorf("%w: kind %d, %d bytes", ErrMalformed, c.Kind, len(data))
+	}
+	for i := range c.Write.Ops {
+		if err := c.Write.Ops[i].check(); err != nil {
+			return fmt.Errorf("%w: op %d: %w", ErrMalformed, i, err)
+		}
+	}
+	if c.Kind == KindReserved {
+		if err := c.Reserved.check(&c.Write); err != nil {
+			return fmt.Errorf("%w: %w", ErrMalformed, err)
+		}
+	}
+	if c.Time < 0 {
+		return fmt.Errorf("%w: time is negative", ErrMalformed)
+	}
+	return nil
+}
+
+func decodeWrite(d *wire.Decoder, w *Write) {
+	if n := d.U8(); n > 0 {
+		w.IdempotencyKey = string(d.Take(uint64(n)))
+		d.Copy(w.RequestHash[:])
+	}
+	w.Principal = string(d.Take(uint64(d.U8())))
+	if !w.keyFits() {
+		d.Fail()
+		return
+	}
+	const opBytes = 6 // of the shortest one that decodes
+	n := d.Count(d.Uvarint(), opBytes)
+	if n == 0 || n > MaxBatchOps {
+		d.Fail()
+		return
+	}
+	if n > cap(w.Ops) {
+		w.Ops = make([]Op, n)
+	}
+	w.Ops = w.Ops[:n]
+	for i := range w.Ops {
+		decodeOp(d, &w.Ops[i])
+	}
+}
+
+func decodeOp(d *wire.Decoder, op *Op) {
+	op.Op = tlog.Op(d.U8())
+	op.Key = d.Take(d.Uvarint())
+	op.ContentType = string(d.Take(uint64(d.U8())))
+	n := d.U8()
+	if n > maxConditions {
+		d.Fail()
+		return
+	}
+	if n > 0 {
+		op.Conditions = make([]Condition, n)
+	}
+	for i := range op.Conditions {
+		decodeCondition(d, &op.Conditions[i])
+	}
+	op.Value = d.Take(d.Uvarint())
+}
+
+func decodeCondition(d *wire.Decoder, c *Condition) {
+	c.Kind = ConditionKind(d.U8())
+	c.Any = d.Bool()
+	n := d.Count(d.Uvarint(), 8)
+	if n > MaxConditionSeqs {
+		d.Fail()
+		return
+	}
+	if n > 0 {
+		c.Seqs = make([]uint64, n)
+	}
+	for i := range c.Seqs {
+		c.Seqs[i] = d.BE64()
+	}
+}
+
+func decodeTiered(d *wire.Decoder) (t Tiered) {
+	t.FirstSeq, t.LastSeq = d.BE64(), d.BE64()
+	d.Copy(t.Root[:])
+	t.Object.Bytes = d.BE64()
+	d.Copy(t.Object.SHA256[:])
+	t.Object.MetaOffset = d.BE64()
+	t.Object.Name = string(d.Take(uint64(d.BE16())))
+	if !t.Object.Exists() || t.Object.Validate() != nil {
+		d.Fail()
+	}
+	return t
+}

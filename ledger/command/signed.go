@@ -1,0 +1,72 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// Signed is a signed checkpoint (sign.State.WithCheckpoint).
+type Signed struct {
+	Shown bool   // the ledger publishes it
+	Note  string // C2SP signed note
+}
+
+// Signers is a change of the keys that sign (sign.State.WithChange).
+type Signers struct {
+	Principal string // who has asked for it; empty when the ledger itself has
+	Note      string // see sign.Change
+}
+
+// EncodeSigned returns the command for a signed checkpoint, with time zero.
+func EncodeSigned(s Signed) ([]byte, error) {
+	if s.Note == "" || len(s.Note) > tlog.MaxCheckpointBytes {
+		return nil, fmt.Errorf("ledger: a signed checkpoint of %d bytes", len(s.Note))
+	}
+	b := make([]byte, HeaderBytes, HeaderBytes+1+len(s.Note))
+	b[0] = byte(KindSigned)
+	var shown byte
+	if s.Shown {
+		shown = 1
+	}
+	return append(append(b, shown), s.Note...), nil
+}
+
+// EncodeSigners returns the command for a change of the keys that sign, with time zero.
+func EncodeSigners(s Signers) ([]byte, error) {
+	if len(s.Principal) > MaxPrincipalBytes || s.Note == "" || len(s.Note) > sign.MaxChangeBytes {
+		return nil, errors.New("ledger: a change of the ledger's keys, or who has asked for it, is too long")
+	}
+	b := make([]byte, HeaderBytes, HeaderBytes+1+len(s.Principal)+len(s.Note))
+	b[0] = byte(KindSigners)
+	return append(append(append(b, byte(len(s.Principal))), s.Principal...), s.Note...), nil
+}
+
+func decodeSigned(d *wire.Decoder) Signed {
+	return Signed{Shown: d.Bool(), Note: decodeNote(d, tlog.MaxCheckpointBytes)}
+}
+
+func decodeSigners(d *wire.Decoder) Signers {
+	return Signers{Principal: string(d.Take(uint64(d.U8()))), Note: decodeNote(d, sign.MaxChangeBytes)}
+}
+
+// decodeNote takes the rest.
+func decodeNote(d *wire.Decoder, limit int) string {
+	if n := d.Left(); n == 0 || n > limit {
+		d.Fail()
+	}
+	return string(d.Take(uint64(d.Left())))
+}
+
+// SignersKey is the key of the entries that say how the ledger's keys have changed, below the reserved prefix. Its history has all of
+// them.
+func SignersKey(prefix string) []byte {
+	if prefix == "" {
+		prefix = access.DefaultPrefix
+	}
+	return []byte(prefix + "ledger-keys")
+}

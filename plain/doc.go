@@ -1,2 +1,0 @@
-// Package plain writes keys, sizes and counts for people. Users' bytes stay text: nothing that it returns can steer a terminal.
-package plain

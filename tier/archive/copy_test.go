@@ -1,0 +1,272 @@
+package archive_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// memory is a Scratch.
+type memory struct {
+	bytes.Buffer
+	open *int
+}
+
+func (m *memory) ReadAt(p []byte, off int64) (int, error) {
+	return bytes.NewReader(m.Bytes()).ReadAt(p, off)
+}
+
+func (m *memory) Close() error { *m.open--; return nil }
+
+// copied is what a copier made; every place for bytes must be given back.
+func copied(t testing.TB, from, to objstore.Store) (*archive.Copied, error) {
+	t.Helper()
+	return copiedAs(t, from, to, archive.CopyOptions{})
+}
+
+func copiedAs(t testing.TB, from, to objstore.Store, o archive.CopyOptions) (*archive.Copied, error) {
+	t.Helper()
+	open := 0
+	o.Retry, o.Parallel, o.Scratch = quick, 1, func() (archive.Scratch, error) {
+		open++
+		return &memory{open: &open}, nil
+	}
+	sum, err := archive.Copy(context.Background(), from, to, o)
+	if open != 0 {
+		t.Errorf("%d scratch files are left", open)
+	}
+	return sum, err
+}
+
+// shelf is the archive of a real ledger, with a segment that is not copied in memory.
+func shelf(t testing.TB, opts objstore.MemOptions) (*objstore.Mem, *buckettest.Writer) {
+	t.Helper()
+	s := objstore.NewMem(opts)
+	w := buckettest.New(t, s, buckettest.Options{})
+	w.Fill(300)
+	w.Publish()
+	w.Put("large", w.Noise(2<<20))
+	w.Publish()
+	return s, w
+}
+
+func folder(t testing.TB) *objstore.Dir {
+	t.Helper()
+	d, err := objstore.NewDir(vfs.NewMem(), "store", objstore.DirOptions{})
+	must(t, err)
+	return d
+}
+
+func sameObjects(t testing.TB, a, b objstore.Store) {
+	t.Helper()
+	names := func(s objstore.Store) []string { return slices.Sorted(maps.Keys(contents(t, s))) }
+	if !slices.Equal(names(a), names(b)) {
+		t.Fatalf("%q, and the copy has %q", names(a), names(b))
+	}
+	for _, name := range names(a) {
+		x, _, err := objstore.ReadAll(context.Background(), a, name, 1<<30)
+		must(t, err)
+		y, o, err := objstore.ReadAll(context.Background(), b, name, 1<<30)
+		must(t, err)
+		if !bytes.Equal(x, y) || o.SHA256 == nil {
+			t.Errorf("%s differs", name)
+		}
+	}
+}
+
+// TestCopy: a bucket becomes a folder and that a bucket again. What was copied is not copied again, and what came since is.
+func TestCopy(t *testing.T) {
+	from, w := shelf(t, objstore.MemOptions{})
+	to := folder(t)
+	sum, err := copied(t, from, to)
+	must(t, err)
+	if sum.Objects < 5 || sum.Bytes < 2<<20 || sum.Present != 0 || len(sum.Failed) != 0 || sum.Published.Version != 2 {
+		t.Errorf("%+v", sum)
+	}
+	sameObjects(t, from, to)
+	w.Fill(100)
+	w.Publish()
+	more, err := copied(t, from, to)
+	must(t, err)
+	if more.Present != sum.Objects || more.Objects == 0 || more.Published.Version != 3 {
+		t.Errorf("%+v, then %+v", sum, more)
+	}
+	back := objstore.NewMem(objstore.MemOptions{})
+	if _, err := copied(t, to, back); err != nil {
+		t.Fatal(err)
+	}
+	sameObjects(t, from, back)
+	if mustRead(t, back) != mustRead(t, from) {
+		t.Error("another state is published")
+	}
+}
+
+// TestCopyCutShort at each of its requests: the copy has what it had published, whole, and the next one finishes it.
+func TestCopyCutShort(t *testing.T) {
+	from, w := shelf(t, objstore.MemOptions{})
+	before := w.Publish().State.TreeSize
+	for at := int64(0); ; at += 3 {
+		end, died := int64(-1), false
+		to := objstore.NewMem(objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
+			if end >= 0 && q.N >= end {
+				died = true
+				return objstore.Fault{Kind: objstore.Refused}
+			}
+			return objstore.Fault{}
+		}})
+		end = at
+		sum, err := copied(t, from, to)
+		end = -1
+		if !died {
+			must(t, err)
+			if at < 20 {
+				t.Fatalf("only %d requests", at)
+			}
+			return
+		}
+		if err == nil && len(sum.Failed) == 0 {
+			t.Fatalf("request %d failed, and nothing is said", at)
+		}
+		if got := mustRead(t, to); got != 0 && got != before {
+			t.Fatalf("request %d: published are %d entries", at, got)
+		}
+		if _, err := copied(t, from, to); err != nil {
+			t.Fatalf("request %d: %v", at, err)
+		}
+		sameObjects(t, from, to)
+	}
+}
+
+// TestCopyOfDamage: one bad object is named, and the others are copied; nothing is published that would need it.
+func TestCopyOfDamage(t *testing.T) {
+	from, _ := shelf(t, objstore.MemOptions{})
+	var bad string
+	for name := range contents(t, from) {
+		if strings.HasPrefix(name, objstore.SegmentPrefix) {
+			bad = name
+		}
+	}
+	from.Tamper(bad, func(b []byte) []byte { b[len(b)/2] ^= 1; return b })
+	to := folder(t)
+	sum, err := copied(t, from, to)
+	must(t, err)
+	if len(sum.Failed) != 1 || sum.Failed[0].Object != bad || !errors.As(sum.Failed[0].Err, new(*vfs.CorruptError)) || sum.Published.Version != 0 {
+		t.Errorf("%+v", sum)
+	}
+	if got := mustRead(t, to); got != 0 {
+		t.Errorf("%d entries are published", got)
+	}
+	if had, has := len(contents(t, from)), len(contents(t, to)); has != had-3 { // without it, latest and checkpoint
+		t.Errorf("%d of %d objects are there", has, had)
+	}
+	must(t, from.Delete(context.Background(), bad))
+	if _, err := copied(t, from, to); !errors.As(err, new(*vfs.CorruptError)) || !strings.Contains(err.Error(), bad) {
+		t.Errorf("an object that is gone: %v", err)
+	}
+}
+
+// TestCopyReadsBack: the store is away when an object is to be read back, and damages it then. That is noticed.
+func TestCopyReadsBack(t *testing.T) {
+	from, _ := shelf(t, objstore.MemOptions{})
+	away := make(map[string]bool)
+	to := objstore.NewMem(objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
+		if q.Op != objstore.OpGet || !strings.HasPrefix(q.Key, objstore.SegmentPrefix) {
+			return objstore.Fault{}
+		}
+		if !away[q.Key] {
+			away[q.Key] = true
+			return objstore.Fault{Kind: objstore.Overloaded}
+		}
+		return objstore.Fault{Kind: objstore.Flipped, At: 1000}
+	}})
+	sum, err := copied(t, from, to)
+	must(t, err)
+	if len(away) == 0 || len(sum.Failed) != len(away) || sum.Published.Version != 0 {
+		t.Errorf("%d objects are damaged: %+v", len(away), sum)
+	}
+}
+
+// TestCopyOfWhatGoes: an object goes once it is listed. Nothing is published when it is needed, and none is missed when it was swept.
+func TestCopyOfWhatGoes(t *testing.T) {
+	from, _ := shelf(t, objstore.MemOptions{})
+	names := slices.Sorted(maps.Keys(contents(t, from)))
+	first := func(prefix string) string {
+		return names[slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) })]
+	}
+	to, swept := folder(t), first(objstore.ManifestPrefix) // that of the state before the last one
+	sum, err := copied(t, going{from, swept}, to)
+	must(t, err)
+	if len(sum.Failed) != 0 || sum.Published.Version != 2 || len(contents(t, to)) != len(names)-1 {
+		t.Errorf("what was swept: %+v", sum)
+	}
+	to, needed := folder(t), first(objstore.SegmentPrefix)
+	sum, err = copied(t, going{from, needed}, to)
+	must(t, err)
+	if len(sum.Failed) != 1 || sum.Failed[0].Object != needed || sum.Published.Version != 0 || mustRead(t, to) != 0 {
+		t.Errorf("what is needed: %+v", sum)
+	}
+}
+
+// going lists an object that is gone when it is asked for.
+type going struct {
+	objstore.Store
+	name string
+}
+
+func (g going) Head(ctx context.Context, key string) (objstore.Object, error) {
+	if key == g.name {
+		return objstore.Object{}, &objstore.Error{Op: "head", Key: key, Err: objstore.ErrNotFound}
+	}
+	return g.Store.Head(ctx, key)
+}
+
+// TestCopySegments: a cluster that has lost its archive to another one gets the entries, and nothing that was published.
+func TestCopySegments(t *testing.T) {
+	from, _ := shelf(t, objstore.MemOptions{})
+	to := folder(t)
+	if _, err := copiedAs(t, from, to, archive.CopyOptions{SegmentsOnly: true}); err != nil {
+		t.Fatal(err)
+	}
+	want := 1 // ledger.json
+	for name := range contents(t, from) {
+		if strings.HasPrefix(name, objstore.SegmentPrefix) {
+			want++
+		}
+	}
+	if has := contents(t, to); len(has) != want || mustRead(t, to) != 0 {
+		t.Errorf("%q", slices.Sorted(maps.Keys(has)))
+	}
+}
+
+// TestCopyRefused where it would lose something: what the other store has is newer, or another ledger's.
+func TestCopyRefused(t *testing.T) {
+	from, w := shelf(t, objstore.MemOptions{})
+	to := objstore.NewMem(objstore.MemOptions{})
+	if _, err := copied(t, from, to); err != nil {
+		t.Fatal(err)
+	}
+	w.Fill(10)
+	w.Publish()
+	was := contents(t, from)
+	if _, err := copied(t, to, from); !errors.Is(err, archive.ErrBehind) {
+		t.Errorf("the wrong way round: %v", err)
+	}
+	if _, err := copied(t, claimed(t, objstore.MemOptions{}), from); !errors.As(err, new(*archive.ForeignError)) {
+		t.Errorf("another ledger's: %v", err)
+	}
+	if _, err := copied(t, objstore.NewMem(objstore.MemOptions{}), from); !errors.Is(err, objstore.ErrNotFound) {
+		t.Errorf("an empty store: %v", err)
+	}
+	if !maps.Equal(was, contents(t, from)) {
+		t.Error("it was changed")
+	}
+}

@@ -1,0 +1,200 @@
+package s3store
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// sha256Meta is the name of the metadata that holds an object's SHA-256 in hex.
+const sha256Meta = objstore.ReservedMetadata + "sha256"
+
+// Get implements objstore.Store.
+func (s *Store) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
+	if err := objstore.CheckKey(key); err != nil {
+		return nil, invalid("get", key, err)
+	}
+	if _, err := objstore.Span(1<<62, off, n); err != nil {
+		return nil, invalid("get", key, err)
+	}
+	in := &s3.GetObjectInput{Bucket: s.bucket(), Key: s.key(key)}
+	switch {
+	case n != objstore.Rest:
+		in.Range = aws.String(fmt.Sprintf("bytes=%d-%d", off, off+n-1))
+	case off > 0:
+		in.Range = aws.String(fmt.Sprintf("bytes=%d-", off))
+	}
+	// The deadline of the body begins anew once its length is known.
+	rctx, cancel := context.WithCancelCause(ctx)
+	late := func() { cancel(context.DeadlineExceeded) }
+	timer := time.AfterFunc(s.allowed(0), late)
+	end := func() {
+		timer.Stop()
+		cancel(context.Canceled)
+	}
+	out, err := s.client.GetObject(rctx, in)
+	if err != nil {
+		end()
+		if context.Cause(rctx) == context.DeadlineExceeded {
+			err = objstore.Ended("get", key, context.DeadlineExceeded)
+		}
+		err = s.classify(ctx, "get", key, err)
+		if errors.Is(err, objstore.ErrRange) && n == objstore.Rest {
+			return s.atEnd(ctx, key, off)
+		}
+		return nil, err
+	}
+	o, length, err := s.answered(key, off, n, out)
+	if err != nil {
+		end()
+		return nil, errors.Join(invalid("get", key, err), out.Body.Close())
+	}
+	timer.Reset(s.allowed(length))
+	return objstore.NewReader(o, length, &body{ctx: rctx, caller: ctx, key: key, body: out.Body, end: end}), nil
+}
+
+// answered checks that an answer is for the range that was asked for, and returns how long it is. A server that ignores
+// Range, or gives less, is not believed.
+func (s *Store) answered(key string, off, n int64, out *s3.GetObjectOutput) (objstore.Object, int64, error) {
+	length := aws.ToInt64(out.ContentLength)
+	size := length
+	if off > 0 || n != objstore.Rest {
+		first, last, total, ok := parseContentRange(aws.ToString(out.ContentRange))
+		if !ok {
+			return objstore.Object{}, 0, fmt.Errorf("%w: it ignores ranges", objstore.ErrNoStore)
+		}
+		want, err := objstore.Span(total, off, n)
+		if err != nil {
+			return objstore.Object{}, 0, err
+		}
+		if first != off || last-first+1 != want || length != want {
+			return objstore.Object{}, 0, fmt.Errorf("%w: asked for %d bytes at %d it gave bytes %d to %d, %d long",
+				objstore.ErrNoStore, want, off, first, last, length)
+		}
+		size = total
+	}
+	return s.object(key, size, out.ETag, out.LastModified, out.Metadata), length, nil
+}
+
+// atEnd gives the empty rest behind the last byte, for which S3 has no range.
+func (s *Store) atEnd(ctx context.Context, key string, off int64) (*objstore.Reader, error) {
+	o, err := s.Head(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	if o.Size != off {
+		return nil, invalid("get", key, objstore.ErrRange)
+	}
+	return objstore.NewReader(o, 0, io.NopCloser(strings.NewReader(""))), nil
+}
+
+// parseContentRange reads "bytes 5-9/100" (RFC 9110 §14.4).
+func parseContentRange(v string) (first, last, total int64, ok bool) {
+	v, found := strings.CutPrefix(v, "bytes ")
+	span, all, found2 := strings.Cut(v, "/")
+	from, to, found3 := strings.Cut(span, "-")
+	first, err1 := strconv.ParseInt(from, 10, 64)
+	last, err2 := strconv.ParseInt(to, 10, 64)
+	total, err3 := strconv.ParseInt(all, 10, 64)
+	ok = found && found2 && found3 && errors.Join(err1, err2, err3) == nil &&
+		0 <= first && first <= last && last < total
+	return first, last, total, ok
+}
+
+// body is the body of an answer, under its deadline.
+type body struct {
+	ctx    context.Context // the request's, which holds why it ended
+	caller context.Context
+	key    string
+	body   io.ReadCloser
+	end    func()
+}
+
+func (b *body) Read(p []byte) (int, error) {
+	n, err := b.body.Read(p)
+	if err == nil || errors.Is(err, io.EOF) {
+		return n, err
+	}
+	switch {
+	case b.caller.Err() != nil:
+		err = objstore.Ended("get", b.key, b.caller.Err())
+	case b.ctx.Err() != nil:
+		err = objstore.Ended("get", b.key, context.Cause(b.ctx))
+	default:
+		err = &objstore.Error{Op: "get", Key: b.key, Temporary: true, Err: err}
+	}
+	return n, err
+}
+
+func (b *body) Close() error {
+	b.end()
+	return b.body.Close()
+}
+
+// Head implements objstore.Store.
+func (s *Store) Head(ctx context.Context, key string) (objstore.Object, error) {
+	if err := objstore.CheckKey(key); err != nil {
+		return objstore.Object{}, invalid("head", key, err)
+	}
+	out, err := s.head(ctx, key, "")
+	if statusOf(err) == http.StatusNotFound {
+		return s.reallyNone(ctx, key)
+	}
+	if err != nil {
+		return objstore.Object{}, s.classify(ctx, "head", key, err)
+	}
+	return s.object(key, aws.ToInt64(out.ContentLength), out.ETag, out.LastModified, out.Metadata), nil
+}
+
+func (s *Store) head(ctx context.Context, key, version string) (*s3.HeadObjectOutput, error) {
+	rctx, cancel := s.request(ctx, 0)
+	defer cancel()
+	in := &s3.HeadObjectInput{Bucket: s.bucket(), Key: s.key(key)}
+	if version != "" {
+		in.VersionId = aws.String(version)
+	}
+	return s.client.HeadObject(rctx, in)
+}
+
+// reallyNone finds out what a 404 to a HEAD means, which has no body and so no code: the object, the bucket, or an
+// endpoint that is no S3. A GET of one byte has one.
+func (s *Store) reallyNone(ctx context.Context, key string) (objstore.Object, error) {
+	r, err := s.Get(ctx, key, 0, objstore.Rest)
+	if err != nil {
+		var e *objstore.Error
+		if errors.As(err, &e) {
+			e.Op = "head"
+		}
+		return objstore.Object{}, err
+	}
+	return r.Object, r.Close() // it was made meanwhile
+}
+
+// object describes an object as the store answered.
+func (s *Store) object(key string, size int64, etag *string, at *time.Time, meta map[string]string) objstore.Object {
+	o := objstore.Object{Key: key, Size: size, ETag: strings.Trim(aws.ToString(etag), `"`), Modified: aws.ToTime(at)}
+	for name, value := range meta {
+		name = strings.ToLower(name)
+		if name == sha256Meta {
+			if sum, err := hex.DecodeString(value); err == nil && len(sum) == 32 {
+				o.SHA256 = sum
+			}
+			continue
+		}
+		if o.Metadata == nil {
+			o.Metadata = objstore.Metadata{}
+		}
+		o.Metadata[name] = value
+	}
+	return o
+}

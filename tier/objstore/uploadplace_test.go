@@ -1,0 +1,169 @@
+package objstore_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// spoilers are the ways in which an object can be damaged in a store.
+var spoilers = map[string]func([]byte) []byte{
+	"flipped": func(b []byte) []byte { b[len(b)/2] ^= 4; return b },
+	"cut":     func(b []byte) []byte { return b[:len(b)-1] },
+	"longer":  func(b []byte) []byte { return append(b, 1) },
+	"empty":   func([]byte) []byte { return nil },
+}
+
+// wantObject fails unless the store has these bytes under the name that an upload gave.
+func wantObject(t *testing.T, store objstore.Store, o objstore.SealedObject, data []byte) {
+	t.Helper()
+	b, there, err := objstore.ReadAll(t.Context(), store, o.Name, 1<<20)
+	if err != nil || !bytes.Equal(b, data) || o.SHA256 != sha256.Sum256(data) || !bytes.Equal(there.SHA256, o.SHA256[:]) {
+		t.Errorf("the object %s is not the file: %v", o.Name, err)
+	}
+}
+
+// TestUploadReplacesDamaged: what stands in a segment's place and is damaged, be it on its way up, be it since, gives way, in one
+// part and in many.
+func TestUploadReplacesDamaged(t *testing.T) {
+	data, f := segmentOf(1, 100<<10)
+	name := objstore.SegmentName(10, 19, f.Root)
+	for what, spoil := range spoilers {
+		for _, part := range []int64{0, 32 << 10} {
+			store := objstore.NewMem(objstore.MemOptions{PartBytes: part})
+			up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: atOnce(3)})
+			if _, _, err := up.Upload(t.Context(), f); err != nil {
+				t.Fatal(err)
+			}
+			store.Tamper(name, spoil)
+			o, made, err := up.Upload(t.Context(), f)
+			if err != nil || !made || o.Name != name {
+				t.Fatalf("%s: %+v, %v, %v", what, o, made, err)
+			}
+			wantObject(t, store, o, data)
+		}
+	}
+	store := objstore.NewMem(objstore.MemOptions{})
+	if _, err := store.Put(t.Context(), name, objstore.BytesBody([]byte("x")), objstore.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	if o, _, err := objstore.NewUploader(store, objstore.UploaderOptions{}).Upload(t.Context(), f); !damagedObject(err, name) {
+		t.Fatalf("what is whole, and no segment, was replaced: %+v, %v", o, err)
+	}
+	wrong := sha256.Sum256([]byte("another file"))
+	f.SHA256 = &wrong
+	up := objstore.NewUploader(objstore.NewMem(objstore.MemOptions{}), objstore.UploaderOptions{})
+	if _, _, err := up.Upload(t.Context(), f); !errors.Is(err, objstore.ErrMismatch) {
+		t.Fatal("a file that is not what it should be was uploaded:", err)
+	}
+}
+
+// TestUploadBesideLocked: a damaged object that the store keeps stays, and the segment's gets another name, the same one each time,
+// if everybody knows such names.
+func TestUploadBesideLocked(t *testing.T) {
+	data, f := segmentOf(1, 100<<10)
+	store := objstore.NewMem(objstore.MemOptions{Retention: time.Hour})
+	known := false
+	up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: atOnce(3), OtherNames: func() bool { return known }})
+	if _, _, err := up.Upload(t.Context(), f); err != nil {
+		t.Fatal(err)
+	}
+	store.Tamper(objstore.SegmentName(10, 19, f.Root), spoilers["flipped"])
+	if _, _, err := up.Upload(t.Context(), f); !damagedObject(err, objstore.SegmentName(10, 19, f.Root)) || !errors.Is(err, objstore.ErrLocked) {
+		t.Fatal(err)
+	}
+	known = true
+	for _, n := range []int{1, 1, 2} {
+		o, _, err := up.Upload(t.Context(), f)
+		if err == nil && n == 2 {
+			store.Tamper(o.Name, spoilers["cut"])
+			o, _, err = up.Upload(t.Context(), f)
+		}
+		if err != nil || o.Name != objstore.SegmentNameN(10, 19, f.Root, n) {
+			t.Fatalf("%d: %+v, %v", n, o, err)
+		}
+		wantObject(t, store, o, data)
+	}
+}
+
+// TestUploadOnABadWay: what comes back wrong in another way each time is not replaced, for it is not the object that is damaged; and
+// what comes back wrong in the same way each time, whatever is put, is not put for ever.
+func TestUploadOnABadWay(t *testing.T) {
+	_, f := segmentOf(1, 100<<10)
+	gets, steady := int64(0), false
+	store := objstore.NewMem(objstore.MemOptions{Faults: func(r objstore.Request) objstore.Fault {
+		if r.Op != objstore.OpGet {
+			return objstore.Fault{}
+		}
+		if !steady {
+			gets++
+		}
+		return objstore.Fault{Kind: objstore.Flipped, At: 100 + gets}
+	}})
+	up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: atOnce(3)})
+	if _, _, err := up.Upload(t.Context(), f); !errors.Is(err, objstore.ErrMismatch) || errors.As(err, new(*vfs.CorruptError)) {
+		t.Fatal(err)
+	}
+	before, err := store.Head(t.Context(), objstore.SegmentName(10, 19, f.Root))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := up.Upload(t.Context(), f); !errors.Is(err, objstore.ErrMismatch) {
+		t.Fatal(err)
+	}
+	if now, err := store.Head(t.Context(), before.Key); err != nil || now.ETag != before.ETag {
+		t.Fatalf("a good object was replaced: %v", err)
+	}
+	puts := store.Count(objstore.OpPut)
+	steady = true
+	if _, _, err := up.Upload(t.Context(), f); !errors.Is(err, objstore.ErrMismatch) || !errors.As(err, new(*vfs.CorruptError)) {
+		t.Fatal(err)
+	}
+	if n := store.Count(objstore.OpPut) - puts; n > 2 {
+		t.Fatalf("it was put %d times", n)
+	}
+}
+
+// TestUploadReplacesDamagedInFolder: the same where the file's trailer is damaged, which says what it is.
+func TestUploadReplacesDamagedInFolder(t *testing.T) {
+	data, f := segmentOf(1, 100<<10)
+	for _, at := range []int64{100, 100<<10 + 3, 100<<10 + 40, 100<<10 + 2000} {
+		disk := vfs.NewMem()
+		store, err := objstore.NewDir(disk, "store", objstore.DirOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: atOnce(3)})
+		o, _, err := up.Upload(context.Background(), f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		flipByte(t, disk, "store/"+o.Name, at)
+		if o, _, err = up.Upload(context.Background(), f); err != nil {
+			t.Fatalf("damaged at %d: %v", at, err)
+		}
+		wantObject(t, store, o, data)
+	}
+}
+
+// flipByte flips a bit of a file.
+func flipByte(t *testing.T, disk vfs.FS, name string, at int64) {
+	t.Helper()
+	b, err := vfs.ReadFile(disk, name, 1<<30)
+	if err == nil {
+		b[at] ^= 1
+		err = vfs.WriteFileAtomic(disk, "store", "x", b)
+	}
+	if err == nil {
+		err = disk.Rename("store/x", name)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
