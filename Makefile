@@ -25,7 +25,7 @@ build: ## build scribe-node and scribe into .bin
 	@mkdir -p $(BIN)
 	$(GO) build -o $(BIN)/ ./cmd/...
 
-# What `make dist` builds, and where. Without DIST_VERSION, git tells the version. docs/install.md has more.
+# What `make dist` builds, and where. Without DIST_VERSION, git tells the version. docs/getting-started/install.md has more.
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 DIST ?= dist
 
@@ -47,7 +47,7 @@ image: ## the container image for ARCH, as the OCI archive .bin/scribe-image.tar
 	$(BUILD_IMAGE) $(BIN)/scribe-image.tar
 
 .PHONY: containers
-containers: image $(BIN)/versitygw ## lint the compose file and the chart, and run their nodes as folders (needs root; see docs/containers.md)
+containers: image $(BIN)/versitygw ## lint the compose file and the chart, and run their nodes as folders (needs root; see docs/operations/containers.md)
 	$(BUILD_IMAGE) $(BIN)/image/again.tar && cmp $(BIN)/image/again.tar $(BIN)/scribe-image.tar
 	PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -v
 
@@ -101,7 +101,7 @@ prism: ## the contract test through Prism, a proxy that validates against openap
 	$(GO) test ./internal/test/e2e -run '^TestContract$$' -count 1 -v -prism $(abspath $(BIN))/prism/node_modules/.bin/prism
 
 .PHONY: proxies
-proxies: ## the configurations of docs/proxies.md in rolling restarts under load (needs nginx and haproxy)
+proxies: ## the configurations of docs/operations/proxies.md in rolling restarts under load (needs nginx and haproxy)
 	PATH="$$PATH:/usr/sbin" $(GO) test ./internal/test/e2e -tags proxies -run '^TestProxies' -count 1 -v
 
 # The commit of the release before.
@@ -202,7 +202,7 @@ fuzz: ## every fuzz target for FUZZTIME (60s)
 	  done; done
 
 .PHONY: bench
-bench: ## all Go benchmarks; see docs/benchmarks.md
+bench: ## all Go benchmarks; see docs/reference/benchmarks.md
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
 .PHONY: load
@@ -210,8 +210,8 @@ load: build ## HTTP load against the node and a bare handler, side by side (need
 	$(GO) run ./bench/load --node $(BIN)/scribe-node
 
 .PHONY: bench-peers
-bench-peers: ## Scribe, etcd, Redis and a bare handler in turns for 5 minutes, written into docs/benchmarks.md (needs redis-server)
-	$(GO) run -C bench/peers . -rows goals -drivers scribe,etcd,redis,bare -window 1250ms -warm 250ms -half 3 -docs $(abspath docs) $(PEERS)
+bench-peers: ## Scribe, etcd, Redis and a bare handler in turns for 5 minutes, written into docs/reference/benchmarks.md (needs redis-server)
+	$(GO) run -C bench/peers . -rows goals -drivers scribe,etcd,redis,bare -window 1250ms -warm 250ms -half 3 -docs $(abspath docs/reference) $(PEERS)
 
 .PHONY: pgo
 pgo: ## make cmd/scribe-node/default.pgo, which guides the compiler, from profiles of nodes under that load

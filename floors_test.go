@@ -13,7 +13,7 @@ import (
 const module = "github.com/scribe-ledger/scribe/"
 
 // floors says which of our packages each one may import. An import goes down: to a package of a lower floor, and only to
-// one named here. docs/architecture.md shows the same table with the reasons.
+// one named here. docs/internals/architecture.md shows the same table with the reasons.
 var floors = map[string]struct {
 	floor int
 	may   []string
@@ -120,7 +120,7 @@ func TestImportsGoDown(t *testing.T) {
 		}
 		own, known := floors[pkg]
 		if !known {
-			t.Errorf("%s: package %s has no floor; give it one here and in docs/architecture.md", name, pkg)
+			t.Errorf("%s: package %s has no floor; give it one here and in docs/internals/architecture.md", name, pkg)
 			continue
 		}
 		seen[pkg] = true

@@ -55,7 +55,7 @@ func completeShape() shape {
 		"segments": {"entry": entryShape(), "value": nil, "first": nil, "records": nil, "first_proof": nil, "last_proof": nil}}
 }
 
-// CheckComplete checks an answer of /v1/proof/range, with nothing but the answer and the ledger's keys. docs/proofs.md says what it shows.
+// CheckComplete checks an answer of /v1/proof/range, with nothing but the answer and the ledger's keys. docs/guides/proofs.md says what it shows.
 // Refused tells the errors of answers that do not hold.
 func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	var w wireComplete

@@ -7,7 +7,7 @@
 // lost connection, 429, 502, 503 or 504, on the next endpoint, with a bounded and jittered wait between rounds. A
 // write whose fate stays unknown after the last attempt ends in *OutcomeUnknownError, which holds the key to try
 // again with; every other error of a write says that nothing was appended. Errors of the server are *Error with the
-// code of the contract. A proxy that repeats requests can hide an attempt that was applied (docs/proxies.md).
+// code of the contract. A proxy that repeats requests can hide an attempt that was applied (docs/operations/proxies.md).
 //
 // A [Writer] does the same for many writes with few requests, and [Client.Watch] follows the ledger across nodes that go away.
 // [Client.PutReader] and [Client.GetReader] move large values without holding them in memory.
@@ -53,7 +53,7 @@
 // VerifyLatest proves that a version is the key's newest one, or that the key has none. VerifyRange proves the same of all keys in a range.
 // Both reach at least as far as the pin, and say how far. They rely on the segment roots that the ledger has signed, which an auditor checks.
 // Range and the "not found" of Get and History are proven by these two; Entries and the versions of History, by their place in the ledger.
-// A read that has no proof fails with [ErrUnprovable]. docs/proofs.md has every byte of the proofs.
+// A read that has no proof fails with [ErrUnprovable]. docs/guides/proofs.md has every byte of the proofs.
 //
 // Not proven:
 //

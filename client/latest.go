@@ -58,7 +58,7 @@ func latestShape() shape {
 		"entry": entryShape(), "value": nil, "leaves": {"ordinal": nil, "record": nil, "proof": nil}}}
 }
 
-// CheckLatest checks an answer of /v1/proof/latest, with nothing but the answer and the ledger's keys. docs/proofs.md says what it shows.
+// CheckLatest checks an answer of /v1/proof/latest, with nothing but the answer and the ledger's keys. docs/guides/proofs.md says what it shows.
 // Refused tells the errors of answers that do not hold.
 func CheckLatest(answer []byte, claim LatestClaim) (*Latest, error) {
 	var w wireLatest

@@ -20,7 +20,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// archiveFiles are the objects of an archive taken apart, as docs/format/archive.md has them: the manifest into its pieces,
+// archiveFiles are the objects of an archive taken apart, as docs/reference/format/archive.md has them: the manifest into its pieces,
 // and of texts one piece each. Segments and tiles stay whole.
 type archiveFiles struct {
 	manifestFile

@@ -3,7 +3,7 @@
 //
 // Flipped bytes stop at the first checksum. So a fuzz input is not a file but a program (type edit): it says which field of
 // which piece of a valid file to change, which record to drop, which blocks to swap. Valid files are built by the production
-// writers from seeded entries, taken apart by what docs/format says, edited, and joined with lengths, references and checksums
+// writers from seeded entries, taken apart by what docs/reference/format says, edited, and joined with lengths, references and checksums
 // that hold. What is tried is the parser behind them. A program may also damage the finished files, and then checksums must
 // tell.
 //

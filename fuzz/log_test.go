@@ -26,7 +26,7 @@ const (
 
 var logOwner = wal.Owner{Cluster: raft.ClusterID{1, 2, 3}, Node: 7}
 
-// logFiles is a log's directory taken apart, as docs/format/wal.md has it: the header of a file is a piece, and so is every
+// logFiles is a log's directory taken apart, as docs/reference/format/wal.md has it: the header of a file is a piece, and so is every
 // record behind it, as type u8, kind u8 and payload. A marker's and a note's own checksum is sealed, not edited.
 type logFiles struct {
 	parts  []piece

@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// manifestFile is a manifest taken apart, as docs/format/manifest.md has it: what stands once, and each item of a list. How
+// manifestFile is a manifest taken apart, as docs/reference/format/manifest.md has it: what stands once, and each item of a list. How
 // many items a list has is a field outside of the pieces.
 type manifestFile struct{ parts []piece }
 

@@ -17,7 +17,7 @@ const (
 	footerBytes = 64
 )
 
-// segment is a segment file taken apart. It reads docs/format/segment.md for itself, not through the packages under test.
+// segment is a segment file taken apart. It reads docs/reference/format/segment.md for itself, not through the packages under test.
 type segment struct {
 	parts  []piece // blocks in their order, then sections
 	blocks []span  // after join

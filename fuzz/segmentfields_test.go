@@ -2,7 +2,7 @@ package fuzz
 
 import "encoding/binary"
 
-// The fields of a segment's pieces, as docs/format/segment.md has them.
+// The fields of a segment's pieces, as docs/reference/format/segment.md has them.
 
 func dataBlockFields(b []byte) []field {
 	l := &layout{b: b}

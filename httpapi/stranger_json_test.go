@@ -1,6 +1,6 @@
 package httpapi
 
-// This file is the stranger's reading of "JSON" in docs/proofs.md.
+// This file is the stranger's reading of "JSON" in docs/guides/proofs.md.
 
 import (
 	"bytes"

@@ -1,7 +1,7 @@
 package httpapi
 
 // The stranger is a verifier of newest-version, absence and range proofs that
-// was written from docs/proofs.md alone and imports only the standard library.
+// was written from docs/guides/proofs.md alone and imports only the standard library.
 // Its rules bear the numbers that they have on that page. When the stranger and
 // the product disagree, the page decides which of them is mended.
 

@@ -1,6 +1,6 @@
 package httpapi
 
-// This file is the stranger's reading of "Records", "Trees" and "Checkpoints" in docs/proofs.md.
+// This file is the stranger's reading of "Records", "Trees" and "Checkpoints" in docs/guides/proofs.md.
 
 import (
 	"bytes"

@@ -19,7 +19,7 @@ type RangeProofOptions struct {
 	Bytes int // of records at which it ends before that
 }
 
-// RangeProof proves which versions are the newest ones of all keys in [Start, End). docs/proofs.md says why it does.
+// RangeProof proves which versions are the newest ones of all keys in [Start, End). docs/guides/proofs.md says why it does.
 type RangeProof struct {
 	AsOf       uint64
 	Start, End []byte // the part of the range that the proof is of: where more is set, the rest begins at End

@@ -15,7 +15,7 @@ import (
 )
 
 // LatestProof proves which version of a key is the newest among the ledger's first AsOf entries, or that there is none.
-// docs/proofs.md says why it does.
+// docs/guides/proofs.md says why it does.
 type LatestProof struct {
 	AsOf       uint64
 	Newest     *Entry // a tombstone too, without its value; nil when there is none

@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// modelKeys are the keys of clients, as the formats' pages have them (docs/format/command.md, docs/format/manifest.md).
+// modelKeys are the keys of clients, as the formats' pages have them (docs/reference/format/command.md, docs/reference/format/manifest.md).
 type modelKeys struct {
 	prefix string // empty: the ledger is open
 	basis  uint64

@@ -7,7 +7,7 @@ import (
 	"runtime"
 )
 
-// A message, all numbers big-endian (docs/format/raft-message.md):
+// A message, all numbers big-endian (docs/reference/format/raft-message.md):
 //
 //	+0   1  version = 2        +52   8  index
 //	+1   1  kind               +60   8  log term

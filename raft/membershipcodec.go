@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// A membership, which is the Data of an EntryMembers (docs/format/raft-message.md), all numbers big-endian:
+// A membership, which is the Data of an EntryMembers (docs/reference/format/raft-message.md), all numbers big-endian:
 //
 //	version       1
 //	level         2, from version 3 on

@@ -1,5 +1,5 @@
 // Package segfile is the container of a sealed segment: checksummed, compressed blocks, then sections, then a footer.
-// It knows blocks and sections, not keys; package sstable gives them meaning. docs/format/segment.md has the bytes.
+// It knows blocks and sections, not keys; package sstable gives them meaning. docs/reference/format/segment.md has the bytes.
 //
 // Invariants:
 //   - A file is written once, front to back, and never changed.

@@ -1,6 +1,6 @@
 // Package sstable gives a sealed segment its meaning: the entries of a contiguous seq range, sorted by key, with the
 // indexes that find them and the Merkle tree that proves them. The container below it is package segfile; it knows
-// files only through segfile.Source. docs/format/segment.md has the bytes.
+// files only through segfile.Source. docs/reference/format/segment.md has the bytes.
 //
 // Segment order is: first all OpSegment entries by seq ascending, then all puts and deletes by key ascending
 // (bytewise), within a key by seq descending. An entry's ordinal is its place in that order, and its leaf's index in

@@ -57,7 +57,7 @@ func (t *Daemon) checkClaimable(ctx context.Context) error {
 	if _, missing := t.opts.Store.Head(ctx, objstore.LatestName); missing == nil {
 		return nil // the archive is there, and has lost its claim alone
 	}
-	return fmt.Errorf("%w (if it is lost: docs/tiering.md#an-empty-folder)", err)
+	return fmt.Errorf("%w (if it is lost: docs/operations/tiering.md#an-empty-folder)", err)
 }
 
 // checkMounted keeps repairs out of a mount point. The node's own folder is made anew.

@@ -2,7 +2,7 @@
 // segments, the ledger tree over the leaf hashes in seq order, its frontier, and the text of checkpoints and portable proofs.
 //
 // The package is pure: no I/O, no clock, no goroutines. Its encodings have one form for each value, and its parsers
-// refuse every other; docs/format/record.md has them byte by byte.
+// refuse every other; docs/reference/format/record.md has them byte by byte.
 //
 // Invariants:
 //   - The leaf of entry n is the n-th leaf of the ledger tree. Leaves are only ever added, so all trees are prefixes of

@@ -1,6 +1,6 @@
 // Package wal keeps the raft log on disk: entries and hard states in one stream of checksummed records, in mapped,
 // preallocated files. It is the only write-ahead log of the system and implements raft.LogReader. The format, and what
-// a crash can leave at each point, is in docs/format/wal.md.
+// a crash can leave at each point, is in docs/reference/format/wal.md.
 //
 // Invariants:
 //

@@ -43,7 +43,7 @@ type Options struct {
 	// FileBytes is the length of a log file. Default 32 MiB, at least 4 KiB, at most 8 GiB, rounded up to 4 KiB. A
 	// batch that does not fit gets a file of its own length.
 	FileBytes int64
-	// Method is the way of appending. Default ByPwrite, the faster one where it was measured (docs/format/wal.md).
+	// Method is the way of appending. Default ByPwrite, the faster one where it was measured (docs/reference/format/wal.md).
 	Method AppendMethod
 	// SpareFiles is how many trimmed files are kept for use again. Default 4, of which a sealed memtable of 64 MiB takes
 	// two or three, so that no new ones are filled with zeros once it runs; negative keeps none.

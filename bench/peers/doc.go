@@ -1,6 +1,6 @@
 // Command peers measures Scribe beside etcd, Redis, a bare HTTP handler and another build of itself, on one machine, in the
 // same run. A row (rows.go) is a load and a number of members. The systems take turns under it, so that a change of the
-// machine's speed meets all; the medians over the rounds are compared. docs/benchmarks.md has the commands.
+// machine's speed meets all; the medians over the rounds are compared. docs/reference/benchmarks.md has the commands.
 //
 // It is a module of its own: etcd's dependencies stay out of the ledger's go.mod.
 //

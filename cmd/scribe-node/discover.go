@@ -224,7 +224,7 @@ func (p *process) tellSeeking() func(why string) {
 	return func(why string) {
 		p.slot.empty(&absent{why: "discovery: " + why, members: self})
 		if now := time.Now(); now.After(logAt) {
-			p.logs.Warn("still waiting: "+why, "see", "docs/discovery.md")
+			p.logs.Warn("still waiting: "+why, "see", "docs/operations/discovery.md")
 			logAt = now.Add(foundLogs)
 		}
 	}

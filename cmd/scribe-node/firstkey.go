@@ -94,7 +94,7 @@ func (p *process) watchProtection(ctx context.Context) {
 	}
 	p.logs.Info("the ledger is protected: every request takes a key")
 	if p.access.inClear() {
-		p.logs.Warn(p.access.exposure.String(), "see", "docs/security.md")
+		p.logs.Warn(p.access.exposure.String(), "see", "docs/operations/security.md")
 	}
 }
 

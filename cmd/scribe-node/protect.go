@@ -144,7 +144,7 @@ func (p *process) protect(http, raft net.Listener) (err error) {
 // sayOpen logs what is open, once it is known whether the ledger has keys, and then what changes of it.
 func (p *process) sayOpen() {
 	if open := p.access.exposure.String(); open != "" {
-		p.logs.Warn(open, "see", "docs/security.md")
+		p.logs.Warn(open, "see", "docs/operations/security.md")
 	}
 	p.access.watches.Go(func() { p.watchProtection(p.access.ctx) })
 }

@@ -1,4 +1,4 @@
-# Three nodes, an S3 server, Prometheus and Grafana on one machine, to try things out. docs/containers.md has the steps.
+# Three nodes, an S3 server, Prometheus and Grafana on one machine, to try things out. docs/operations/containers.md has the steps.
 # The ledger is open and without TLS, so all ports are published on loopback only.
 name: scribe
 

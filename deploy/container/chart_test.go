@@ -80,7 +80,7 @@ settings:
 	e.folders[0].must("scribe verify cold")
 }
 
-// scale follows docs/containers.md, and then does what a StatefulSet does: pods come or go, and the others restart in turn.
+// scale follows docs/operations/containers.md, and then does what a StatefulSet does: pods come or go, and the others restart in turn.
 func (k kubernetes) scale(e *engine, name, values string, replicas int) {
 	stay := min(replicas, len(e.folders))
 	for _, f := range e.folders[stay:] {
@@ -106,7 +106,7 @@ func (k kubernetes) scale(e *engine, name, values string, replicas int) {
 	e.awaitLedger()
 }
 
-// makeKeys makes the Secrets tls and admin for a release, as docs/containers.md does.
+// makeKeys makes the Secrets tls and admin for a release, as docs/operations/containers.md does.
 func (k kubernetes) makeKeys(e *engine, name string) {
 	sh(k.T, `cd "$1"; PATH=$2/usr/bin:$PATH
 		scribe certs ca; scribe certs node ledger $3.ledger.svc "*.$3-members.ledger.svc.cluster.local"; scribe key new admin.key

@@ -1,4 +1,4 @@
-// Package command is the codec of the ledger's commands: the data of raft entries (docs/format/command.md). A client's command
+// Package command is the codec of the ledger's commands: the data of raft entries (docs/reference/format/command.md). A client's command
 // is a Write. The others are the ledger's own: they seal a memtable, record a segment, compare roots, decide a merge, or say
 // that a segment has an object.
 //

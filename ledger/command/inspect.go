@@ -9,7 +9,7 @@ func IsWrite(data []byte) bool { return len(data) > 0 && Kind(data[0]) == KindWr
 // IsReserved says whether an encoded command is a write below the reserved prefix.
 func IsReserved(data []byte) bool { return len(data) > 0 && Kind(data[0]) == KindReserved }
 
-// NeedsLevel is the level that all members have to understand before a command may be in their log (docs/format/levels.md).
+// NeedsLevel is the level that all members have to understand before a command may be in their log (docs/reference/format/levels.md).
 func NeedsLevel(data []byte) uint16 {
 	if len(data) == 0 {
 		return 0

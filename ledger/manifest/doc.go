@@ -1,5 +1,5 @@
 // Package manifest is the durable form of the replicated state: which segments exist, and what apply knew at the last
-// seal point. A raft snapshot is a manifest. docs/format/manifest.md has the bytes.
+// seal point. A raft snapshot is a manifest. docs/reference/format/manifest.md has the bytes.
 //
 // Invariants:
 //   - A [State] is immutable once it was handed out. Edits return a new one that shares what did not change, so a

@@ -19,7 +19,7 @@ type Status struct {
 	LastIndex    uint64
 	TreeSize     uint64
 	Root         merkle.Hash
-	Level        uint16 // what the cluster speaks (docs/format/levels.md)
+	Level        uint16 // what the cluster speaks (docs/reference/format/levels.md)
 	Ready        bool   // has a leader and has caught up
 	Fault        string // why this member cannot serve; empty when it can
 	WritesFault  string // why writes are refused though reads work (full disk); empty when they are not
@@ -47,7 +47,7 @@ type View struct {
 	MatchIndex uint64
 	Lag        uint64
 	Detail     string // why it is not healthy, where that is known
-	Level      uint16 // what its program understands, if LevelKnown (docs/format/levels.md)
+	Level      uint16 // what its program understands, if LevelKnown (docs/reference/format/levels.md)
 	LevelKnown bool
 	Version    string // of its program; empty when it has told none
 	Standby    bool   // it gets a vote once it has caught up and a place is free

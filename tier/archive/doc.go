@@ -9,7 +9,7 @@
 //	latest               names the newest manifest, and the cluster that owns it all     │
 //	checkpoint           the newest checkpoint                                           ┘
 //
-// docs/format/archive.md has them byte by byte.
+// docs/reference/format/archive.md has them byte by byte.
 //
 // Invariants:
 //

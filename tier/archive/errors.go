@@ -68,7 +68,7 @@ type OwnerError struct {
 func (e *OwnerError) Error() string {
 	return fmt.Sprintf("the archive %s belongs to cluster %.64s since version %d, and this is cluster %.64s: it uploads, publishes, "+
 		"sweeps and evicts nothing any more; stop the cluster that is not wanted, or give this one a copy of the archive "+
-		"(docs/tiering.md)", e.Store, e.Owner.Cluster, e.Owner.Since, cmp.Or(e.Own, "without a name"))
+		"(docs/operations/tiering.md)", e.Store, e.Owner.Cluster, e.Owner.Since, cmp.Or(e.Own, "without a name"))
 }
 
 // damaged is the error of an object that is not what it should be, or is not there. The reason says what to do, too.

@@ -3,7 +3,7 @@ image: localhost/scribe:latest
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# 1, 3, 5 or 7 voters. Read "Scaling" in docs/containers.md before you lower it.
+# 1, 3, 5 or 7 voters. Read "Scaling" in docs/operations/containers.md before you lower it.
 replicas: 3
 
 # required: never two pods on one machine. preferred: for a Kubernetes with fewer machines than replicas.
@@ -31,7 +31,7 @@ secrets:
   # With access_key_id and secret_access_key. Empty leaves the credentials to the AWS SDK, as for a service account's role.
   s3: ""
 
-# Keys of docs/configuration.md, for example:
+# Keys of docs/reference/configuration.md, for example:
 #   tier:
 #     backend: s3
 #     s3: {bucket: my-ledger, region: eu-central-1}

@@ -1,5 +1,5 @@
 // Package backup copies a running ledger into an archive over one HTTP answer, and makes a data directory of an archive.
-// docs/backup.md is its manual.
+// docs/operations/backup.md is its manual.
 //
 // A node opens a Snapshot and sends it as a tar file, with these files in this order:
 //

@@ -154,7 +154,7 @@ func (d *diagnosis) checkMajority() {
 		problem = "there is no leader, though a majority of the voters runs"
 		steps = []Step{{"An election takes seconds, so ask again", "scribe doctor"}, {"If it stays so, see what keeps them from each other's raft port", logCommand}}
 	case !mayLive && d.lostRegion() != "":
-		steps = append(steps, Step{"Only if region " + d.lostRegion() + " is lost: read docs/regions.md, and go on without it (it shows its plan, and asks)",
+		steps = append(steps, Step{"Only if region " + d.lostRegion() + " is lost: read docs/operations/regions.md, and go on without it (it shows its plan, and asks)",
 			"scribe region failover --endpoint " + word(d.best.URL)})
 	case !mayLive:
 		steps = append(steps, Step{"Only if their data is gone for good: read the runbook, stop the survivors, and see the plan for one",

@@ -132,7 +132,7 @@ func (d *diagnosis) advice(h runbook.Heading, id uint64, url string) (problem st
 		return "a certificate expires, or has expired",
 			[]Step{{"Put a new one in its place, which needs no restart; with the ledger's own CA", "scribe certs node NAME HOST --ledger LEDGER --node-id ID"}}
 	case runbook.OpenPort:
-		return "ports are open to everybody who reaches them", []Step{{"Follow docs/security.md, which begins with", "scribe certs ca"}}
+		return "ports are open to everybody who reaches them", []Step{{"Follow docs/operations/security.md, which begins with", "scribe certs ca"}}
 	case runbook.AuditGaps:
 		return "requests are not recorded", []Step{{"Make access.audit_file writable, and have the node open it again", "systemctl kill -s HUP scribe"}}
 	}

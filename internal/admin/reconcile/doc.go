@@ -1,5 +1,5 @@
 // Package reconcile shows the writes that only a lost region had beside what was written since, and appends those that are chosen. It is
-// a client of the ledger, and keeps all that it knows there, below Prefix (docs/format/tail.md).
+// a client of the ledger, and keeps all that it knows there, below Prefix (docs/reference/format/tail.md).
 //
 //	Open: copy the tail and check it → compare leaf hashes until the histories part
 //	Show, Append: read a window of entries → look up their companions and keys → plan a batch, which is pure → write it

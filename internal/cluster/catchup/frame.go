@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// A bulk frame is what members say to each other when one copies a snapshot (docs/format/snapshot.md). All numbers are
+// A bulk frame is what members say to each other when one copies a snapshot (docs/reference/format/snapshot.md). All numbers are
 // big-endian:
 //
 //	kind u8 · id u64 · body

@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// A beacon, all numbers big-endian (docs/format/discovery.md):
+// A beacon, all numbers big-endian (docs/reference/format/discovery.md):
 //
 //	"SCRD" · version u8 = 1 · member u8 · name u64 · life u64 · counter u64 · count u8, echoes u64 each · length u8, address
 //	· for each key, the first 16 bytes of the HMAC-SHA-256 of all before the first tag

@@ -1,5 +1,5 @@
 // Package discovery decides which cluster an empty node belongs to: it joins the one that exists, or founds one with others.
-// docs/format/discovery.md has the bytes, and package finder is the shell with sockets, clock and goroutines.
+// docs/reference/format/discovery.md has the bytes, and package finder is the shell with sockets, clock and goroutines.
 //
 // Datagrams (Beacons), seeds and DNS only suggest addresses. A node calls each address over the members' authenticated connections, and
 // the two show each other their Card. Core decides by the cards that answer its calls:

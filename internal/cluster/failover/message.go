@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// step is what a call asks for (docs/format/failover.md).
+// step is what a call asks for (docs/reference/format/failover.md).
 type step string
 
 const (

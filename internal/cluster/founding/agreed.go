@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// An agreement travels as text (docs/format/transport.md): the instances in the order of the plan, each of 8 bytes
+// An agreement travels as text (docs/reference/format/transport.md): the instances in the order of the plan, each of 8 bytes
 // big-endian, in base64url without padding. Empty is no agreement.
 var agreedText = base64.RawURLEncoding
 

@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// RecordName is the file of a data directory in which a founder keeps its State (docs/format/identity.md). It stays when the
+// RecordName is the file of a data directory in which a founder keeps its State (docs/reference/format/identity.md). It stays when the
 // cluster has begun: it says which directories founded it.
 const RecordName = "FOUNDING"
 

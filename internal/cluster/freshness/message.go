@@ -26,7 +26,7 @@ type Question struct {
 	Asked clock.Reading
 }
 
-// Message is any of the three. docs/format/signed-time.md has the bytes.
+// Message is any of the three. docs/reference/format/signed-time.md has the bytes.
 type Message struct {
 	Kind     byte
 	Question // not of a signature

@@ -1,5 +1,5 @@
 // Package identity says whose data a directory holds. The file IDENTITY names the node, its cluster and its ledger, and
-// carries what the node must know before it can read its log (docs/format/identity.md).
+// carries what the node must know before it can read its log (docs/reference/format/identity.md).
 //
 //	Read ─→ nil: FindRemains, CheckNew    may the directory become a new node's?
 //	     └→ Record: Check                 is it this node's, of this cluster?

@@ -1,7 +1,7 @@
 package identity
 
 // Level is what this program understands: of what other members may send, and of what a directory may hold. Members tell
-// each other theirs, so that what is new goes only to those that can read it (docs/format/levels.md). Each level includes the
+// each other theirs, so that what is new goes only to those that can read it (docs/reference/format/levels.md). Each level includes the
 // ones below:
 //
 //	0  everything up to version 1 of the wire between members; programs that tell no level

@@ -13,7 +13,7 @@ import (
 )
 
 // What a member may write into the log, or send, that older programs cannot read goes by the level of the cluster, which is
-// part of its membership (docs/format/levels.md). The leader raises it once every member has told that it understands more,
+// part of its membership (docs/reference/format/levels.md). The leader raises it once every member has told that it understands more,
 // and package roster says that it may.
 // A directory whose log may hold something of a level says so in IDENTITY first, so that a program that does not know it
 // refuses the directory, and does not halt in the middle of the log.

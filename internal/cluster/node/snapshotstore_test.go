@@ -44,7 +44,7 @@ func laggingTier(t *testing.T, size int, tune func(*tier.Options)) (*tierCluster
 
 // gave counts the bytes of segments that members give.
 func (c *tierCluster) gave() map[uint64]int {
-	const chunk, head = 4, 17 // docs/format/snapshot.md
+	const chunk, head = 4, 17 // docs/reference/format/snapshot.md
 	given := map[uint64]int{}
 	c.edit = func(p packet) packet {
 		if len(p.bulk) > head && p.bulk[0] == chunk {

@@ -1,4 +1,4 @@
-// Package tail is the file in which a member of a lost region hands out the end of its history (docs/format/tail.md).
+// Package tail is the file in which a member of a lost region hands out the end of its history (docs/reference/format/tail.md).
 //
 //	Source ─→ Seek: a header whose beginning the ledger has too ─→ Newest of the members ─→ Reader
 //

@@ -11,7 +11,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// After a frame of kindCompress, the frames of a connection are cut into chunks (docs/format/transport.md):
+// After a frame of kindCompress, the frames of a connection are cut into chunks (docs/reference/format/transport.md):
 //
 //	+0  2  length of the plain bytes, not 0
 //	+2  2  length of the compressed bytes; 0: the plain bytes follow as they are

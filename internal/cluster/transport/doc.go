@@ -1,5 +1,5 @@
 // Package transport carries raft messages and opaque payloads between the members of a cluster, over TCP or TLS. The
-// format is in docs/format/transport.md.
+// format is in docs/reference/format/transport.md.
 //
 // It knows who the members are (SetPeers) and what a raft message looks like; what a request or a bulk payload means is
 // the node's business. For each peer it keeps three connections, dialled by the sender: for messages and small

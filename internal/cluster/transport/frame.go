@@ -7,7 +7,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// A frame, all numbers big-endian (docs/format/transport.md):
+// A frame, all numbers big-endian (docs/reference/format/transport.md):
 //
 //	 +0  4  length of the payload
 //	 +4  1  kind

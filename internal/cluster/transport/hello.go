@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// A hello, all numbers big-endian (docs/format/transport.md). The first 16 bytes and the whole answer are the same in
+// A hello, all numbers big-endian (docs/reference/format/transport.md). The first 16 bytes and the whole answer are the same in
 // every version, so that any two can tell each other what they are.
 //
 //	 +0  8  "SCRIBETP"                +32  8  from

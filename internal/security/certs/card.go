@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// card is what a member shows after the handshake (docs/format/transport.md): proofs, or why it refuses the other side.
+// card is what a member shows after the handshake (docs/reference/format/transport.md): proofs, or why it refuses the other side.
 type card struct {
 	proofs []proof
 	reason string // empty: not refused

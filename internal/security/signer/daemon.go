@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// levelSigned is the level that the cluster speaks once all members understand signatures (docs/format/levels.md).
+// levelSigned is the level that the cluster speaks once all members understand signatures (docs/reference/format/levels.md).
 const levelSigned = 3
 
 // Daemon has the ledger's checkpoints signed. See the package comment.

@@ -10,7 +10,7 @@ import (
 // After a fail-over the first change of the keys is a succession (sign.Succeed). Clients follow it only if the former origin's key has
 // signed it too, so the new key is made by a member that has the former one: by the leader at once, else by those that it asks.
 
-// levelSuccession is the level that the cluster speaks once all members can read a succession (docs/format/levels.md).
+// levelSuccession is the level that the cluster speaks once all members can read a succession (docs/reference/format/levels.md).
 const levelSuccession = 4
 
 // Failover is the point at which a cluster has taken the ledger over from another.

@@ -6,7 +6,7 @@
 //
 // The table in fields.go is the only schema. It gives every setting its TOML key, the SCRIBE_SECTION_KEY variable
 // that follows from the key, the short forms the contract names, the bounds, and the help text; the file reader, the
-// environment, the flags, --help and docs/configuration.md all come from it.
+// environment, the flags, --help and docs/reference/configuration.md all come from it.
 //
 // The package is pure but for the readFile function handed to Load, which also reads the files that hold credentials: no
 // clock, no goroutine, no os call. What only the system can tell (is the port free, is the directory another node's) is not

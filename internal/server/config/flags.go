@@ -164,7 +164,7 @@ Flags:
 	row("--help", "", "print this and exit")
 	b.WriteString(`
 Flags beat the environment, the environment beats the file, the file beats the defaults. Every key of the file has a
-variable too: limits.max_value_bytes is SCRIBE_LIMITS_MAX_VALUE_BYTES. docs/configuration.md lists them all.
+variable too: limits.max_value_bytes is SCRIBE_LIMITS_MAX_VALUE_BYTES. docs/reference/configuration.md lists them all.
 
 Examples:
   scribe-node

@@ -400,7 +400,7 @@ func TestKeySettings(t *testing.T) {
 }
 
 func TestExampleFile(t *testing.T) {
-	data, err := os.ReadFile("../../../docs/scribe.example.toml")
+	data, err := os.ReadFile("../../../docs/reference/scribe.example.toml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-const pagePath = "../../../docs/configuration.md"
+const pagePath = "../../../docs/reference/configuration.md"
 
-// TestConfigurationPage holds docs/configuration.md to the field table. UPDATE_DOCS=1 writes the page anew.
+// TestConfigurationPage holds docs/reference/configuration.md to the field table. UPDATE_DOCS=1 writes the page anew.
 func TestConfigurationPage(t *testing.T) {
 	want := page()
 	if os.Getenv("UPDATE_DOCS") != "" {
@@ -22,7 +22,7 @@ func TestConfigurationPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != want {
-		t.Fatal("docs/configuration.md differs from the field table; run UPDATE_DOCS=1 go test ./config")
+		t.Fatal("docs/reference/configuration.md differs from the field table; run UPDATE_DOCS=1 go test ./config")
 	}
 }
 
@@ -71,7 +71,7 @@ Flags beat the environment, the environment beats the file, the file beats the d
 - 'SCRIBE_ENDPOINT', 'SCRIBE_CA_FILE', 'SCRIBE_CERT_FILE', 'SCRIBE_KEY_FILE', 'SCRIBE_KEY', 'SCRIBE_KEY_FROM', 'SCRIBE_CONTEXT',
   'SCRIBE_PREFER_REGIONS' and 'SCRIBE_DETAILED_EXIT_CODES' belong to the 'scribe' command; a node leaves them alone. So it does with what Kubernetes or a
   Docker link makes of a service named 'scribe' or 'scribe-…': 'SCRIBE_PORT=tcp://…', 'SCRIBE_SERVICE_HOST' and their kin.
-- With less than 2 GiB of memory, [some defaults are smaller](machines.md#memory) than the tables below say.
+- With less than 2 GiB of memory, [some defaults are smaller](../operations/sizing.md#memory) than the tables below say.
 
 <!-- test:scribe -->
 '''console

@@ -102,7 +102,7 @@ func placeOfSeq(parts []Part, seq uint64) int {
 	return -1
 }
 
-// TestPlanUnderLoad: what docs/architecture.md says of memtables of one size that are flushed one after the other, with
+// TestPlanUnderLoad: what docs/internals/architecture.md says of memtables of one size that are flushed one after the other, with
 // the wide merges of a load and those that follow when it ends.
 func TestPlanUnderLoad(t *testing.T) {
 	for _, c := range []struct {

@@ -24,7 +24,7 @@ const (
 	nonsense                  // an answer that no client should ever see
 )
 
-// attempt sends one request to a node and says what is known of it afterwards. It reads the error codes as docs/api.md
+// attempt sends one request to a node and says what is known of it afterwards. It reads the error codes as docs/reference/api.md
 // has them. It may be called from any goroutine, and never fails the test by itself.
 func (p *peer) attempt(c *http.Client, patience time.Duration, method, path string, body []byte, headers ...string) (
 	*answer, verdict, error) {

@@ -1,6 +1,6 @@
 // Package e2e tests the programs as an outsider does: it builds scribe-node and scribe, runs them as processes, and
-// talks to them over sockets and files alone. What it expects stands in docs/api.md, docs/configuration.md and
-// docs/format; where hashes, proofs or records are checked, they are computed here from the RFC and the record's table,
+// talks to them over sockets and files alone. What it expects stands in docs/reference/api.md, docs/reference/configuration.md and
+// docs/reference/format; where hashes, proofs or records are checked, they are computed here from the RFC and the record's table,
 // not by the packages under test.
 //
 // Every node listens on a port that the system picks, and keeps its data in a directory of its test. Tests wait for a

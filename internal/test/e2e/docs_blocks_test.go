@@ -37,11 +37,20 @@ func readFiles(t *testing.T, patterns ...string) map[string]string {
 	return files
 }
 
+// readPages returns the Markdown files in the repository root and under docs, keyed by path.
+func readPages(t *testing.T) map[string]string {
+	pages := readFiles(t, "*.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md")
+	if len(pages) == 0 {
+		t.Fatal("no pages found")
+	}
+	return pages
+}
+
 // shellBlocks returns the blocks of all pages. In a block with prompts, the lines without one are output.
 func shellBlocks(t *testing.T) map[string][]shellBlock {
 	fenced := regexp.MustCompile("(?m)^(?:<!-- test:(\\S+) -->\n| *<!-- untested: (.+) -->\n)? *```(?:console|sh|bash|shell)\n((?s).*?)```")
 	blocks := map[string][]shellBlock{}
-	for page, text := range readFiles(t, "*.md", "docs/*.md", "docs/*/*.md") {
+	for page, text := range readPages(t) {
 		places := fenced.FindAllStringIndex(text, -1)
 		for i, m := range fenced.FindAllStringSubmatch(text, -1) {
 			b := shellBlock{at: 1 + strings.Count(text[:places[i][0]], "\n"), test: m[1], reason: m[2]}
@@ -62,7 +71,7 @@ func shellBlocks(t *testing.T) map[string][]shellBlock {
 
 // hasRunner says that a test runs the blocks with this mark: one that takes all pages, or one whose file names page and mark.
 func hasRunner(tests map[string]string, page, mark string) bool {
-	if mark == "sample" || filepath.Dir(page) == "docs" && slices.Contains([]string{"curl", "scribe", "cluster"}, mark) {
+	if mark == "sample" || strings.HasPrefix(page, "docs/") && slices.Contains([]string{"curl", "scribe", "cluster"}, mark) {
 		return true
 	}
 	for _, source := range tests {
@@ -109,10 +118,10 @@ func TestSamplePages(t *testing.T) {
 	}
 	// What the text around the blocks takes for granted.
 	given := map[string]string{
-		"docs/inspect.md":   "scribe tier copy ./scribe-data/cold s3://my-ledger/prod",
-		"docs/tiering.md":   "mkdir -p /mnt/archive/scribe; scribe tier copy ./scribe-data/cold dir:/mnt/archive/scribe",
-		"docs/security.md":  "scribe certs ca",
-		"docs/witnesses.md": "scribe checkpoint --key > ledger.key; umask 077; echo 'quorum none' > witnesses.policy",
+		"docs/operations/troubleshooting.md": "scribe tier copy ./scribe-data/cold s3://my-ledger/prod",
+		"docs/operations/tiering.md":         "mkdir -p /mnt/archive/scribe; scribe tier copy ./scribe-data/cold dir:/mnt/archive/scribe",
+		"docs/operations/security.md":        "scribe certs ca",
+		"docs/guides/witnesses.md":           "scribe checkpoint --key > ledger.key; umask 077; echo 'quorum none' > witnesses.policy",
 	}
 	for page, blocks := range shellBlocks(t) {
 		if blocks = slices.DeleteFunc(blocks, func(b shellBlock) bool { return b.test != "sample" }); len(blocks) == 0 {
@@ -148,7 +157,7 @@ func TestLastCheckpointPage(t *testing.T) {
 	s.must("scribe put k v; scribe verify k; scribe checkpoint > newest.checkpoint")
 	s.stop()
 	s.must("scribe recover --yes " + s.dir)
-	s.scribe = start(t, options{cwd: s.work, dir: s.dir, args: strings.Fields(commands(t, "docs/signing.md", "last-checkpoint")[0])[1:]})
+	s.scribe = start(t, options{cwd: s.work, dir: s.dir, args: strings.Fields(commands(t, "docs/guides/signing.md", "last-checkpoint")[0])[1:]})
 	s.env = append(s.env, "SCRIBE_ENDPOINT="+s.url(""))
 	s.must("scribe put k w; scribe verify k --key " + key)
 }

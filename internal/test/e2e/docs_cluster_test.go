@@ -12,10 +12,6 @@ import (
 
 // TestClusterPages runs, in one shell per page, what README.md and the pages in docs mark for a cluster of three.
 func TestClusterPages(t *testing.T) {
-	pages, err := filepath.Glob("../../../docs/*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("no pages: %v", err)
-	}
 	c := formCluster(t, clusterOptions{})
 	c.awaitMembers(c.nodes, c.nodes...)
 	var addrs []string // as the pages have them, and as they are here
@@ -23,8 +19,8 @@ func TestClusterPages(t *testing.T) {
 		addrs = append(addrs, fmt.Sprintf("http://127.0.0.1:%d", 8001+i), "http://"+p.addr)
 	}
 	marked := 0
-	for _, page := range append(pages, "../../../README.md") {
-		lines := commands(t, strings.TrimPrefix(page, "../../../"), "cluster")
+	for page := range readPages(t) {
+		lines := commands(t, page, "cluster")
 		if len(lines) == 0 {
 			continue
 		}
@@ -38,7 +34,7 @@ func TestClusterPages(t *testing.T) {
 			t.Errorf("%s: %v\n%s", page, err, out)
 		}
 		t.Logf("%s\n%s", page, out)
-		if page == "../../../README.md" && !strings.Contains(string(out), "hello, cluster") {
+		if page == "README.md" && !strings.Contains(string(out), "hello, cluster") {
 			t.Errorf("what one node was given, another does not give:\n%s", out)
 		}
 	}
@@ -51,7 +47,7 @@ func TestClusterPages(t *testing.T) {
 func TestFoundingPages(t *testing.T) {
 	blocks, ports := shellBlocks(t), freePorts(t, 2)
 	var nodes []*scribe
-	for i, page := range []string{"README.md", "docs/operations.md", "README.md"} {
+	for i, page := range []string{"README.md", "docs/operations/cluster.md", "README.md"} {
 		at := slices.IndexFunc(blocks[page], func(b shellBlock) bool { return b.test == "founding" })
 		if at < 0 || len(blocks[page][at].lines) != 1 {
 			t.Fatalf("%s has no block of one line that founds a cluster", page)

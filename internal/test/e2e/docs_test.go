@@ -85,12 +85,10 @@ func TestReadme(t *testing.T) {
 
 // TestOtherPages runs what the other pages mark in the same way.
 func TestOtherPages(t *testing.T) {
-	pages, err := filepath.Glob("../../../docs/*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("no pages: %v", err)
-	}
-	for _, page := range pages {
-		page = strings.TrimPrefix(page, "../../../")
+	for page := range readPages(t) {
+		if page == "README.md" {
+			continue
+		}
 		lines := append(commands(t, page, "curl"), commands(t, page, "scribe")...)
 		if len(lines) == 0 {
 			continue
@@ -104,38 +102,43 @@ func TestOtherPages(t *testing.T) {
 	}
 }
 
-// TestLinks: what a page links to within the repository is there.
+// TestLinks checks that every relative link in the documentation points to an existing file and,
+// if it has a fragment, to an existing heading.
 func TestLinks(t *testing.T) {
-	pages, err := filepath.Glob("../../../docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	formats, err := filepath.Glob("../../../docs/format/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	pages = append(append(pages, formats...), "../../../README.md", "../../../CONTRIBUTING.md", "../../../CHANGELOG.md", "../../../SECURITY.md")
-	link := regexp.MustCompile(`\]\(([^)#]+)(#[^)]*)?\)`)
-	for _, page := range pages {
-		b, err := os.ReadFile(page)
-		if err != nil {
-			t.Error(err)
-			continue
-		}
-		for _, m := range link.FindAllStringSubmatch(string(b), -1) {
+	pages := readPages(t)
+	link := regexp.MustCompile(`\]\(([^)#\s]*)(?:#([^)]*))?\)`)
+	for page, text := range pages {
+		for _, m := range link.FindAllStringSubmatch(text, -1) {
 			if strings.Contains(m[1], "://") {
 				continue
 			}
-			if _, err := os.Stat(filepath.Join(filepath.Dir(page), m[1])); err != nil {
-				t.Errorf("%s links to %s, which is not there", page, m[1])
+			target := page
+			if m[1] != "" {
+				target = filepath.Join(filepath.Dir(page), m[1])
+			}
+			if _, err := os.Stat(filepath.Join("../../..", target)); err != nil {
+				t.Errorf("%s links to %s, which does not exist", page, m[1])
+			} else if m[2] != "" && !hasAnchor(pages[target], m[2]) {
+				t.Errorf("%s links to %s#%s, but there is no such heading", page, m[1], m[2])
 			}
 		}
 	}
 }
 
+// hasAnchor reports whether a Markdown page has a heading with the given GitHub-style anchor.
+func hasAnchor(page, anchor string) bool {
+	punctuation := regexp.MustCompile(`[^\pL\pN _-]`)
+	for _, m := range regexp.MustCompile(`(?m)^#+ (.+)$`).FindAllStringSubmatch(page, -1) {
+		if strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-") == anchor {
+			return true
+		}
+	}
+	return false
+}
+
 // TestExampleConfiguration: the example is a configuration that a node takes, and says what the page says.
 func TestExampleConfiguration(t *testing.T) {
-	example, err := filepath.Abs("../../../docs/scribe.example.toml")
+	example, err := filepath.Abs("../../../docs/reference/scribe.example.toml")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +147,7 @@ func TestExampleConfiguration(t *testing.T) {
 		t.Fatalf("exit status %d: %s%s", code, stdout, stderr)
 	}
 	start(t, options{args: []string{"--config", example}}).put("k", "v")
-	page, err := os.ReadFile("../../../docs/configuration.md")
+	page, err := os.ReadFile("../../../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +157,7 @@ func TestExampleConfiguration(t *testing.T) {
 	}
 	for _, m := range regexp.MustCompile(`(?m)^([a-z0-9_]+) = `).FindAllStringSubmatch(string(b), -1) {
 		if !strings.Contains(string(page), "| `"+m[1]+"` |") {
-			t.Errorf("docs/configuration.md has no row for %s", m[1])
+			t.Errorf("docs/reference/configuration.md has no row for %s", m[1])
 		}
 	}
 }
@@ -162,7 +165,7 @@ func TestExampleConfiguration(t *testing.T) {
 // TestHelp: --help names every flag that the configuration page has, and every command of scribe explains itself.
 func TestHelp(t *testing.T) {
 	_, help, _ := run(t, nil, "scribe-node", "--help")
-	page, err := os.ReadFile("../../../docs/configuration.md")
+	page, err := os.ReadFile("../../../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 // links is the wire of a cluster: a proxy stands in front of every node's raft port, and learns from the first bytes of
 // a connection who dialled. So every direction between two nodes can fail by itself.
 //
-// A connection is dialled by the node that sends on it, and carries nothing back but signs of life (docs/format/transport.md).
+// A connection is dialled by the node that sends on it, and carries nothing back but signs of life (docs/reference/format/transport.md).
 // So the direction from a to b is the connections that a dialled to b, and a one-way fault is one of those alone.
 type links struct {
 	t       testing.TB

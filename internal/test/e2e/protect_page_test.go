@@ -10,10 +10,10 @@ import (
 	"testing"
 )
 
-// TestProtectPage does what docs/security.md tells, from no ledger to a protected one: on one node, and on three. The page's machines are
+// TestProtectPage does what docs/operations/security.md tells, from no ledger to a protected one: on one node, and on three. The page's machines are
 // addresses of this one here.
 func TestProtectPage(t *testing.T) {
-	const page = "docs/security.md"
+	const page = "docs/operations/security.md"
 	for _, nodes := range []int{1, 3} {
 		_, http, _ := net.SplitHostPort(freePorts(t, 1)[0])
 		_, raft, _ := net.SplitHostPort(freePorts(t, 1)[0])

@@ -15,7 +15,7 @@ import (
 
 // proxyConfigs returns the configurations that the page has for a program: at the root, and below /ledger.
 func proxyConfigs(t *testing.T, program string) (root, prefixed string) {
-	const page = "docs/proxies.md"
+	const page = "docs/operations/proxies.md"
 	blocks := regexp.MustCompile("(?s)```"+program+"\n(.*?)```").FindAllStringSubmatch(readFiles(t, page)[page], -1)
 	if len(blocks) != 2 {
 		t.Fatalf("%s has %d blocks for %s", page, len(blocks), program)

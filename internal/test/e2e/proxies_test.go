@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// TestProxiesPassAll: what a client can do at a node, it can do through the proxies of docs/proxies.md.
+// TestProxiesPassAll: what a client can do at a node, it can do through the proxies of docs/operations/proxies.md.
 func TestProxiesPassAll(t *testing.T) {
 	c := formCluster(t, clusterOptions{})
 	try := func(name, program, config, path string) {

@@ -71,7 +71,7 @@ func TestFailOverByThePage(t *testing.T) {
 	t.Parallel()
 	s := newSample(t)
 	s.loseRegion()
-	for _, line := range commands(t, "docs/regions.md", "failover") {
+	for _, line := range commands(t, "docs/operations/regions.md", "failover") {
 		s.must(line)
 	}
 	s.must("scribe put after 1")

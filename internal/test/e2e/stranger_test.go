@@ -13,7 +13,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// stranger speaks the protocol between nodes from docs/format/transport.md, as well or as badly as a test wants.
+// stranger speaks the protocol between nodes from docs/reference/format/transport.md, as well or as badly as a test wants.
 type stranger struct {
 	t    testing.TB
 	conn net.Conn
@@ -124,7 +124,7 @@ func (s *stranger) awaitEnd() {
 	}
 }
 
-// message is a raft message of a kind without entries (docs/format/raft-message.md).
+// message is a raft message of a kind without entries (docs/reference/format/raft-message.md).
 func (s *stranger) message(kind byte, term uint64) []byte {
 	b := append([]byte{2, kind, 0, 0}, s.cluster[:]...)
 	for _, v := range []uint64{s.from, s.to, s.instance, term, 1 << 40, term, 1 << 40, 0, 0, 0} {

@@ -21,7 +21,7 @@ func TestSurvivor(t *testing.T) {
 	}
 	committed := lead.status().CommitIndex
 	for _, p := range c.nodes {
-		eventually(t, func() string { // docs/format/wal.md
+		eventually(t, func() string { // docs/reference/format/wal.md
 			b, err := os.ReadFile(filepath.Join(p.dir, "COMMIT"))
 			if err != nil || len(b) != 48 {
 				return fmt.Sprintf("node %d has %d bytes of it: %v", p.id, len(b), err)

@@ -243,9 +243,9 @@ func TestExpiredCertificate(t *testing.T) {
 	})
 }
 
-// TestSecurityPage runs what docs/security.md tells, in its order: first with TLS alone, then with certificates on both sides.
+// TestSecurityPage runs what docs/operations/security.md tells, in its order: first with TLS alone, then with certificates on both sides.
 func TestSecurityPage(t *testing.T) {
-	const page = "docs/security.md"
+	const page = "docs/operations/security.md"
 	work := t.TempDir()
 	shell := func(addr string, lines []string) {
 		t.Helper()

@@ -12,5 +12,5 @@
 //	make judges JUDGES=-short              # a tenth of the proofs
 //	make judges JUDGES='-run Witness -v'
 //
-// Expected values come from the judges and from docs/api.md. The ledger's own client appears only where it is judged, too.
+// Expected values come from the judges and from docs/reference/api.md. The ledger's own client appears only where it is judged, too.
 package interop

@@ -152,7 +152,7 @@ func (l *ledger) root(t *testing.T, size int64) tlog.Hash {
 	return root
 }
 
-// checkRecord compares a record with the entry's, as docs/format/record.md has it. Only the time is the ledger's choice.
+// checkRecord compares a record with the entry's, as docs/reference/format/record.md has it. Only the time is the ledger's choice.
 func (e entry) checkRecord(t *testing.T, record []byte) {
 	want := []byte{1, 1}
 	if e.Op == "delete" {

@@ -18,7 +18,7 @@ const (
 	degraded      = `"status":"degraded"`
 )
 
-// TestWitnessesFailOpen follows docs/witnesses.md, and then takes away a witness and the leader.
+// TestWitnessesFailOpen follows docs/guides/witnesses.md, and then takes away a witness and the leader.
 func TestWitnessesFailOpen(t *testing.T) {
 	t.Parallel()
 	key := newKey(t)

@@ -211,7 +211,7 @@ func (o *operator) addMember(id uint64, learner bool) {
 }
 
 // stopNameless stops a machine that was removed before the cluster had recorded its instance, once the faults are over. Nobody can
-// refuse it, so connections to the address that it shares with its successor may stay with it (docs/operations.md).
+// refuse it, so connections to the address that it shares with its successor may stay with it (docs/operations/cluster.md).
 func (o *operator) stopNameless(id uint64) {
 	w := o.w
 	for _, r := range w.nodes {

@@ -77,7 +77,8 @@ func (b *builder) goCommand(platform string, args ...string) (string, error) {
 // documents returns the files that all platforms share. They keep their places in the source, so that links between them hold.
 func (b *builder) documents() (tree, error) {
 	files, source := tree{}, os.DirFS(b.source)
-	for _, pattern := range []string{"LICENSE", "*.md", "docs/*.md", "docs/*.svg", "docs/*.toml", "docs/format/*.md",
+	for _, pattern := range []string{"LICENSE", "*.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md",
+		"docs/reference/*.svg", "docs/reference/*.toml",
 		"deploy/systemd/*.service", "deploy/package/*.toml", "deploy/prometheus/alerts.yml", "deploy/grafana/scribe.json"} {
 		names, err := fs.Glob(source, pattern)
 		if err != nil {

@@ -32,7 +32,7 @@ func (b *builder) addHelp(files tree) error {
 		return err
 	}
 	b.addPage(files, "scribe-node", 1, "run one node of a Scribe Ledger", roff(usage))
-	b.addPage(files, "scribe.toml", 5, "configuration of scribe-node", ".nf\n"+escape(string(files[docDir+"docs/scribe.example.toml"]))+".fi\n")
+	b.addPage(files, "scribe.toml", 5, "configuration of scribe-node", ".nf\n"+escape(string(files[docDir+"docs/reference/scribe.example.toml"]))+".fi\n")
 
 	var words []string
 	for _, m := range slices.Concat(nodeCommand.FindAllStringSubmatch(usage, -1), nodeFlag.FindAllStringSubmatch(usage, -1)) {

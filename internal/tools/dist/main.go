@@ -1,4 +1,4 @@
-// Dist builds what a release consists of; `make dist` runs it, and docs/install.md lists the files.
+// Dist builds what a release consists of; `make dist` runs it, and docs/getting-started/install.md lists the files.
 //
 // The bytes depend on the source, its version and the version of Go alone: every time is the commit's, every mode and owner is
 // stated here, and every list is sorted. It is a module of its own, so that the ledger does not depend on nfpm.

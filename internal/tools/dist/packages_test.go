@@ -48,7 +48,7 @@ func TestPackages(t *testing.T) {
 }
 
 func testDeb(m *machine) {
-	m.follow("docs/install.md", "install", "/dist/1")
+	m.follow("docs/getting-started/install.md", "install", "/dist/1")
 	testLife(m, "dpkg -i --force-confdef /dist/%d/*.deb", "apt-get remove -y scribe", toml)
 }
 
@@ -63,7 +63,7 @@ func testLife(m *machine, installs, remove, keptConfig string) {
 	install := func(version int) string { return fmt.Sprintf(installs, version) }
 	m.expect(show+"ActiveState;"+show+"UnitFileState; ls -A /var/lib/scribe", `^inactive\ndisabled$`)
 	m.expect("stat -c '%U:%G %a' /var/lib/scribe "+toml, `^scribe:scribe 700\nroot:scribe 640$`)
-	m.follow("docs/install.md", "first-proof", "/")
+	m.follow("docs/getting-started/install.md", "first-proof", "/")
 	const proof = "scribe verify greeting --state /root/checkpoint"
 	m.run(proof + "; echo '# mine' >> " + toml)
 	m.editUnit("LimitNOFILE=4321")
@@ -106,7 +106,7 @@ func testFiles(m *machine) {
 		m.expect(fmt.Sprintf(`dpkg --compare-versions %s-1 lt %s-1; rpm --eval '%%{lua:print(rpm.vercmp("%[1]s", "%[2]s"))}'`,
 			releases[i].packaged, r.packaged), "^-1$")
 	}
-	m.follow("docs/install.md", "archive", "/dist/1")
+	m.follow("docs/getting-started/install.md", "archive", "/dist/1")
 	m.run(`cd /usr/local; grep $(sha256sum bin/scribe-node | cut -c-64) /dist/1/*.cdx.json; grep golang/github.com/spf13/cobra@ /dist/1/*.cdx.json
 		cd share; grep '==== golang.org/x/sys/LICENSE' doc/scribe/copyright; grep aws-sdk-go-v2/NOTICE doc/scribe/copyright
 		zgrep EXAMPLES man/man1/scribe-tier-copy.1.gz; zgrep SCRIBE_DATA_DIR man/man1/scribe-node.1.gz
