@@ -17,7 +17,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/client/internal/route"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -125,7 +124,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 		}
 		c.endpoints = append(c.endpoints, base)
 	}
-	c.routing.table = route.New(len(c.endpoints), slices.Clone(opts.Regions))
+	c.routing.table = newRouteTable(len(c.endpoints), slices.Clone(opts.Regions))
 	c.routing.ahead.Store(len(c.endpoints) > 1 && (opts.Measure || len(opts.Regions) > 0))
 	if err := errors.Join(c.useKey(), c.SetVerifiers(opts.Verifiers...)); err != nil {
 		return nil, err

@@ -12,8 +12,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/scribe-ledger/scribe/client/internal/route"
 )
 
 // ErrOutdated says that the client has seen the cluster that a fail-over has made, and an endpoint has not shown that it belongs to it.
@@ -25,32 +23,32 @@ type routing struct {
 	ahead atomic.Bool // the next call measures, although none has
 
 	mu    sync.Mutex
-	table *route.Table
+	table *routeTable
 }
 
 // with calls f while nobody else uses the table.
-func (r *routing) with(f func(t *route.Table, now time.Time)) {
+func (r *routing) with(f func(t *routeTable, now time.Time)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f(r.table, time.Now())
 }
 
 // want is what a call needs of an endpoint.
-func (r *call) want() route.Want {
+func (r *call) want() requestClass {
 	path, rawQuery, _ := strings.Cut(r.target, "?")
 	below := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
 	switch {
 	case below("/v1/admin/"), !slices.ContainsFunc([]string{"/v1/", "/verify/", "/checkpoint", "/tile/"}, below):
-		return route.Want{Kind: route.Any}
+		return requestClass{Kind: kindAny}
 	case r.method != http.MethodGet:
-		return route.Want{Kind: route.Write}
+		return requestClass{Kind: kindWrite}
 	}
 	q, _ := url.ParseQuery(rawQuery) // this package has written it
 	if q.Get("consistency") != "stale" {
-		return route.Want{Kind: route.Read}
+		return requestClass{Kind: kindRead}
 	}
 	bound, _ := time.ParseDuration(q.Get("max_staleness")) // 0 for none
-	return route.Want{Kind: route.StaleRead, MaxStaleness: bound}
+	return requestClass{Kind: kindStaleRead, MaxStaleness: bound}
 }
 
 // round is the order in which a call tries the endpoints once.
@@ -70,7 +68,7 @@ func (c *Client) round(r *call, first uint32) round {
 	out := round{first: first, n: uint32(len(c.endpoints))}
 	if c.routing.on.Load() {
 		want := r.want()
-		c.routing.with(func(t *route.Table, now time.Time) { out.order = t.Order(want, int(first), now) })
+		c.routing.with(func(t *routeTable, now time.Time) { out.order = t.Order(want, int(first), now) })
 	}
 	return out
 }
@@ -100,7 +98,7 @@ func (c *Client) nextRound(ctx context.Context, r *call, was round) round {
 // admit refuses an endpoint that a fail-over may have left behind.
 func (c *Client) admit(at uint32) (err error) {
 	if c.routing.on.Load() {
-		c.routing.with(func(t *route.Table, _ time.Time) {
+		c.routing.with(func(t *routeTable, _ time.Time) {
 			if t.Outdated(int(at)) {
 				err = fmt.Errorf("client: %s: %w", c.endpoints[at], ErrOutdated)
 			}
@@ -118,7 +116,7 @@ func (c *Client) hear(endpoint string, resp *http.Response) error {
 	if region == "" && generation == 0 && (!c.routing.on.Load() || resp.StatusCode/100 != 2) {
 		return nil // there are no regions, or a proxy may have answered
 	}
-	c.routing.with(func(t *route.Table, _ time.Time) {
+	c.routing.with(func(t *routeTable, _ time.Time) {
 		for at, e := range c.endpoints {
 			if e != endpoint {
 				continue
@@ -155,7 +153,7 @@ func (c *Client) record(ctx context.Context, at uint32, r *call, err error) {
 	}
 	want := r.want()
 	said, answered := errors.AsType[*Error](err)
-	c.routing.with(func(t *route.Table, now time.Time) {
+	c.routing.with(func(t *routeTable, now time.Time) {
 		switch {
 		case err == nil, answered && said.Status < http.StatusInternalServerError:
 			t.Served(int(at), want)

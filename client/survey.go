@@ -11,8 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/scribe-ledger/scribe/client/internal/route"
 )
 
 const (
@@ -32,11 +30,11 @@ func (c *Client) measure(ctx context.Context, r *call) (join func()) {
 		return func() {}
 	}
 	want := r.want()
-	var beside *route.Survey
+	var beside *latencySurvey
 	var due, first bool
-	c.routing.with(func(t *route.Table, now time.Time) {
+	c.routing.with(func(t *routeTable, now time.Time) {
 		if due, first = t.Due(want, now); due && !first && !ahead {
-			beside = t.Begin(want, route.Nobody, now)
+			beside = t.Begin(want, noEndpoint, now)
 		}
 	})
 	if beside == nil {
@@ -52,10 +50,10 @@ func (c *Client) measure(ctx context.Context, r *call) (join func()) {
 }
 
 // measureNow surveys the endpoints. Calls that want the same share one survey.
-func (c *Client) measureNow(ctx context.Context, want route.Want) {
+func (c *Client) measureNow(ctx context.Context, want requestClass) {
 	_ = c.shared.do(ctx, fmt.Sprint("survey ", want), func() error { // the call itself reports a context that has ended
-		var s *route.Survey
-		c.routing.with(func(t *route.Table, now time.Time) { s = t.Begin(want, route.Nobody, now) })
+		var s *latencySurvey
+		c.routing.with(func(t *routeTable, now time.Time) { s = t.Begin(want, noEndpoint, now) })
 		c.survey(ctx, s)
 		return nil
 	})
@@ -78,12 +76,12 @@ func (c *Client) guard(ctx context.Context, endpoint string, spare []string, r *
 }
 
 // shouldLeave surveys the endpoints for the calls that wait at one.
-func (c *Client) shouldLeave(ctx context.Context, endpoint string, want route.Want) bool {
+func (c *Client) shouldLeave(ctx context.Context, endpoint string, want requestClass) bool {
 	return errLeave == c.shared.do(ctx, fmt.Sprint("suspect ", endpoint, want), func() (err error) {
-		var s *route.Survey
-		c.routing.with(func(t *route.Table, now time.Time) { s = t.Begin(want, slices.Index(c.endpoints, endpoint), now) })
+		var s *latencySurvey
+		c.routing.with(func(t *routeTable, now time.Time) { s = t.Begin(want, slices.Index(c.endpoints, endpoint), now) })
 		c.survey(ctx, s)
-		c.routing.with(func(*route.Table, time.Time) {
+		c.routing.with(func(*routeTable, time.Time) {
 			if err = ctx.Err(); err == nil && s.Leave() {
 				err = errLeave
 			}
@@ -96,7 +94,7 @@ func (c *Client) shouldLeave(ctx context.Context, endpoint string, want route.Wa
 var errLeave = errors.New("leave the endpoint")
 
 // survey probes all endpoints at once, for as long as the policy has patience. Before a near deadline it leaves most of the time to the call.
-func (c *Client) survey(ctx context.Context, s *route.Survey) {
+func (c *Client) survey(ctx context.Context, s *latencySurvey) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithTimeout(ctx, probeTime(ctx, 0))
@@ -108,7 +106,7 @@ func (c *Client) survey(ctx context.Context, s *route.Survey) {
 				return
 			}
 			v, err := c.vitals(ctx, endpoint)
-			c.routing.with(func(_ *route.Table, now time.Time) {
+			c.routing.with(func(_ *routeTable, now time.Time) {
 				if err == nil {
 					s.Answered(at, v, now)
 				} else if ctx.Err() == nil {
@@ -118,38 +116,38 @@ func (c *Client) survey(ctx context.Context, s *route.Survey) {
 			news <- struct{}{}
 		})
 	}
-	for left := route.Limit; left > 0 && ctx.Err() == nil; {
+	for left := surveyTimeout; left > 0 && ctx.Err() == nil; {
 		select {
 		case <-news:
 		case <-time.After(left):
 		case <-ctx.Done():
 		}
-		c.routing.with(func(_ *route.Table, now time.Time) { left = s.Patience(now) })
+		c.routing.with(func(_ *routeTable, now time.Time) { left = s.Patience(now) })
 	}
-	c.routing.with(func(_ *route.Table, now time.Time) { s.End(now) })
+	c.routing.with(func(_ *routeTable, now time.Time) { s.End(now) })
 }
 
 // vitals asks an endpoint for /health. The time to connect is no part of the round trip.
-func (c *Client) vitals(ctx context.Context, endpoint string) (route.Vitals, error) {
+func (c *Client) vitals(ctx context.Context, endpoint string) (endpointVitals, error) {
 	began := time.Now()
 	var connecting atomic.Int64
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connecting.Store(int64(time.Since(began))) }})
 	r := &call{method: http.MethodGet, target: "/health", limit: maxAnswer, status: http.StatusServiceUnavailable, probe: true}
 	resp, err := c.send(ctx, endpoint, r)
 	if err != nil {
-		return route.Vitals{}, err
+		return endpointVitals{}, err
 	}
 	defer resp.Body.Close()
 	a, err := c.receive(endpoint, r, resp)
 	if err != nil {
-		return route.Vitals{}, err
+		return endpointVitals{}, err
 	}
 	var h struct {
 		Health
 		Seconds float64 `json:"staleness_seconds"`
 	}
 	err = json.Unmarshal(a.body, &h)
-	return route.Vitals{RoundTrip: time.Since(began) - time.Duration(connecting.Load()), Region: h.Region,
+	return endpointVitals{RoundTrip: time.Since(began) - time.Duration(connecting.Load()), Region: h.Region,
 		Ready: a.status == http.StatusOK && h.Leader != 0, Leads: h.Role == "leader", LeaderRegion: h.LeaderRegion,
 		Staleness: time.Duration(h.Seconds * float64(time.Second))}, err
 }

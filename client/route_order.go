@@ -1,4 +1,4 @@
-package route
+package client
 
 import (
 	"cmp"
@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// Kind is what a request needs of an endpoint.
-type Kind uint8
+// requestKind is what a request needs of an endpoint.
+type requestKind uint8
 
 const (
-	Any       Kind = iota // it is about the node or the cluster, and keeps the user's order
-	Write                 // it goes to the leader's region
-	Read                  // linearizable: any member that has a leader serves it
-	StaleRead             // any member that is fresh enough serves it
+	kindAny       requestKind = iota // it is about the node or the cluster, and keeps the user's order
+	kindWrite                        // it goes to the leader's region
+	kindRead                         // linearizable: any member that has a leader serves it
+	kindStaleRead                    // any member that is fresh enough serves it
 	kinds
 )
 
-// Want describes a request.
-type Want struct {
-	Kind         Kind
+// requestClass describes a request.
+type requestClass struct {
+	Kind         requestKind
 	MaxStaleness time.Duration // of a StaleRead; 0 for any
 }
 
@@ -39,14 +39,14 @@ const (
 )
 
 // Order returns all endpoints, the best for a request first. Equal ones keep their order, counted from first.
-func (t *Table) Order(w Want, first int, now time.Time) []int {
+func (t *routeTable) Order(w requestClass, first int, now time.Time) []int {
 	order := make([]int, len(t.endpoints))
 	for i := range order {
 		order[i] = (first + i) % len(order)
 	}
 	slices.SortStableFunc(order, func(a, b int) int {
 		sa, sb := t.standing(a, w, now), t.standing(b, w, now)
-		if w.Kind == Any {
+		if w.Kind == kindAny {
 			return cmp.Compare(max(sa, slow), max(sb, slow))
 		}
 		return cmp.Or(cmp.Compare(sa, sb), cmp.Compare(t.rank(a, w), t.rank(b, w)), cmp.Compare(t.distance(a, w), t.distance(b, w)))
@@ -54,7 +54,7 @@ func (t *Table) Order(w Want, first int, now time.Time) []int {
 	return order
 }
 
-func (t *Table) standing(at int, w Want, now time.Time) standing {
+func (t *routeTable) standing(at int, w requestClass, now time.Time) standing {
 	switch e := &t.endpoints[at]; {
 	case t.Outdated(at):
 		return outdated
@@ -70,27 +70,27 @@ func (t *Table) standing(at int, w Want, now time.Time) standing {
 	return fit
 }
 
-func (v *Vitals) serves(w Want) bool {
+func (v *endpointVitals) serves(w requestClass) bool {
 	switch {
-	case w.Kind == Any, w.Kind == StaleRead && w.MaxStaleness == 0:
+	case w.Kind == kindAny, w.Kind == kindStaleRead && w.MaxStaleness == 0:
 		return true
-	case w.Kind == StaleRead && v.Staleness > 0:
+	case w.Kind == kindStaleRead && v.Staleness > 0:
 		return v.Staleness <= w.MaxStaleness
 	}
 	return v.Ready
 }
 
 // rank is the place of an endpoint's region among those that suit a request; 0 is the best.
-func (t *Table) rank(at int, w Want) int {
+func (t *routeTable) rank(at int, w requestClass) int {
 	region := t.endpoints[at].Region
 	place := slices.Index(t.preferred, region)
 	if place < 0 {
 		place = len(t.preferred)
 	}
 	switch {
-	case w.Kind == Any, w.Kind == Write && region == t.leaderRegion:
+	case w.Kind == kindAny, w.Kind == kindWrite && region == t.leaderRegion:
 		return 0
-	case w.Kind == Write:
+	case w.Kind == kindWrite:
 		return 1 + place
 	}
 	return place
@@ -98,9 +98,9 @@ func (t *Table) rank(at int, w Want) int {
 
 // distance is the round trip, less a head start for the leader, which saves a write one hop, or for the endpoint that has served the last
 // read: stale reads that alternate between neighbours would go back and forth in time.
-func (t *Table) distance(at int, w Want) time.Duration {
+func (t *routeTable) distance(at int, w requestClass) time.Duration {
 	e := &t.endpoints[at]
-	if w.Kind == Write && e.Leads || w.Kind != Write && t.current[w.Kind] == at {
+	if w.Kind == kindWrite && e.Leads || w.Kind != kindWrite && t.current[w.Kind] == at {
 		return e.RoundTrip - e.RoundTrip/5 - noise
 	}
 	return e.RoundTrip

@@ -1,4 +1,4 @@
-package route
+package client
 
 import "time"
 
@@ -9,8 +9,8 @@ const (
 	refusalTime = 2 * time.Second
 )
 
-// Vitals are an endpoint's answer to a probe.
-type Vitals struct {
+// endpointVitals are an endpoint's answer to a probe.
+type endpointVitals struct {
 	RoundTrip    time.Duration
 	Region       string
 	Ready        bool // it has a leader and has caught up
@@ -20,7 +20,7 @@ type Vitals struct {
 }
 
 type endpoint struct {
-	Vitals
+	endpointVitals
 	measured   bool          // it has answered a probe
 	shortest   time.Duration // of its round trips
 	down       bool          // it has failed since it last answered a probe
@@ -32,13 +32,13 @@ type endpoint struct {
 // patience is the round trip from which on the endpoint is slow.
 func (e *endpoint) patience() time.Duration {
 	if !e.measured {
-		return Limit
+		return surveyTimeout
 	}
-	return min(Limit, 2*e.shortest+slowMargin)
+	return min(surveyTimeout, 2*e.shortest+slowMargin)
 }
 
-// Table is what a client knows of its endpoints.
-type Table struct {
+// routeTable is what a client knows of its endpoints.
+type routeTable struct {
 	endpoints    []endpoint
 	preferred    []string // regions to read from, the best first
 	regional     bool
@@ -48,9 +48,9 @@ type Table struct {
 	surveyed     time.Time  // when the last survey began
 }
 
-// New returns the table of n endpoints. Reads go to the preferred regions in their order, and to others after them.
-func New(n int, preferred []string) *Table {
-	t := &Table{endpoints: make([]endpoint, n), preferred: preferred}
+// newRouteTable returns the table of n endpoints. Reads go to the preferred regions in their order, and to others after them.
+func newRouteTable(n int, preferred []string) *routeTable {
+	t := &routeTable{endpoints: make([]endpoint, n), preferred: preferred}
 	for kind := range t.current {
 		t.current[kind] = -1
 	}
@@ -58,10 +58,10 @@ func New(n int, preferred []string) *Table {
 }
 
 // Regional says that an answer has shown that the ledger has regions.
-func (t *Table) Regional() bool { return t.regional }
+func (t *routeTable) Regional() bool { return t.regional }
 
 // Heard records the region and the generation that an answer names. Each fail-over raises the generation.
-func (t *Table) Heard(at int, region string, generation uint64) {
+func (t *routeTable) Heard(at int, region string, generation uint64) {
 	t.regional = t.regional || region != "" || generation > 0
 	t.endpoints[at].generation = generation
 	if generation > t.generation {
@@ -70,19 +70,21 @@ func (t *Table) Heard(at int, region string, generation uint64) {
 }
 
 // Outdated says that an endpoint may belong to a cluster which a fail-over has replaced.
-func (t *Table) Outdated(at int) bool { return t.endpoints[at].generation < t.generation }
+func (t *routeTable) Outdated(at int) bool { return t.endpoints[at].generation < t.generation }
 
 // Lags records the staleness that an answer names.
-func (t *Table) Lags(at int, by time.Duration) { t.endpoints[at].Staleness = by }
+func (t *routeTable) Lags(at int, by time.Duration) { t.endpoints[at].Staleness = by }
 
 // Served records a final answer.
-func (t *Table) Served(at int, w Want) { t.current[w.Kind] = at }
+func (t *routeTable) Served(at int, w requestClass) { t.current[w.Kind] = at }
 
 // Refused records that an endpoint is there, and cannot serve such a request now.
-func (t *Table) Refused(at int, w Want, now time.Time) { t.endpoints[at].refused[w.Kind] = now }
+func (t *routeTable) Refused(at int, w requestClass, now time.Time) {
+	t.endpoints[at].refused[w.Kind] = now
+}
 
 // Failed records that an endpoint has not answered a request.
-func (t *Table) Failed(at int) { t.endpoints[at].down = true }
+func (t *routeTable) Failed(at int) { t.endpoints[at].down = true }
 
 // within says that something has happened, and less than d ago.
 func within(d time.Duration, then, now time.Time) bool {
