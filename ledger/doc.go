@@ -58,4 +58,12 @@
 //
 // Callers must not change an entry, a key or a value that they are given, nor the bytes that they gave to Apply. An iterator's
 // entry is valid until its next move. Iterators must be closed: an open one keeps the files of segments open.
+//
+// # Segment file references
+//
+// This part knows which files of segments are in use, and which are obsolete. It does no I/O.
+//
+// A file becomes obsolete when its segment is merged, evicted or fetched. It may be removed once the manifest that does without it is
+// durable, no reader holds it, and no staging has pinned its segment. A reader calls [Table.Hold] before it opens a file, and the
+// ledger's compactor removes files only inside [Table.Collect]: so no file goes between a reader's Hold and Release.
 package ledger

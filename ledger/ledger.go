@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/storage/fileuse"
 	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -42,7 +41,7 @@ type Ledger struct {
 	pace      partition.Pace
 
 	dir      *directory
-	files    *fileuse.Table
+	files    *fileRefs
 	damage   *damageReports
 	segments *segments
 	// manifestMu is held while the manifest, and with it the files of segments, are replaced.
@@ -84,7 +83,7 @@ func newLedger(opts Options) *Ledger {
 	l.flusher = flusher{l: l, worker: l.newFlusher()}
 	l.compactor.l, l.compactor.worker = l, l.newCompactor()
 	l.dir = &directory{fs: opts.FS, path: opts.Dir, cluster: opts.ClusterID, logger: opts.Logger}
-	l.files = fileuse.New(l.compactor.poke)
+	l.files = newFileRefs(l.compactor.poke)
 	l.damage = &damageReports{dir: l.dir, file: opts.Damaged, object: opts.ObjectDamaged}
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, damage: l.damage, cache: l.cache, closing: l.closing,
 		partition: &l.partition}

@@ -6,7 +6,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/scribe-ledger/scribe/internal/storage/fileuse"
 	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -19,7 +18,7 @@ import (
 type segments struct {
 	opts      *Options
 	dir       *directory
-	files     *fileuse.Table
+	files     *fileRefs
 	damage    *damageReports
 	cache     *sstable.BlockCache
 	closing   context.Context // ends with Interrupt, at the latest when the ledger is closed

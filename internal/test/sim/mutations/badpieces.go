@@ -71,7 +71,7 @@ func badSectors() []Mutation {
 func removals() []Mutation {
 	return []Mutation{
 		{Bug: 79, Name: "read-and-removed", What: "the file of an evicted segment goes while a scan reads it",
-			Edits: []Edit{{File: "internal/storage/fileuse/table.go", In: "func (u *Table) Collect(",
+			Edits: []Edit{{File: "ledger/filerefs.go", In: "func (u *Table) Collect(",
 				Old: "if u.held[name] > 0 ||", New: "if u.held[name] > 1<<30 ||"}},
 			Tests: []string{"./ledger"}},
 		{Bug: 79, Name: "cut-short-and-back", What: "after a power cut a file is back under its old name, cut short",

@@ -1,4 +1,4 @@
-package fileuse
+package ledger
 
 import (
 	"slices"
@@ -6,7 +6,7 @@ import (
 )
 
 func TestFileGoesBehindItsLastUser(t *testing.T) {
-	u := New(func() {})
+	u := newFileRefs(func() {})
 	offered := func(gone bool, want ...string) {
 		t.Helper()
 		var got []string

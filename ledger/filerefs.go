@@ -1,4 +1,4 @@
-package fileuse
+package ledger
 
 import (
 	"maps"
@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// Table counts the users of files. Its methods are safe for concurrent use.
-type Table struct {
+// fileRefs counts the users of files. Its methods are safe for concurrent use.
+type fileRefs struct {
 	wake func() // tells the compactor that a file may have become removable; it does not block
 
 	mu       sync.Mutex
@@ -16,20 +16,20 @@ type Table struct {
 	pins     map[string]int // how many stagings and moves use a segment's files, by its id; guarded by mu
 }
 
-// New returns an empty table. It calls wake, which must not block, when a file may have become removable.
-func New(wake func()) *Table {
-	return &Table{wake: wake, held: make(map[string]int), pins: make(map[string]int)}
+// newFileRefs returns an empty table. It calls wake, which must not block, when a file may have become removable.
+func newFileRefs(wake func()) *fileRefs {
+	return &fileRefs{wake: wake, held: make(map[string]int), pins: make(map[string]int)}
 }
 
 // Hold keeps a file until Release, whatever becomes of its segment. It is called before the file is opened.
-func (u *Table) Hold(name string) {
+func (u *fileRefs) Hold(name string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.held[name]++
 }
 
 // Release ends one Hold.
-func (u *Table) Release(name string) {
+func (u *fileRefs) Release(name string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.held[name]--; u.held[name] > 0 {
@@ -42,14 +42,14 @@ func (u *Table) Release(name string) {
 }
 
 // Pin keeps all files of a segment until Unpin, whether the manifest lists it or not.
-func (u *Table) Pin(id string) {
+func (u *fileRefs) Pin(id string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.pins[id]++
 }
 
 // Unpin ends one Pin.
-func (u *Table) Unpin(id string) {
+func (u *fileRefs) Unpin(id string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.pins[id]--; u.pins[id] == 0 {
@@ -59,14 +59,14 @@ func (u *Table) Unpin(id string) {
 }
 
 // Pinned says whether a segment is pinned.
-func (u *Table) Pinned(id string) bool {
+func (u *fileRefs) Pinned(id string) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.pins[id] > 0
 }
 
 // MarkObsolete has those files of a segment removed that the state does not need, once they are not in use.
-func (u *Table) MarkObsolete(id string) {
+func (u *fileRefs) MarkObsolete(id string) {
 	u.mu.Lock()
 	if !slices.Contains(u.obsolete, id) {
 		u.obsolete = append(u.obsolete, id)
@@ -76,14 +76,14 @@ func (u *Table) MarkObsolete(id string) {
 }
 
 // Pins returns how often each pinned segment is.
-func (u *Table) Pins() map[string]int {
+func (u *fileRefs) Pins() map[string]int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return maps.Clone(u.pins)
 }
 
 // HasObsolete says whether Collect has anything to look at.
-func (u *Table) HasObsolete() bool {
+func (u *fileRefs) HasObsolete() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return len(u.obsolete) > 0
@@ -91,7 +91,7 @@ func (u *Table) HasObsolete() bool {
 
 // Collect calls remove for those unneeded files of obsolete segments that are not in use. Nobody can begin to use a file meanwhile, so
 // both functions must be quick. A file that is not gone is offered again by the next call.
-func (u *Table) Collect(unneeded func(id string) []string, remove func(name string) (gone bool)) {
+func (u *fileRefs) Collect(unneeded func(id string) []string, remove func(name string) (gone bool)) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.obsolete = slices.DeleteFunc(u.obsolete, func(id string) bool {
