@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -12,7 +11,7 @@ import (
 // adoptable returns the recorded merges that this replica takes from the store instead of building them: those with an input
 // that is only in the store. That costs one meta tail each. It comes first, even where a larger merge is pending, because the
 // objects of the inputs may be removed from the store at any time.
-func (v *view) adoptable(p *partition.Partition) (spans []manifest.Range) {
+func (v *view) adoptable(p *partition) (spans []manifest.Range) {
 	at := 0
 	for _, r := range p.Recorded {
 		if !r.Object.Exists() {

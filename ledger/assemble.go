@@ -7,7 +7,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
-	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
@@ -152,7 +151,7 @@ func (l *Ledger) replaceState(a *derivedState) error {
 	l.published.Store(state.TreeSize)
 	l.swapMu.Unlock()
 	l.applier.restart(state, a.view.active, a.window)
-	l.partition.Store(partition.Of(&state.SealPoint))
+	l.partition.Store(partitionOf(&state.SealPoint))
 	l.checks.restart(state.TreeSize, l.opts.CheckEvery)
 	l.applied.Store(state.AppliedIndex)
 	if old != nil {

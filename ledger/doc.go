@@ -66,4 +66,13 @@
 // A file becomes obsolete when its segment is merged, evicted or fetched. It may be removed once the manifest that does without it is
 // durable, no reader holds it, and no staging has pinned its segment. A reader calls [Table.Hold] before it opens a file, and the
 // ledger's compactor removes files only inside [Table.Collect]: so no file goes between a reader's Hold and Release.
+//
+// # Compaction policy
+//
+// This part says how a ledger is divided into segments, and which neighbours should be merged.
+//
+// A [Partition] follows from the log alone, so all members have the same one at the same entry. [Plan] and [Pace] are the policy of merges:
+// they decide what a leader proposes, and never what a member builds.
+//
+// The package is pure: no I/O, no goroutine. The time is handed in.
 package ledger

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -20,14 +19,14 @@ type Ledger struct {
 	metrics *metrics
 	cache   *sstable.BlockCache
 
-	views                                         // what readers see
-	tree      atomic.Pointer[tlog.Tree]           // replaced by Install only
-	partition atomic.Pointer[partition.Partition] // what the log says of segments; the applier replaces it
-	access    atomic.Pointer[access.Table]        // the keys of clients; the applier replaces it
-	signing   atomic.Pointer[sign.State]          // what is known of the ledger's signatures; the applier replaces it
-	applied   atomic.Uint64                       // raft index of the last applied command
-	published atomic.Uint64                       // size of the ledger, as readers see it
-	lastTime  atomic.Int64                        // of the newest entry, microseconds
+	views                                  // what readers see
+	tree      atomic.Pointer[tlog.Tree]    // replaced by Install only
+	partition atomic.Pointer[partition]    // what the log says of segments; the applier replaces it
+	access    atomic.Pointer[access.Table] // the keys of clients; the applier replaces it
+	signing   atomic.Pointer[sign.State]   // what is known of the ledger's signatures; the applier replaces it
+	applied   atomic.Uint64                // raft index of the last applied command
+	published atomic.Uint64                // size of the ledger, as readers see it
+	lastTime  atomic.Int64                 // of the newest entry, microseconds
 	stuck     atomic.Pointer[stuckApply]
 	mayWait   atomic.Bool // see ApplyMayWait
 
@@ -38,7 +37,7 @@ type Ledger struct {
 	progress  progress
 	checks    checks
 	plans     plans
-	pace      partition.Pace
+	pace      compactionPace
 
 	dir      *directory
 	files    *fileRefs

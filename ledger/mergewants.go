@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -15,7 +14,7 @@ import (
 type plans struct {
 	mu        sync.Mutex
 	state     *manifest.State
-	partition *partition.Partition
+	partition *partition
 	fanIn     int
 	ranges    []manifest.Range
 
@@ -31,34 +30,34 @@ func (l *Ledger) WantedMerges() []Want {
 	}
 	p, state, limits := l.partition.Load(), l.peek().state, l.planLimits()
 	if l.pace.Fast(l.opts.Now()) {
-		limits.FanIn = min(partition.BusyFanIn*limits.FanIn, limits.MaxFanIn)
+		limits.FanIn = min(busyFanIn*limits.FanIn, limits.MaxFanIn)
 	}
 	c := &l.plans
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.state != state || c.partition != p || c.fanIn != limits.FanIn {
 		c.state, c.partition, c.fanIn = state, p, limits.FanIn
-		c.ranges = partition.Plan(p.Parts(state), limits, manifest.MaxMerges-len(p.Merges))
+		c.ranges = planCompaction(p.Parts(state), limits, manifest.MaxMerges-len(p.Merges))
 	}
 	return mergeWants(c.ranges)
 }
 
-func (l *Ledger) planLimits() partition.Limits {
+func (l *Ledger) planLimits() compactionLimits {
 	fanIn := l.opts.CompactFanIn
 	if fanIn < 0 {
-		fanIn = partition.DefaultFanIn // for MergesLeft
+		fanIn = DefaultFanIn // for MergesLeft
 	}
 	fanIn = max(fanIn, 2)
-	return partition.Limits{FanIn: fanIn, MaxFanIn: partition.MaxFanIn, MaxBytes: uint64(l.opts.CompactMaxBytes),
+	return compactionLimits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: uint64(l.opts.CompactMaxBytes),
 		MaxEntries: sstable.MaxEntries}
 }
 
 // MergesLeft returns the commands of the merges that are due and not pending: those of the plan, or, with all set, those that
 // leave as few segments as the limits allow.
 func (l *Ledger) MergesLeft(all bool) []Want {
-	p, limits, plan := l.partition.Load(), l.planLimits(), partition.Plan
+	p, limits, plan := l.partition.Load(), l.planLimits(), planCompaction
 	if all {
-		plan = partition.PlanAll
+		plan = planFullCompaction
 	}
 	return mergeWants(plan(p.Parts(l.peek().state), limits, manifest.MaxMerges-len(p.Merges)))
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
-	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -103,7 +102,7 @@ func (o Options) withDefaults() Options {
 		o.BlockCacheBytes = 64 << 20
 	}
 	if o.CompactFanIn == 0 {
-		o.CompactFanIn = partition.DefaultFanIn
+		o.CompactFanIn = DefaultFanIn
 	}
 	if o.CompactMaxBytes == 0 {
 		o.CompactMaxBytes = 16 << 30

@@ -8,7 +8,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
-	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -78,7 +77,7 @@ type sealed struct {
 	index, term uint64 // of the raft entry that sealed it
 	frontier    *tlog.Frontier
 	time        int64
-	partition   *partition.Partition
+	partition   *partition
 	window      []*idempotency.Write
 	members     []byte
 	access      *access.Table

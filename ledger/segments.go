@@ -6,7 +6,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -22,7 +21,7 @@ type segments struct {
 	damage    *damageReports
 	cache     *sstable.BlockCache
 	closing   context.Context // ends with Interrupt, at the latest when the ledger is closed
-	partition *atomic.Pointer[partition.Partition]
+	partition *atomic.Pointer[partition]
 }
 
 // openListed opens the segments of the manifest on disk.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -22,7 +21,7 @@ const stagedSuffix = ".staged" + partialSuffix
 func withRecorded(state *manifest.State) *manifest.State {
 	out := *state
 	out.Segments = slices.Clone(state.Segments)
-	p := partition.Of(&state.SealPoint)
+	p := partitionOf(&state.SealPoint)
 	for i := range out.Segments {
 		g := &out.Segments[i]
 		r, ok := p.Exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq})

@@ -3,7 +3,6 @@ package ledger
 import (
 	"sync"
 
-	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
@@ -19,8 +18,8 @@ import (
 type unsettledCache struct {
 	mu        sync.Mutex
 	state     *manifest.State
-	partition *partition.Partition
-	todo      partition.Missing
+	partition *partition
+	todo      missingSegments
 }
 
 // Unsettled returns what a restored ledger needs to have in the log: the records of its segments, and that they have objects.

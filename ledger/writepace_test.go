@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/storage/partition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
@@ -32,7 +31,7 @@ func TestMergesWaitForRest(t *testing.T) {
 			t.Fatalf("%s merges of %v segments are wanted, not of %d", when, got, want)
 		}
 	}
-	for i := range partition.BusyFanIn*3 - 1 {
+	for i := range busyFanIn*3 - 1 {
 		now = now.Add(200 * time.Millisecond)
 		c.segment(i, true)
 		if i > 0 {
@@ -41,10 +40,10 @@ func TestMergesWaitForRest(t *testing.T) {
 	}
 	before := now
 	now = now.Add(10 * time.Second)
-	expect("at rest", partition.BusyFanIn*3-1)
+	expect("at rest", busyFanIn*3-1)
 	now = before
-	c.segment(partition.BusyFanIn*3, true)
-	expect("in haste", partition.BusyFanIn*3)
+	c.segment(busyFanIn*3, true)
+	expect("in haste", busyFanIn*3)
 	if left := r.l.MergesLeft(false); len(left) != 1 {
 		t.Errorf("%d merges are due by themselves", len(left))
 	}

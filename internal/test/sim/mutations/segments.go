@@ -142,7 +142,7 @@ func merges() []Mutation {
 				Old: "s.Segments[to+1:]", New: "s.Segments[min(to+2, len(s.Segments)):]"}},
 			Tests: []string{"./ledger/manifest", "./internal/test/sim"}},
 		{Bug: 53, Name: "merge-decided-twice", What: "a merge is decided of segments that another one is about",
-			Edits: []Edit{{File: "internal/storage/partition/partition.go", In: "func (p *Partition) CanMerge(",
+			Edits: []Edit{{File: "ledger/partition.go", In: "func (p *Partition) CanMerge(",
 				Old: " && !p.Merging(r)", New: ""}},
 			Tests: []string{"./ledger", "./internal/test/sim"}},
 	}

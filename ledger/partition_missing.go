@@ -1,16 +1,16 @@
-package partition
+package ledger
 
 import "github.com/scribe-ledger/scribe/ledger/manifest"
 
-// Missing is what the log of a restored ledger lacks of the segments that a member has.
-type Missing struct {
+// missingSegments is what the log of a restored ledger lacks of the segments that a member has.
+type missingSegments struct {
 	Merges  []manifest.Range
 	Records []manifest.Segment
 	Objects []manifest.Segment
 }
 
 // Missing compares the segments that are here with what the log says of them.
-func (p *Partition) Missing(segments []manifest.Segment) (out Missing) {
+func (p *partition) Missing(segments []manifest.Segment) (out missingSegments) {
 	room := manifest.MaxMerges - len(p.Merges)
 	for _, g := range segments {
 		span := manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}

@@ -1,4 +1,4 @@
-package partition
+package ledger
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 
 func TestPace(t *testing.T) {
 	at := func(ms int) time.Time { return time.UnixMilli(1_000_000 + int64(ms)) }
-	var p Pace
+	var p compactionPace
 	check := func(now int, want bool) {
 		t.Helper()
 		if got := p.Fast(at(now)); got != want {

@@ -1,4 +1,4 @@
-package partition
+package ledger
 
 import (
 	"math/bits"
@@ -13,22 +13,22 @@ const (
 	MaxFanIn = 64
 )
 
-// Part is a recorded segment, as the plan sees it.
-type Part struct {
+// partitionPart is a recorded segment, as the plan sees it.
+type partitionPart struct {
 	manifest.Range
 	bytes uint64
 	free  bool // it may be merged: it is here as it was recorded, and no merge of it is pending
 }
 
-// Limits bound what a plan merges.
-type Limits struct {
+// compactionLimits bound what a plan merges.
+type compactionLimits struct {
 	FanIn      int    // the fewest segments that become one
 	MaxFanIn   int    // the most
 	MaxBytes   uint64 // of the segment that is made
 	MaxEntries uint64
 }
 
-// Plan says which neighbours should be merged, at most room merges, the most useful first. It depends on nothing but
+// planCompaction says which neighbours should be merged, at most room merges, the most useful first. It depends on nothing but
 // its arguments.
 //
 // Neighbours are merged when none of them is large compared with all together: their sum is at least three quarters of FanIn
@@ -37,8 +37,8 @@ type Limits struct {
 // the new, so that the number of segments grows with the logarithm, too. Sizes in an unlucky order could leave more segments;
 // so MaxFanIn neighbours are merged whatever their sizes. The merge with the smallest segments comes first: it costs least
 // and removes the most segments.
-func Plan(parts []Part, limits Limits, room int) []manifest.Range {
-	parts = append([]Part(nil), parts...)
+func planCompaction(parts []partitionPart, limits compactionLimits, room int) []manifest.Range {
+	parts = append([]partitionPart(nil), parts...)
 	var out []manifest.Range
 	for len(out) < room {
 		from, n := bestWindow(parts, limits)
@@ -53,12 +53,12 @@ func Plan(parts []Part, limits Limits, room int) []manifest.Range {
 	return out
 }
 
-func span(parts []Part) manifest.Range {
+func span(parts []partitionPart) manifest.Range {
 	return manifest.Range{FirstSeq: parts[0].FirstSeq, LastSeq: parts[len(parts)-1].LastSeq}
 }
 
 // bestWindow returns where the best merge begins, and how many segments it has; 0 for none.
-func bestWindow(parts []Part, limits Limits) (from, n int) {
+func bestWindow(parts []partitionPart, limits compactionLimits) (from, n int) {
 	bestTier := 0
 	for i := range parts {
 		var total, largest uint64
@@ -81,8 +81,8 @@ func bestWindow(parts []Part, limits Limits) (from, n int) {
 	return from, n
 }
 
-// PlanAll says which neighbours should be merged so that as few segments are left as the limits allow, the oldest first.
-func PlanAll(parts []Part, limits Limits, room int) []manifest.Range {
+// planFullCompaction says which neighbours should be merged so that as few segments are left as the limits allow, the oldest first.
+func planFullCompaction(parts []partitionPart, limits compactionLimits, room int) []manifest.Range {
 	var out []manifest.Range
 	for i := 0; i < len(parts) && len(out) < room; {
 		n, total := 0, uint64(0)
@@ -104,8 +104,8 @@ func PlanAll(parts []Part, limits Limits, room int) []manifest.Range {
 
 // Parts returns the recorded segments with what this replica knows of them. A segment that is not here in exactly this
 // form, because it is still to be built or because the log is being replayed, is not free.
-func (p *Partition) Parts(state *manifest.State) []Part {
-	out := make([]Part, len(p.Recorded))
+func (p *partition) Parts(state *manifest.State) []partitionPart {
+	out := make([]partitionPart, len(p.Recorded))
 	segments, merges := state.Segments, p.Merges
 	for i, r := range p.Recorded {
 		out[i].Range = manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}

@@ -1,4 +1,4 @@
-package partition
+package ledger
 
 import (
 	"math"
@@ -9,15 +9,15 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-func partsOfSizes(sizes ...uint64) (parts []Part) {
+func partsOfSizes(sizes ...uint64) (parts []partitionPart) {
 	for i, n := range sizes {
-		parts = append(parts, Part{manifest.Range{FirstSeq: uint64(i) * 10, LastSeq: uint64(i)*10 + 9}, n, true})
+		parts = append(parts, partitionPart{manifest.Range{FirstSeq: uint64(i) * 10, LastSeq: uint64(i)*10 + 9}, n, true})
 	}
 	return parts
 }
 
 func TestPlan(t *testing.T) {
-	limits := Limits{FanIn: 4, MaxFanIn: 8, MaxBytes: 1000, MaxEntries: 1 << 20}
+	limits := compactionLimits{FanIn: 4, MaxFanIn: 8, MaxBytes: 1000, MaxEntries: 1 << 20}
 	for _, c := range []struct {
 		name  string
 		sizes []uint64
@@ -33,7 +33,7 @@ func TestPlan(t *testing.T) {
 		{"small ones between", []uint64{100, 1, 100, 1, 90, 2, 100}, 0, 7},
 		{"no more than the limit", []uint64{300, 300, 300, 300}, 0, 0},
 	} {
-		got := Plan(partsOfSizes(c.sizes...), limits, 1)
+		got := planCompaction(partsOfSizes(c.sizes...), limits, 1)
 		want := []manifest.Range{}
 		if c.n > 0 {
 			want = append(want, manifest.Range{FirstSeq: uint64(c.from) * 10, LastSeq: uint64(c.from+c.n)*10 - 1})
@@ -49,25 +49,25 @@ func TestPlan(t *testing.T) {
 func TestPlanSettles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		fanIn := rapid.IntRange(2, 5).Draw(t, "fan-in")
-		limits := Limits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: 1 << 30, MaxEntries: 1 << 40}
-		var parts []Part
+		limits := compactionLimits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: 1 << 30, MaxEntries: 1 << 40}
+		var parts []partitionPart
 		var stored, written uint64
 		for i := range rapid.IntRange(1, 300).Draw(t, "segments") {
 			size := rapid.Uint64Range(1, 1000).Draw(t, "size")
-			parts = append(parts, Part{manifest.Range{FirstSeq: uint64(i), LastSeq: uint64(i)}, size, true})
+			parts = append(parts, partitionPart{manifest.Range{FirstSeq: uint64(i), LastSeq: uint64(i)}, size, true})
 			stored += size
 			limits := limits
 			if rapid.Bool().Draw(t, "fast") {
-				limits.FanIn *= BusyFanIn
+				limits.FanIn *= busyFanIn
 			}
 			for {
-				merges := Plan(parts, limits, 4)
+				merges := planCompaction(parts, limits, 4)
 				if len(merges) == 0 {
 					break
 				}
 				for _, r := range merges {
 					from, to := placeOfSeq(parts, r.FirstSeq), placeOfSeq(parts, r.LastSeq)
-					whole := Part{Range: r, free: true}
+					whole := partitionPart{Range: r, free: true}
 					for _, p := range parts[from : to+1] {
 						whole.bytes += p.bytes
 					}
@@ -86,14 +86,14 @@ func TestPlanSettles(t *testing.T) {
 		if len(parts) > MaxFanIn || written > uint64(4*log)*stored {
 			t.Fatalf("%d segments are left, %d bytes written for %d", len(parts), written, stored)
 		}
-		if left := PlanAll(parts, Limits{MaxFanIn: 64, MaxBytes: 1 << 40, MaxEntries: 1 << 40}, 4); len(parts) > 1 &&
+		if left := planFullCompaction(parts, compactionLimits{MaxFanIn: 64, MaxBytes: 1 << 40, MaxEntries: 1 << 40}, 4); len(parts) > 1 &&
 			len(left) == 0 {
 			t.Fatalf("of %d segments nothing is left to merge", len(parts))
 		}
 	})
 }
 
-func placeOfSeq(parts []Part, seq uint64) int {
+func placeOfSeq(parts []partitionPart, seq uint64) int {
 	for i := range parts {
 		if parts[i].LastSeq >= seq {
 			return i
@@ -115,7 +115,7 @@ func TestPlanUnderLoad(t *testing.T) {
 		{145, 1, 2, 3.4, 23, 9},
 		{480, 1.8, 2, 4.3, 27, 11},
 	} {
-		load, all, most := mergesOfLoad(c.flushes, BusyFanIn*DefaultFanIn)
+		load, all, most := mergesOfLoad(c.flushes, busyFanIn*DefaultFanIn)
 		_, plain, plainMost := mergesOfLoad(c.flushes, DefaultFanIn)
 		if math.Abs(load-c.load)+math.Abs(all-c.all)+math.Abs(plain-c.plain) > 0.15 || most != c.most || plainMost != c.plainMost {
 			t.Errorf("%d flushes: merged %.2f times under load and %.2f in all, at most %d segments; without wide merges %.2f, %d",
@@ -128,24 +128,24 @@ func TestPlanUnderLoad(t *testing.T) {
 // merges that are left for rest, and how many segments there are at most.
 func mergesOfLoad(flushes, fanIn int) (load, all float64, most int) {
 	const size = 35 << 20
-	var parts []Part
+	var parts []partitionPart
 	written := uint64(0)
 	merge := func(fanIn int) {
-		limits := Limits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: 1 << 40, MaxEntries: 1 << 40}
+		limits := compactionLimits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: 1 << 40, MaxEntries: 1 << 40}
 		for {
-			merges := Plan(parts, limits, 1)
+			merges := planCompaction(parts, limits, 1)
 			if len(merges) == 0 {
 				return
 			}
 			from, to := placeOfSeq(parts, merges[0].FirstSeq), placeOfSeq(parts, merges[0].LastSeq)
-			whole := Part{Range: merges[0], free: true}
+			whole := partitionPart{Range: merges[0], free: true}
 			whole.bytes = (whole.LastSeq - whole.FirstSeq + 1) * size
 			written += whole.bytes
 			parts = append(append(parts[:from:from], whole), parts[to+1:]...)
 		}
 	}
 	for i := range uint64(flushes) {
-		parts = append(parts, Part{manifest.Range{FirstSeq: i, LastSeq: i}, size, true})
+		parts = append(parts, partitionPart{manifest.Range{FirstSeq: i, LastSeq: i}, size, true})
 		merge(fanIn)
 		most = max(most, len(parts))
 	}
