@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -57,7 +56,7 @@ type applier struct {
 	next          uint64 // seq of the next entry
 	lastTime      int64  // of the last entry, microseconds
 	sealedThrough uint64 // entries below are in sealed memtables or segments
-	window        *idempotency.Window
+	window        *manifest.IdempotencyWindow
 	members       []byte
 
 	command  command.Command // the one that is being applied
@@ -72,7 +71,7 @@ type missingLeaf struct {
 }
 
 // restart begins behind the seal point of a state.
-func (a *applier) restart(state *manifest.State, active *memtable.Table, window *idempotency.Window) {
+func (a *applier) restart(state *manifest.State, active *memtable.Table, window *manifest.IdempotencyWindow) {
 	a.active, a.window = active, window
 	a.next, a.sealedThrough = state.TreeSize, state.TreeSize
 	a.lastTime, a.members = state.LastTime, state.Members

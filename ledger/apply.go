@@ -3,7 +3,6 @@ package ledger
 import (
 	"fmt"
 
-	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -75,7 +74,7 @@ func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Resu
 	res.Receipt = Receipt{FirstSeq: a.next, Count: uint64(len(w.Ops)), Time: now}
 	a.receipts = append(a.receipts, missingLeaf{a.next, &res.Receipt.LeafHash})
 	if w.IdempotencyKey != "" {
-		r := &idempotency.Write{Key: w.IdempotencyKey, Request: w.RequestHash, FirstSeq: a.next,
+		r := &manifest.KeyedWrite{Key: w.IdempotencyKey, Request: w.RequestHash, FirstSeq: a.next,
 			Count: uint64(len(w.Ops)), Time: now}
 		a.receipts = append(a.receipts, missingLeaf{a.next, &r.Leaf})
 		a.window.Add(r)
@@ -93,7 +92,7 @@ func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Resu
 }
 
 // applyReplay applies a write under an idempotency key that has been used.
-func (a *applier) applyReplay(w *Command, r *idempotency.Write, res *Result) error {
+func (a *applier) applyReplay(w *Command, r *manifest.KeyedWrite, res *Result) error {
 	if r.Request != w.RequestHash {
 		res.Err = ErrIdempotencyMismatch
 		return nil

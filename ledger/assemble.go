@@ -5,7 +5,6 @@ import (
 	"path"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -66,7 +65,7 @@ func (l *Ledger) restore() error {
 type derivedState struct {
 	view   *view
 	tree   *tlog.Tree
-	window *idempotency.Window
+	window *manifest.IdempotencyWindow
 	access *access.Table
 
 	signing *sign.State
@@ -116,7 +115,7 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 		return fail(&vfs.CorruptError{File: l.dir.segmentDir(), Reason: err.Error() +
 			"; a segment's stored tree nodes are wrong: restore the segments from a peer or a backup"})
 	}
-	m, err := idempotency.Decode(state.Idempotency, l.opts.windowSize)
+	m, err := manifest.DecodeKeyedWrites(state.Idempotency, l.opts.windowSize)
 	if err != nil {
 		return fail(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"path"
 	"runtime"
 
-	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -173,7 +172,7 @@ func (f *flusher) install(v *view, s *sealed) error {
 		Recorded:     s.partition.Recorded,
 		Merges:       s.partition.Merges,
 		Members:      s.members,
-		Idempotency:  idempotency.Encode(s.window),
+		Idempotency:  manifest.EncodeKeyedWrites(s.window),
 		Access:       s.access.Encode(),
 	})
 	if encoded := s.signing.Encode(); err == nil && encoded != state.Setting(signingSetting) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -117,7 +117,7 @@ func (o Options) withDefaults() Options {
 		o.ColdTimeout = 2 * time.Minute
 	}
 	if o.windowSize == 0 {
-		o.windowSize = idempotency.Size
+		o.windowSize = manifest.IdempotencyWindowSize
 	}
 	if o.Now == nil {
 		o.Now = time.Now

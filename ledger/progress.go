@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -78,7 +78,7 @@ type sealed struct {
 	frontier    *tlog.Frontier
 	time        int64
 	partition   *partition
-	window      []*idempotency.Write
+	window      []*manifest.KeyedWrite
 	members     []byte
 	access      *access.Table
 	signing     *sign.State

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
 	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -153,7 +153,7 @@ func sameState(t testing.TB, a, b *Ledger) {
 	if x, y := a.peek().state.Encode(), b.peek().state.Encode(); !bytes.Equal(x, y) {
 		t.Fatal("manifests differ")
 	}
-	if x, y := a.applier.window.Snapshot(), b.applier.window.Snapshot(); !slices.EqualFunc(x, y, func(p, q *idempotency.Write) bool { return *p == *q }) {
+	if x, y := a.applier.window.Snapshot(), b.applier.window.Snapshot(); !slices.EqualFunc(x, y, func(p, q *manifest.KeyedWrite) bool { return *p == *q }) {
 		t.Fatal("idempotency windows differ")
 	}
 	if !bytes.Equal(a.Access().Encode(), b.Access().Encode()) {

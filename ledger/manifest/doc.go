@@ -11,4 +11,13 @@
 //
 // The package is pure: no I/O, no clock, no goroutines. Frontier, Members and Idempotency are opaque to it. A caller
 // must not change a State, nor the slices in one, after it gave it away or got it from here.
+//
+// # Idempotency window
+//
+// This part remembers the last writes that had an idempotency key, so that a retry gets the first receipt and appends nothing.
+//
+// A [Window] is part of the replicated state: every member adds the same writes in the same order, and the manifest has the window as of
+// its seal point ([Encode]).
+//
+// The package is pure: no I/O, no clock, no goroutine.
 package manifest

@@ -12,7 +12,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/keyfile"
-	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
@@ -159,7 +158,7 @@ func (c *checker) checkOpaque(file string) {
 			c.damage(KindManifest, file, 0, lost, restoreManifest, "the members in it: %v", err)
 		}
 	}
-	if _, err := idempotency.Count(c.state.Idempotency); err != nil {
+	if _, err := manifest.CountKeyedWrites(c.state.Idempotency); err != nil {
 		c.damage(KindManifest, file, 0, lost, restoreManifest, "the idempotency window in it: %v", err)
 	}
 	if _, err := access.Decode(c.state.Access); err != nil {

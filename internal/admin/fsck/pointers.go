@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -188,7 +187,7 @@ func (b *bucketChecker) readManifest(name string) *manifest.State {
 func (b *bucketChecker) checkState() {
 	const lost = "what a restored cluster begins with"
 	name := b.places.manifest
-	if _, err := idempotency.Count(b.state.Idempotency); err != nil {
+	if _, err := manifest.CountKeyedWrites(b.state.Idempotency); err != nil {
 		b.damage(KindManifest, name, 0, lost, doManifest, "the idempotency window in it: %v", err)
 	}
 	if _, ok := frontierRoot(b.state); !ok {

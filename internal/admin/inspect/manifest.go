@@ -9,7 +9,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/storage/idempotency"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
@@ -125,7 +124,7 @@ func (in *inspection) manifestDoc(name string, s *manifest.State) (*ManifestJSON
 			doc.Members = append(doc.Members, memberJSON{mb.ID, mb.Role.String(), mb.RaftAddr, mb.HTTPAddr})
 		}
 	}
-	n, err := idempotency.Count(s.Idempotency)
+	n, err := manifest.CountKeyedWrites(s.Idempotency)
 	if err != nil {
 		return doc, in.damage(name, 0, "the idempotency window", err.Error())
 	}

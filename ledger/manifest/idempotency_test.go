@@ -1,4 +1,4 @@
-package idempotency
+package manifest
 
 import (
 	"bytes"
@@ -11,14 +11,14 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-func TestRoundTrip(t *testing.T) {
+func TestKeyedWritesRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		window := rapid.IntRange(1, 6).Draw(t, "window")
 		m := newWindow(window)
-		var all []*Write
+		var all []*KeyedWrite
 		keys := rapid.SliceOfNDistinct(rapid.StringN(1, 16, 64), 0, 12, rapid.ID).Draw(t, "keys")
 		for i, key := range keys {
-			r := &Write{Key: key, Request: merkle.Hash{byte(i)}, FirstSeq: rapid.Uint64().Draw(t, "seq"),
+			r := &KeyedWrite{Key: key, Request: merkle.Hash{byte(i)}, FirstSeq: rapid.Uint64().Draw(t, "seq"),
 				Count: rapid.Uint64().Draw(t, "count"), Time: rapid.Int64().Draw(t, "time"), Leaf: merkle.Hash{1, byte(i)}}
 			m.Add(r)
 			all = append(all, r)
@@ -29,7 +29,7 @@ func TestRoundTrip(t *testing.T) {
 				t.Fatalf("of %d keys in a window of %d, key %d is found: %v", len(all), window, i, found)
 			}
 		}
-		back, err := Decode(Encode(m.Snapshot()), window)
+		back, err := DecodeKeyedWrites(EncodeKeyedWrites(m.Snapshot()), window)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,30 +42,30 @@ func TestRoundTrip(t *testing.T) {
 			}
 		}
 		if len(kept) == window {
-			if _, err := Decode(Encode(kept), window-1); err == nil {
+			if _, err := DecodeKeyedWrites(EncodeKeyedWrites(kept), window-1); err == nil {
 				t.Fatal("more keys than the window holds are taken")
 			}
 		}
 	})
 }
 
-func FuzzDecode(f *testing.F) {
-	one := &Write{Key: "one", FirstSeq: 1, Count: 2, Time: 3, Leaf: merkle.Hash{4}}
-	two := &Write{Key: "two", Request: merkle.Hash{5}}
+func FuzzDecodeKeyedWrites(f *testing.F) {
+	one := &KeyedWrite{Key: "one", FirstSeq: 1, Count: 2, Time: 3, Leaf: merkle.Hash{4}}
+	two := &KeyedWrite{Key: "two", Request: merkle.Hash{5}}
 	f.Add([]byte{})
-	f.Add(Encode([]*Write{one}))
-	f.Add(Encode([]*Write{one, two}))
-	f.Add(Encode([]*Write{one, one}))
-	f.Add(Encode([]*Write{{}}))
+	f.Add(EncodeKeyedWrites([]*KeyedWrite{one}))
+	f.Add(EncodeKeyedWrites([]*KeyedWrite{one, two}))
+	f.Add(EncodeKeyedWrites([]*KeyedWrite{one, one}))
+	f.Add(EncodeKeyedWrites([]*KeyedWrite{{}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var m *Window
+		var m *IdempotencyWindow
 		var err error
 		// A write takes at least 97 bytes of the input and some more in memory, with its place in a map.
-		if n := allocated(func() { m, err = Decode(b, Size) }); n > 8*uint64(len(b))+1<<20 {
+		if n := allocated(func() { m, err = DecodeKeyedWrites(b, IdempotencyWindowSize) }); n > 8*uint64(len(b))+1<<20 {
 			t.Fatalf("%d bytes allocated for %d", n, len(b))
 		}
-		if err == nil && !bytes.Equal(Encode(m.Snapshot()), b) {
-			t.Fatalf("%x decodes to what encodes as %x", b, Encode(m.Snapshot()))
+		if err == nil && !bytes.Equal(EncodeKeyedWrites(m.Snapshot()), b) {
+			t.Fatalf("%x decodes to what encodes as %x", b, EncodeKeyedWrites(m.Snapshot()))
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package idempotency
+package manifest
 
 import (
 	"encoding/binary"
@@ -8,13 +8,13 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// Size is how many writes with an idempotency key are remembered. It is part of the replicated state: all replicas
+// IdempotencyWindowSize is how many writes with an idempotency key are remembered. It is part of the replicated state: all replicas
 // forget the same key at the same entry.
-const Size = 100_000
+const IdempotencyWindowSize = 100_000
 
-// Write is one successful write under an idempotency key. It never changes, so that a snapshot of the window is a
+// KeyedWrite is one successful write under an idempotency key. It never changes, so that a snapshot of the window is a
 // copy of pointers.
-type Write struct {
+type KeyedWrite struct {
 	Key      string
 	Request  merkle.Hash
 	FirstSeq uint64
@@ -23,23 +23,23 @@ type Write struct {
 	Leaf     merkle.Hash
 }
 
-// Window has the last successful writes under idempotency keys. It is for one goroutine.
-type Window struct {
+// IdempotencyWindow has the last successful writes under idempotency keys. It is for one goroutine.
+type IdempotencyWindow struct {
 	size  int // how many are remembered; the same on all replicas
-	byKey map[string]*Write
-	order []*Write // oldest first
+	byKey map[string]*KeyedWrite
+	order []*KeyedWrite // oldest first
 }
 
-func newWindow(size int) *Window {
-	return &Window{size: size, byKey: make(map[string]*Write)}
+func newWindow(size int) *IdempotencyWindow {
+	return &IdempotencyWindow{size: size, byKey: make(map[string]*KeyedWrite)}
 }
 
 // Find returns the write under a key; nil for none.
-func (w *Window) Find(key string) *Write { return w.byKey[key] }
+func (w *IdempotencyWindow) Find(key string) *KeyedWrite { return w.byKey[key] }
 
 // Match returns what is remembered of a request. key has the principal in it, and sent is the key as the client has sent it: the request
 // may be the retry of one from before the ledger was protected, which had no principal.
-func (w *Window) Match(key, sent string, request merkle.Hash) *Write {
+func (w *IdempotencyWindow) Match(key, sent string, request merkle.Hash) *KeyedWrite {
 	if r := w.Find(key); r != nil {
 		return r
 	}
@@ -50,7 +50,7 @@ func (w *Window) Match(key, sent string, request merkle.Hash) *Write {
 }
 
 // Add remembers a write. A full window forgets its oldest one.
-func (w *Window) Add(r *Write) {
+func (w *IdempotencyWindow) Add(r *KeyedWrite) {
 	w.byKey[r.Key] = r
 	w.order = append(w.order, r)
 	if len(w.order) > w.size {
@@ -61,13 +61,13 @@ func (w *Window) Add(r *Write) {
 }
 
 // Snapshot returns the window as it is now.
-func (w *Window) Snapshot() []*Write {
-	return append([]*Write(nil), w.order...)
+func (w *IdempotencyWindow) Snapshot() []*KeyedWrite {
+	return append([]*KeyedWrite(nil), w.order...)
 }
 
-// Encode writes a snapshot: per write, key length u8 · key · request hash 32 · first seq u64 · count u64 · time u64
+// EncodeKeyedWrites writes a snapshot: per write, key length u8 · key · request hash 32 · first seq u64 · count u64 · time u64
 // · leaf hash 32, big-endian, oldest first.
-func Encode(order []*Write) []byte {
+func EncodeKeyedWrites(order []*KeyedWrite) []byte {
 	size := 0
 	for _, r := range order {
 		size += 1 + len(r.Key) + 2*merkle.HashSize + 3*8
@@ -85,12 +85,12 @@ func Encode(order []*Write) []byte {
 	return b
 }
 
-// Decode restores what Encode wrote.
-func Decode(b []byte, size int) (*Window, error) {
+// DecodeKeyedWrites restores what Encode wrote.
+func DecodeKeyedWrites(b []byte, size int) (*IdempotencyWindow, error) {
 	w := newWindow(size)
 	d := wire.NewDecoder(b)
 	for d.Left() > 0 {
-		r := &Write{Key: string(d.Take(uint64(d.U8())))}
+		r := &KeyedWrite{Key: string(d.Take(uint64(d.U8())))}
 		d.Copy(r.Request[:])
 		r.FirstSeq, r.Count, r.Time = d.BE64(), d.BE64(), int64(d.BE64())
 		d.Copy(r.Leaf[:])
@@ -103,9 +103,9 @@ func Decode(b []byte, size int) (*Window, error) {
 	return w, nil
 }
 
-// Count is how many writes an encoded idempotency window remembers. It decodes all of it.
-func Count(encoded []byte) (int, error) {
-	m, err := Decode(encoded, Size)
+// CountKeyedWrites is how many writes an encoded idempotency window remembers. It decodes all of it.
+func CountKeyedWrites(encoded []byte) (int, error) {
+	m, err := DecodeKeyedWrites(encoded, IdempotencyWindowSize)
 	if err != nil {
 		return 0, err
 	}
