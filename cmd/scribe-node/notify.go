@@ -3,13 +3,11 @@ package main
 import (
 	"cmp"
 	"fmt"
-
-	"github.com/scribe-ledger/scribe/internal/server/systemd"
 )
 
 // notifySystemd reports on what is in the slot, if systemd has started this process.
-func (p *process) notifySystemd() *systemd.Notifier {
-	return systemd.Start(systemd.Options{Status: p.slot.summary, Steps: p.slot.steps, Logger: p.logs.Logger})
+func (p *process) notifySystemd() *systemdNotifier {
+	return startNotifier(notifierOptions{Status: p.slot.summary, Steps: p.slot.steps, Logger: p.logs.Logger})
 }
 
 // summary is the line of systemctl status.

@@ -18,7 +18,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/server/config"
-	"github.com/scribe-ledger/scribe/internal/server/systemd"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -45,7 +44,7 @@ type process struct {
 	policy    *witness.Policy // of the witnesses; nil for none
 	witnesses *cosigning      // nil for none
 
-	notifier *systemd.Notifier // nil unless systemd has started the process
+	notifier *systemdNotifier // nil unless systemd has started the process
 }
 
 // errStop ends the process by a signal.

@@ -1,4 +1,4 @@
-package systemd
+package main
 
 import (
 	"log/slog"
@@ -10,7 +10,7 @@ import (
 )
 
 // messages returns what a Notifier sends in a span of simulated time, without the message of Stop.
-func messages(t *testing.T, opts Options, timeout, span time.Duration) (sent []string) {
+func messages(t *testing.T, opts notifierOptions, timeout, span time.Duration) (sent []string) {
 	opts.Logger = slog.New(slog.DiscardHandler)
 	synctest.Test(t, func(*testing.T) {
 		socket := make(chan string, 100)
@@ -42,7 +42,7 @@ func TestStartEndsWhenReadyOrAfterAWhile(t *testing.T) {
 		{"a\xff\x00\nREADY=1", false, time.Second, []string{"STATUS=a READY=1"}},
 		{strings.Repeat("€", 2000), false, time.Second, []string{"STATUS=" + strings.Repeat("€", 341)}},
 	} {
-		got := messages(t, Options{Status: func() (string, bool) { return c.text, c.ready }}, 0, c.span)
+		got := messages(t, notifierOptions{Status: func() (string, bool) { return c.text, c.ready }}, 0, c.span)
 		if !slices.Equal(got, c.want) {
 			t.Errorf("after %v: %q, want %q", c.span, got, c.want)
 		}
@@ -61,7 +61,7 @@ func TestWatchdogIsFedWhileLoopsMove(t *testing.T) {
 		"a stall ends":      {func(i uint64) steps { return steps{"a": max(i, 3)} }, 4},
 	} {
 		var look uint64
-		got := messages(t, Options{
+		got := messages(t, notifierOptions{
 			Status: func() (string, bool) { return "no leader", false },
 			Steps:  func() steps { look++; return c.at(look) },
 		}, time.Minute, time.Minute)

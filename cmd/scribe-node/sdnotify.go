@@ -1,4 +1,4 @@
-package systemd
+package main
 
 import (
 	"context"
@@ -22,8 +22,8 @@ const (
 	feedsPerTimeout = 6
 )
 
-// Options are what a Notifier asks of the process. All are required.
-type Options struct {
+// notifierOptions are what a Notifier asks of the process. All are required.
+type notifierOptions struct {
 	// Status returns the line for systemctl status, and whether the node is ready.
 	Status func() (text string, ready bool)
 	// Steps returns the loops that are in a step, each with a number that differs from step to step. It must not block.
@@ -31,16 +31,16 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Notifier reports to systemd. A nil Notifier does nothing.
-type Notifier struct {
-	opts       Options
+// systemdNotifier reports to systemd. A nil Notifier does nothing.
+type systemdNotifier struct {
+	opts       notifierOptions
 	send       func(message string)
 	cancel     context.CancelFunc
 	goroutines sync.WaitGroup
 }
 
-// Start begins to report. It returns nil when the environment has no NOTIFY_SOCKET.
-func Start(opts Options) *Notifier {
+// startNotifier begins to report. It returns nil when the environment has no NOTIFY_SOCKET.
+func startNotifier(opts notifierOptions) *systemdNotifier {
 	if sent, err := daemon.SdNotify(false, "STATUS=starting"); !sent && err == nil {
 		return nil
 	}
@@ -57,9 +57,9 @@ func Start(opts Options) *Notifier {
 }
 
 // start is Start with the watchdog's timeout, 0 for none, and the socket handed in.
-func start(opts Options, timeout time.Duration, send func(string)) *Notifier {
+func start(opts notifierOptions, timeout time.Duration, send func(string)) *systemdNotifier {
 	ctx, cancel := context.WithCancel(context.Background())
-	n := &Notifier{opts: opts, send: send, cancel: cancel}
+	n := &systemdNotifier{opts: opts, send: send, cancel: cancel}
 	n.goroutines.Go(func() { n.reportStatus(ctx) })
 	if timeout > 0 {
 		n.goroutines.Go(func() { n.feedWatchdog(ctx, timeout/feedsPerTimeout) })
@@ -68,7 +68,7 @@ func start(opts Options, timeout time.Duration, send func(string)) *Notifier {
 }
 
 // Stop says that the process is ending. From then on TimeoutStopSec takes the place of the watchdog.
-func (n *Notifier) Stop() {
+func (n *systemdNotifier) Stop() {
 	if n == nil {
 		return
 	}
@@ -78,7 +78,7 @@ func (n *Notifier) Stop() {
 }
 
 // reportStatus sends each change of the status, and ends the start.
-func (n *Notifier) reportStatus(ctx context.Context) {
+func (n *systemdNotifier) reportStatus(ctx context.Context) {
 	began, sent := time.Now(), ""
 	for interval := startInterval; sleep(ctx, interval); {
 		text, ready := n.opts.Status()
@@ -100,7 +100,7 @@ func statusLine(text string) string {
 }
 
 // feedWatchdog feeds the watchdog after each interval in which no loop has stayed in one step.
-func (n *Notifier) feedWatchdog(ctx context.Context, interval time.Duration) {
+func (n *systemdNotifier) feedWatchdog(ctx context.Context, interval time.Duration) {
 	var before map[string]uint64
 	for sleep(ctx, interval) {
 		now, stalled := n.opts.Steps(), false
