@@ -10,9 +10,9 @@ import (
 	"path"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery/finder"
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
@@ -184,12 +184,12 @@ func (p *process) seek(opts *node.Options) error {
 	plan, instances := outcome.Found.Agreement()
 	opts.NodeID, opts.Initial = outcome.Found.Founder(state.Instance).NodeID, plan.Founders
 	opts.Eager = outcome.Found.By == state.Instance
-	p.logs.Info("founding a cluster", "node_id", opts.NodeID, "founders", founding.List(plan.Founders))
+	p.logs.Info("founding a cluster", "node_id", opts.NodeID, "founders", bootstrap.List(plan.Founders))
 	if len(instances) == 1 {
 		opts.Initial = nil
 		return nil
 	}
-	return founding.WriteRecord(opts.FS, opts.Dir, plan, founding.State{Instance: state.Instance, Agreed: instances})
+	return bootstrap.WriteRecord(opts.FS, opts.Dir, plan, bootstrap.State{Instance: state.Instance, Agreed: instances})
 }
 
 // seekerState returns the durable state of a new directory, unless that is bound to something that the settings contradict.
@@ -205,11 +205,11 @@ func seekerState(opts *node.Options) (discovery.State, error) {
 		}
 		return state, err
 	}
-	switch listed, err := founding.ReadRecord(opts.FS, opts.Dir); {
+	switch listed, err := bootstrap.ReadRecord(opts.FS, opts.Dir); {
 	case err != nil:
 		return state, err
 	case listed != nil && listed.Agreed != nil:
-		return state, &identity.RefusedError{Dir: opts.Dir, Reason: founding.OtherPlan}
+		return state, &identity.RefusedError{Dir: opts.Dir, Reason: bootstrap.OtherPlan}
 	case state.Instance != 0:
 		return state, nil
 	}

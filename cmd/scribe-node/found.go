@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
@@ -36,9 +36,9 @@ const (
 // founder sees to it that a new directory speaks for no ledger that exists: before there is a node, it asks the others on the
 // list, and whoever looks for this node, what they are.
 type founder struct {
-	self      founding.Founder
-	directory *founding.Directory // nil for one that founds alone
-	others    []founding.Founder
+	self      bootstrap.Founder
+	directory *bootstrap.Directory // nil for one that founds alone
+	others    []bootstrap.Founder
 	slot      *slot
 	logger    *slog.Logger
 
@@ -47,7 +47,7 @@ type founder struct {
 	answers chan answered
 	asking  map[uint64]prompts // by founder
 
-	heard   map[uint64]founding.Answer
+	heard   map[uint64]bootstrap.Answer
 	at      map[uint64]string // where they were asked
 	trouble map[uint64]error  // of the last question
 
@@ -71,7 +71,7 @@ func prompt(c chan struct{}) {
 
 // answered is what came of a question.
 type answered struct {
-	by  founding.Founder
+	by  bootstrap.Founder
 	is  transport.Presence
 	err error
 }
@@ -90,17 +90,17 @@ func (p *process) found(opts *node.Options) error {
 		return explain(p.config, err)
 	}
 	defer lock.Close()
-	f := &founder{self: founding.Founder{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr}, slot: p.slot, logger: p.logs.Logger,
+	f := &founder{self: bootstrap.Founder{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr}, slot: p.slot, logger: p.logs.Logger,
 		callers: make(chan transport.Presence, maxCallers), answers: make(chan answered), asking: map[uint64]prompts{},
-		heard: map[uint64]founding.Answer{}, at: map[uint64]string{}, trouble: map[uint64]error{}, began: time.Now()}
+		heard: map[uint64]bootstrap.Answer{}, at: map[uint64]string{}, trouble: map[uint64]error{}, began: time.Now()}
 	plan := opts.Plan()
 	instance := rand.Uint64()
 	if len(plan.Founders) > 1 {
-		if f.directory, err = founding.OpenDirectory(opts.FS, opts.Dir, plan, opts.NodeID, rand.Uint64); err != nil {
+		if f.directory, err = bootstrap.OpenDirectory(opts.FS, opts.Dir, plan, opts.NodeID, rand.Uint64); err != nil {
 			return explain(p.config, err)
 		}
 		instance = f.directory.State().Instance
-		f.others = slices.DeleteFunc(slices.Clone(plan.Founders), func(o founding.Founder) bool { return o.NodeID == opts.NodeID })
+		f.others = slices.DeleteFunc(slices.Clone(plan.Founders), func(o bootstrap.Founder) bool { return o.NodeID == opts.NodeID })
 	}
 	f.lobby = p.openLobby(transport.LobbyOptions{ID: opts.NodeID, Instance: instance, Cluster: plan.ID(), Heard: f.called})
 	err = p.during(f.run)
@@ -151,15 +151,15 @@ func (f *founder) run(ctx context.Context) error {
 }
 
 // next says what is to be done by what was heard.
-func (f *founder) next() (founding.Step, error) {
+func (f *founder) next() (bootstrap.Step, error) {
 	agreed := f.directory != nil && f.directory.State().Agreed != nil
 	for id, a := range f.heard { // beside the founders: who looks for this node as a member of its cluster
 		if _, founder := f.asking[id]; a.Member && !founder && !agreed {
-			return founding.Step{Member: id}, nil
+			return bootstrap.Step{Member: id}, nil
 		}
 	}
 	if f.directory == nil {
-		return founding.Step{}, nil
+		return bootstrap.Step{}, nil
 	}
 	step, err := f.directory.Next(f.heard)
 	if !agreed && f.directory.State().Agreed != nil {
@@ -172,7 +172,7 @@ func (f *founder) next() (founding.Step, error) {
 // say tells the others what this one has agreed to.
 func (f *founder) say() {
 	if f.directory != nil {
-		f.lobby.Say(founding.FormatAgreed(f.directory.State().Agreed))
+		f.lobby.Say(bootstrap.FormatAgreed(f.directory.State().Agreed))
 	}
 }
 
@@ -189,13 +189,13 @@ func (f *founder) hear(a answered) {
 	if a.err != nil {
 		return
 	}
-	agreed, err := founding.ParseAgreed(a.is.Agreed)
+	agreed, err := bootstrap.ParseAgreed(a.is.Agreed)
 	if err != nil {
 		f.trouble[id] = err
 		return
 	}
 	was, known := f.heard[id]
-	is := founding.Answer{Instance: a.is.Instance, Member: !a.is.Founding, Cluster: a.is.Cluster, Agreed: agreed}
+	is := bootstrap.Answer{Instance: a.is.Instance, Member: !a.is.Founding, Cluster: a.is.Cluster, Agreed: agreed}
 	f.heard[id] = is
 	if !known || was.Instance != is.Instance || was.Member != is.Member || was.Cluster != is.Cluster || len(was.Agreed) != len(agreed) {
 		f.hurry()
@@ -203,7 +203,7 @@ func (f *founder) hear(a answered) {
 }
 
 // keepAsking asks a founder again and again.
-func (f *founder) keepAsking(ctx context.Context, who founding.Founder, p prompts) {
+func (f *founder) keepAsking(ctx context.Context, who bootstrap.Founder, p prompts) {
 	for wait := askMinWait; f.ask(ctx, who) && ctx.Err() == nil; wait = min(2*wait, askMaxWait) {
 		if p.await(ctx, wait) {
 			wait = askMinWait / 2
@@ -232,7 +232,7 @@ func (p prompts) await(ctx context.Context, wait time.Duration) (news bool) {
 }
 
 // ask asks a node once; false: ctx has ended.
-func (f *founder) ask(ctx context.Context, who founding.Founder) bool {
+func (f *founder) ask(ctx context.Context, who bootstrap.Founder) bool {
 	is, err := f.lobby.Ask(ctx, who.NodeID, who.RaftAddr)
 	select {
 	case f.answers <- answered{who, is, err}:
@@ -250,7 +250,7 @@ func (f *founder) askBack(ctx context.Context) {
 			if p, founder := f.asking[by.ID]; founder {
 				prompt(p.called)
 			} else if by.Addr != "" && by.ID != f.self.NodeID {
-				f.ask(ctx, founding.Founder{NodeID: by.ID, RaftAddr: by.Addr})
+				f.ask(ctx, bootstrap.Founder{NodeID: by.ID, RaftAddr: by.Addr})
 			}
 		case <-ctx.Done():
 			return
@@ -259,7 +259,7 @@ func (f *founder) askBack(ctx context.Context) {
 }
 
 // tell says why there is no node yet: to whoever asks this one, and in the log.
-func (f *founder) tell(step founding.Step) {
+func (f *founder) tell(step bootstrap.Step) {
 	why, refused := f.why(step)
 	f.slot.empty(&absent{why: why, failed: refused})
 	now := time.Now()
@@ -273,7 +273,7 @@ func (f *founder) tell(step founding.Step) {
 	f.told = why
 }
 
-func (f *founder) why(step founding.Step) (why string, refused bool) {
+func (f *founder) why(step bootstrap.Step) (why string, refused bool) {
 	switch {
 	case step.Member != 0:
 		return fmt.Sprintf("its data directory is new, and node %d at %s belongs to cluster %s already. If this node was a member "+

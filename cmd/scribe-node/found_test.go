@@ -8,16 +8,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 // TestKnownElsewhere: a new directory founds nothing alone once a member of a cluster looks for its node.
 func TestKnownElsewhere(t *testing.T) {
-	f := founder{self: founding.Founder{NodeID: 1, RaftAddr: "a:1"}, asking: map[uint64]prompts{},
-		heard: map[uint64]founding.Answer{}, at: map[uint64]string{}, trouble: map[uint64]error{}}
-	from := founding.Founder{NodeID: 7, RaftAddr: "b:1"}
+	f := founder{self: bootstrap.Founder{NodeID: 1, RaftAddr: "a:1"}, asking: map[uint64]prompts{},
+		heard: map[uint64]bootstrap.Answer{}, at: map[uint64]string{}, trouble: map[uint64]error{}}
+	from := bootstrap.Founder{NodeID: 7, RaftAddr: "b:1"}
 	f.hear(answered{by: from, is: transport.Presence{ID: 7, Instance: 70, Cluster: raft.ClusterID{1}, Founding: true}})
 	if step, err := f.next(); step.Member != 0 || err != nil {
 		t.Errorf("another that founds: %+v, %v", step, err)
@@ -50,7 +50,7 @@ func TestFoundersPause(t *testing.T) {
 			}})}
 		ended := make(chan struct{})
 		go func() {
-			f.keepAsking(ctx, founding.Founder{NodeID: 2}, p)
+			f.keepAsking(ctx, bootstrap.Founder{NodeID: 2}, p)
 			close(ended)
 		}()
 		over := time.After(10 * time.Second)

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -55,7 +55,7 @@ it is cut short, run it again, or start the node. Run it as the user that the no
 				return &usageError{"--members " + err.Error()}
 			}
 			for _, p := range peers {
-				opts.Members = append(opts.Members, founding.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
+				opts.Members = append(opts.Members, bootstrap.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
 			}
 		}
 		a.began = true

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -117,14 +117,14 @@ func (l *Local) compare(c config.Config, record *identity.Record) {
 	if isSet(c, "node.id") {
 		id = c.Node.ID
 	}
-	var listed []founding.Founder
+	var listed []bootstrap.Founder
 	for _, p := range c.Cluster.Founders() {
-		listed = append(listed, founding.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
+		listed = append(listed, bootstrap.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
 	}
-	moved := func(a, b founding.Founder) bool { return a.NodeID == b.NodeID && a.RaftAddr != b.RaftAddr }
+	moved := func(a, b bootstrap.Founder) bool { return a.NodeID == b.NodeID && a.RaftAddr != b.RaftAddr }
 	if err := record.Check(l.Dir, id, listed); err != nil {
 		if id == record.NodeID && slices.EqualFunc(listed, record.Listed(), moved) {
-			l.Moved = fmt.Sprintf("%s has the members at %s, and cluster.initial at %s", l.Dir, founding.List(record.Listed()), founding.List(listed))
+			l.Moved = fmt.Sprintf("%s has the members at %s, and cluster.initial at %s", l.Dir, bootstrap.List(record.Listed()), bootstrap.List(listed))
 		} else {
 			l.Mismatch = err.Error()
 		}

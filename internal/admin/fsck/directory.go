@@ -7,8 +7,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/keyfile"
@@ -32,8 +32,8 @@ func (c *checker) checkDirectory() error {
 		case identity.TailDir, identity.FormerDir:
 		case identity.FailbackName:
 			c.notice(KindIdentity, c.path(name), "start the node, which finishes it", "a fail-back was cut short, so files may be missing")
-		case founding.RecordName:
-			if _, err := founding.ReadRecord(c.opts.FS, c.opts.Dir); err != nil {
+		case bootstrap.RecordName:
+			if _, err := bootstrap.ReadRecord(c.opts.FS, c.opts.Dir); err != nil {
 				c.notice(KindIdentity, c.path(name), "remove it: the members know each other", "who founded the cluster cannot be read: %v", err)
 			}
 		case damagedDir:

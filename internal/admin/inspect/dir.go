@@ -7,7 +7,7 @@ import (
 	"path"
 
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 )
 
@@ -33,7 +33,7 @@ type founderJSON struct {
 
 // founder shows the record of a founding that is not over.
 func (in *inspection) founder(dir string) error {
-	r, err := founding.ReadRecord(in.FS, dir)
+	r, err := bootstrap.ReadRecord(in.FS, dir)
 	switch {
 	case err != nil:
 		return in.corrupt(err)

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -124,7 +124,7 @@ func (in *inspection) kindOf(name string) (pathKind, error) {
 		}
 		switch {
 		case slices.Contains(names, "IDENTITY") || slices.Contains(names, "MANIFEST") || slices.Contains(names, "wal") ||
-			slices.Contains(names, founding.RecordName):
+			slices.Contains(names, bootstrap.RecordName):
 			return kindDirectory, nil
 		case slices.ContainsFunc(names, func(n string) bool { return n == "origin" || strings.HasSuffix(n, ".log") }):
 			return kindLog, nil

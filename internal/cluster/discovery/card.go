@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -45,7 +45,7 @@ type Founder struct {
 
 // Check refuses a card that no node would show.
 func (c *Card) Check() error {
-	if !validAddr(c.Addr) || c.Expect < 0 || c.Expect > founding.MaxFounders || len(c.Peers) > maxPeers || !c.State.valid() ||
+	if !validAddr(c.Addr) || c.Expect < 0 || c.Expect > bootstrap.MaxFounders || len(c.Peers) > maxPeers || !c.State.valid() ||
 		!validCluster(c.Cluster) || !raft.ValidRegion(c.Region) {
 		return errors.New("discovery: malformed card")
 	}
@@ -90,9 +90,9 @@ func (p *Proposal) Founder(instance uint64) Founder {
 }
 
 // Agreement is the proposal as package founding has it.
-func (p *Proposal) Agreement() (plan founding.Plan, instances []uint64) {
+func (p *Proposal) Agreement() (plan bootstrap.Plan, instances []uint64) {
 	for _, f := range p.Founders {
-		plan.Founders = append(plan.Founders, founding.Founder{NodeID: f.NodeID, RaftAddr: f.Addr})
+		plan.Founders = append(plan.Founders, bootstrap.Founder{NodeID: f.NodeID, RaftAddr: f.Addr})
 		instances = append(instances, f.Instance)
 	}
 	return plan, instances
@@ -105,7 +105,7 @@ func (p *Proposal) Cluster() raft.ClusterID {
 }
 
 func (p *Proposal) valid() bool {
-	if len(p.Founders) > founding.MaxFounders {
+	if len(p.Founders) > bootstrap.MaxFounders {
 		return false
 	}
 	var last uint64

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 )
 
 // Step is what an empty node is to do. Exactly one field is set.
@@ -156,7 +156,7 @@ func (c *Core) keepPromise(now time.Duration) Step {
 	p := c.self.Promise
 	plan, instances := p.Agreement()
 	cluster := p.Cluster().String()
-	heard := map[uint64]founding.Answer{p.Founder(p.By).NodeID: {Instance: p.By, Agreed: instances}}
+	heard := map[uint64]bootstrap.Answer{p.Founder(p.By).NodeID: {Instance: p.By, Agreed: instances}}
 	void := false
 	for _, t := range c.targets {
 		if t.card == nil {
@@ -167,7 +167,7 @@ func (c *Core) keepPromise(now time.Duration) Step {
 			return Step{Found: p}
 		case f.NodeID == 0:
 		case card.Promise.equal(p):
-			heard[f.NodeID] = founding.Answer{Instance: f.Instance, Agreed: instances}
+			heard[f.NodeID] = bootstrap.Answer{Instance: f.Instance, Agreed: instances}
 		case card.Cluster != "", card.Ticket > f.Ticket, card.Ticket == f.Ticket && card.Promise != nil:
 			void = true
 		}
@@ -175,7 +175,7 @@ func (c *Core) keepPromise(now time.Duration) Step {
 	if void {
 		return Step{Record: c.self.backing(0)}
 	}
-	step := founding.Decide(plan, p.Founder(c.self.Instance).NodeID, founding.State{Instance: c.self.Instance, Agreed: instances}, heard)
+	step := bootstrap.Decide(plan, p.Founder(c.self.Instance).NodeID, bootstrap.State{Instance: c.self.Instance, Agreed: instances}, heard)
 	if step.Begin {
 		return Step{Found: p}
 	}

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"path"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -133,7 +133,7 @@ func (r *Record) Write(fsys vfs.FS, dir string) error {
 
 // ReadAgreed adds what the founders have agreed on, as far as the directory has recorded it.
 func (r *Record) ReadAgreed(fsys vfs.FS, dir string) error {
-	f, err := founding.ReadRecord(fsys, dir)
+	f, err := bootstrap.ReadRecord(fsys, dir)
 	if err == nil && f != nil && f.Cluster == r.LogCluster() && len(f.Agreed) == len(r.Founding) {
 		r.Agreed = f.Agreed
 	}
@@ -163,12 +163,12 @@ func (r *Record) LogOwner() (wal.Owner, error) {
 }
 
 // Founders are the members that founded the cluster; none in a node that joined.
-func (r *Record) Founders() []founding.Founder { return foundersOf(r.Founding) }
+func (r *Record) Founders() []bootstrap.Founder { return foundersOf(r.Founding) }
 
-func foundersOf(members []Member) []founding.Founder {
-	out := make([]founding.Founder, len(members))
+func foundersOf(members []Member) []bootstrap.Founder {
+	out := make([]bootstrap.Founder, len(members))
 	for i, f := range members {
-		out[i] = founding.Founder{NodeID: f.NodeID, RaftAddr: f.RaftAddr}
+		out[i] = bootstrap.Founder{NodeID: f.NodeID, RaftAddr: f.RaftAddr}
 	}
 	return out
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -119,9 +119,9 @@ func TestIdentityOfTheFuture(t *testing.T) {
 // TestAgreedIsOfThisCluster: the instances in FOUNDING count for the cluster that the founders agreed on, and for no other.
 func TestAgreedIsOfThisCluster(t *testing.T) {
 	fsys := newDir(t)
-	plan := founding.NewPlan([]founding.Founder{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: 2, RaftAddr: "b:1"}}, [32]byte{})
+	plan := bootstrap.NewPlan([]bootstrap.Founder{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: 2, RaftAddr: "b:1"}}, [32]byte{})
 	agreed := []uint64{5, 6}
-	if err := founding.WriteRecord(fsys, "d", plan, founding.State{Instance: 5, Agreed: agreed}); err != nil {
+	if err := bootstrap.WriteRecord(fsys, "d", plan, bootstrap.State{Instance: 5, Agreed: agreed}); err != nil {
 		t.Fatal(err)
 	}
 	for cluster, want := range map[string]uint64{plan.Cluster(agreed).String(): 6, first: 0} {

@@ -5,16 +5,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 )
 
 // TestCheck holds a directory against what a configuration says of its node and cluster. Each refusal names what to do.
 func TestCheck(t *testing.T) {
-	a, b, c := founding.Founder{NodeID: 1, RaftAddr: "a:1"}, founding.Founder{NodeID: 2, RaftAddr: "b:1"}, founding.Founder{NodeID: 3, RaftAddr: "c:1"}
+	a, b, c := bootstrap.Founder{NodeID: 1, RaftAddr: "a:1"}, bootstrap.Founder{NodeID: 2, RaftAddr: "b:1"}, bootstrap.Founder{NodeID: 3, RaftAddr: "c:1"}
 	founded := &Record{NodeID: 1, ClusterID: first, Founding: []Member{{1, "a:1", ""}, {2, "b:1", ""}}}
 	joined := &Record{NodeID: 1, ClusterID: first}
 	moved := founded.Recover(second, []MovedMember{{NodeID: 1, RaftAddr: "c:1"}}, nil)
-	type list = []founding.Founder
+	type list = []bootstrap.Founder
 	for name, tc := range map[string]struct {
 		has    *Record
 		node   uint64

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
@@ -105,16 +105,16 @@ func (n *Node) takeAgreement(id *identity.Record) error {
 	plan := opts.Plan()
 	own := slices.IndexFunc(plan.Founders, func(f Founder) bool { return f.NodeID == opts.NodeID })
 	if own < 0 {
-		return refuse("node %d is not among the founders %s", opts.NodeID, founding.List(plan.Founders))
+		return refuse("node %d is not among the founders %s", opts.NodeID, bootstrap.List(plan.Founders))
 	}
-	record, err := founding.ReadRecord(opts.FS, opts.Dir)
+	record, err := bootstrap.ReadRecord(opts.FS, opts.Dir)
 	switch {
 	case err != nil:
 		return err
 	case record == nil || record.Agreed == nil:
-		return refuse("the founders %s have not agreed on a cluster yet", founding.List(plan.Founders))
+		return refuse("the founders %s have not agreed on a cluster yet", bootstrap.List(plan.Founders))
 	case !record.Founds(plan):
-		return refuse("%s", founding.OtherPlan)
+		return refuse("%s", bootstrap.OtherPlan)
 	}
 	id.ClusterID, id.Instance, id.Agreed = record.Cluster, identity.Instance(record.Instance), record.Agreed
 	for _, f := range plan.Founders {
@@ -125,7 +125,7 @@ func (n *Node) takeAgreement(id *identity.Record) error {
 }
 
 // Plan is what the founders of a new directory's cluster have to agree on.
-func (o *Options) Plan() founding.Plan {
+func (o *Options) Plan() bootstrap.Plan {
 	founders, restored := o.Initial, merkle.Hash{}
 	if len(founders) == 0 {
 		founders = []Founder{{NodeID: o.NodeID, RaftAddr: o.RaftAddr}}
@@ -133,7 +133,7 @@ func (o *Options) Plan() founding.Plan {
 	if o.Restore != nil {
 		restored = o.Restore.SHA256
 	}
-	return founding.NewPlan(founders, restored)
+	return bootstrap.NewPlan(founders, restored)
 }
 
 // foundLog makes sure that a new log has its first file, which the log opens without when the disk is full. An identity

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -327,17 +327,17 @@ func TestWipedFounder(t *testing.T) {
 	}
 	m.opts.Seed = 0
 	agree(t, m.fsys, m.opts)
-	record, err := founding.ReadRecord(m.fsys, m.opts.Dir)
+	record, err := bootstrap.ReadRecord(m.fsys, m.opts.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	record.Instance++
-	if err := founding.WriteRecord(m.fsys, m.opts.Dir, founding.NewPlan(m.opts.Initial, merkle.Hash{}), record.State); err != nil {
+	if err := bootstrap.WriteRecord(m.fsys, m.opts.Dir, bootstrap.NewPlan(m.opts.Initial, merkle.Hash{}), record.State); err != nil {
 		t.Fatal(err)
 	}
 	c.open(m)
 	c.kill(wiped) // and as a version that recorded no founding has left it, it learns of that from the others only
-	if err := m.fsys.Remove(path.Join(m.opts.Dir, founding.RecordName)); err != nil {
+	if err := m.fsys.Remove(path.Join(m.opts.Dir, bootstrap.RecordName)); err != nil {
 		t.Fatal(err)
 	}
 	c.restart(wiped)

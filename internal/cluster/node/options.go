@@ -6,8 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
@@ -164,7 +164,7 @@ func (o Options) withDefaults() Options {
 }
 
 // Founder is one founding member of a cluster.
-type Founder = founding.Founder
+type Founder = bootstrap.Founder
 
 // JoinInfo is what a node that is to join must know of the cluster: what Join answered on a member.
 type JoinInfo struct {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -19,7 +19,7 @@ type Plan struct {
 	ClusterID string
 	// Alone says that the node becomes the only member; else all members stay, at the addresses in Members.
 	Alone   bool
-	Members []founding.Founder
+	Members []bootstrap.Founder
 	// Lost are the members that the new cluster does not have.
 	Lost  []raft.Member
 	Notes []string
@@ -31,12 +31,12 @@ type Plan struct {
 // makePlan decides what becomes of a survivor. With members, which are sorted and have this node among them, it is about
 // new addresses, unless this node is the only one of them. fresh names the cluster of a node that is left alone. It does no
 // I/O. The error is a *identity.RefusedError without a directory.
-func makePlan(s *Survivor, members []founding.Founder, fresh raft.ClusterID) (*Plan, error) {
-	self := slices.IndexFunc(members, func(f founding.Founder) bool { return f.NodeID == s.Identity.NodeID })
+func makePlan(s *Survivor, members []bootstrap.Founder, fresh raft.ClusterID) (*Plan, error) {
+	self := slices.IndexFunc(members, func(f bootstrap.Founder) bool { return f.NodeID == s.Identity.NodeID })
 	switch {
 	case len(members) > 0 && self < 0:
 		return nil, refused("it is node %d's, and the members %s are without that; give the list of all members", s.Identity.NodeID,
-			founding.List(members))
+			bootstrap.List(members))
 	case s.Last == 0:
 		return nil, refused("it holds nothing of the ledger yet; recover another member, or start this node as it was meant to")
 	case s.Identity.Unfinished() && len(members) > 1:
@@ -62,7 +62,7 @@ func refused(format string, args ...any) error {
 // a majority, and nobody is left to tell.
 func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Plan, error) {
 	id := s.Identity.NodeID
-	p := &Plan{ClusterID: fresh.String(), Alone: true, Members: []founding.Founder{{NodeID: id, RaftAddr: addr}}}
+	p := &Plan{ClusterID: fresh.String(), Alone: true, Members: []bootstrap.Founder{{NodeID: id, RaftAddr: addr}}}
 	self, known := s.Members.Get(id)
 	if s.Identity.Unfinished() || (!s.fromCopy && len(s.Members.Members) == 1 && s.Members.SoleVoter(id) && (!listed || addr == self.RaftAddr)) {
 		p.Nothing, p.ClusterID = true, s.Identity.ClusterID
@@ -106,7 +106,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 // planMove keeps the members and gives them addresses. The log stays as it is, with every vote: the members elect a leader as
 // ever, whose log holds all that was committed, and record the addresses through it. So each of them may be recovered by
 // itself, and one that is not yet is like one that is down.
-func planMove(s *Survivor, members []founding.Founder) (*Plan, error) {
+func planMove(s *Survivor, members []bootstrap.Founder) (*Plan, error) {
 	p := &Plan{ClusterID: recoveredCluster(s.Identity.ClusterID, members).String(), Members: members}
 	if s.Identity.Recovered != nil && slices.Equal(s.Identity.Listed(), members) && s.dials(members) {
 		p.Nothing, p.ClusterID = true, s.Identity.ClusterID
@@ -114,7 +114,7 @@ func planMove(s *Survivor, members []founding.Founder) (*Plan, error) {
 	}
 	votes := make(map[uint64]bool)
 	for _, m := range s.Members.Members {
-		votes[m.ID] = slices.ContainsFunc(members, func(f founding.Founder) bool { return f.NodeID == m.ID })
+		votes[m.ID] = slices.ContainsFunc(members, func(f bootstrap.Founder) bool { return f.NodeID == m.ID })
 		if !votes[m.ID] {
 			p.Lost = append(p.Lost, m)
 		}
@@ -144,16 +144,16 @@ func planMove(s *Survivor, members []founding.Founder) (*Plan, error) {
 }
 
 // dials says whether the node looks for each of these members at that address already.
-func (s *Survivor) dials(members []founding.Founder) bool {
+func (s *Survivor) dials(members []bootstrap.Founder) bool {
 	return !slices.ContainsFunc(s.dialled, func(m raft.Member) bool {
-		return slices.ContainsFunc(members, func(f founding.Founder) bool { return f.NodeID == m.ID && f.RaftAddr != m.RaftAddr })
+		return slices.ContainsFunc(members, func(f bootstrap.Founder) bool { return f.NodeID == m.ID && f.RaftAddr != m.RaftAddr })
 	})
 }
 
 // recoveredCluster is the id of the cluster that members make who are given new addresses: the same on each of them, without a
 // word between them, and another one than that of a copy which lives on at the old addresses.
-func recoveredCluster(before string, members []founding.Founder) raft.ClusterID {
-	sum := sha256.Sum256([]byte("scribe cluster\n" + founding.List(members) + "\nrecovered " + before))
+func recoveredCluster(before string, members []bootstrap.Founder) raft.ClusterID {
+	sum := sha256.Sum256([]byte("scribe cluster\n" + bootstrap.List(members) + "\nrecovered " + before))
 	return raft.ClusterID(sum[:16])
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -65,7 +65,7 @@ func TestNotes(t *testing.T) {
 
 // TestMoved: each member that gets the same list comes to the same cluster, which is another one than before.
 func TestMoved(t *testing.T) {
-	list := []founding.Founder{{NodeID: 1, RaftAddr: "x:1"}, {NodeID: 2, RaftAddr: "b:1"}, {NodeID: 3, RaftAddr: "z:1"}}
+	list := []bootstrap.Founder{{NodeID: 1, RaftAddr: "x:1"}, {NodeID: 2, RaftAddr: "b:1"}, {NodeID: 3, RaftAddr: "z:1"}}
 	clusters := make(map[string]bool)
 	for id := uint64(1); id <= 3; id++ {
 		s := survivor(t)
@@ -88,7 +88,7 @@ func TestMoved(t *testing.T) {
 // TestMovedWithoutAMajority: new addresses for fewer than a majority of the voters are refused, since they could decide nothing.
 func TestMovedWithoutAMajority(t *testing.T) {
 	for second, ok := range map[uint64]bool{2: true, 4: false} {
-		_, err := makePlan(survivor(t), []founding.Founder{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: second, RaftAddr: "b:1"}}, fresh)
+		_, err := makePlan(survivor(t), []bootstrap.Founder{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: second, RaftAddr: "b:1"}}, fresh)
 		if errors.As(err, new(*identity.RefusedError)) == ok || ok && err != nil {
 			t.Errorf("nodes 1 and %d: %v", second, err)
 		}

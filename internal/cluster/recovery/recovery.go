@@ -6,7 +6,7 @@ import (
 	"io"
 	"path"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
@@ -19,7 +19,7 @@ type Options struct {
 	FS  vfs.FS
 	Dir string
 	// Members are those that stay, at the addresses that they have now. Empty: only the node of this directory is left.
-	Members []founding.Founder
+	Members []bootstrap.Founder
 	// FromCopy says that the directory was put back from a copy. Then the only member of a cluster is recovered, too: it may have signed
 	// entries that the copy lacks.
 	FromCopy bool
@@ -60,7 +60,7 @@ func Prepare(opts Options) (_ *Recovery, err error) {
 	id := r.Survivor.Identity
 	r.id = &id
 	r.Survivor.fromCopy = opts.FromCopy
-	r.Plan, err = makePlan(r.Survivor, founding.NewPlan(opts.Members, merkle.Hash{}).Founders, identity.DrawCluster(identity.SystemRand()))
+	r.Plan, err = makePlan(r.Survivor, bootstrap.NewPlan(opts.Members, merkle.Hash{}).Founders, identity.DrawCluster(identity.SystemRand()))
 	if f := id.Fenced; f != nil && err == nil {
 		r.Plan.Notes = append(r.Plan.Notes, fmt.Sprintf("this node is fenced, and a recovery lifts that: the ledger went on as cluster %s; "+
 			"unless that is lost too, use scribe region failback", f.Cluster))

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"path"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -105,7 +105,7 @@ func readDecision(fsys vfs.FS, name string) (*decision, error) {
 // operator keeps in the directory stay. So does the mark of a protected ledger, which guards the saved tail until the keys are here again.
 func (d *decision) setAside(fsys vfs.FS, dir, aside string) error {
 	state := []string{identity.LogDir, identity.SegmentDir, identity.ManifestName, identity.RebuildName,
-		founding.RecordName, "COMMIT", "INSTALL", "incoming", "damaged"}
+		bootstrap.RecordName, "COMMIT", "INSTALL", "incoming", "damaged"}
 	if err := move(fsys, dir, aside, state); err != nil {
 		return err
 	}

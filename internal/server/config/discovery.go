@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 )
 
 // Discovery says where a node looks for the others of its cluster.
@@ -72,7 +72,7 @@ func discoveryFields(c *Discovery) []field {
 func formingFields(c *Cluster) []field {
 	return []field{
 		{key: "cluster.name", flag: "cluster-name", to: nameValue{&c.Name}, help: "nodes with the same name find each other by discovery"},
-		{key: "cluster.expect", flag: "expect", to: countValue{&c.Expect, 0, founding.MaxFounders},
+		{key: "cluster.expect", flag: "expect", to: countValue{&c.Expect, 0, bootstrap.MaxFounders},
 			help: "so many empty nodes found a ledger when they find each other and no ledger; later ones join it; 0 founds none by discovery"},
 		{key: "cluster.secret", to: secretValue{&c.Secret},
 			help: "the members' secret itself, 32 characters or more, in place of secret_file; never logged"},

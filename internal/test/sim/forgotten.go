@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -66,7 +66,7 @@ func (w *World) knows(fsys vfs.FS) bool {
 	if cluster, err := identity.ClusterOf(fsys, dataDir); cluster != "" || err != nil {
 		return cluster == w.cluster
 	}
-	r, err := founding.ReadRecord(fsys, dataDir)
+	r, err := bootstrap.ReadRecord(fsys, dataDir)
 	return err == nil && r != nil && r.Cluster == w.cluster
 }
 

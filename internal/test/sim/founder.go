@@ -3,17 +3,17 @@ package sim
 import (
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/founding"
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 // lobby is a process that has no node yet: its directory is new, and the founders have yet to agree.
 type lobby struct {
-	directory *founding.Directory
-	heard     map[uint64]founding.Answer
-	coming    map[uint64]founding.Answer // answers that are under way
-	refuses   bool                       // too many of those that agreed are gone
+	directory *bootstrap.Directory
+	heard     map[uint64]bootstrap.Answer
+	coming    map[uint64]bootstrap.Answer // answers that are under way
+	refuses   bool                        // too many of those that agreed are gone
 }
 
 const lobbyRetry = 100 * time.Millisecond
@@ -24,13 +24,13 @@ func (r *replica) founds() (bool, error) {
 	if cluster, err := identity.ClusterOf(fsys, dataDir); !r.founder || cluster != "" || err != nil {
 		return err == nil, err
 	}
-	plan := founding.NewPlan(r.w.founders(), [32]byte{})
+	plan := bootstrap.NewPlan(r.w.founders(), [32]byte{})
 	if r.lobby == nil {
-		d, err := founding.OpenDirectory(fsys, dataDir, plan, r.id, r.w.rand.Uint64)
+		d, err := bootstrap.OpenDirectory(fsys, dataDir, plan, r.id, r.w.rand.Uint64)
 		if err != nil {
 			return false, err
 		}
-		r.lobby = &lobby{directory: d, heard: map[uint64]founding.Answer{}}
+		r.lobby = &lobby{directory: d, heard: map[uint64]bootstrap.Answer{}}
 	}
 	for id, a := range r.lobby.coming {
 		r.lobby.heard[id] = a
@@ -47,9 +47,9 @@ func (r *replica) founds() (bool, error) {
 }
 
 // ask asks the other founders what they are. Some do not answer.
-func (r *replica) ask(plan founding.Plan) map[uint64]founding.Answer {
+func (r *replica) ask(plan bootstrap.Plan) map[uint64]bootstrap.Answer {
 	w := r.w
-	answers := map[uint64]founding.Answer{}
+	answers := map[uint64]bootstrap.Answer{}
 	for _, f := range plan.Founders {
 		x := w.replica(f.NodeID)
 		if x == nil || x == r || w.links[r.index][x.index].cut || w.links[x.index][r.index].cut || w.faults && w.rand.IntN(8) == 0 {
@@ -61,20 +61,20 @@ func (r *replica) ask(plan founding.Plan) map[uint64]founding.Answer {
 			if err != nil {
 				w.violated("node %d is of cluster %q: %w", x.id, x.node.ClusterID(), err)
 			}
-			answers[x.id] = founding.Answer{Instance: x.node.Instance(), Member: true, Cluster: cluster}
+			answers[x.id] = bootstrap.Answer{Instance: x.node.Instance(), Member: true, Cluster: cluster}
 		case x.lobby != nil:
 			s := x.lobby.directory.State()
-			answers[x.id] = founding.Answer{Instance: s.Instance, Cluster: plan.ID(), Agreed: s.Agreed}
+			answers[x.id] = bootstrap.Answer{Instance: s.Instance, Cluster: plan.ID(), Agreed: s.Agreed}
 		}
 	}
 	return answers
 }
 
-func (w *World) founders() []founding.Founder {
-	out := make([]founding.Founder, w.plan.Nodes)
+func (w *World) founders() []bootstrap.Founder {
+	out := make([]bootstrap.Founder, w.plan.Nodes)
 	for i := range out {
 		id := uint64(i + 1)
-		out[i] = founding.Founder{NodeID: id, RaftAddr: address(id, "raft")}
+		out[i] = bootstrap.Founder{NodeID: id, RaftAddr: address(id, "raft")}
 	}
 	return out
 }

@@ -1,4 +1,4 @@
-// Package founding says how several new data directories become one cluster: the rule, and what each directory keeps of it.
+// Package bootstrap says how several new data directories become one cluster: the rule, and what each directory keeps of it.
 //
 // An empty directory must never speak for a ledger that exists. So the founders on a list found a cluster only when each of
 // them has said that it is empty, and no two foundings make the same cluster:
@@ -19,4 +19,4 @@
 //
 // Decide does no I/O. Its caller asks the other founders again and again, makes durable what Decide wants recorded, and only
 // then says it to the others.
-package founding
+package bootstrap
