@@ -6,7 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
-	"github.com/scribe-ledger/scribe/internal/cluster/discovery/finder"
+	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -16,9 +16,9 @@ import (
 type opened struct {
 	httpapi.Reader
 	*node.Node
-	awaitsKey bool           // access.admin_key_file is set
-	witnesses *cosigning     // nil for none
-	finder    *finder.Finder // nil without discovery
+	awaitsKey bool              // access.admin_key_file is set
+	witnesses *cosigning        // nil for none
+	finder    *discovery.Finder // nil without discovery
 	rejoin    *rejoin.Service
 }
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
-	"github.com/scribe-ledger/scribe/internal/cluster/discovery/finder"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
@@ -87,7 +86,7 @@ func (p *process) startFinder(state discovery.State, cluster string) (err error)
 		return nil
 	}
 	group, _ := netip.ParseAddr(c.Discovery.Multicast) // zero for none
-	o := finder.Options{
+	o := discovery.FinderOptions{
 		Self: discovery.Card{Name: c.Cluster.Name, Addr: p.addrs.tellRaft, NodeID: c.Node.ID, Expect: c.Cluster.Expect,
 			Learner: c.Cluster.Learner, Region: c.Node.Region, Cluster: cluster, State: state},
 		Bound: p.addrs.raft.Addr().(*net.TCPAddr).AddrPort(), Seeds: c.Discovery.Seeds, DNS: c.Discovery.DNS,
@@ -101,7 +100,7 @@ func (p *process) startFinder(state discovery.State, cluster string) (err error)
 			return err
 		}
 	}
-	p.finder, err = finder.Start(o)
+	p.finder, err = discovery.StartFinder(o)
 	return err
 }
 
@@ -166,9 +165,9 @@ func (p *process) seek(opts *node.Options) error {
 			p.finder.HeardMember(by.Addr)
 		}
 	}})
-	var outcome finder.Outcome
+	var outcome discovery.Outcome
 	err = p.during(func(ctx context.Context) (err error) {
-		outcome, err = p.finder.Seek(ctx, finder.Seeker{HTTPAddr: opts.HTTPAddr, Waits: p.tellSeeking(),
+		outcome, err = p.finder.Seek(ctx, discovery.Seeker{HTTPAddr: opts.HTTPAddr, Waits: p.tellSeeking(),
 			Save: func(s discovery.State) error { return discovery.WriteState(opts.FS, opts.Dir, s) }})
 		return err
 	})

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/internal/cluster/discovery/finder"
+	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -38,7 +38,7 @@ type process struct {
 	served   chan error        // what Serve returned
 	node     *openNode         // nil while there is none
 	reader   *readonly.Archive // in place of a member, of a process that reads an archive
-	finder   *finder.Finder    // nil without discovery
+	finder   *discovery.Finder // nil without discovery
 	tier     *coldTier         // nil for none
 
 	policy    *witness.Policy // of the witnesses; nil for none

@@ -1,4 +1,4 @@
-package finder
+package discovery
 
 import (
 	"time"
@@ -6,7 +6,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/metricset"
-	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 )
 
 type metrics struct {
@@ -18,7 +17,7 @@ type metrics struct {
 func newMetrics(f *Finder) *metrics {
 	m := &metrics{received: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_discovery_datagrams_received_total",
 		Help: "Datagrams on the port of discovery, by what became of them."}, []string{"result"})}
-	for _, v := range discovery.Verdicts() {
+	for _, v := range Verdicts() {
 		m.received.WithLabelValues(string(v))
 	}
 	m.Add(m.received)

@@ -1,4 +1,4 @@
-package finder
+package discovery
 
 import (
 	"context"
@@ -6,8 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"time"
-
-	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 )
 
 // linksPause is the time between two looks at the machine's networks, which may come up after the node.
@@ -49,7 +47,7 @@ func (f *Finder) keys() [][]byte {
 func (f *Finder) keepSending(ctx context.Context, s sockets) {
 	var routes []route
 	var looked time.Time
-	for pause := time.Duration(0); sleep(ctx, pause, nil); pause = discovery.BeaconPause {
+	for pause := time.Duration(0); sleep(ctx, pause, nil); pause = BeaconPause {
 		if time.Since(looked) >= linksPause {
 			links, err := machineLinks()
 			if routes, looked = f.o.routes(links), time.Now(); len(routes) == 0 {
@@ -72,11 +70,11 @@ func (f *Finder) keepSending(ctx context.Context, s sockets) {
 }
 
 func (f *Finder) keepReceiving(ctx context.Context, conn *net.UDPConn) {
-	buffer := make([]byte, discovery.MaxDatagram+1) // one byte more, so that a longer datagram is not cut to a good one
+	buffer := make([]byte, MaxDatagram+1) // one byte more, so that a longer datagram is not cut to a good one
 	for ctx.Err() == nil {
 		n, from, err := conn.ReadFromUDPAddrPort(buffer)
 		if err != nil {
-			sleep(ctx, discovery.BeaconPause, nil)
+			sleep(ctx, BeaconPause, nil)
 			continue
 		}
 		if from.Addr().IsLoopback() != f.o.Bound.Addr().IsLoopback() {
@@ -84,18 +82,18 @@ func (f *Finder) keepReceiving(ctx context.Context, conn *net.UDPConn) {
 		}
 		verdict := f.judge(buffer[:n])
 		f.metrics.received.WithLabelValues(string(verdict)).Inc()
-		if verdict == discovery.OtherSecret {
+		if verdict == OtherSecret {
 			f.logRarely(slog.LevelWarn, "a datagram has this cluster.name and not this node's secret; it is ignored", "from", from.Addr())
 		}
 	}
 }
 
 // judge hands a datagram to the cores. It wakes nobody, so datagrams do not set the pace of calls.
-func (f *Finder) judge(datagram []byte) (verdict discovery.Verdict) {
+func (f *Finder) judge(datagram []byte) (verdict Verdict) {
 	keys := f.keys()
 	f.locked(func(now time.Duration) {
 		addr, hint, v := f.beacons.Receive(datagram, keys)
-		if verdict = v; v == discovery.Accepted {
+		if verdict = v; v == Accepted {
 			f.core.Suggest(now, addr, hint)
 		}
 	})

@@ -1,4 +1,4 @@
-package finder
+package discovery
 
 import (
 	"context"
@@ -11,8 +11,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 )
 
 // Resolver is what a *net.Resolver does for discovery.
@@ -41,7 +39,7 @@ func (f *Finder) keepListing(ctx context.Context) {
 		f.update(func(now time.Duration) {
 			f.core.List(now, listing)
 			for _, addr := range aliases {
-				f.core.Suggest(now, addr, discovery.OfNode)
+				f.core.Suggest(now, addr, OfNode)
 			}
 		})
 	}
@@ -57,7 +55,7 @@ type records struct {
 
 // list looks all names up. A name without records counts as one node that is down, unless all are without. A lookup that fails
 // may hide any number of nodes.
-func (f *Finder) list(ctx context.Context) (l discovery.Listing, aliases []string) {
+func (f *Finder) list(ctx context.Context) (l Listing, aliases []string) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	answers := make([]records, len(f.o.DNS))

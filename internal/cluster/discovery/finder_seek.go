@@ -1,4 +1,4 @@
-package finder
+package discovery
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -16,14 +15,14 @@ import (
 type Seeker struct {
 	HTTPAddr string
 	// Save makes a state durable.
-	Save func(discovery.State) error
+	Save func(State) error
 	// Waits is told why the node has no cluster yet, again and again.
 	Waits func(why string)
 }
 
 // Outcome is the cluster of an empty node. One field is set.
 type Outcome struct {
-	Found  *discovery.Proposal
+	Found  *Proposal
 	Joined *nodeapi.JoinResult
 }
 
@@ -37,7 +36,7 @@ const (
 // again: the cluster may get a leader, or forget the member whose address this node has.
 func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 	for tries := 0; ctx.Err() == nil; {
-		var step discovery.Step
+		var step Step
 		f.locked(func(now time.Duration) { step = f.core.Next(now) })
 		switch {
 		case step.Record != nil:

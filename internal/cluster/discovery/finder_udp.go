@@ -1,4 +1,4 @@
-package finder
+package discovery
 
 import (
 	"context"
@@ -40,7 +40,7 @@ type route struct {
 }
 
 // routes picks the interface of the raft address or, where that is every interface, all but loopback.
-func (o *Options) routes(links []link) (routes []route) {
+func (o *FinderOptions) routes(links []link) (routes []route) {
 	bound := o.Bound.Addr().Unmap()
 	add := func(l link, to netip.Addr) {
 		if !slices.ContainsFunc(routes, func(r route) bool { return r.index == l.index && r.to == to }) {

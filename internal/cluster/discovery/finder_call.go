@@ -1,4 +1,4 @@
-package finder
+package discovery
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -26,10 +25,10 @@ const (
 
 // message is what each side of a call sends, once.
 type message struct {
-	Card    discovery.Card `json:"card"`
-	Join    *application   `json:"join,omitempty"`
-	Joined  *admission     `json:"joined,omitempty"`
-	Refusal string         `json:"refusal,omitempty"` // of the join
+	Card    Card         `json:"card"`
+	Join    *application `json:"join,omitempty"`
+	Joined  *admission   `json:"joined,omitempty"`
+	Refusal string       `json:"refusal,omitempty"` // of the join
 }
 
 // application asks that the node on the card become a member.
@@ -93,7 +92,7 @@ func (f *Finder) call(ctx context.Context, addr string, m message) (message, err
 		return message{}, err
 	}
 	if !welcome {
-		card := discovery.Card{Name: f.o.Self.Name, Addr: addr, NodeID: host.ID, State: discovery.State{Instance: host.Instance}, Closed: true}
+		card := Card{Name: f.o.Self.Name, Addr: addr, NodeID: host.ID, State: State{Instance: host.Instance}, Closed: true}
 		if !host.Founding {
 			card.Cluster = host.Cluster.String()
 		}

@@ -1,4 +1,4 @@
-package finder
+package discovery
 
 import (
 	"bytes"
@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
-
-	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -45,7 +43,7 @@ func TestListing(t *testing.T) {
 		"six none":        "[[::1]:9] [] [none] false",
 		"six broken":      "[[::1]:9] [] [] true",
 	} {
-		f := &Finder{o: Options{DNS: strings.Fields(names), Bound: netip.MustParseAddrPort("127.0.0.1:9"),
+		f := &Finder{o: FinderOptions{DNS: strings.Fields(names), Bound: netip.MustParseAddrPort("127.0.0.1:9"),
 			Resolver: zone{"both": "::1 ::ffff:127.0.0.2", "six": "::1"}}}
 		f.metrics = newMetrics(f)
 		l, aliases := f.list(t.Context())
@@ -64,7 +62,7 @@ func TestRoutes(t *testing.T) {
 		"10.0.0.1:1":  "2 10.0.3.255, 2 239.1.1.1, ",
 		"[::]:1":      "2 10.0.3.255, 2 239.1.1.1, 3 239.1.1.1, ",
 	} {
-		o, got := Options{Bound: netip.MustParseAddrPort(bound), Broadcast: true, Multicast: netip.MustParseAddr("239.1.1.1")}, ""
+		o, got := FinderOptions{Bound: netip.MustParseAddrPort(bound), Broadcast: true, Multicast: netip.MustParseAddr("239.1.1.1")}, ""
 		for _, r := range o.routes(links) {
 			got += fmt.Sprintf("%d %s, ", r.index, r.to)
 		}
@@ -76,7 +74,7 @@ func TestRoutes(t *testing.T) {
 
 // The context has ended, so nothing is dialled even if the check is missing.
 func TestLoopbackCallsNobodyBeyond(t *testing.T) {
-	f := &Finder{o: Options{Self: discovery.Card{Addr: "127.0.0.1:9"}, Bound: netip.MustParseAddrPort("127.0.0.1:9"),
+	f := &Finder{o: FinderOptions{Self: Card{Addr: "127.0.0.1:9"}, Bound: netip.MustParseAddrPort("127.0.0.1:9"),
 		Resolver: zone{"192.0.2.1": "192.0.2.1"}}}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -86,13 +84,13 @@ func TestLoopbackCallsNobodyBeyond(t *testing.T) {
 }
 
 func TestStateThatIsNotSavedIsNotShown(t *testing.T) {
-	self := discovery.Card{Addr: "127.0.0.1:9", Expect: 1, State: discovery.State{Instance: 1}}
-	f, err := Start(Options{Self: self, Logger: slog.New(slog.DiscardHandler)})
+	self := Card{Addr: "127.0.0.1:9", Expect: 1, State: State{Instance: 1}}
+	f, err := StartFinder(FinderOptions{Self: self, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	full := errors.New("disk full")
-	_, err = f.Seek(t.Context(), Seeker{Save: func(discovery.State) error { return full }, Waits: func(string) {}})
+	_, err = f.Seek(t.Context(), Seeker{Save: func(State) error { return full }, Waits: func(string) {}})
 	if f.Close(); !errors.Is(err, full) || f.core.Card().State != self.State {
 		t.Fatalf("%v, and the card is %+v", err, f.core.Card())
 	}
@@ -107,8 +105,8 @@ func FuzzMessage(f *testing.F) {
 		if err != nil {
 			return
 		}
-		core := discovery.NewCore(discovery.Card{Addr: "a:1", Expect: 2, State: discovery.State{Instance: 2}})
-		core.List(0, discovery.Listing{})
+		core := NewCore(Card{Addr: "a:1", Expect: 2, State: State{Instance: 2}})
+		core.List(0, Listing{})
 		core.Called(0, m.Card)
 		for now := time.Second; now < 6*time.Second; now += time.Second {
 			for _, addr := range core.Due(now) {

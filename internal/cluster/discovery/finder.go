@@ -1,4 +1,4 @@
-package finder
+package discovery
 
 import (
 	"context"
@@ -13,13 +13,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// Options say who the node is and where it looks. Self, Bound, Admit and Logger are required.
-type Options struct {
-	Self discovery.Card
+// FinderOptions say who the node is and where it looks. Self, Bound, Admit and Logger are required.
+type FinderOptions struct {
+	Self Card
 	// Fenced gives Card.Fenced of this node; nil for never. It is called without a lock, and must not call the Finder.
 	Fenced func() bool
 	// Bound is where the raft port listens. A node on loopback sends and calls on loopback alone.
@@ -31,7 +30,7 @@ type Options struct {
 	Multicast netip.Addr // zero for none
 	Port      uint16     // UDP
 	// More adds to what seeds and DNS list, until the node is a member. Default: nothing.
-	More func(context.Context, *discovery.Listing)
+	More func(context.Context, *Listing)
 	// Resolver looks up the names in DNS. Default: the system's.
 	Resolver Resolver
 
@@ -53,7 +52,7 @@ type Guard interface {
 
 // Finder is the discovery of one process. It is safe for concurrent use.
 type Finder struct {
-	o       Options
+	o       FinderOptions
 	began   time.Time
 	metrics *metrics
 	stop    context.CancelFunc
@@ -62,8 +61,8 @@ type Finder struct {
 	callNews, seekNews chan struct{}
 
 	mu      sync.Mutex
-	core    *discovery.Core
-	beacons *discovery.Beacons
+	core    *Core
+	beacons *Beacons
 	member  bool
 	logged  map[string]time.Time // by message, of which there are a few
 }
@@ -76,14 +75,14 @@ const (
 	logPause = time.Minute
 )
 
-// Start begins to look for other nodes.
-func Start(o Options) (*Finder, error) {
+// StartFinder begins to look for other nodes.
+func StartFinder(o FinderOptions) (*Finder, error) {
 	if o.Resolver == nil {
 		o.Resolver = net.DefaultResolver
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	f := &Finder{o: o, began: time.Now(), stop: stop, callNews: make(chan struct{}, 1), seekNews: make(chan struct{}, 1),
-		core: discovery.NewCore(o.Self), beacons: discovery.NewBeacons(o.Self.Name, o.Self.Addr, rand.Uint64), logged: map[string]time.Time{}}
+		core: NewCore(o.Self), beacons: NewBeacons(o.Self.Name, o.Self.Addr, rand.Uint64), logged: map[string]time.Time{}}
 	if o.Self.Cluster != "" {
 		f.Joined(o.Self.Cluster, o.Self.NodeID, o.Self.Instance)
 	}
@@ -137,7 +136,7 @@ func (f *Finder) Joined(cluster string, id, instance uint64) {
 
 // HeardMember suggests the address of a member that was heard in another way.
 func (f *Finder) HeardMember(addr string) {
-	f.update(func(now time.Duration) { f.core.Suggest(now, addr, discovery.OfMember) })
+	f.update(func(now time.Duration) { f.core.Suggest(now, addr, OfMember) })
 }
 
 func (f *Finder) isMember() (is bool) {
@@ -147,7 +146,7 @@ func (f *Finder) isMember() (is bool) {
 
 func (f *Finder) fenced() bool { return f.o.Fenced != nil && f.o.Fenced() }
 
-func (f *Finder) rivals() (rivals []discovery.Card) {
+func (f *Finder) rivals() (rivals []Card) {
 	if f.fenced() {
 		return nil
 	}
