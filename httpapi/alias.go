@@ -4,7 +4,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
@@ -29,8 +28,8 @@ type (
 	FailoverRequest  = failover.Request
 	FailoverState    = failover.State
 	FailoverSurvivor = failover.Survivor
-	FreshnessAge     = freshness.Age
-	FreshnessSigned  = freshness.Signed
+	FreshnessAge     = clock.Staleness
+	FreshnessSigned  = clock.SignedTime
 	HTTPOptions      = httpserver.Options
 	HTTPServer       = httpserver.Server
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/inflight"
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -43,16 +43,16 @@ type call struct {
 	code  string // of the problem that was answered; empty for none
 	about string // what is changed, for the audit trail
 
-	id     []byte        // request id, printable ASCII
-	head   headers       // response headers not yet sent
-	status int           // sent; 0 while there is nothing on the wire
-	start  time.Time     // of the handling
-	last   time.Time     // of the last piece sent
-	age    freshness.Age // of the state that a stale read sees
-	alone  bool          // a read of the state as it is here, of which no other member is asked
-	stale  bool          // such a read, or an older one still, of a ledger that is not empty,
-	seen   uint64        // which was applied up to this seq
-	unread bool          // the body was given up on: the connection cannot be used again
+	id     []byte          // request id, printable ASCII
+	head   headers         // response headers not yet sent
+	status int             // sent; 0 while there is nothing on the wire
+	start  time.Time       // of the handling
+	last   time.Time       // of the last piece sent
+	age    clock.Staleness // of the state that a stale read sees
+	alone  bool            // a read of the state as it is here, of which no other member is asked
+	stale  bool            // such a read, or an older one still, of a ledger that is not empty,
+	seen   uint64          // which was applied up to this seq
+	unread bool            // the body was given up on: the connection cannot be used again
 	// untyped says that the answer is a value of application/octet-stream, by its own content type or for want of one.
 	// Browsers save such a value and never guess at it, so it goes out without nosniff: see contentLength for what a
 	// ninth header costs.

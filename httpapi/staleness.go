@@ -8,16 +8,16 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
 // Replica is a Backend that may know how old its state is.
 type Replica interface {
-	Staleness() freshness.Age
+	Staleness() clock.Staleness
 	// SignedTime returns the newest signed time that a checkpoint of size entries covers.
-	SignedTime(size uint64) freshness.Signed
+	SignedTime(size uint64) clock.SignedTime
 }
 
 const (
@@ -25,11 +25,11 @@ const (
 	cutOffAge      = 3 * time.Second        // from this age on it refuses at once
 )
 
-func (c *call) staleness() freshness.Age {
+func (c *call) staleness() clock.Staleness {
 	if r, ok := c.backend.(Replica); ok {
 		return r.Staleness()
 	}
-	return freshness.Age{}
+	return clock.Staleness{}
 }
 
 // keep sees to it that the state is no older than bound.
@@ -44,7 +44,7 @@ func (c *call) keep(bound time.Duration) error {
 		wait, cancel := c.briefly()
 		defer cancel()
 		if c.backend.Barrier(wait) == nil {
-			c.age = freshness.Age{Measured: true, Known: true}
+			c.age = clock.Staleness{Measured: true, Known: true}
 			return nil
 		}
 	}
@@ -55,7 +55,7 @@ func (c *call) briefly() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(c.unhurried(), min(leaderPatience, c.api.opt.RequestTimeout))
 }
 
-func tooOld(what string, age freshness.Age, bound time.Duration) error {
+func tooOld(what string, age clock.Staleness, bound time.Duration) error {
 	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf(
 		"this node's %s is %v, and max_staleness is %v; ask another node, or allow more", what, age, bound)}
 }

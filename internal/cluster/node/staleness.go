@@ -3,20 +3,20 @@ package node
 import (
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // Staleness returns the age of this node's state. It waits for nothing.
-func (n *Node) Staleness() freshness.Age {
+func (n *Node) Staleness() clock.Staleness {
 	age := n.signer.Staleness()
 	age.Known = age.Known && n.canSign() == nil
 	return age
 }
 
 // SignedTime returns the newest signed time that a checkpoint of size entries covers.
-func (n *Node) SignedTime(size uint64) freshness.Signed { return n.signer.SignedTime(size) }
+func (n *Node) SignedTime(size uint64) clock.SignedTime { return n.signer.SignedTime(size) }
 
 // beginConfirming is signer.Host.Confirm.
 func (n *Node) beginConfirming(deadline time.Time) func() (error, bool) {

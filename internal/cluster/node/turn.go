@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
@@ -265,7 +265,7 @@ func (n *Node) takeRequest(from uint64, payload []byte) error {
 	case requestPutBack:
 		return n.takePutBack(from, payload)
 	}
-	if kind := requestKind(payload[0]); kind >= firstSigning && kind <= lastSigning || freshness.IsKind(payload[0]) {
+	if kind := requestKind(payload[0]); kind >= firstSigning && kind <= lastSigning || clock.IsFreshnessKind(payload[0]) {
 		return n.signer.Take(from, payload)
 	}
 	return fmt.Errorf("%w: kind %d", errRequest, payload[0])

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -15,8 +15,8 @@ const maxMail = 256
 type mail struct {
 	message
 	from uint64
-	key  *sign.Key          // of KindSecret
-	time *freshness.Message // in place of message
+	key  *sign.Key               // of KindSecret
+	time *clock.FreshnessMessage // in place of message
 }
 
 // inbox is what waits for Step.
@@ -44,8 +44,8 @@ func (b *inbox) takeAll() []mail {
 // Take takes a message that another member has sent with Host.Send. For the raft loop. An error says that it is malformed.
 func (d *Daemon) Take(from uint64, payload []byte) (err error) {
 	m := mail{from: from}
-	if len(payload) > 0 && freshness.IsKind(payload[0]) {
-		m.time, err = freshness.Parse(payload)
+	if len(payload) > 0 && clock.IsFreshnessKind(payload[0]) {
+		m.time, err = clock.ParseFreshnessMessage(payload)
 	} else {
 		m.message, err = parseMessage(payload)
 	}

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/metricset"
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 )
 
 type metrics struct {
@@ -42,6 +42,6 @@ func newMetrics(d *Daemon) *metrics {
 		}
 		return 0
 	})
-	m.set.GaugeFunc(freshness.MetricName, freshness.MetricHelp, func() float64 { return d.Staleness().Gauge() })
+	m.set.GaugeFunc(clock.StalenessMetricName, clock.StalenessMetricHelp, func() float64 { return d.Staleness().Gauge() })
 	return m
 }

@@ -1,14 +1,14 @@
 package signer
 
 import (
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // Staleness returns the age of this member's state. It waits for nothing.
-func (d *Daemon) Staleness() freshness.Age {
+func (d *Daemon) Staleness() clock.Staleness {
 	if st := d.host.Status(); st == nil || !SignsTimes(st.Members) {
-		return freshness.Age{}
+		return clock.Staleness{}
 	}
 	d.times.mu.RLock()
 	defer d.times.mu.RUnlock()
@@ -16,10 +16,10 @@ func (d *Daemon) Staleness() freshness.Age {
 }
 
 // SignedTime returns the newest signed time that a checkpoint of size entries covers.
-func (d *Daemon) SignedTime(size uint64) freshness.Signed {
+func (d *Daemon) SignedTime(size uint64) clock.SignedTime {
 	state := d.host.Ledger().Signing()
 	if state == nil {
-		return freshness.Signed{}
+		return clock.SignedTime{}
 	}
 	d.times.mu.RLock()
 	defer d.times.mu.RUnlock()

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/sign"
@@ -21,20 +21,20 @@ const (
 // times is the daemon's part in signed times. Package freshness explains them.
 type times struct {
 	mu      sync.RWMutex // guards tracker, which only Step changes
-	tracker freshness.Tracker
+	tracker clock.FreshnessTracker
 
 	// The rest belongs to whoever calls Step.
-	asked     time.Time                     // when this member asked last
-	questions map[uint64]freshness.Question // that wait for the next confirmation, by member
-	began     time.Time                     // of the last confirmation
-	current   *confirmation                 // nil while none is under way
-	note      string                        // the newest signed time that this member has had as a leader
+	asked     time.Time                       // when this member asked last
+	questions map[uint64]clock.FreshnessQuery // that wait for the next confirmation, by member
+	began     time.Time                       // of the last confirmation
+	current   *confirmation                   // nil while none is under way
+	note      string                          // the newest signed time that this member has had as a leader
 }
 
 // confirmation is a leader's way to one signed time.
 type confirmation struct {
 	at        time.Time
-	questions map[uint64]freshness.Question // all came before at
+	questions map[uint64]clock.FreshnessQuery // all came before at
 	outcome   func() (err error, done bool)
 }
 
@@ -42,22 +42,22 @@ type confirmation struct {
 func SignsTimes(m raft.Membership) bool { return m.Level >= identity.LevelRegions && m.HasRegions() }
 
 // takeTime acts on a message of package freshness.
-func (d *Daemon) takeTime(from uint64, m *freshness.Message) {
+func (d *Daemon) takeTime(from uint64, m *clock.FreshnessMessage) {
 	t := &d.times
 	if _, ok := d.host.Status().Members.Get(from); !ok {
 		return
 	}
 	switch m.Kind {
-	case freshness.KindQuestion:
+	case clock.KindFreshnessQuery:
 		if t.questions == nil {
-			t.questions = make(map[uint64]freshness.Question)
+			t.questions = make(map[uint64]clock.FreshnessQuery)
 		}
-		t.questions[from] = m.Question
-	case freshness.KindAnswer:
+		t.questions[from] = m.FreshnessQuery
+	case clock.KindFreshnessResponse:
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.tracker.Take(m, d.host.Incarnation())
-	case freshness.KindSignature:
+	case clock.KindSignature:
 		verifiers := d.verifiers(d.host.Ledger().Signing())
 		had, _ := sign.OpenTime(t.note, verifiers...) // the zero Time is older than any
 		if got, err := sign.OpenTime(m.Note, verifiers...); err == nil && (got.At.After(had.At) || had.At.After(d.host.TimeOfDay())) {
@@ -66,7 +66,7 @@ func (d *Daemon) takeTime(from uint64, m *freshness.Message) {
 	}
 }
 
-func (d *Daemon) sendTime(to uint64, m *freshness.Message) {
+func (d *Daemon) sendTime(to uint64, m *clock.FreshnessMessage) {
 	if to == d.host.NodeID {
 		d.takeTime(to, m)
 	} else if to != 0 {
@@ -79,8 +79,8 @@ func (d *Daemon) stepTimes(st *raft.Status, now time.Time) {
 	t := &d.times
 	if now.Sub(t.asked).Abs() >= askEvery {
 		t.asked = now
-		q := freshness.Question{Life: d.host.Incarnation(), Asked: d.host.Reading()}
-		d.sendTime(st.Leader, &freshness.Message{Kind: freshness.KindQuestion, Question: q})
+		q := clock.FreshnessQuery{Life: d.host.Incarnation(), Asked: d.host.Reading()}
+		d.sendTime(st.Leader, &clock.FreshnessMessage{Kind: clock.KindFreshnessQuery, FreshnessQuery: q})
 	}
 	d.wakeWithin(askEvery - now.Sub(t.asked))
 	if d.leads(st) {
@@ -126,7 +126,7 @@ func (d *Daemon) tellTime(c *confirmation, st *raft.Status) {
 	}
 	for _, m := range st.Members.Members {
 		if q, ok := c.questions[m.ID]; ok {
-			d.sendTime(m.ID, &freshness.Message{Kind: freshness.KindAnswer, Question: q, At: c.at, Size: size, Root: root, Note: d.times.note})
+			d.sendTime(m.ID, &clock.FreshnessMessage{Kind: clock.KindFreshnessResponse, FreshnessQuery: q, At: c.at, Size: size, Root: root, Note: d.times.note})
 		}
 	}
 }
@@ -162,7 +162,7 @@ func (d *Daemon) reach(st *raft.Status) {
 	signed, err := sign.OpenTime(m.Note, d.verifiers(state)...)
 	if !signed.At.Equal(m.At) {
 		if note := d.signTime(m.At, tlog.Checkpoint{Size: m.Size, Root: m.Root}); note != "" {
-			d.sendTime(st.Leader, &freshness.Message{Kind: freshness.KindSignature, Note: note})
+			d.sendTime(st.Leader, &clock.FreshnessMessage{Kind: clock.KindSignature, Note: note})
 		}
 	}
 	t.mu.Lock()

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -30,7 +30,7 @@ func TestTimeIsTakenBeforeTheQuorum(t *testing.T) {
 	}, Options{})
 	ask := func(life uint64, answers int) {
 		t.Helper()
-		d.takeTime(2, &freshness.Message{Kind: freshness.KindQuestion, Question: freshness.Question{Life: life}})
+		d.takeTime(2, &clock.FreshnessMessage{Kind: clock.KindFreshnessQuery, FreshnessQuery: clock.FreshnessQuery{Life: life}})
 		if d.confirm(st, now); len(sent) != answers {
 			t.Fatalf("%d answers after question %d, want %d", len(sent), life, answers)
 		}
@@ -39,7 +39,7 @@ func TestTimeIsTakenBeforeTheQuorum(t *testing.T) {
 	ask(1, 0)
 	done = true
 	ask(2, 1)
-	if m, err := freshness.Parse(sent[0]); err != nil || !m.At.Equal(began) || m.Life != 1 {
+	if m, err := clock.ParseFreshnessMessage(sent[0]); err != nil || !m.At.Equal(began) || m.Life != 1 {
 		t.Fatalf("%+v, %v", m, err)
 	}
 	refusal = errors.New("no quorum")

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/metricset"
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 )
 
 // metrics of one Archive.
@@ -31,7 +31,7 @@ func newMetrics(a *Archive, r prometheus.Registerer) *metrics {
 			}
 			return 0
 		})
-	m.GaugeFunc(freshness.MetricName, freshness.MetricHelp, func() float64 { return a.Staleness().Gauge() })
+	m.GaugeFunc(clock.StalenessMetricName, clock.StalenessMetricHelp, func() float64 { return a.Staleness().Gauge() })
 	m.MustRegister(r)
 	return m
 }

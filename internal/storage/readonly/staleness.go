@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/freshness"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -44,27 +44,27 @@ func (a *Archive) refreshTime(ctx context.Context) {
 const maxAhead = 100 * time.Millisecond
 
 // age has to compare this machine's clock with the leader's, as a reader cannot ask. A clock that is set back does not lower it.
-func (t *signedTime) age(now time.Time) freshness.Age {
+func (t *signedTime) age(now time.Time) clock.Staleness {
 	then := t.read.Sub(t.At)
 	if then < -maxAhead {
-		return freshness.Age{Measured: true}
+		return clock.Staleness{Measured: true}
 	}
-	return freshness.Age{Measured: true, Known: !now.Before(t.read), AtMost: max(max(then, 0)+now.Sub(t.read), now.Sub(t.At))}
+	return clock.Staleness{Measured: true, Known: !now.Before(t.read), AtMost: max(max(then, 0)+now.Sub(t.read), now.Sub(t.At))}
 }
 
 // Staleness returns the age of what is served.
-func (a *Archive) Staleness() freshness.Age {
+func (a *Archive) Staleness() clock.Staleness {
 	if t := a.time.Load(); t != nil {
 		return t.age(a.opts.Now())
 	}
-	return freshness.Age{Measured: a.current.Load().regions}
+	return clock.Staleness{Measured: a.current.Load().regions}
 }
 
 // SignedTime returns the archive's signed time, if a checkpoint of size entries covers it.
-func (a *Archive) SignedTime(size uint64) freshness.Signed {
+func (a *Archive) SignedTime(size uint64) clock.SignedTime {
 	t := a.time.Load()
 	if t == nil || t.Checkpoint.Size > size {
-		return freshness.Signed{}
+		return clock.SignedTime{}
 	}
-	return freshness.Signed{Note: t.note, Size: t.Checkpoint.Size, Age: t.age(a.opts.Now())}
+	return clock.SignedTime{Note: t.note, Size: t.Checkpoint.Size, Age: t.age(a.opts.Now())}
 }

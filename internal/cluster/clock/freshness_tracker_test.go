@@ -1,26 +1,25 @@
-package freshness
+package clock
 
 import (
 	"bytes"
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-func second(n int) clock.Reading {
-	return clock.Reading{Elapsed: time.Duration(n) * time.Second, Wall: time.Unix(1_800_000_000+int64(n), 0)}
+func second(n int) Reading {
+	return Reading{Elapsed: time.Duration(n) * time.Second, Wall: time.Unix(1_800_000_000+int64(n), 0)}
 }
 
 // answer comes from a leader whose clock is an hour ahead.
-func answer(asked int, size uint64) *Message {
-	return &Message{Kind: KindAnswer, Question: Question{1, second(asked)}, At: second(asked + 3600).Wall, Size: size, Note: "note"}
+func answer(asked int, size uint64) *FreshnessMessage {
+	return &FreshnessMessage{Kind: KindFreshnessResponse, FreshnessQuery: FreshnessQuery{1, second(asked)}, At: second(asked + 3600).Wall, Size: size, Note: "note"}
 }
 
 func TestNoClockLowersAnAge(t *testing.T) {
-	var k Tracker
+	var k FreshnessTracker
 	k.Reach(answer(10, 5))
 	for step, want := range map[time.Duration]time.Duration{0: 2 * time.Second, -time.Hour: 2 * time.Second, time.Minute: 62 * time.Second} {
 		now := second(12)
@@ -32,7 +31,7 @@ func TestNoClockLowersAnAge(t *testing.T) {
 }
 
 func TestAnswerCountsOnceApplied(t *testing.T) {
-	var k Tracker
+	var k FreshnessTracker
 	if k.Take(answer(99, 1), 2); k.Waits() {
 		t.Fatal("the answer to another process is kept")
 	}
@@ -49,7 +48,7 @@ func TestAnswerCountsOnceApplied(t *testing.T) {
 }
 
 func TestSignedTimeNeedsItsCheckpointAndKeys(t *testing.T) {
-	var k Tracker
+	var k FreshnessTracker
 	m := answer(10, 9)
 	k.Hold(m, sign.Time{Checkpoint: tlog.Checkpoint{Size: 5}, At: m.At.Add(-3 * time.Second)}, 1)
 	now := second(11)
@@ -59,23 +58,23 @@ func TestSignedTimeNeedsItsCheckpointAndKeys(t *testing.T) {
 }
 
 func TestFullListsErrTowardsOlder(t *testing.T) {
-	var k Tracker
-	for i := range 3 * maxMarks {
+	var k FreshnessTracker
+	for i := range 3 * maxFreshnessMarks {
 		k.Take(answer(i, uint64(i)), 1)
 		k.Reach(answer(i, uint64(i)))
 	}
 	at, ok := k.LastWithin(5001)
-	if !ok || at.After(answer(5001, 0).At) || len(k.marks) > maxMarks || len(k.waiting) > maxWaiting {
+	if !ok || at.After(answer(5001, 0).At) || len(k.marks) > maxFreshnessMarks || len(k.waiting) > maxWaiting {
 		t.Fatal(at, len(k.marks), len(k.waiting))
 	}
 }
 
 func FuzzParse(f *testing.F) {
 	f.Add(answer(1, 2).Encode())
-	f.Add((&Message{Kind: KindQuestion}).Encode())
+	f.Add((&FreshnessMessage{Kind: KindFreshnessQuery}).Encode())
 	f.Add([]byte{KindSignature, 'n'})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if m, err := Parse(b); err == nil && !bytes.Equal(m.Encode(), b) {
+		if m, err := ParseFreshnessMessage(b); err == nil && !bytes.Equal(m.Encode(), b) {
 			t.Fatalf("%x reads as %+v", b, m)
 		}
 	})
