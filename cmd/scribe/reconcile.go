@@ -13,7 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/failback"
 	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/cluster/tail"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 )
 
 // reconciling is one run of scribe reconcile.
@@ -91,14 +91,14 @@ func (r *reconciling) run(ctx context.Context, c *client.Client, _ []string) err
 
 // open reads the newest of the members' tails.
 func (r *reconciling) open(ctx context.Context, survey *failback.Survey) (*reconcile.Tail, error) {
-	var tails []tail.Found
+	var tails []recovery.FoundTail
 	for _, name := range r.from {
 		stored, err := r.openSource(ctx, name, survey.Ledger.ClusterID)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		defer stored.Close()
-		found, err := tail.Seek(ctx, stored.Source, survey.Ledger, *cmp.Or(stored.From, &survey.Ledger.Size))
+		found, err := recovery.SeekTails(ctx, stored.Source, survey.Ledger, *cmp.Or(stored.From, &survey.Ledger.Size))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
@@ -118,14 +118,14 @@ func (r *reconciling) open(ctx context.Context, survey *failback.Survey) (*recon
 	if len(tails) == 0 {
 		return nil, errors.New("no lost member gives its tail; start them, or name their data directories by --from")
 	}
-	if unheard := tail.Unheard(tails, survey.Survivors(tails[0].ClusterID)); unheard != nil {
+	if unheard := recovery.UnreachedMembers(tails, survey.Survivors(tails[0].ClusterID)); unheard != nil {
 		text := fmt.Sprintf("acknowledged writes may be missing, since a majority of the voters was not read: %s", nodeNames(unheard))
 		if r.choice != "" && !r.incomplete {
 			return nil, fmt.Errorf("%s; start them, name them by --from, or go on with --incomplete", text)
 		}
 		r.warn("%s", text)
 	}
-	return reconcile.Open(ctx, survey.Client(), tail.Newest(tails), survey.Reserved)
+	return reconcile.Open(ctx, survey.Client(), recovery.NewestTail(tails), survey.Reserved)
 }
 
 func (r *reconciling) warn(format string, args ...any) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/tail"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -26,7 +26,7 @@ func (p *Plan) Nothing() bool { return len(p.Return)+len(p.Promote)+len(p.Demote
 // Plan decides what gives the cluster the roles that the former one had, with these lost members. It does no I/O.
 func (s *Survey) Plan(lost []*Lost) (*Plan, error) {
 	p := &Plan{Return: []uint64{}, Promote: []uint64{}, Demote: []uint64{}, lost: lost}
-	var tails []tail.Found
+	var tails []recovery.FoundTail
 	for _, l := range lost {
 		if err := s.planLost(p, l); err != nil {
 			return nil, fmt.Errorf("node %d cannot return: %v; repeat this when it can, or go on by --without %d", l.NodeID, err, l.NodeID)
@@ -40,7 +40,7 @@ func (s *Survey) Plan(lost []*Lost) (*Plan, error) {
 	}
 	var former raft.Membership // where all came back with empty directories, no survivor is known to have had a vote
 	if len(tails) > 0 {
-		former = tail.Newest(tails).Membership()
+		former = recovery.NewestTail(tails).Membership()
 	}
 	for _, m := range s.Failover.Members {
 		switch now, voted := find(s.members, m.NodeID), former.IsVoter(m.NodeID); {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
-	"github.com/scribe-ledger/scribe/internal/cluster/tail"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -16,13 +16,13 @@ import (
 func spread() (*Survey, []*Lost) {
 	var former []raft.Member
 	var lost []*Lost
-	header := new(tail.Header)
-	s := &Survey{Ledger: tail.Ledger{ClusterID: "new"}, Failover: new(identity.Failover)}
+	header := new(recovery.TailHeader)
+	s := &Survey{Ledger: recovery.TailLedger{ClusterID: "new"}, Failover: new(identity.Failover)}
 	for i, role := range []raft.MemberRole{raft.Voter, raft.Voter, raft.Voter, raft.Learner} {
 		m := identity.RegionMember{Member: identity.Member{NodeID: uint64(i + 1), RaftAddr: fmt.Sprint("n:", i+1)}, Voter: true}
 		former = append(former, raft.Member{ID: m.NodeID, RaftAddr: m.RaftAddr, Role: role})
 		if i < 2 {
-			lost = append(lost, &Lost{RegionMember: m, Contact: new(Contact), Tail: tail.Found{Header: header}})
+			lost = append(lost, &Lost{RegionMember: m, Contact: new(Contact), Tail: recovery.FoundTail{TailHeader: header}})
 			continue
 		}
 		s.Failover.Members, s.members = append(s.Failover.Members, m), append(s.members, client.Member{NodeID: m.NodeID, Voter: true})

@@ -12,8 +12,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
-	"github.com/scribe-ledger/scribe/internal/cluster/tail"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -25,7 +25,7 @@ type Dial func(addr string, former bool) (*client.Client, error)
 
 // Survey is the cluster that has gone on.
 type Survey struct {
-	Ledger   tail.Ledger
+	Ledger   recovery.TailLedger
 	Reserved string             // the ledger's reserved prefix
 	Failover *identity.Failover // nil if no member that answers knows of one
 
@@ -66,7 +66,7 @@ func ask(ctx context.Context, to *client.Client) (*Contact, error) {
 }
 
 // Source is the node's tail of a former cluster.
-func (c *Contact) Source(cluster string) tail.Source {
+func (c *Contact) Source(cluster string) recovery.TailSource {
 	return func(ctx context.Context, from uint64) (io.ReadCloser, error) {
 		return c.client.Tail(ctx, cluster, from)
 	}
@@ -108,7 +108,7 @@ func Look(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) {
 		return nil, errors.New("the endpoints are of two clusters; name only members of the one that has gone on")
 	}
 	s := &Survey{Reserved: first.Reserved, Failover: first.Failover, client: c, dial: dial, members: status.Members}
-	s.Ledger = tail.Ledger{ID: first.LedgerID, ClusterID: first.ClusterID, Size: status.TreeSize, RootAt: s.rootAt}
+	s.Ledger = recovery.TailLedger{ID: first.LedgerID, ClusterID: first.ClusterID, Size: status.TreeSize, RootAt: s.rootAt}
 	for _, m := range s.members { // one that has joined since does not know
 		if s.Failover == nil && m.NodeID != first.NodeID {
 			if other, err := Ask(ctx, dial, m.HTTPAddr); err == nil && other.ClusterID == first.ClusterID {
@@ -144,8 +144,8 @@ func (s *Survey) rootAt(ctx context.Context, size uint64) (merkle.Hash, error) {
 // Lost is a member that the fail-over has left behind.
 type Lost struct {
 	identity.RegionMember
-	Contact *Contact   // nil if it does not answer
-	Tail    tail.Found // unless Err is set
+	Contact *Contact           // nil if it does not answer
+	Tail    recovery.FoundTail // unless Err is set
 	Err     error
 }
 
@@ -178,7 +178,7 @@ func (s *Survey) askLost(ctx context.Context, l *Lost) error {
 	if _, err := c.Left(s.Ledger.ClusterID); err != nil {
 		return err
 	}
-	l.Tail, err = tail.Seek(ctx, c.Source(s.Failover.Former), s.Ledger, s.Failover.Size)
+	l.Tail, err = recovery.SeekTails(ctx, c.Source(s.Failover.Former), s.Ledger, s.Failover.Size)
 	return err
 }
 

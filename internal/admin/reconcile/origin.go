@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/cluster/tail"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 )
 
 // Prefix begins the keys of companions and choices. The id of the former cluster follows.
@@ -36,7 +36,7 @@ type Origin struct {
 // Key is the entry's key.
 func (o *Origin) Key() string { return o.KeyText + string(o.KeyB64) }
 
-func originOf(h *tail.Header, e *tail.Entry) Origin {
+func originOf(h *recovery.TailHeader, e *recovery.TailEntry) Origin {
 	o := Origin{Origin: h.Origin, Seq: e.Seq, Time: time.UnixMicro(e.Time).UTC(), Op: client.Op(e.Op.String()), KeyB64: e.Key,
 		ContentType: e.ContentType, Principal: e.Principal, Size: e.ValueSize, ValueHash: e.ValueHash.String(),
 		LeafHash: e.LeafHash().String(), Unconfirmed: e.Seq >= h.Committed}

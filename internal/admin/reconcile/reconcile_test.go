@@ -16,7 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/cluster/tail"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -91,19 +91,19 @@ func newFork(t *testing.T, common, lost, since string) *fork {
 }
 
 // tailOf has all of the ledger so far, and then other writes.
-func (f *fork) tailOf(lost string) tail.Found {
+func (f *fork) tailOf(lost string) recovery.FoundTail {
 	var tree tlog.Frontier
 	var entries, file bytes.Buffer
 	members, _ := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter, RaftAddr: "a:1"})
-	h := &tail.Header{ClusterID: strings.Repeat("a", 32), Reserved: "own/", Members: raft.AppendMembership(nil, members),
+	h := &recovery.TailHeader{ClusterID: strings.Repeat("a", 32), Reserved: "own/", Members: raft.AppendMembership(nil, members),
 		FromRoot: tree.Root().String(), Frontier: tree.Marshal()}
 	add := func(key string, value []byte, put bool, time int64) {
-		e := tail.Entry{Value: value, Record: tlog.Record{Op: tlog.OpDelete, Seq: tree.Size(), Time: time, Key: []byte(key),
+		e := recovery.TailEntry{Value: value, Record: tlog.Record{Op: tlog.OpDelete, Seq: tree.Size(), Time: time, Key: []byte(key),
 			ValueSize: uint64(len(value)), ValueHash: sha256.Sum256(value)}}
 		if put {
 			e.Op, e.ContentType = tlog.OpPut, "text/x"
 		}
-		f.must(tail.WriteEntry(&entries, &e))
+		f.must(recovery.WriteTailEntry(&entries, &e))
 		tree.Append(e.LeafHash())
 	}
 	for e, err := range f.user.Entries(f.Context(), client.EntriesOptions{}) {
@@ -115,8 +115,8 @@ func (f *fork) tailOf(lost string) tail.Found {
 		add(key, valueOf(value), put, 1)
 	}
 	h.Size, h.Root = tree.Size(), tree.Root().String()
-	f.must(tail.WriteHeader(&file, h))
-	return tail.Found{Header: h, Source: func(context.Context, uint64) (io.ReadCloser, error) {
+	f.must(recovery.WriteTailHeader(&file, h))
+	return recovery.FoundTail{TailHeader: h, Source: func(context.Context, uint64) (io.ReadCloser, error) {
 		return io.NopCloser(io.MultiReader(&file, &entries)), nil
 	}}
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/cluster/tail"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -24,7 +24,7 @@ const (
 
 // Tail is a tail that was checked, beside the ledger that has gone on. It is for one goroutine.
 type Tail struct {
-	*tail.Header
+	*recovery.TailHeader
 	// Common is how many entries both histories have in common.
 	Common uint64
 
@@ -35,7 +35,7 @@ type Tail struct {
 }
 
 // Open copies a tail into a temporary file. reserved is the ledger's reserved prefix. The caller closes what it returns.
-func Open(ctx context.Context, c *client.Client, found tail.Found, reserved string) (*Tail, error) {
+func Open(ctx context.Context, c *client.Client, found recovery.FoundTail, reserved string) (*Tail, error) {
 	r, err := found.Source(ctx, found.From)
 	if err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func Open(ctx context.Context, c *client.Client, found tail.Found, reserved stri
 		return nil, err
 	}
 	_ = os.Remove(t.file.Name()) // where an open file can be removed, no end of the process leaves values behind
-	if t.Header, err = tail.Check(io.TeeReader(r, t.file)); err == nil && (t.FromRoot != found.FromRoot || t.Root != found.Root) {
+	if t.TailHeader, err = recovery.CheckTail(io.TeeReader(r, t.file)); err == nil && (t.FromRoot != found.FromRoot || t.Root != found.Root) {
 		err = errors.New("the tail has changed while it was read; repeat the command")
 	}
 	if err == nil {
@@ -65,8 +65,8 @@ func (t *Tail) Close() {
 	_ = os.Remove(t.file.Name())
 }
 
-func (t *Tail) read() (*tail.Reader, error) {
-	return tail.NewReader(io.NewSectionReader(t.file, 0, math.MaxInt64))
+func (t *Tail) read() (*recovery.TailReader, error) {
+	return recovery.NewTailReader(io.NewSectionReader(t.file, 0, math.MaxInt64))
 }
 
 func (t *Tail) findCommon(ctx context.Context) error {
@@ -107,7 +107,7 @@ func (t *Tail) windows(visit func([]*Row) error) error {
 		case e.Seq < t.Common || e.Op == tlog.OpSegment:
 			continue
 		}
-		rows = append(rows, &Row{Origin: originOf(t.Header, e), Value: e.Value, State: t.kind(e)})
+		rows = append(rows, &Row{Origin: originOf(t.TailHeader, e), Value: e.Value, State: t.kind(e)})
 		if size += len(e.Value); size >= windowBytes || len(rows) == windowEntries {
 			if err := visit(rows); err != nil {
 				return err
@@ -118,7 +118,7 @@ func (t *Tail) windows(visit func([]*Row) error) error {
 }
 
 // kind tells the ledger's own entries from those of clients, which count as Missing until they are looked up.
-func (t *Tail) kind(e *tail.Entry) State {
+func (t *Tail) kind(e *recovery.TailEntry) State {
 	below := func(prefix string) bool { return prefix != "" && strings.HasPrefix(string(e.Key), prefix) }
 	switch {
 	case below(t.Reserved) && access.Concerns(t.Reserved, e.Key), t.changesSigners(e):
@@ -130,6 +130,6 @@ func (t *Tail) kind(e *tail.Entry) State {
 }
 
 // changesSigners also knows the entry from the time when the ledger was open.
-func (t *Tail) changesSigners(e *tail.Entry) bool {
+func (t *Tail) changesSigners(e *recovery.TailEntry) bool {
 	return bytes.Equal(e.Key, command.SignersKey(t.Reserved)) || e.Principal == "" && bytes.Equal(e.Key, command.SignersKey(""))
 }

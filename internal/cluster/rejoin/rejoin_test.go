@@ -11,7 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
-	"github.com/scribe-ledger/scribe/internal/cluster/tail"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -98,7 +97,7 @@ func wantTail(t *testing.T, fsys vfs.FS, dir string) {
 	in, err := stored.Source(t.Context(), *stored.From)
 	must(t, err)
 	defer in.Close()
-	r, err := tail.NewReader(in)
+	r, err := recovery.NewTailReader(in)
 	must(t, err)
 	var keys []string
 	for e, err := r.Next(); err != io.EOF; e, err = r.Next() {
@@ -178,7 +177,7 @@ func TestLostAgainGivesNoEarlierTail(t *testing.T) {
 	in, err := stored.Source(t.Context(), 3)
 	must(t, err)
 	defer in.Close()
-	if h, err := tail.Check(in); err != nil || h.ClusterID != st.ClusterID {
+	if h, err := recovery.CheckTail(in); err != nil || h.ClusterID != st.ClusterID {
 		t.Errorf("%+v, %v", h, err)
 	}
 }

@@ -9,13 +9,12 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
-	"github.com/scribe-ledger/scribe/internal/cluster/tail"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // Stored is a tail that no node serves.
 type Stored struct {
-	Source tail.Source
+	Source recovery.TailSource
 	From   *uint64 // where the tail is known to begin; nil for a member that has not learnt of a fail-over
 	Close  func() error
 }

@@ -1,4 +1,4 @@
-package tail
+package recovery
 
 import (
 	"bytes"
@@ -16,8 +16,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-func entryOf(seq int, value string) *Entry {
-	return &Entry{Value: []byte(value), Record: tlog.Record{Op: tlog.OpPut, Seq: uint64(seq), Key: []byte("k"), ValueSize: uint64(len(value)),
+func entryOf(seq int, value string) *TailEntry {
+	return &TailEntry{Value: []byte(value), Record: tlog.Record{Op: tlog.OpPut, Seq: uint64(seq), Key: []byte("k"), ValueSize: uint64(len(value)),
 		ValueHash: sha256.Sum256([]byte(value))}}
 }
 
@@ -38,10 +38,10 @@ func threeVoters() []byte {
 func fileOf(values []string, from int) []byte {
 	var b bytes.Buffer
 	before := treeOf(values[:from])
-	_ = WriteHeader(&b, &Header{LedgerID: "l", ClusterID: strings.Repeat("a", 32), Members: threeVoters(), From: uint64(from),
+	_ = WriteTailHeader(&b, &TailHeader{LedgerID: "l", ClusterID: strings.Repeat("a", 32), Members: threeVoters(), From: uint64(from),
 		FromRoot: before.Root().String(), Frontier: before.Marshal(), Size: uint64(len(values)), Root: treeOf(values).Root().String()})
 	for seq := from; seq < len(values); seq++ {
-		_ = WriteEntry(&b, entryOf(seq, values[seq]))
+		_ = WriteTailEntry(&b, entryOf(seq, values[seq]))
 	}
 	return b.Bytes()
 }
@@ -50,7 +50,7 @@ func TestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		values := rapid.SliceOf(rapid.String()).Draw(t, "values")
 		from := rapid.IntRange(0, len(values)).Draw(t, "from")
-		r, err := NewReader(bytes.NewReader(fileOf(values, from)))
+		r, err := NewTailReader(bytes.NewReader(fileOf(values, from)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -71,7 +71,7 @@ func TestEveryChangeShows(t *testing.T) {
 		flipped := slices.Clone(good)
 		flipped[i] ^= 1
 		for what, b := range map[string][]byte{"flipped": flipped, "cut": good[:i], "added": slices.Insert(slices.Clone(good), i+1, 0)} {
-			if _, err := Check(bytes.NewReader(b)); err == nil {
+			if _, err := CheckTail(bytes.NewReader(b)); err == nil {
 				t.Errorf("%s at byte %d, and taken", what, i)
 			}
 		}
@@ -80,42 +80,42 @@ func TestEveryChangeShows(t *testing.T) {
 
 func FuzzCheck(f *testing.F) {
 	f.Add(fileOf(strings.Fields("a b c"), 1))
-	f.Fuzz(func(_ *testing.T, b []byte) { _, _ = Check(bytes.NewReader(b)) })
+	f.Fuzz(func(_ *testing.T, b []byte) { _, _ = CheckTail(bytes.NewReader(b)) })
 }
 
 func TestSeekGoesBackToACommonRoot(t *testing.T) {
 	lost, ours := make([]string, 200), make([]string, 300)
 	lost[100] = "replaced"
-	l := Ledger{ID: "l", Size: 300, RootAt: func(_ context.Context, size uint64) (merkle.Hash, error) { return treeOf(ours[:size]).Root(), nil }}
-	source := func(least int) Source {
+	l := TailLedger{ID: "l", Size: 300, RootAt: func(_ context.Context, size uint64) (merkle.Hash, error) { return treeOf(ours[:size]).Root(), nil }}
+	source := func(least int) TailSource {
 		return func(_ context.Context, from uint64) (io.ReadCloser, error) {
 			return io.NopCloser(bytes.NewReader(fileOf(lost, max(least, min(int(from), len(lost)))))), nil
 		}
 	}
-	if found, err := Seek(t.Context(), source(0), l, 250); err != nil || found.From > 100 || found.From == 0 {
-		t.Errorf("%+v, %v", found.Header, err)
+	if found, err := SeekTails(t.Context(), source(0), l, 250); err != nil || found.From > 100 || found.From == 0 {
+		t.Errorf("%+v, %v", found.TailHeader, err)
 	}
-	if _, err := Seek(t.Context(), source(101), l, 250); err == nil {
+	if _, err := SeekTails(t.Context(), source(101), l, 250); err == nil {
 		t.Error("a tail that begins too late is taken")
 	}
 	l.ID = "another"
-	if _, err := Seek(t.Context(), source(0), l, 0); err == nil {
+	if _, err := SeekTails(t.Context(), source(0), l, 0); err == nil {
 		t.Error("another ledger's tail is taken")
 	}
 }
 
 func TestWhoseTailCounts(t *testing.T) {
-	of := func(id, term, index uint64) Found {
-		return Found{Header: &Header{NodeID: id, LastTerm: term, LastIndex: index, Size: index, Members: threeVoters()}}
+	of := func(id, term, index uint64) FoundTail {
+		return FoundTail{TailHeader: &TailHeader{NodeID: id, LastTerm: term, LastIndex: index, Size: index, Members: threeVoters()}}
 	}
 	deposed, behind, newest, learner := of(1, 2, 90), of(2, 3, 40), of(3, 3, 50), of(4, 3, 45)
-	if got := Newest([]Found{deposed, behind, newest, learner}); got.NodeID != 3 {
+	if got := NewestTail([]FoundTail{deposed, behind, newest, learner}); got.NodeID != 3 {
 		t.Errorf("that of node %d", got.NodeID)
 	}
-	if got := Unheard([]Found{behind, learner}, nil); !slices.Equal(got, []uint64{1, 3}) {
+	if got := UnreachedMembers([]FoundTail{behind, learner}, nil); !slices.Equal(got, []uint64{1, 3}) {
 		t.Errorf("with one voter of three: %v", got)
 	}
-	if a, b := Unheard([]Found{deposed, behind}, nil), Unheard([]Found{behind}, []uint64{3}); a != nil || b != nil {
+	if a, b := UnreachedMembers([]FoundTail{deposed, behind}, nil), UnreachedMembers([]FoundTail{behind}, []uint64{3}); a != nil || b != nil {
 		t.Errorf("with two voters of three: %v, %v", a, b)
 	}
 }

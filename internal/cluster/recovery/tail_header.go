@@ -1,4 +1,4 @@
-package tail
+package recovery
 
 import (
 	"bytes"
@@ -18,15 +18,15 @@ const (
 	maxHeaderBytes = 1 << 20
 )
 
-// ErrDamaged is returned, wrapped with the reason, for bytes that are no whole tail.
-var ErrDamaged = errors.New("the tail is damaged")
+// ErrCorruptTail is returned, wrapped with the reason, for bytes that are no whole tail.
+var ErrCorruptTail = errors.New("the tail is damaged")
 
 func damaged(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s", ErrCorruptTail, fmt.Sprintf(format, args...))
 }
 
-// Header says whose history a tail is, and which part of it.
-type Header struct {
+// TailHeader says whose history a tail is, and which part of it.
+type TailHeader struct {
 	LedgerID  string `json:"ledger_id"`
 	ClusterID string `json:"cluster_id"`
 	NodeID    uint64 `json:"node_id"`
@@ -49,13 +49,13 @@ type Header struct {
 }
 
 // Membership is the last configuration that the member knew. ReadHeader has made sure that it can be parsed.
-func (h *Header) Membership() raft.Membership {
+func (h *TailHeader) Membership() raft.Membership {
 	members, _ := raft.ParseMembership(h.Members)
 	return members
 }
 
-// WriteHeader begins a tail. WriteEntry follows for each of its entries.
-func WriteHeader(w io.Writer, h *Header) error {
+// WriteTailHeader begins a tail. WriteEntry follows for each of its entries.
+func WriteTailHeader(w io.Writer, h *TailHeader) error {
 	text, err := json.Marshal(h)
 	if err != nil {
 		return err
@@ -67,8 +67,8 @@ func WriteHeader(w io.Writer, h *Header) error {
 	return err
 }
 
-// ReadHeader reads the beginning of a tail, and nothing behind it.
-func ReadHeader(r io.Reader) (*Header, error) {
+// ReadTailHeader reads the beginning of a tail, and nothing behind it.
+func ReadTailHeader(r io.Reader) (*TailHeader, error) {
 	fixed, err := take(r, uint64(len(magic)+1+4))
 	if err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func ReadHeader(r io.Reader) (*Header, error) {
 	if sum := sha256.Sum256(append(fixed, rest[:length]...)); !bytes.Equal(sum[:], rest[length:]) {
 		return nil, damaged("the header fails its checksum")
 	}
-	h := new(Header)
+	h := new(TailHeader)
 	if err := json.Unmarshal(rest[:length], h); err != nil {
 		return nil, damaged("header: %v", err)
 	}

@@ -1,4 +1,4 @@
-package tail
+package recovery
 
 import (
 	"bufio"
@@ -11,14 +11,14 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Entry is one entry of the lost history.
-type Entry struct {
+// TailEntry is one entry of the lost history.
+type TailEntry struct {
 	tlog.Record
 	Value []byte
 }
 
-// WriteEntry adds the next entry to a tail.
-func WriteEntry(w io.Writer, e *Entry) error {
+// WriteTailEntry adds the next entry to a tail.
+func WriteTailEntry(w io.Writer, e *TailEntry) error {
 	b, err := tlog.AppendRecord(make([]byte, 2, 256), &e.Record)
 	if err != nil {
 		return err
@@ -30,17 +30,17 @@ func WriteEntry(w io.Writer, e *Entry) error {
 	return err
 }
 
-// Reader reads the entries of a tail in order.
-type Reader struct {
-	*Header
+// TailReader reads the entries of a tail in order.
+type TailReader struct {
+	*TailHeader
 	in   *bufio.Reader
 	tree *tlog.Frontier // of all entries before the next one; nil in a tail without entries
 }
 
-// NewReader reads the header.
-func NewReader(in io.Reader) (_ *Reader, err error) {
-	r := &Reader{in: bufio.NewReaderSize(in, 64<<10)}
-	if r.Header, err = ReadHeader(r.in); err != nil {
+// NewTailReader reads the header.
+func NewTailReader(in io.Reader) (_ *TailReader, err error) {
+	r := &TailReader{in: bufio.NewReaderSize(in, 64<<10)}
+	if r.TailHeader, err = ReadTailHeader(r.in); err != nil {
 		return nil, err
 	}
 	if r.From == r.Size {
@@ -53,7 +53,7 @@ func NewReader(in io.Reader) (_ *Reader, err error) {
 }
 
 // Next returns an entry that is the caller's to keep, and io.EOF at the end of a tail that is whole.
-func (r *Reader) Next() (*Entry, error) {
+func (r *TailReader) Next() (*TailEntry, error) {
 	if r.tree == nil || r.tree.Size() == r.Size {
 		return nil, r.end()
 	}
@@ -64,7 +64,7 @@ func (r *Reader) Next() (*Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	e, seq := new(Entry), r.tree.Size()
+	e, seq := new(TailEntry), r.tree.Size()
 	if e.Record, err = tlog.ParseRecord(b); err != nil || e.Seq != seq || e.ValueSize > command.MaxValueBytesLimit {
 		return nil, damaged("entry %d has no valid record", seq)
 	}
@@ -78,7 +78,7 @@ func (r *Reader) Next() (*Entry, error) {
 	return e, nil
 }
 
-func (r *Reader) end() error {
+func (r *TailReader) end() error {
 	if r.tree != nil && r.tree.Root().String() != r.Root {
 		return damaged("its entries do not lead to the root that it names")
 	}
@@ -88,12 +88,12 @@ func (r *Reader) end() error {
 	return damaged("there are bytes behind its last entry")
 }
 
-// Check reads a whole tail.
-func Check(in io.Reader) (*Header, error) {
-	r, err := NewReader(in)
+// CheckTail reads a whole tail.
+func CheckTail(in io.Reader) (*TailHeader, error) {
+	r, err := NewTailReader(in)
 	for err == nil {
 		if _, err = r.Next(); errors.Is(err, io.EOF) {
-			return r.Header, nil
+			return r.TailHeader, nil
 		}
 	}
 	return nil, err
