@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -19,7 +19,7 @@ type opened struct {
 	awaitsKey bool              // access.admin_key_file is set
 	witnesses *cosigning        // nil for none
 	finder    *discovery.Finder // nil without discovery
-	rejoin    *rejoin.Service
+	rejoin    *recovery.RejoinService
 }
 
 // OpenSnapshot implements httpapi.Snapshots.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -16,14 +16,14 @@ var errFailback = errors.New("this node returns to its ledger after a fail-over,
 // Rejoiner gives httpapi the node's part of a fail-back.
 func (o opened) Rejoiner() httpapi.Rejoiner { return o.rejoin }
 
-func newRejoin(n *node.Node, o node.Options) *rejoin.Service {
-	return rejoin.NewService(rejoin.Options{FS: o.FS, Dir: o.Dir, Private: o.Tier != nil && o.Tier.Private, Ledger: n.Ledger(),
+func newRejoin(n *node.Node, o node.Options) *recovery.RejoinService {
+	return recovery.NewRejoinService(recovery.RejoinOptions{FS: o.FS, Dir: o.Dir, Private: o.Tier != nil && o.Tier.Private, Ledger: n.Ledger(),
 		Status: n.Status, LogEnd: n.LogEnd})
 }
 
 // finishFailback carries out the fail-back that the directory has begun, if any. There is no node meanwhile.
 func (p *process) finishFailback() error {
-	aside, err := rejoin.Finish(vfs.NewOS(), p.config.Node.DataDir, nodeOptions(p.config, p.addrs, nil, nil).WAL)
+	aside, err := recovery.FinishRejoin(vfs.NewOS(), p.config.Node.DataDir, nodeOptions(p.config, p.addrs, nil, nil).WAL)
 	if err != nil {
 		return fmt.Errorf("the fail-back is not finished, and the next start goes on with it: %w", explain(p.config, err))
 	}

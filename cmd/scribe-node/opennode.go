@@ -12,7 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/raft"
@@ -23,7 +23,7 @@ import (
 type openNode struct {
 	*node.Node
 	transport *transport.Transport
-	rejoin    *rejoin.Service
+	rejoin    *recovery.RejoinService
 }
 
 // openNode opens a node of the process. One that follows another takes the raft port anew, and waits out a want of file descriptors.

@@ -11,14 +11,14 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/failback"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 )
 
 // openSource opens the tail at a member's URL, in a stopped member's directory, or in a file. present is the cluster that has gone
 // on; empty where none is asked.
-func (f *formerSide) openSource(ctx context.Context, name, present string) (*rejoin.Stored, error) {
+func (f *formerSide) openSource(ctx context.Context, name, present string) (*recovery.StoredLedger, error) {
 	if !isURL(name) {
-		return rejoin.OpenStored(f.fs, filepath.ToSlash(name), present)
+		return recovery.OpenStoredLedger(f.fs, filepath.ToSlash(name), present)
 	}
 	contact, err := failback.Ask(ctx, f.dial, name)
 	if err != nil {
@@ -28,7 +28,7 @@ func (f *formerSide) openSource(ctx context.Context, name, present string) (*rej
 	if err != nil {
 		return nil, err
 	}
-	return &rejoin.Stored{Source: contact.Source(left.Former), From: &left.Size, Close: func() error { return nil }}, nil
+	return &recovery.StoredLedger{Source: contact.Source(left.Former), From: &left.Size, Close: func() error { return nil }}, nil
 }
 
 func (a *app) regionTail() *cobra.Command {
@@ -66,7 +66,7 @@ A member that has not learnt of the fail-over needs --from-seq: the size that th
 			return err
 		}
 		defer r.Close()
-		h, err := rejoin.Save(a.fs, filepath.ToSlash(args[1]), r)
+		h, err := recovery.SaveTail(a.fs, filepath.ToSlash(args[1]), r)
 		if err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
-	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 )
 
 const (
@@ -77,7 +77,7 @@ func (r *run) bringBack(ctx context.Context, l *Lost) error {
 	if err != nil {
 		return err
 	}
-	order := rejoin.Order{ClusterID: joined.ClusterID, Instance: instance, From: l.Tail.From, FromRoot: l.Tail.FromRoot}
+	order := recovery.RejoinOrder{ClusterID: joined.ClusterID, Instance: instance, From: l.Tail.From, FromRoot: l.Tail.FromRoot}
 	for _, m := range joined.Members {
 		order.Members = append(order.Members, identity.Member{NodeID: m.NodeID, RaftAddr: m.RaftAddr})
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
-	"github.com/scribe-ledger/scribe/internal/cluster/rejoin"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -36,7 +35,7 @@ type Survey struct {
 
 // Contact is a node that has said how it stands.
 type Contact struct {
-	rejoin.State
+	recovery.RejoinState
 	client *client.Client
 }
 
@@ -62,7 +61,7 @@ func ask(ctx context.Context, to *client.Client) (*Contact, error) {
 		return nil, err
 	}
 	c := &Contact{client: to}
-	return c, json.Unmarshal(b, &c.State)
+	return c, json.Unmarshal(b, &c.RejoinState)
 }
 
 // Source is the node's tail of a former cluster.

@@ -1,4 +1,4 @@
-package rejoin
+package recovery
 
 import (
 	"bufio"
@@ -13,7 +13,6 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
-	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -23,18 +22,18 @@ const tailSuffix = ".tail"
 
 // history is a member's ledger with all of its log applied.
 type history struct {
-	*recovery.Survivor
+	*Survivor
 	ledger *ledger.Ledger
 }
 
-func (h history) header(from uint64) (*recovery.TailHeader, error) {
+func (h history) header(from uint64) (*TailHeader, error) {
 	l, id := h.ledger, &h.Identity
 	from = min(from, h.Entries)
 	root, err := l.RootAt(from)
 	if err != nil {
 		return nil, err
 	}
-	out := &recovery.TailHeader{LedgerID: id.LedgerID(), ClusterID: id.ClusterID, NodeID: id.NodeID, Origin: l.Origin(), Reserved: l.Access().Prefix(),
+	out := &TailHeader{LedgerID: id.LedgerID(), ClusterID: id.ClusterID, NodeID: id.NodeID, Origin: l.Origin(), Reserved: l.Access().Prefix(),
 		LastTerm: h.LastTerm, LastIndex: h.Last, Members: raft.AppendMembership(nil, h.Members),
 		From: from, FromRoot: root.String(), Size: h.Entries, Root: h.Root.String(), Committed: h.Committed}
 	if id.Fenced != nil { // the fence has counted all of the log as committed, so only a signed checkpoint tells
@@ -55,8 +54,8 @@ func (h history) header(from uint64) (*recovery.TailHeader, error) {
 	return out, err
 }
 
-func (h history) write(ctx context.Context, to io.Writer, header *recovery.TailHeader) error {
-	if err := recovery.WriteTailHeader(to, header); err != nil {
+func (h history) write(ctx context.Context, to io.Writer, header *TailHeader) error {
+	if err := WriteTailHeader(to, header); err != nil {
 		return err
 	}
 	it, err := h.ledger.Entries(header.From, false)
@@ -66,16 +65,16 @@ func (h history) write(ctx context.Context, to io.Writer, header *recovery.TailH
 	defer it.Close()
 	w := bufio.NewWriterSize(to, 64<<10)
 	for ctx.Err() == nil && it.Next() {
-		e := recovery.TailEntry{Record: it.Entry().Record, Value: it.Entry().Value}
+		e := TailEntry{Record: it.Entry().Record, Value: it.Entry().Value}
 		e.ValueHash = sha256.Sum256(e.Value)
-		if err := recovery.WriteTailEntry(w, &e); err != nil {
+		if err := WriteTailEntry(w, &e); err != nil {
 			return err
 		}
 	}
 	return errors.Join(ctx.Err(), it.Err(), w.Flush())
 }
 
-// open is a recovery.TailSource. A goroutine writes until the reader is closed.
+// open is a TailSource. A goroutine writes until the reader is closed.
 func (h history) open(ctx context.Context, from uint64) (io.ReadCloser, error) {
 	header, err := h.header(from)
 	if err != nil {
@@ -114,8 +113,8 @@ func openFile(fsys vfs.FS, name string) (io.ReadCloser, error) {
 	return closing{io.NewSectionReader(f, 0, math.MaxInt64), f.Close}, nil
 }
 
-// Save makes a file of a tail. The name shows a tail only once that is durable, and was read back whole.
-func Save(fsys vfs.FS, name string, from io.Reader) (h *recovery.TailHeader, err error) {
+// SaveTail makes a file of a tail. The name shows a tail only once that is durable, and was read back whole.
+func SaveTail(fsys vfs.FS, name string, from io.Reader) (h *TailHeader, err error) {
 	tmp := name + ".tmp"
 	if err := fsys.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -129,7 +128,7 @@ func Save(fsys vfs.FS, name string, from io.Reader) (h *recovery.TailHeader, err
 		err = f.Sync()
 	}
 	if err == nil {
-		h, err = recovery.CheckTail(io.NewSectionReader(f, 0, size))
+		h, err = CheckTail(io.NewSectionReader(f, 0, size))
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
 		err = fsys.Rename(tmp, name)

@@ -1,4 +1,4 @@
-package rejoin
+package recovery
 
 import (
 	"cmp"
@@ -13,15 +13,14 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
-	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// State is the answer of GET /v1/admin/failback.
-type State struct {
+// RejoinState is the answer of GET /v1/admin/failback.
+type RejoinState struct {
 	NodeID    uint64             `json:"node_id"`
 	ClusterID string             `json:"cluster_id"`
 	LedgerID  string             `json:"ledger_id"`
@@ -32,8 +31,8 @@ type State struct {
 	Tails     []string           `json:"tails,omitempty"`    // the clusters of which a tail is saved
 }
 
-// Order is the body of POST /v1/admin/failback: the new cluster has made this member a learner.
-type Order struct {
+// RejoinOrder is the body of POST /v1/admin/failback: the new cluster has made this member a learner.
+type RejoinOrder struct {
 	ClusterID string            `json:"cluster_id"`
 	Instance  identity.Instance `json:"instance"`
 	Members   []identity.Member `json:"members"`
@@ -42,8 +41,8 @@ type Order struct {
 	FromRoot string `json:"from_root"`
 }
 
-// Options are what a Service needs of its node.
-type Options struct {
+// RejoinOptions are what a Service needs of its node.
+type RejoinOptions struct {
 	FS      vfs.FS
 	Dir     string
 	Private bool           // the object store is the folder in Dir, and is set aside with the state
@@ -53,23 +52,23 @@ type Options struct {
 	LogEnd func() (index, term uint64, members raft.Membership, err error)
 }
 
-// Service answers for one life of a node. It is safe for concurrent use.
-type Service struct {
-	opts     Options
+// RejoinService answers for one life of a node. It is safe for concurrent use.
+type RejoinService struct {
+	opts     RejoinOptions
 	instance identity.Instance
 	deciding sync.Mutex // held while an order is made durable
 	begun    chan struct{}
 }
 
-// NewService returns a service that holds nothing that needs closing.
-func NewService(opts Options) *Service {
-	return &Service{opts: opts, instance: identity.DrawInstance(identity.SystemRand()), begun: make(chan struct{})}
+// NewRejoinService returns a service that holds nothing that needs closing.
+func NewRejoinService(opts RejoinOptions) *RejoinService {
+	return &RejoinService{opts: opts, instance: identity.DrawInstance(identity.SystemRand()), begun: make(chan struct{})}
 }
 
 // Begun is closed once an order is durable. The owner then closes the node, calls Finish, and opens it again.
-func (s *Service) Begun() <-chan struct{} { return s.begun }
+func (s *RejoinService) Begun() <-chan struct{} { return s.begun }
 
-func (s *Service) hasBegun() bool {
+func (s *RejoinService) hasBegun() bool {
 	select {
 	case <-s.begun:
 		return true
@@ -83,9 +82,9 @@ func conflict(format string, args ...any) error {
 }
 
 // State returns the member's State in JSON.
-func (s *Service) State() ([]byte, error) {
+func (s *RejoinService) State() ([]byte, error) {
 	st := s.opts.Status()
-	out := State{NodeID: st.NodeID, ClusterID: st.ClusterID, LedgerID: st.LedgerID, Reserved: s.opts.Ledger.Access().Prefix(),
+	out := RejoinState{NodeID: st.NodeID, ClusterID: st.ClusterID, LedgerID: st.LedgerID, Reserved: s.opts.Ledger.Access().Prefix(),
 		Failover: st.Failover, Fenced: st.Fenced}
 	if st.Fenced != nil {
 		out.Instance = s.instance
@@ -103,7 +102,7 @@ func (s *Service) State() ([]byte, error) {
 }
 
 // Tail opens what this member has of a former cluster's history. Errors: *nodeapi.ChangeError, and the disk's.
-func (s *Service) Tail(ctx context.Context, cluster string, from uint64) (io.ReadCloser, error) {
+func (s *RejoinService) Tail(ctx context.Context, cluster string, from uint64) (io.ReadCloser, error) {
 	if _, err := raft.ParseClusterID(cluster); err != nil {
 		return nil, &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: "a cluster's id has 32 hex digits"}
 	}
@@ -122,20 +121,20 @@ func (s *Service) Tail(ctx context.Context, cluster string, from uint64) (io.Rea
 	return h.open(ctx, from)
 }
 
-func (s *Service) history() (history, error) {
+func (s *RejoinService) history() (history, error) {
 	id, err := identity.Read(s.opts.FS, s.opts.Dir)
 	if id == nil {
 		return history{}, cmp.Or(err, fmt.Errorf("%s: %w", identity.FileName, fs.ErrNotExist))
 	}
-	h := history{&recovery.Survivor{Identity: *id}, s.opts.Ledger}
+	h := history{&Survivor{Identity: *id}, s.opts.Ledger}
 	h.Entries, h.Root = h.ledger.Root()
 	h.Last, h.LastTerm, h.Members, err = s.opts.LogEnd()
 	return h, err
 }
 
 // Begin takes an Order in JSON, and returns once tail and order are durable. To ask twice does no harm. Errors as for Tail.
-func (s *Service) Begin(ctx context.Context, body []byte) error {
-	var order Order
+func (s *RejoinService) Begin(ctx context.Context, body []byte) error {
+	var order RejoinOrder
 	if err := json.Unmarshal(body, &order); err != nil || len(order.Members) == 0 || len(order.Members) > raft.MaxMembers {
 		return &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: "the body is no order to return; scribe region failback makes one"}
 	}
@@ -161,7 +160,7 @@ func (s *Service) Begin(ctx context.Context, body []byte) error {
 	return s.decide(ctx, h, &order, st.Fenced)
 }
 
-func (s *Service) decide(ctx context.Context, h history, order *Order, fenced *identity.Failover) error {
+func (s *RejoinService) decide(ctx context.Context, h history, order *RejoinOrder, fenced *identity.Failover) error {
 	fsys, dir, was := s.opts.FS, s.opts.Dir, &h.Identity
 	if header, err := h.header(order.From); err != nil {
 		return err
@@ -176,7 +175,7 @@ func (s *Service) decide(ctx context.Context, h history, order *Order, fenced *i
 		return err
 	}
 	defer r.Close()
-	if _, err := Save(fsys, savedName(dir, was.ClusterID), r); err != nil {
+	if _, err := SaveTail(fsys, savedName(dir, was.ClusterID), r); err != nil {
 		return fmt.Errorf("save the tail: %w", err)
 	}
 	d := decision{Former: was.ClusterID, Private: s.opts.Private, Next: successor(was, order, fenced)}

@@ -1,4 +1,4 @@
-package rejoin
+package recovery
 
 import (
 	"encoding/json"
@@ -33,7 +33,7 @@ func (d *decision) write(fsys vfs.FS, dir string) error {
 }
 
 // successor is the identity of a node that has joined the new cluster, and whose settings may still list the founders of the old one.
-func successor(was *identity.Record, order *Order, fenced *identity.Failover) identity.Record {
+func successor(was *identity.Record, order *RejoinOrder, fenced *identity.Failover) identity.Record {
 	next := identity.Record{Format: max(was.Format, identity.FormatOf(identity.LevelRegions)), NodeID: was.NodeID, ClusterID: order.ClusterID,
 		FirstCluster: was.LedgerID(), Origin: was.Origin, Instance: order.Instance, Founding: []identity.Member{}, Failover: fenced,
 		EarlierFailovers: was.FailOver(fenced, nil).EarlierFailovers}
@@ -48,9 +48,9 @@ func successor(was *identity.Record, order *Order, fenced *identity.Failover) id
 	return next
 }
 
-// Finish carries out the fail-back that a directory has begun, and returns the folder that has its former state; "" if it has begun
+// FinishRejoin carries out the fail-back that a directory has begun, and returns the folder that has its former state; "" if it has begun
 // none. log has the node's settings for its log.
-func Finish(fsys vfs.FS, dir string, log wal.Options) (aside string, err error) {
+func FinishRejoin(fsys vfs.FS, dir string, log wal.Options) (aside string, err error) {
 	name := path.Join(dir, identity.FailbackName)
 	if _, err := fsys.Stat(name); errors.Is(err, fs.ErrNotExist) || vfs.IsNotDir(err) {
 		return "", nil

@@ -1,4 +1,4 @@
-package rejoin
+package recovery
 
 import (
 	"encoding/json"
@@ -10,7 +10,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -70,16 +69,16 @@ func fenced(t *testing.T) (*vfs.Mem, nodeapi.Status) {
 	return mem, st
 }
 
-func begin(t *testing.T, fsys vfs.FS, st nodeapi.Status, edit func(*Order, *nodeapi.Status)) error {
-	was, l, err := recovery.Replay(fsys, "data")
+func begin(t *testing.T, fsys vfs.FS, st nodeapi.Status, edit func(*RejoinOrder, *nodeapi.Status)) error {
+	was, l, err := Replay(fsys, "data")
 	must(t, err)
 	defer l.Close()
 	if was.Committed < 4 || was.Committed >= was.Entries {
 		t.Errorf("%d of %d entries count as committed", was.Committed, was.Entries)
 	}
-	s := NewService(Options{FS: fsys, Dir: "data", Ledger: l, Status: func() nodeapi.Status { return st },
+	s := NewRejoinService(RejoinOptions{FS: fsys, Dir: "data", Ledger: l, Status: func() nodeapi.Status { return st },
 		LogEnd: func() (uint64, uint64, raft.Membership, error) { return was.Last, was.LastTerm, was.Members, nil }})
-	order := Order{ClusterID: st.Fenced.Cluster, Instance: s.instance, From: 3, FromRoot: st.Fenced.Root.String(),
+	order := RejoinOrder{ClusterID: st.Fenced.Cluster, Instance: s.instance, From: 3, FromRoot: st.Fenced.Root.String(),
 		Members: []identity.Member{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: 2, RaftAddr: "b:1"}}}
 	if edit != nil {
 		edit(&order, &st)
@@ -91,13 +90,13 @@ func begin(t *testing.T, fsys vfs.FS, st nodeapi.Status, edit func(*Order, *node
 
 func wantTail(t *testing.T, fsys vfs.FS, dir string) {
 	t.Helper()
-	stored, err := OpenStored(fsys, dir, strings.Repeat("b", 32))
+	stored, err := OpenStoredLedger(fsys, dir, strings.Repeat("b", 32))
 	must(t, err)
 	defer stored.Close()
 	in, err := stored.Source(t.Context(), *stored.From)
 	must(t, err)
 	defer in.Close()
-	r, err := recovery.NewTailReader(in)
+	r, err := NewTailReader(in)
 	must(t, err)
 	var keys []string
 	for e, err := r.Next(); err != io.EOF; e, err = r.Next() {
@@ -125,12 +124,12 @@ func TestPowerCutAnywhere(t *testing.T) {
 	}))
 	must(t, begin(t, watched, st, nil))
 	answered := len(crashes)
-	aside, err := Finish(watched, "data", options(nil).WAL)
+	aside, err := FinishRejoin(watched, "data", options(nil).WAL)
 	must(t, err)
 	crash()
 	for i, disk := range crashes {
 		wantTail(t, disk, "data")
-		_, err := Finish(disk, "data", options(nil).WAL)
+		_, err := FinishRejoin(disk, "data", options(nil).WAL)
 		must(t, err)
 		wantTail(t, disk, "data")
 		if cluster, _ := identity.ClusterOf(disk, "data"); cluster == st.ClusterID && i < answered {
@@ -148,17 +147,17 @@ func TestPowerCutAnywhere(t *testing.T) {
 
 func TestRefusedOrders(t *testing.T) {
 	mem, st := fenced(t)
-	for name, edit := range map[string]func(*Order, *nodeapi.Status){
-		"not fenced":       func(_ *Order, st *nodeapi.Status) { st.Fenced = nil },
-		"another cluster":  func(o *Order, _ *nodeapi.Status) { o.ClusterID = strings.Repeat("c", 32) },
-		"another instance": func(o *Order, _ *nodeapi.Status) { o.Instance++ },
-		"no common root":   func(o *Order, _ *nodeapi.Status) { o.From++ },
-		"no members":       func(o *Order, _ *nodeapi.Status) { o.Members = nil },
+	for name, edit := range map[string]func(*RejoinOrder, *nodeapi.Status){
+		"not fenced":       func(_ *RejoinOrder, st *nodeapi.Status) { st.Fenced = nil },
+		"another cluster":  func(o *RejoinOrder, _ *nodeapi.Status) { o.ClusterID = strings.Repeat("c", 32) },
+		"another instance": func(o *RejoinOrder, _ *nodeapi.Status) { o.Instance++ },
+		"no common root":   func(o *RejoinOrder, _ *nodeapi.Status) { o.From++ },
+		"no members":       func(o *RejoinOrder, _ *nodeapi.Status) { o.Members = nil },
 	} {
 		if err := begin(t, mem, st, edit); !errors.As(err, new(*nodeapi.ChangeError)) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if aside, err := Finish(mem, "data", wal.Options{}); aside != "" || err != nil {
+		if aside, err := FinishRejoin(mem, "data", wal.Options{}); aside != "" || err != nil {
 			t.Fatalf("%s: the state is set aside: %v", name, err)
 		}
 	}
@@ -171,13 +170,13 @@ func TestLostAgainGivesNoEarlierTail(t *testing.T) {
 	id.Fenced, id.Failover = nil, &identity.Failover{Former: strings.Repeat("e", 32), Cluster: id.ClusterID}
 	must(t, errors.Join(id.Write(mem, "data"), mem.MkdirAll("data/tails")))
 	must(t, vfs.WriteFileAtomic(mem, "data/tails", id.Failover.Former+tailSuffix, []byte("earlier")))
-	stored, err := OpenStored(mem, "data", st.Fenced.Cluster)
+	stored, err := OpenStoredLedger(mem, "data", st.Fenced.Cluster)
 	must(t, err)
 	defer stored.Close()
 	in, err := stored.Source(t.Context(), 3)
 	must(t, err)
 	defer in.Close()
-	if h, err := recovery.CheckTail(in); err != nil || h.ClusterID != st.ClusterID {
+	if h, err := CheckTail(in); err != nil || h.ClusterID != st.ClusterID {
 		t.Errorf("%+v, %v", h, err)
 	}
 }
