@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/security/keyfile"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -175,7 +175,7 @@ func TestSharedKey(t *testing.T) {
 		if err != nil || file != filepath.Join(o.data, "signing-key") {
 			t.Fatal(file, err)
 		}
-		keys, err := keyfile.Read(vfs.NewOS(), file)
+		keys, err := signer.ReadKeyFile(vfs.NewOS(), file)
 		if err != nil || len(keys) != want {
 			t.Fatal(keys, err)
 		}
@@ -189,7 +189,7 @@ func TestSharedKey(t *testing.T) {
 	if err := os.MkdirAll(o.dir(2), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := keyfile.Add(vfs.NewOS(), o.dir(2), another); err != nil {
+	if err := signer.AddToKeyFile(vfs.NewOS(), o.dir(2), another); err != nil {
 		t.Fatal(err)
 	}
 	if keys := share(2); keys[0].Secret() != first.Secret() || keys[1].Secret() != another.Secret() {

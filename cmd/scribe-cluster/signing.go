@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/security/keyfile"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -21,7 +21,7 @@ func (o *options) shareKey() (file string, err error) {
 	if slices.ContainsFunc(os.Environ(), choosesKey) {
 		return "", nil
 	}
-	file = filepath.Join(o.data, keyfile.Name)
+	file = filepath.Join(o.data, signer.KeyFileName)
 	var keys []*sign.Key
 	add := func(some []*sign.Key, err error) error {
 		for _, k := range some {
@@ -31,7 +31,7 @@ func (o *options) shareKey() (file string, err error) {
 		}
 		return err
 	}
-	if err := add(keyfile.Own(vfs.NewOS(), o.data)); err != nil {
+	if err := add(signer.ReadOwnKeyFile(vfs.NewOS(), o.data)); err != nil {
 		return "", err
 	}
 	founded := false
@@ -40,7 +40,7 @@ func (o *options) shareKey() (file string, err error) {
 		if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 			founded = true
 		}
-		if err := add(keyfile.Own(vfs.NewOS(), dir)); err != nil {
+		if err := add(signer.ReadOwnKeyFile(vfs.NewOS(), dir)); err != nil {
 			return "", err
 		}
 	}
@@ -54,7 +54,7 @@ func (o *options) shareKey() (file string, err error) {
 		}
 		keys = append(keys, key)
 	}
-	return file, keyfile.Write(vfs.NewOS(), o.data, keyfile.Name, keys...)
+	return file, signer.WriteKeyFile(vfs.NewOS(), o.data, signer.KeyFileName, keys...)
 }
 
 // choosesKey says whether a variable may say what the nodes sign with.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/security/keyfile"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/sign"
@@ -24,7 +23,7 @@ func signingOptions(c config.Config) (o signer.Options, err error) {
 		return &config.Error{Source: "configuration", Key: key, Problem: err.Error()}
 	}
 	if file := c.Signing.KeyFile; file != "" {
-		if o.Keys, err = keyfile.Read(fsys, file); err != nil {
+		if o.Keys, err = signer.ReadKeyFile(fsys, file); err != nil {
 			return o, wrong("signing.key_file", err)
 		}
 		ofOrigin := func(k *sign.Key) bool { return k.Origin() == c.Signing.Origin }
@@ -38,20 +37,20 @@ func signingOptions(c config.Config) (o signer.Options, err error) {
 			return o, wrong("signing.last_checkpoint", err)
 		}
 	}
-	own, err := keyfile.Own(fsys, c.Node.DataDir)
+	own, err := signer.ReadOwnKeyFile(fsys, c.Node.DataDir)
 	o.Keys = append(o.Keys, own...)
-	o.Store = func(k *sign.Key) error { return keyfile.Add(fsys, c.Node.DataDir, k) }
+	o.Store = func(k *sign.Key) error { return signer.AddToKeyFile(fsys, c.Node.DataDir, k) }
 	return o, err
 }
 
 // readSigning is signingOptions for a node that may write to its directory.
 func (p *process) readSigning() (signer.Options, error) {
-	changed, err := keyfile.Tighten(vfs.NewOS(), p.config.Node.DataDir, os.Chmod)
+	changed, err := signer.RestrictKeyFile(vfs.NewOS(), p.config.Node.DataDir, os.Chmod)
 	if err != nil {
 		return signer.Options{}, err
 	}
 	if changed {
-		p.logs.Warn("the group could change the ledger's private key; its mode is 0600 again", "file", keyfile.Name)
+		p.logs.Warn("the group could change the ledger's private key; its mode is 0600 again", "file", signer.KeyFileName)
 	}
 	return signingOptions(p.config)
 }

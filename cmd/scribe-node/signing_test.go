@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/security/keyfile"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -66,7 +66,7 @@ func TestKeysOfANode(t *testing.T) {
 	c := config.Default()
 	c.Node.DataDir, c.Signing.KeyFile = filepath.Join(dir, "data"), filepath.Join(dir, "given")
 	given, own := ledgerKey(t, "example.com/ledger", 1), ledgerKey(t, "example.com/ledger", 2)
-	if err := keyfile.Write(fsys, dir, "given", given); err != nil {
+	if err := signer.WriteKeyFile(fsys, dir, "given", given); err != nil {
 		t.Fatal(err)
 	}
 	p, opts := &process{config: c}, node.Options{FS: fsys, Dir: c.Node.DataDir}
@@ -83,7 +83,7 @@ func TestKeysOfANode(t *testing.T) {
 	if len(keys) != 2 || keys[0].Verifier() != given.Verifier() || keys[1].Verifier() != own.Verifier() {
 		t.Errorf("%v", keys)
 	}
-	if keys, err := keyfile.Read(fsys, c.Signing.KeyFile); err != nil || len(keys) != 1 {
+	if keys, err := signer.ReadKeyFile(fsys, c.Signing.KeyFile); err != nil || len(keys) != 1 {
 		t.Errorf("the given file has %v, %v", keys, err)
 	}
 }
@@ -92,13 +92,13 @@ func TestKeysOfANode(t *testing.T) {
 func TestOwnKeyIsTightened(t *testing.T) {
 	p := &process{config: config.Default(), logs: &logging{Logger: slog.New(slog.DiscardHandler)}}
 	p.config.Node.DataDir = t.TempDir()
-	name := filepath.Join(p.config.Node.DataDir, keyfile.Name)
+	name := filepath.Join(p.config.Node.DataDir, signer.KeyFileName)
 	key, err := sign.NewKey("example.com/ledger", rand.NewChaCha8([32]byte{}))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for mode, want := range map[os.FileMode]os.FileMode{0o660: 0o600, 0o640: 0o640, 0o664: 0o664} {
-		if err := errors.Join(keyfile.Write(vfs.NewOS(), p.config.Node.DataDir, keyfile.Name, key), os.Chmod(name, mode)); err != nil {
+		if err := errors.Join(signer.WriteKeyFile(vfs.NewOS(), p.config.Node.DataDir, signer.KeyFileName, key), os.Chmod(name, mode)); err != nil {
 			t.Fatal(err)
 		}
 		_, err := signingOptions(p.config)

@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/security/keyfile"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
@@ -28,7 +28,7 @@ func (c *checker) checkDirectory() error {
 	for _, name := range names {
 		switch name {
 		case manifestName, identityName, lockName, installName, rebuildName, keysName, committedName, storeName, logDir, segmentDir,
-			incomingDir, coldDir, cacheDir, discovery.StateName, keyfile.Name:
+			incomingDir, coldDir, cacheDir, discovery.StateName, signer.KeyFileName:
 		case identity.TailDir, identity.FormerDir:
 		case identity.FailbackName:
 			c.notice(KindIdentity, c.path(name), "start the node, which finishes it", "a fail-back was cut short, so files may be missing")

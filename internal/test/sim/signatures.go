@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/security/keyfile"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -200,6 +199,6 @@ func (s *signatures) settled() bool {
 
 // keptKeys are what a node has to sign with: the keys on its disk, where it also puts new ones.
 func keptKeys(disk vfs.FS) signer.Options {
-	keys, _ := keyfile.Own(disk, dataDir) // one that cannot read them now goes on without
-	return signer.Options{Keys: keys, Store: func(key *sign.Key) error { return keyfile.Add(disk, dataDir, key) }}
+	keys, _ := signer.ReadOwnKeyFile(disk, dataDir) // one that cannot read them now goes on without
+	return signer.Options{Keys: keys, Store: func(key *sign.Key) error { return signer.AddToKeyFile(disk, dataDir, key) }}
 }

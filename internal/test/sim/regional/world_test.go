@@ -10,7 +10,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/security/keyfile"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -156,13 +155,13 @@ func (w *world) awaitVoters(region string, nodes ...*process) {
 func (p *process) addr(kind string) string { return fmt.Sprintf("%s-%d:1", kind, p.id) }
 
 func (p *process) start() {
-	keys, err := keyfile.Own(p.disk, dataDir)
+	keys, err := signer.ReadOwnKeyFile(p.disk, dataDir)
 	p.w.must(err)
 	p.Node, err = node.Open(node.Options{FS: p.disk, Dir: dataDir, NodeID: p.id, RaftAddr: p.addr("raft"), HTTPAddr: p.addr("http"),
 		Region: p.region, Network: port{p}, Manual: true, Seed: p.w.rand.Uint64() | 1, Now: p.w.clock, Join: p.join,
 		Failover: failover.Options{FenceAfter: p.w.lease}, WAL: wal.Options{FileBytes: 256 << 10, SpareFiles: 1},
 		Ledger:  ledger.Options{SealBytes: 32 << 10, BlockBytes: 4 << 10, BlockCacheBytes: 256 << 10},
-		Signing: signer.Options{Keys: keys, Store: func(key *sign.Key) error { return keyfile.Add(p.disk, dataDir, key) }}})
+		Signing: signer.Options{Keys: keys, Store: func(key *sign.Key) error { return signer.AddToKeyFile(p.disk, dataDir, key) }}})
 	p.w.must(err)
 	p.woken = true
 }

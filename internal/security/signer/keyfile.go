@@ -1,4 +1,4 @@
-package keyfile
+package signer
 
 import (
 	"errors"
@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// Name is the file of a data directory that has the node's keys.
-	Name = "signing-key"
+	// KeyFileName is the file of a data directory that has the node's keys.
+	KeyFileName = "signing-key"
 	// maxKeys bounds the keys in a file. One is enough, and two while it is replaced; older ones serve to go on after a restore.
 	maxKeys      = 64
 	maxFileBytes = 32 << 10
@@ -23,31 +23,31 @@ const (
 	othersUse   = 0o007
 )
 
-// Error says in one line what is wrong with a file.
-type Error struct {
+// KeyFileError says in one line what is wrong with a file.
+type KeyFileError struct {
 	File    string
 	Problem string
 }
 
-func (e *Error) Error() string { return e.File + " " + e.Problem }
+func (e *KeyFileError) Error() string { return e.File + " " + e.Problem }
 
-// Read returns the keys in a file, of which there is at least one. A byte-order mark, and white space around a key, mean nothing. The
+// ReadKeyFile returns the keys in a file, of which there is at least one. A byte-order mark, and white space around a key, mean nothing. The
 // error is an *Error.
-func Read(fsys vfs.FS, name string) ([]*sign.Key, error) {
+func ReadKeyFile(fsys vfs.FS, name string) ([]*sign.Key, error) {
 	return read(fsys, name, groupWrites|othersUse) // a group may read it, as secret stores mount it
 }
 
 func read(fsys vfs.FS, name string, refused fs.FileMode) ([]*sign.Key, error) {
-	wrong := func(format string, args ...any) error { return &Error{name, fmt.Sprintf(format, args...)} }
+	wrong := func(format string, args ...any) error { return &KeyFileError{name, fmt.Sprintf(format, args...)} }
 	if strings.Contains(name, "PRIVATE+KEY+") {
-		return nil, &Error{"the name of the file", "is a private key itself: put the key into a file of mode 0600, and name that"}
+		return nil, &KeyFileError{"the name of the file", "is a private key itself: put the key into a file of mode 0600, and name that"}
 	}
 	info, err := fsys.Stat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, wrong("is not there")
 	case err != nil:
-		return nil, wrong("cannot be read: %v", reason(err))
+		return nil, wrong("cannot be read: %v", keyFileReason(err))
 	case info.IsDir:
 		return nil, wrong("is a directory")
 	case info.Perm&refused != 0:
@@ -59,7 +59,7 @@ func read(fsys vfs.FS, name string, refused fs.FileMode) ([]*sign.Key, error) {
 	case errors.Is(err, vfs.ErrTooLarge):
 		return nil, wrong("is too large to hold a key")
 	case err != nil:
-		return nil, wrong("cannot be read: %v", reason(err))
+		return nil, wrong("cannot be read: %v", keyFileReason(err))
 	}
 	if text := string(b); strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") {
 		return nil, wrong("begins like a text in UTF-16: save it as UTF-8")
@@ -86,8 +86,8 @@ func read(fsys vfs.FS, name string, refused fs.FileMode) ([]*sign.Key, error) {
 	return keys, nil
 }
 
-// reason is an error without the path, which is said already.
-func reason(err error) error {
+// keyFileReason is an error without the path, which is said already.
+func keyFileReason(err error) error {
 	var path *fs.PathError
 	if errors.As(err, &path) {
 		return path.Err
@@ -95,51 +95,51 @@ func reason(err error) error {
 	return err
 }
 
-// Own returns the keys that a node keeps in its data directory; none where it has no file for them. A mode that Tighten mends is
+// ReadOwnKeyFile returns the keys that a node keeps in its data directory; none where it has no file for them. A mode that Tighten mends is
 // no error. The error is an *Error.
-func Own(fsys vfs.FS, dir string) ([]*sign.Key, error) {
-	name := path.Join(dir, Name)
+func ReadOwnKeyFile(fsys vfs.FS, dir string) ([]*sign.Key, error) {
+	name := path.Join(dir, KeyFileName)
 	if _, err := fsys.Stat(name); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	return read(fsys, name, othersUse)
 }
 
-// Tighten makes a node's own file private again when its group may write to it, as Kubernetes' fsGroup leaves a volume at each mount.
+// RestrictKeyFile makes a node's own file private again when its group may write to it, as Kubernetes' fsGroup leaves a volume at each mount.
 // A file that everybody could read stays as it is, and is refused. The error is an *Error.
-func Tighten(fsys vfs.FS, dir string, chmod func(string, fs.FileMode) error) (changed bool, err error) {
-	name := path.Join(dir, Name)
+func RestrictKeyFile(fsys vfs.FS, dir string, chmod func(string, fs.FileMode) error) (changed bool, err error) {
+	name := path.Join(dir, KeyFileName)
 	info, _ := fsys.Stat(name) // Own reports what is wrong
 	if info.Perm&(groupWrites|othersUse) != groupWrites {
 		return false, nil
 	}
 	if err := chmod(name, 0o600); err != nil {
-		return false, &Error{name, fmt.Sprintf("holds a private key that its group can change (mode %04o), and chmod 600 fails: %v; "+
-			"give it to the node's user", info.Perm, reason(err))}
+		return false, &KeyFileError{name, fmt.Sprintf("holds a private key that its group can change (mode %04o), and chmod 600 fails: %v; "+
+			"give it to the node's user", info.Perm, keyFileReason(err))}
 	}
 	return true, nil
 }
 
-// Add puts a key behind those that a node has in its data directory. Two calls for one directory must not run at once.
-func Add(fsys vfs.FS, dir string, key *sign.Key) error {
-	keys, err := Own(fsys, dir)
+// AddToKeyFile puts a key behind those that a node has in its data directory. Two calls for one directory must not run at once.
+func AddToKeyFile(fsys vfs.FS, dir string, key *sign.Key) error {
+	keys, err := ReadOwnKeyFile(fsys, dir)
 	if err != nil {
 		return err
 	}
 	if slices.ContainsFunc(keys, func(k *sign.Key) bool { return k.Secret() == key.Secret() }) {
 		return nil
 	}
-	return Write(fsys, dir, Name, append(keys, key)...)
+	return WriteKeyFile(fsys, dir, KeyFileName, append(keys, key)...)
 }
 
-// Write makes a file that holds these keys, in place of one that is there. Where they are too many, the first ones are left out.
-func Write(fsys vfs.FS, dir, name string, keys ...*sign.Key) error {
+// WriteKeyFile makes a file that holds these keys, in place of one that is there. Where they are too many, the first ones are left out.
+func WriteKeyFile(fsys vfs.FS, dir, name string, keys ...*sign.Key) error {
 	var text strings.Builder
 	for _, k := range keys[max(0, len(keys)-maxKeys):] {
 		text.WriteString(k.Secret() + "\n")
 	}
 	if err := vfs.WriteFileAtomic(fsys, dir, name, []byte(text.String())); err != nil {
-		return &Error{path.Join(dir, name), fmt.Sprintf("cannot be written: %v", reason(err))}
+		return &KeyFileError{path.Join(dir, name), fmt.Sprintf("cannot be written: %v", keyFileReason(err))}
 	}
 	return nil
 }

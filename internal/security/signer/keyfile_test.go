@@ -1,4 +1,4 @@
-package keyfile_test
+package signer_test
 
 import (
 	"errors"
@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/internal/security/keyfile"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -54,7 +54,7 @@ func TestRead(t *testing.T) {
 		"by a Windows":       {"\ufeff" + a.Secret() + " \t\r\n\r\n", 0o600, []string{a.Verifier()}},
 		"two, of a group":    {a.Secret() + "\n\n" + b.Secret() + "\n", 0o440, []string{a.Verifier(), b.Verifier()}},
 	} {
-		if keys, err := keyfile.Read(vfs.NewOS(), write(c.text, c.mode)); err != nil || !slices.Equal(verifiers(keys), c.want) {
+		if keys, err := signer.ReadKeyFile(vfs.NewOS(), write(c.text, c.mode)); err != nil || !slices.Equal(verifiers(keys), c.want) {
 			t.Errorf("%s: %v, %v", name, keys, err)
 		}
 	}
@@ -73,18 +73,18 @@ func TestRead(t *testing.T) {
 		"and nothing else":                      {"key: " + a.Secret(), 0o600},
 	} {
 		file := write(c.text, c.mode)
-		_, err := keyfile.Read(vfs.NewOS(), file)
+		_, err := signer.ReadKeyFile(vfs.NewOS(), file)
 		if err == nil || !strings.HasPrefix(err.Error(), file+" ") || !strings.Contains(err.Error(), says) ||
 			strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), secret[:8]) {
 			t.Errorf("%v, which does not say %q", err, says)
 		}
 	}
-	if _, err := keyfile.Read(vfs.NewOS(), a.Secret()); err == nil || strings.Contains(err.Error(), secret[:8]) {
+	if _, err := signer.ReadKeyFile(vfs.NewOS(), a.Secret()); err == nil || strings.Contains(err.Error(), secret[:8]) {
 		t.Errorf("a key in place of a file's name: %v", err)
 	}
 	for says, file := range map[string]string{"is a directory": dir, "is not there": filepath.Join(dir, "none"),
 		"cannot be read": filepath.Join(write("", 0o600), "below")} {
-		if _, err := keyfile.Read(vfs.NewOS(), file); err == nil || err.Error()[:len(file)] != file || !strings.Contains(err.Error(), says) {
+		if _, err := signer.ReadKeyFile(vfs.NewOS(), file); err == nil || err.Error()[:len(file)] != file || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v, which does not say %q", err, says)
 		}
 	}
@@ -96,7 +96,7 @@ func TestAdd(t *testing.T) {
 	if err := mem.MkdirAll("d"); err != nil {
 		t.Fatal(err)
 	}
-	if keys, err := keyfile.Own(mem, "d"); keys != nil || err != nil {
+	if keys, err := signer.ReadOwnKeyFile(mem, "d"); keys != nil || err != nil {
 		t.Fatal(keys, err)
 	}
 	rnd := rand.New(rand.NewPCG(1, 2))
@@ -104,7 +104,7 @@ func TestAdd(t *testing.T) {
 	for i := range byte(66) {
 		if i > 3 && i < 62 { // between the first ones and those that push them out
 			k := newKey(t, i)
-			if err := keyfile.Add(mem, "d", k); err != nil {
+			if err := signer.AddToKeyFile(mem, "d", k); err != nil {
 				t.Fatal(err)
 			}
 			all = append(all, k.Verifier())
@@ -116,18 +116,18 @@ func TestAdd(t *testing.T) {
 			disks = append(disks, mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepRandom, Rand: rnd}))
 		}))
 		k := newKey(t, i)
-		if err := errors.Join(keyfile.Add(watched, "d", k), keyfile.Add(watched, "d", k)); err != nil {
+		if err := errors.Join(signer.AddToKeyFile(watched, "d", k), signer.AddToKeyFile(watched, "d", k)); err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, k.Verifier())
 		all = all[max(0, len(all)-64):]
 		for _, disk := range disks {
-			if keys, err := keyfile.Own(disk, "d"); err != nil || !slices.Equal(verifiers(keys), before) && !slices.Equal(verifiers(keys), all) {
+			if keys, err := signer.ReadOwnKeyFile(disk, "d"); err != nil || !slices.Equal(verifiers(keys), before) && !slices.Equal(verifiers(keys), all) {
 				t.Fatalf("key %d, cut short: %v, %v", i, keys, err)
 			}
 		}
 		after := mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
-		if keys, err := keyfile.Own(after, "d"); err != nil || !slices.Equal(verifiers(keys), all) {
+		if keys, err := signer.ReadOwnKeyFile(after, "d"); err != nil || !slices.Equal(verifiers(keys), all) {
 			t.Fatalf("key %d: %v, %v", i, keys, err)
 		}
 	}
@@ -141,14 +141,14 @@ func FuzzRead(f *testing.F) {
 		if err := errors.Join(mem.MkdirAll("d"), vfs.WriteFileAtomic(mem, "d", "k", []byte(text))); err != nil {
 			t.Fatal(err)
 		}
-		keys, err := keyfile.Read(mem, "d/k")
+		keys, err := signer.ReadKeyFile(mem, "d/k")
 		if err != nil {
 			return
 		}
-		if err := keyfile.Write(mem, "d", "k", keys...); err != nil {
+		if err := signer.WriteKeyFile(mem, "d", "k", keys...); err != nil {
 			t.Fatal(err)
 		}
-		if again, err := keyfile.Read(mem, "d/k"); err != nil || !slices.Equal(verifiers(again), verifiers(keys)) {
+		if again, err := signer.ReadKeyFile(mem, "d/k"); err != nil || !slices.Equal(verifiers(again), verifiers(keys)) {
 			t.Errorf("%v is read back as %v, %v", keys, again, err)
 		}
 	})
