@@ -2,8 +2,6 @@ package config
 
 import (
 	"fmt"
-
-	"github.com/scribe-ledger/scribe/internal/server/memlimit"
 )
 
 const (
@@ -41,7 +39,7 @@ func (l *loader) fitMemory() {
 	if limits.MemoryBytes > 0 {
 		c.Memory = Memory{limits.MemoryBytes, "limits.memory_bytes"}
 	} else if l.readFile != nil {
-		found := memlimit.Find(l.readFile)
+		found := FindMemoryLimit(l.readFile)
 		c.Memory = Memory{found.Bytes, found.File}
 	}
 	lower := func(key string, size *int64, to int64) {

@@ -1,4 +1,4 @@
-package memlimit
+package config
 
 import (
 	"path"
@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Limit is an amount of memory, and the file that states it. The zero Limit is none.
-type Limit struct {
+// MemoryLimit is an amount of memory, and the file that states it. The zero Limit is none.
+type MemoryLimit struct {
 	Bytes int64
 	File  string
 }
@@ -16,8 +16,8 @@ type Limit struct {
 // unlimited is below what cgroup v1 writes for no limit, whatever the size of a page.
 const unlimited = 1 << 62
 
-// Find returns the lowest limit.
-func Find(readFile func(name string) ([]byte, error)) Limit {
+// FindMemoryLimit returns the lowest limit.
+func FindMemoryLimit(readFile func(name string) ([]byte, error)) MemoryLimit {
 	f := finder{readFile: readFile}
 	f.consider("/proc/meminfo", "MemTotal:", 1<<10)
 	for _, line := range f.lines("/proc/self/cgroup") {
@@ -44,7 +44,7 @@ func hasMemory(controllers string) bool {
 
 type finder struct {
 	readFile func(name string) ([]byte, error)
-	lowest   Limit
+	lowest   MemoryLimit
 }
 
 func (f *finder) lines(file string) []string {
@@ -61,7 +61,7 @@ func (f *finder) consider(file, label string, unit int64) {
 		rest, labelled := strings.CutPrefix(line, label)
 		n, err := strconv.ParseInt(strings.TrimSpace(strings.TrimSuffix(rest, "kB")), 10, 64)
 		if labelled && err == nil && n > 0 && n < unlimited/unit && (f.lowest.Bytes == 0 || n*unit < f.lowest.Bytes) {
-			f.lowest = Limit{Bytes: n * unit, File: file}
+			f.lowest = MemoryLimit{Bytes: n * unit, File: file}
 		}
 	}
 }
