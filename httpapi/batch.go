@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -48,9 +48,9 @@ func (c *call) batch() error {
 	cmd := &ledger.Command{IdempotencyKey: idem}
 	c.identify(cmd, nil, body)
 	if media == mediaJSON {
-		cmd.Ops, err = payload.DecodeJSON(body, limits)
+		cmd.Ops, err = request.DecodeJSON(body, limits)
 	} else {
-		cmd.Ops, err = payload.DecodeBinary(body, limits)
+		cmd.Ops, err = request.DecodeBinary(body, limits)
 	}
 	if err == nil {
 		err = c.understood(cmd.Ops)
@@ -77,21 +77,21 @@ func (c *call) batch() error {
 	return nil
 }
 
-func (o *Options) limits() payload.Limits {
-	return payload.Limits{Key: o.MaxKeyBytes, Value: o.MaxValueBytes, Ops: o.MaxBatchOps, Bytes: o.MaxBatchBytes}
+func (o *Options) limits() request.Limits {
+	return request.Limits{Key: o.MaxKeyBytes, Value: o.MaxValueBytes, Ops: o.MaxBatchOps, Bytes: o.MaxBatchBytes}
 }
 
 // payloadProblem is the answer to a body, or a key, that is refused.
-func payloadProblem(e *payload.Error) *problem {
+func payloadProblem(e *request.Error) *problem {
 	p := badRequest(e.Detail)
 	switch e.Kind {
-	case payload.KeyEmpty:
+	case request.KeyEmpty:
 		p.code = codeKeyEmpty
-	case payload.KeyTooLong:
+	case request.KeyTooLong:
 		p.code = codeKeyTooLong
-	case payload.ValueTooLarge:
+	case request.ValueTooLarge:
 		p.status, p.code = http.StatusRequestEntityTooLarge, codeValueTooLarge
-	case payload.BatchTooLarge:
+	case request.BatchTooLarge:
 		p.status, p.code = http.StatusRequestEntityTooLarge, codeBatchTooLarge
 	}
 	if e.HasOp {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/httpfield"
-	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
 // keyRequest is what the body asks for of a key that is made or rotated.
@@ -48,11 +48,11 @@ func (c *call) readKeyRequest(made bool) (*keyRequest, error) {
 
 // decode reads the body, as strictly as a batch is read: a prefix under a misspelled name would be left out, and open the whole ledger.
 func (r *keyRequest) decode(body []byte, made bool) error {
-	return payload.DecodeObject(body, func(s *payload.Scanner, name string) (bool, error) { return r.member(s, name, made) })
+	return request.DecodeObject(body, func(s *request.Scanner, name string) (bool, error) { return r.member(s, name, made) })
 }
 
 // member reads the value of one name, if it is known.
-func (r *keyRequest) member(s *payload.Scanner, name string, made bool) (known bool, err error) {
+func (r *keyRequest) member(s *request.Scanner, name string, made bool) (known bool, err error) {
 	var text string
 	switch {
 	case name == "secret_sha256":
@@ -110,7 +110,7 @@ func (r *keyRequest) member(s *payload.Scanner, name string, made bool) (known b
 }
 
 // scanOverlap reads how long an old key goes on beside a new one.
-func scanOverlap(s *payload.Scanner) (time.Duration, error) {
+func scanOverlap(s *request.Scanner) (time.Duration, error) {
 	text, err := s.Text()
 	if err != nil {
 		return 0, err

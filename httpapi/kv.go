@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/server/httpfield"
-	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -221,7 +221,7 @@ func (c *call) prepareWrite(op tlog.Op) (*single, error) {
 	}
 	if op == tlog.OpPut {
 		s.ops[0].ContentType = h.Get("Content-Type")
-		if err := payload.CheckContentType(s.ops[0].ContentType); err != nil {
+		if err := request.CheckContentType(s.ops[0].ContentType); err != nil {
 			return nil, err
 		}
 	}

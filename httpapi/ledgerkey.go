@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -61,7 +61,7 @@ func decodeReplacement(body []byte) (nodeapi.KeyReplacement, error) {
 	if len(body) == 0 {
 		return r, nil
 	}
-	err := payload.DecodeObject(body, func(s *payload.Scanner, name string) (known bool, err error) {
+	err := request.DecodeObject(body, func(s *request.Scanner, name string) (known bool, err error) {
 		switch name {
 		case "overlap":
 			r.KeepOld, err = scanOverlap(s)
@@ -80,7 +80,7 @@ func decodeReplacement(body []byte) (nodeapi.KeyReplacement, error) {
 }
 
 // scanVerifier reads a public key. Any other text stays out of the message, since it may be a private key.
-func scanVerifier(s *payload.Scanner, name string) (string, error) {
+func scanVerifier(s *request.Scanner, name string) (string, error) {
 	text, err := s.Text()
 	if text = strings.TrimSpace(text); err == nil && !sign.IsVerifier(text) {
 		err = s.Errorf("%s is a public key, origin+hash+base64", name)

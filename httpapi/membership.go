@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -92,7 +92,7 @@ func (c *call) readChange(join bool) (nodeapi.JoinRequest, error) {
 
 // decodeChange reads {"node_id":4,…}, as strictly as a batch is read: the wrong member could go.
 func decodeChange(body []byte, join bool) (m nodeapi.JoinRequest, err error) {
-	err = payload.DecodeObject(body, func(s *payload.Scanner, name string) (known bool, err error) {
+	err = request.DecodeObject(body, func(s *request.Scanner, name string) (known bool, err error) {
 		switch {
 		case name == "node_id":
 			m.NodeID, err = s.Number("a node id")
@@ -115,7 +115,7 @@ func decodeChange(body []byte, join bool) (m nodeapi.JoinRequest, err error) {
 }
 
 // readInstance reads a string of hex digits, which name a number other than 0.
-func readInstance(s *payload.Scanner) (uint64, error) {
+func readInstance(s *request.Scanner) (uint64, error) {
 	text, err := s.Text()
 	if err != nil {
 		return 0, err

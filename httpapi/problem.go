@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -112,7 +112,7 @@ func classify(err error, write bool) *problem {
 		failed      *ledger.PreconditionError
 		unavailable *nodeapi.Unavailable
 		refused     *nodeapi.ChangeError
-		invalid     *payload.Error
+		invalid     *request.Error
 		corrupt     *vfs.CorruptError
 	)
 	switch {

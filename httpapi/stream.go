@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
@@ -35,7 +35,7 @@ const (
 type streaming struct {
 	c           *call
 	conn        *http.ResponseController
-	cut         payload.Cutter
+	cut         request.Cutter
 	stopOnError bool
 
 	intake  context.Context // done once no further operation is taken
@@ -87,9 +87,9 @@ func (c *call) prepareStream() (*streaming, error) {
 	}
 	switch media, _, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type")); media {
 	case mediaNDJSON:
-		s.cut = &payload.LineCutter{}
+		s.cut = &request.LineCutter{}
 	case mediaBinaryBatch:
-		s.cut = payload.BinaryCutter{}
+		s.cut = request.BinaryCutter{}
 	default:
 		return nil, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
 			detail: "a stream is " + mediaNDJSON + " or " + mediaBinaryBatch}

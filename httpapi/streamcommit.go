@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -36,13 +36,13 @@ type step struct {
 }
 
 // takes says whether there is room for an operation. With single the group has one step, so that nothing follows a failure.
-func (g *group) takes(op *payload.StreamOp, single bool) bool {
+func (g *group) takes(op *request.StreamOp, single bool) bool {
 	joins := g.open && op.Plain()
 	return len(g.steps) == 0 ||
 		len(g.ops) < maxGroupOps && g.bytes+len(op.Value) < maxGroupBytes && (joins || !single && len(g.steps) < maxGroupCommands)
 }
 
-func (g *group) add(op *payload.StreamOp) {
+func (g *group) add(op *request.StreamOp) {
 	joins := g.open && op.Plain()
 	if g.open = op.Plain(); op.Refused != nil {
 		g.steps = append(g.steps, step{refused: op.Refused})

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/inflight"
-	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -22,7 +22,7 @@ const (
 
 // piece is the operations that one read of the body has completed.
 type piece struct {
-	ops    []payload.StreamOp
+	ops    []request.StreamOp
 	memory int64
 	held   *inflight.Claim
 	end    error // why the body cannot be read further; such a piece is the last one, and empty
@@ -178,7 +178,7 @@ func (b *bodyBuffer) pass(n, ops int) error {
 		whole = bytes.Clone(whole)
 	}
 	b.buf, b.due = append(b.buf[:0], rest...), 0
-	p.ops = s.cut.Decode(make([]payload.StreamOp, 0, ops), whole)
+	p.ops = s.cut.Decode(make([]request.StreamOp, 0, ops), whole)
 	limits := s.c.api.opt.limits()
 	for i := range p.ops {
 		if op := &p.ops[i]; op.Refused == nil {

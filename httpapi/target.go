@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
 // splitTarget returns the path and the query of a request's target, both raw. The target is taken from the request
@@ -70,13 +70,13 @@ func unhex(b byte) (v byte, ok bool) {
 // decodeKey appends the key that a raw piece of a target stands for to dst and checks its length.
 func decodeKey(dst []byte, raw string, maxKey int) ([]byte, error) {
 	if len(raw) > 3*maxKey {
-		return dst, payload.CheckKeyLength(len(raw), maxKey) // each byte of a key takes three at most
+		return dst, request.CheckKeyLength(len(raw), maxKey) // each byte of a key takes three at most
 	}
 	key, ok := unescape(dst, raw)
 	if !ok {
 		return dst, badRequest("the key has a bad percent-encoding")
 	}
-	return key, payload.CheckKeyLength(len(key)-len(dst), maxKey)
+	return key, request.CheckKeyLength(len(key)-len(dst), maxKey)
 }
 
 // appendEscapedKey appends the key as it stands in a URL's path. A slash stays raw as long as every segment it makes

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"context"
 
-	"github.com/scribe-ledger/scribe/internal/server/payload"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -33,7 +33,7 @@ func upgradeOf(u nodeapi.Upgrade) upgradeJSON {
 func (c *call) confirmUpgrade() error {
 	body, err := c.readBody(maxChangeBody, func() error { return badRequest("a confirmation has no body") })
 	if err == nil && len(body) > 0 {
-		err = payload.DecodeObject(body, func(*payload.Scanner, string) (bool, error) { return false, nil })
+		err = request.DecodeObject(body, func(*request.Scanner, string) (bool, error) { return false, nil })
 	}
 	if err != nil {
 		return err

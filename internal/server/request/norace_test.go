@@ -1,5 +1,5 @@
 //go:build !race
 
-package payload
+package request
 
 const raceDetector = false

@@ -1,4 +1,4 @@
-// Package payload decodes the bodies of HTTP requests: batches, the operations of a stream, and small JSON objects. It is pure.
+// Package request decodes the bodies of HTTP requests: batches, the operations of a stream, and small JSON objects. It is pure.
 //
 // Invariants:
 //   - Nothing is guessed. An unknown or repeated name, bytes that are no UTF-8 and a length that is not in its shortest form are an [*Error].
@@ -6,4 +6,4 @@
 //   - Where the body of a stream is cut into reads changes nothing.
 //
 // Keys and values are slices of the body, and escapes are decoded in place: the caller must not use a body again.
-package payload
+package request

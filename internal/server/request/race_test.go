@@ -1,6 +1,6 @@
 //go:build race
 
-package payload
+package request
 
 // The race detector pads every small allocation, so memory is not measured under it.
 const raceDetector = true
