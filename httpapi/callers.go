@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
-	"github.com/scribe-ledger/scribe/internal/server/httpfield"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
 // Rates bound what somebody takes. A zero is no bound.
@@ -181,7 +181,7 @@ func (c *call) settle() {
 func (c *call) address() netip.Addr {
 	if !c.from.IsValid() {
 		remote, _ := netip.ParseAddrPort(c.r.RemoteAddr) // all sockets without addresses are one caller
-		c.from = httpfield.ClientAddress(remote.Addr().Unmap().WithZone(""), c.r.Header, c.api.opt.TrustedProxies)
+		c.from = request.ClientAddress(remote.Addr().Unmap().WithZone(""), c.r.Header, c.api.opt.TrustedProxies)
 	}
 	return c.from
 }

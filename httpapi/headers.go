@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/server/httpfield"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -101,7 +101,7 @@ func (h *headers) addDigest(sum merkle.Hash) {
 }
 
 // addContentRange says which bytes of how many are sent (RFC 9110 §14.4).
-func (h *headers) addContentRange(part httpfield.ByteRange, size uint64) {
+func (h *headers) addContentRange(part request.ByteRange, size uint64) {
 	h.buf = append(h.buf, "bytes "...)
 	h.buf = strconv.AppendInt(h.buf, int64(part.From), 10)
 	h.buf = append(h.buf, '-')

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/server/httpfield"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
@@ -95,7 +94,7 @@ func (r *keyRequest) member(s *request.Scanner, name string, made bool) (known b
 		}
 		if text, err = s.Text(); err == nil && text != "" {
 			var valid bool
-			if r.key.Expires, valid = httpfield.ParseTime(strings.ToUpper(text)); !valid {
+			if r.key.Expires, valid = request.ParseTime(strings.ToUpper(text)); !valid {
 				err = s.Errorf("expires is an RFC 3339 time such as 2026-11-22T10:00:00Z")
 			}
 		}

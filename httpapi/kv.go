@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/server/httpfield"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -60,11 +59,11 @@ func (c *call) getKV() error {
 		}
 	}
 	size := int(e.ValueSize)
-	part := httpfield.ByteRange{Length: size}
+	part := request.ByteRange{Length: size}
 	// RFC 9110 §14.2: Range is defined for GET alone.
-	if field := h["Range"]; len(field) == 1 && c.r.Method == http.MethodGet && httpfield.RangeApplies(h["If-Range"], e.Seq) {
+	if field := h["Range"]; len(field) == 1 && c.r.Method == http.MethodGet && request.RangeApplies(h["If-Range"], e.Seq) {
 		var ok bool
-		if part, ok = httpfield.PickRange(field[0], size); !ok {
+		if part, ok = request.PickRange(field[0], size); !ok {
 			return &problem{status: http.StatusRequestedRangeNotSatisfiable, code: codeRange, size: size,
 				detail: "the value has " + strconv.Itoa(size) + " bytes"}
 		}
@@ -73,7 +72,7 @@ func (c *call) getKV() error {
 }
 
 // sendValue sends a version's value, or the part of it that was asked for. A large one is never held as a whole.
-func (c *call) sendValue(e *ledger.Entry, part httpfield.ByteRange) error {
+func (c *call) sendValue(e *ledger.Entry, part request.ByteRange) error {
 	large := e.Value == nil && part.Length > 0 || len(e.Value) > wholeBytes
 	if large && c.r.Method != http.MethodHead {
 		return c.stream(e, part)

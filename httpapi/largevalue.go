@@ -4,7 +4,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/internal/server/httpfield"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/server/walk"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -21,7 +21,7 @@ const (
 // stream sends a part of a large value piece by piece, each verified before it goes. Damage in the first piece is answered
 // like any error. Later the status is out, and the length with it: then the connection is cut, so that nobody takes what
 // came for the whole.
-func (c *call) stream(e *ledger.Entry, part httpfield.ByteRange) error {
+func (c *call) stream(e *ledger.Entry, part request.ByteRange) error {
 	if err := c.hold(readBytes); err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (c *call) stream(e *ledger.Entry, part httpfield.ByteRange) error {
 }
 
 // valueHead prepares the headers of a value, or of a part of it, and returns the status.
-func (c *call) valueHead(e *ledger.Entry, part httpfield.ByteRange) (status int) {
+func (c *call) valueHead(e *ledger.Entry, part request.ByteRange) (status int) {
 	c.versionHeaders(e)
 	contentType := e.ContentType
 	if contentType == "" {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/server/httpfield"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
 // timeOfDay is the cluster's time, by which keys end.
@@ -50,7 +50,7 @@ func (q *query) moment(name string) (t time.Time, ok bool, err error) {
 	if !ok || err != nil {
 		return t, false, err
 	}
-	if t, ok = httpfield.ParseTime(strings.ToUpper(s)); !ok {
+	if t, ok = request.ParseTime(strings.ToUpper(s)); !ok {
 		err = badRequest(name + " is an RFC 3339 time such as 2026-11-22T10:00:00.000001Z")
 	}
 	return t, ok, err

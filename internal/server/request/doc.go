@@ -6,4 +6,10 @@
 //   - Where the body of a stream is cut into reads changes nothing.
 //
 // Keys and values are slices of the body, and escapes are decoded in place: the caller must not use a body again.
+//
+// # Header fields
+//
+// This part reads the parts of a request that standards define: byte ranges, the client's address behind proxies, and times.
+//
+// The package is pure, and knows nothing of the ledger's routes or errors.
 package request

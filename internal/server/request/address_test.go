@@ -1,4 +1,4 @@
-package httpfield
+package request
 
 import (
 	"net/http"
