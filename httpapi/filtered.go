@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/server/filter"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/server/walk"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -22,7 +22,7 @@ const (
 const maxFields = 32
 
 // filterOf reads the conditions of a query, but for its prefix.
-func (c *call) filterOf(q *query) (f filter.Filter, err error) {
+func (c *call) filterOf(q *query) (f request.Filter, err error) {
 	if f.From, err = q.timeBound("from_time"); err != nil {
 		return f, err
 	}
@@ -39,7 +39,7 @@ func (c *call) filterOf(q *query) (f filter.Filter, err error) {
 		if len(f.Fields) == maxFields {
 			return f, badRequest(fmt.Sprintf("where can be given at most %d times", maxFields))
 		}
-		field, err := filter.ParseField(condition)
+		field, err := request.ParseFieldFilter(condition)
 		if err != nil {
 			return f, badRequest("where: " + err.Error())
 		}
@@ -49,7 +49,7 @@ func (c *call) filterOf(q *query) (f filter.Filter, err error) {
 }
 
 // feedFilterOf is filterOf for the ledger in seq order, where the prefix is a condition too.
-func (c *call) feedFilterOf(q *query) (filter.Filter, error) {
+func (c *call) feedFilterOf(q *query) (request.Filter, error) {
 	f, err := c.filterOf(q)
 	if err != nil {
 		return f, err
@@ -74,7 +74,7 @@ func (q *query) op() (tlog.Op, error) {
 }
 
 // skipEarly returns the first seq from which on entries are late enough for a filter, and not less than from.
-func (c *call) skipEarly(f *filter.Filter, from uint64) (uint64, error) {
+func (c *call) skipEarly(f *request.Filter, from uint64) (uint64, error) {
 	if f.From == nil {
 		return from, nil
 	}
@@ -83,7 +83,7 @@ func (c *call) skipEarly(f *filter.Filter, from uint64) (uint64, error) {
 }
 
 // feed walks the entries in [from, end) that a filter wants, and that whoever asks may see.
-func (c *call) feed(from, end uint64, f *filter.Filter, values bool) *filtered {
+func (c *call) feed(from, end uint64, f *request.Filter, values bool) *filtered {
 	return &filtered{Walk: walk.Entries(c.backend, from, end, !values && len(f.Fields) == 0), c: c, filter: f, inOrder: true}
 }
 
@@ -91,9 +91,9 @@ func (c *call) feed(from, end uint64, f *filter.Filter, values bool) *filtered {
 type filtered struct {
 	*walk.Walk
 	c       *call
-	filter  *filter.Filter // nil: nothing is left out
-	inOrder bool           // of seqs, and so of times
-	most    int            // entries to look at, within maxSeenBytes; 0 for no bound on either
+	filter  *request.Filter // nil: nothing is left out
+	inOrder bool            // of seqs, and so of times
+	most    int             // entries to look at, within maxSeenBytes; 0 for no bound on either
 
 	seen, bytes int
 	cut         bool        // the walk has stopped at its bound; Entry is the last one that was looked at

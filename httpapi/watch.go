@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/server/filter"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/server/watch"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -16,7 +16,7 @@ import (
 // watching is a watch under way. Its walk is paused while it waits for its client, and it has none while it waits for entries.
 type watching struct {
 	c      *call
-	filter filter.Filter
+	filter request.Filter
 	sse    bool // Server-Sent Events; else NDJSON
 	out    listWriter
 	unsent bool // something is in out, or in the buffers of net/http

@@ -12,4 +12,14 @@
 // This part reads the parts of a request that standards define: byte ranges, the client's address behind proxies, and times.
 //
 // The package is pure, and knows nothing of the ledger's routes or errors.
+//
+// # Filters
+//
+// This part says which entries a list or a watch wants: by prefix, operation and time, and by fields of JSON values.
+//
+// A [Filter] judges an entry in two steps, so that the values of entries that its record rules out need not be read:
+//
+//	if f.Record(&e.Record) && f.Value(e.Value) { … }
+//
+// The package is pure: no I/O, no clock, no goroutine.
 package request

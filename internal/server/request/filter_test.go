@@ -1,4 +1,4 @@
-package filter
+package request
 
 import (
 	"strings"
@@ -23,13 +23,13 @@ func TestFields(t *testing.T) {
 		{`{"id":42`, "id:42", false}, {`log: {"id":42}`, "id:42", false}, {`"[42]"`, "0:42", false}, {``, "id:", false},
 		{`[1,` + strings.Repeat("[", 1<<20), "0:1", false},
 	} {
-		field, err := ParseField(c.condition)
-		if f := (Filter{Fields: []Field{field}}); err != nil || f.Value([]byte(c.value)) != c.want {
+		field, err := ParseFieldFilter(c.condition)
+		if f := (Filter{Fields: []FieldFilter{field}}); err != nil || f.Value([]byte(c.value)) != c.want {
 			t.Errorf("%s in %.30s: want %v; %v", c.condition, c.value, c.want, err)
 		}
 	}
 	for _, condition := range []string{"", "id", "id=42", ":42", "user..id:42", ".id:42"} {
-		if _, err := ParseField(condition); err == nil {
+		if _, err := ParseFieldFilter(condition); err == nil {
 			t.Errorf("%q is taken", condition)
 		}
 	}

@@ -1,4 +1,4 @@
-package filter
+package request
 
 import (
 	"bytes"
@@ -19,30 +19,30 @@ type Filter struct {
 	Op     tlog.Op // 0 for any
 	// From and To bound the time, in microseconds since the epoch: From is inside, To is not. nil is no bound.
 	From, To *int64
-	Fields   []Field
+	Fields   []FieldFilter
 }
 
-// Field is a condition on a JSON value.
-type Field struct {
+// FieldFilter is a condition on a JSON value.
+type FieldFilter struct {
 	path string // as gjson reads it
 	text string
 }
 
-// ParseField reads path:text. The path has the names of members, or indexes of arrays, with dots between them, and ends at the first colon.
-func ParseField(condition string) (Field, error) {
+// ParseFieldFilter reads path:text. The path has the names of members, or indexes of arrays, with dots between them, and ends at the first colon.
+func ParseFieldFilter(condition string) (FieldFilter, error) {
 	path, text, ok := strings.Cut(condition, ":")
 	names := strings.Split(path, ".")
 	if !ok || slices.Contains(names, "") {
-		return Field{}, errors.New("a condition is a path with dots, a colon and a value, such as user.id:42")
+		return FieldFilter{}, errors.New("a condition is a path with dots, a colon and a value, such as user.id:42")
 	}
 	for i, name := range names {
 		names[i] = gjson.Escape(name) // no wildcards, queries or modifiers
 	}
-	return Field{strings.Join(names, "."), text}, nil
+	return FieldFilter{strings.Join(names, "."), text}, nil
 }
 
 // holds compares a string by its text, and anything else as it is written: 42 is not 42.0.
-func (f *Field) holds(value []byte) bool {
+func (f *FieldFilter) holds(value []byte) bool {
 	found := gjson.GetBytes(value, f.path)
 	if found.Type == gjson.String {
 		return found.Str == f.text
