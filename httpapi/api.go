@@ -12,7 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/inflight"
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/server/watch"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 )
 
 // API is the HTTP handler. It is safe for concurrent use and holds nothing that needs closing.
@@ -34,7 +34,7 @@ type API struct {
 	origins   *origins
 	preflight *route // of what a browser asks before the request of a page
 
-	hub              *watch.Hub
+	hub              *feed.Hub
 	watches, streams *seats
 	commands         *streamCommands
 	backups          *seats
@@ -89,7 +89,7 @@ func newAPI(opt Options, needs map[string][]access.Need) *API {
 	a.pieces.New = func() any { return new([readPiece]byte) }
 	a.metrics = newMetrics(a)
 	a.callers = newCallers(opt, a.metrics)
-	a.hub = watch.NewHub(func() watch.Ledger { return opt.Backend() })
+	a.hub = feed.NewHub(func() feed.Ledger { return opt.Backend() })
 	a.watches, a.streams = newSeats("watches", opt.MaxWatches, opt.Registerer), newSeats("streams", opt.MaxStreams, opt.Registerer)
 	a.commands = newStreamCommands(opt.Registerer)
 	a.backups = newSeats("backups", maxBackups, opt.Registerer)

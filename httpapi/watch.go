@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/request"
-	"github.com/scribe-ledger/scribe/internal/server/watch"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -139,7 +139,7 @@ func (w *watching) follow() error {
 }
 
 // sendSpan sends the wanted entries of a span, all but its last piece.
-func (w *watching) sendSpan(s watch.Span) error {
+func (w *watching) sendSpan(s feed.Span) error {
 	w.out.from = w.c.feed(s.First, s.End, &w.filter, w.out.values)
 	defer func() {
 		w.out.from.Close()

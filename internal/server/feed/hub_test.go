@@ -1,4 +1,4 @@
-package watch
+package feed
 
 import (
 	"math/rand/v2"

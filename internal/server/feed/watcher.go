@@ -1,4 +1,4 @@
-package watch
+package feed
 
 // maxSpans bounds the spans that wait for a watcher. Beyond it the last one grows.
 const maxSpans = 32

@@ -1,4 +1,4 @@
-// Package watch tells watchers where in the ledger there is something new for them.
+// Package feed tells watchers where in the ledger there is something new for them.
 //
 // A [Hub] reads the keys of new entries once, whatever the number of watchers, and wakes only those whose prefix an entry has. A watcher
 // gets spans of seqs, and reads the entries from the ledger itself:
@@ -19,4 +19,4 @@
 // # Goroutines
 //
 // The hub has one while there are watchers. The Close of the last watcher joins it.
-package watch
+package feed
