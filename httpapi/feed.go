@@ -4,7 +4,7 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/scribe-ledger/scribe/internal/server/walk"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -58,7 +58,7 @@ func (c *call) history() error {
 		return c.missing(key, ledger.Selector{}, &ledger.NotFoundError{})
 	}
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq, 10) }
-	return c.list(&filtered{Walk: walk.History(c.backend, key, before, p.values), c: c}, p)
+	return c.list(&filtered{Walk: feed.History(c.backend, key, before, p.values), c: c}, p)
 }
 
 // entries answers /v1/entries. Its cursor is the seq that comes next, in decimal, and works as ?cursor= beside the

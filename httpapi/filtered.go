@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/request"
-	"github.com/scribe-ledger/scribe/internal/server/walk"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -84,12 +84,12 @@ func (c *call) skipEarly(f *request.Filter, from uint64) (uint64, error) {
 
 // feed walks the entries in [from, end) that a filter wants, and that whoever asks may see.
 func (c *call) feed(from, end uint64, f *request.Filter, values bool) *filtered {
-	return &filtered{Walk: walk.Entries(c.backend, from, end, !values && len(f.Fields) == 0), c: c, filter: f, inOrder: true}
+	return &filtered{Walk: feed.Entries(c.backend, from, end, !values && len(f.Fields) == 0), c: c, filter: f, inOrder: true}
 }
 
 // filtered leaves out of a walk what a filter does not want, and what whoever asks may not see. It charges the values that it loads.
 type filtered struct {
-	*walk.Walk
+	*feed.Walk
 	c       *call
 	filter  *request.Filter // nil: nothing is left out
 	inOrder bool            // of seqs, and so of times
@@ -98,7 +98,7 @@ type filtered struct {
 	seen, bytes int
 	cut         bool        // the walk has stopped at its bound; Entry is the last one that was looked at
 	charged     int         // for the value of the current entry
-	piecewise   *walk.Value // that value, where there was no room for all of it
+	piecewise   *feed.Value // that value, where there was no room for all of it
 	text        bool        // piecewise is UTF-8
 	err         error
 }

@@ -4,8 +4,8 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/request"
-	"github.com/scribe-ledger/scribe/internal/server/walk"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -25,7 +25,7 @@ func (c *call) stream(e *ledger.Entry, part request.ByteRange) error {
 	if err := c.hold(readBytes); err != nil {
 		return err
 	}
-	value := walk.ValueOf(c.backend, e)
+	value := feed.ValueOf(c.backend, e)
 	status := c.valueHead(e, part) // the last use of e, which may keep the whole value
 	defer value.Close()
 	buf, _ := c.api.pieces.Get().(*[readPiece]byte) // the pool's New makes nothing else

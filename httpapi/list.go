@@ -3,7 +3,7 @@ package httpapi
 import (
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/internal/server/walk"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 )
 
 // page is what a list route asks of list.
@@ -76,7 +76,7 @@ func (c *call) emptyList(p page) error {
 			return err
 		}
 	}
-	return c.list(&filtered{Walk: walk.Entries(c.backend, 0, 0, true), c: c}, p)
+	return c.list(&filtered{Walk: feed.Entries(c.backend, 0, 0, true), c: c}, p)
 }
 
 // addLines adds up to limit entries, or all for 0. No cursor says whether there are more, so none is looked for.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/scribe-ledger/scribe/internal/server/walk"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 )
 
 // valuePiece is how much of a value is encoded at a time; a multiple of 3, so that base64 pieces join.
@@ -47,7 +47,7 @@ func (f *filtered) prepareValue() (err error) {
 		f.charged = size
 		return f.Load()
 	}
-	value := walk.ValueOf(f.c.backend, f.Entry())
+	value := feed.ValueOf(f.c.backend, f.Entry())
 	f.unload()
 	f.Pause()
 	if err := f.c.holdUnsent(readBytes); err != nil {

@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/server/walk"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -75,7 +75,7 @@ func (c *call) scan() error {
 			return cursorAhead()
 		}
 		position.pinned, position.clamped = from.pinned, from.clamped
-		opts = walk.Behind(opts, from.last)
+		opts = feed.After(opts, from.last)
 	} else {
 		if size == 0 {
 			return c.emptyList(p)
@@ -94,7 +94,7 @@ func (c *call) scan() error {
 	if c.bounded() {
 		spans = c.who.Spans(spans[0])
 	}
-	return c.list(&filtered{Walk: walk.Scan(c.backend, opts, spans), c: c, filter: &f}, p)
+	return c.list(&filtered{Walk: feed.Scan(c.backend, opts, spans), c: c, filter: &f}, p)
 }
 
 // bounds returns the key range of a query: the keys in [start, end) that begin with prefix. A nil end is no bound.

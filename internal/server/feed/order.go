@@ -1,4 +1,4 @@
-package walk
+package feed
 
 import (
 	"bytes"
@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// Ledger is what is read. *ledger.Ledger has these methods.
-type Ledger interface {
+// Source is what is read. *ledger.Ledger has these methods.
+type Source interface {
 	Entries(from uint64, keysOnly bool) (ledger.Iterator, error)
 	History(key []byte, before uint64, values bool) (ledger.Iterator, error)
 	Scan(opts ledger.ScanOptions) (ledger.Iterator, error)
@@ -19,7 +19,7 @@ type Ledger interface {
 }
 
 // Entries walks the seqs in [from, end). It ends with ledger.ErrRebuilding in a ledger that has fewer.
-func Entries(l Ledger, from, end uint64, keysOnly bool) *Walk {
+func Entries(l Source, from, end uint64, keysOnly bool) *Walk {
 	return &Walk{ledger: l, order: &bySeq{from, end, keysOnly}}
 }
 
@@ -35,7 +35,7 @@ func (o *bySeq) next(last *ledger.Entry) uint64 {
 	return last.Seq + 1
 }
 
-func (o *bySeq) open(l Ledger, last *ledger.Entry) (ledger.Iterator, error) {
+func (o *bySeq) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
 	return l.Entries(o.next(last), o.keysOnly)
 }
 
@@ -44,7 +44,7 @@ func (o *bySeq) done(last *ledger.Entry) bool { return o.next(last) >= o.end }
 func (o *bySeq) endPart() error { return ledger.ErrRebuilding }
 
 // History walks the versions of a key with seq < before, newest first. It keeps key.
-func History(l Ledger, key []byte, before uint64, values bool) *Walk {
+func History(l Source, key []byte, before uint64, values bool) *Walk {
 	return &Walk{ledger: l, order: &byVersion{key, before, values}}
 }
 
@@ -54,7 +54,7 @@ type byVersion struct {
 	values bool
 }
 
-func (o *byVersion) open(l Ledger, last *ledger.Entry) (ledger.Iterator, error) {
+func (o *byVersion) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
 	if last != nil {
 		o.before = last.Seq
 	}
@@ -69,7 +69,7 @@ func (o *byVersion) endPart() error {
 }
 
 // Scan walks the keys of ascending spans, which it keeps and which stand for the bounds of opts. The ledger must have the seq opts.AsOf.
-func Scan(l Ledger, opts ledger.ScanOptions, spans []access.Span) *Walk {
+func Scan(l Source, opts ledger.ScanOptions, spans []access.Span) *Walk {
 	if opts.Reverse {
 		slices.Reverse(spans)
 	}
@@ -81,11 +81,11 @@ type byKey struct {
 	left []access.Span // in the order of the scan
 }
 
-func (o *byKey) open(l Ledger, last *ledger.Entry) (ledger.Iterator, error) {
+func (o *byKey) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
 	opts := o.opts
 	opts.Start, opts.End = o.left[0].Start, o.left[0].End
 	if last != nil {
-		opts = Behind(opts, last.Key)
+		opts = After(opts, last.Key)
 	}
 	return l.Scan(opts)
 }
@@ -97,8 +97,8 @@ func (o *byKey) endPart() error {
 	return nil
 }
 
-// Behind returns what is left of a scan that has shown a key.
-func Behind(opts ledger.ScanOptions, key []byte) ledger.ScanOptions {
+// After returns what is left of a scan that has shown a key.
+func After(opts ledger.ScanOptions, key []byte) ledger.ScanOptions {
 	if key = bytes.Clone(key); opts.Reverse {
 		opts.End = key
 	} else {

@@ -1,4 +1,4 @@
-package walk
+package feed
 
 import (
 	"bytes"
@@ -9,7 +9,7 @@ import (
 
 // Value reads a large value by range. It keeps nothing of a memtable between two reads, and goes on in the segment once there is one.
 type Value struct {
-	ledger Ledger
+	ledger Source
 	key    []byte // nil once the value is known to be in a segment
 	seq    uint64
 	size   int64
@@ -17,7 +17,7 @@ type Value struct {
 }
 
 // ValueOf returns the value of an entry that Peek or a walk has found.
-func ValueOf(l Ledger, e *ledger.Entry) *Value {
+func ValueOf(l Source, e *ledger.Entry) *Value {
 	v := &Value{ledger: l, seq: e.Seq, size: int64(e.ValueSize)}
 	if e.Value != nil {
 		v.key = bytes.Clone(e.Key)

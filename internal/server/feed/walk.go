@@ -1,4 +1,4 @@
-package walk
+package feed
 
 import (
 	"cmp"
@@ -10,7 +10,7 @@ import (
 
 // Walk is an iterator that can be paused.
 type Walk struct {
-	ledger Ledger
+	ledger Source
 	order  order
 	entry  ledger.Entry  // a copy, since the iterator's own one keeps all of the iterator
 	key    []byte        // the memory of entry.Key
@@ -26,7 +26,7 @@ type Walk struct {
 // order is the entries of a walk, in one or more parts.
 type order interface {
 	// open returns an iterator over the present part behind last, or over all of it for nil.
-	open(l Ledger, last *ledger.Entry) (ledger.Iterator, error)
+	open(l Source, last *ledger.Entry) (ledger.Iterator, error)
 	// done says that nothing follows last.
 	done(last *ledger.Entry) bool
 	// endPart is called when an iterator has ended.
