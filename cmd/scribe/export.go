@@ -9,7 +9,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
-	"github.com/scribe-ledger/scribe/internal/admin/dataset"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
@@ -73,7 +72,7 @@ func (o *exportFlags) chooseFile(json bool) error {
 		o.output = "-"
 	}
 	file := &o.File
-	file.Format = cmp.Or(file.Format, dataset.FormatOf(o.output))
+	file.Format = cmp.Or(file.Format, bulk.FormatOf(o.output))
 	switch {
 	case o.dir != "" && (o.output != "-" || file.Format != "" || o.rows || o.entries || file.CRLF || file.BOM):
 		return &usageError{"--dir writes each value as it is, and takes no flags of a file"}
@@ -84,9 +83,9 @@ func (o *exportFlags) chooseFile(json bool) error {
 	case file.Format.Table() && json && o.output == "-":
 		return &usageError{"--json and a table cannot both go to standard output"}
 	case o.rows:
-		file.Shape = dataset.Rows
+		file.Shape = bulk.ShapeRows
 	case o.entries:
-		file.Shape = dataset.Entries
+		file.Shape = bulk.ShapeEntries
 	}
 	return nil
 }

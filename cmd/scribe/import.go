@@ -14,7 +14,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
-	"github.com/scribe-ledger/scribe/internal/admin/dataset"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
@@ -34,7 +33,7 @@ after an interruption, and doubles nothing.`,
 	}
 	f := cmd.Flags()
 	f.Func("key", "`TEMPLATE` of the keys: {id} is a column or field, {#} the row's number, {#file} the file's name", func(text string) (err error) {
-		o.File.Key, err = dataset.ParseTemplate(text)
+		o.File.Key, err = bulk.ParseTemplate(text)
 		return err
 	})
 	f.StringVar(&o.Prefix, "prefix", "", "put this before every key")
@@ -43,7 +42,7 @@ after an interruption, and doubles nothing.`,
 	f.BoolVar(&o.DryRun, "dry-run", false, "check and count, and write nothing")
 	f.Func("encoding", "`NAME` of the encoding, such as windows-1252 (default: by the byte-order mark, else UTF-8)", func(name string) error {
 		o.File.Encoding = name
-		_, err := dataset.EncodingNamed(name)
+		_, err := bulk.EncodingNamed(name)
 		return err
 	})
 	formatFlags(cmd, &o.File.Format, &o.File.Separator)
@@ -95,9 +94,9 @@ func (a *app) reportImport(r bulk.Result, dry bool) error {
 }
 
 // formatFlags adds the flags that import and export share.
-func formatFlags(cmd *cobra.Command, format *dataset.Format, separator *byte) {
+func formatFlags(cmd *cobra.Command, format *bulk.Format, separator *byte) {
 	set := func(name string) error {
-		named := dataset.FormatNamed(name)
+		named := bulk.FormatNamed(name)
 		if named == "" || *format != "" && *format != named {
 			return errors.New("the format is one of csv, tsv, ndjson and json")
 		}

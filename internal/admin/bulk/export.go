@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/admin/dataset"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
@@ -18,7 +17,7 @@ import (
 type ExportOptions struct {
 	Observer
 	Range client.RangeOptions
-	File  dataset.WriteOptions
+	File  WriteOptions
 	ByKey bool // in the order of the keys, not that of their writes
 }
 
@@ -37,7 +36,7 @@ func (o *ExportOptions) list(ctx context.Context, c *client.Client, each func(*i
 			return errors.New("the ledger lists keys without their values; an export takes a role that reads values")
 		}
 		step(len(e.Value))
-		if err := each(&item{Record: dataset.Record{Key: e.Key, Value: e.Value, ContentType: e.ContentType}, order: e.Seq}); err != nil {
+		if err := each(&item{Record: Record{Key: e.Key, Value: e.Value, ContentType: e.ContentType}, order: e.Seq}); err != nil {
 			return err
 		}
 	}
@@ -55,7 +54,7 @@ func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOption
 	}
 	defer all.close()
 	o.File.Note = o.Note
-	w := dataset.NewWriter(out, o.File)
+	w := NewWriter(out, o.File)
 	err := o.list(ctx, c, func(it *item) error {
 		if err := w.Survey(it.Record); err != nil {
 			return err

@@ -12,11 +12,10 @@ import (
 	"syscall"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/admin/dataset"
 )
 
 // readFolder makes a record of each regular file below dir, with its path as the key. Links below dir are not followed.
-func readFolder(dir string, note func(string), each func(dataset.Record) error) error {
+func readFolder(dir string, note func(string), each func(Record) error) error {
 	dir, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		return err
@@ -40,7 +39,7 @@ func readFolder(dir string, note func(string), each func(dataset.Record) error) 
 		defer f.Close()
 		value, err := io.ReadAll(io.LimitReader(f, client.MaxWriterValueBytes+1)) // each refuses what is cut off here
 		if err == nil {
-			err = each(dataset.Record{Key: filepath.ToSlash(name), Value: value})
+			err = each(Record{Key: filepath.ToSlash(name), Value: value})
 		}
 		if err != nil {
 			return fmt.Errorf("%q: %w", name, err)

@@ -6,7 +6,6 @@ import (
 	"io"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/admin/dataset"
 )
 
 // maxRefused is the number of refusals that are named, and after which an import gives up.
@@ -47,7 +46,7 @@ func (o Observer) stage(name string, total int64) (step func(size int)) {
 // ImportOptions say what Import reads and writes.
 type ImportOptions struct {
 	Observer
-	File         dataset.Options
+	File         ReadOptions
 	Stdin        io.Reader // what the name "-" stands for
 	Prefix       string    // goes before every key
 	Duplicates   Duplicates

@@ -9,7 +9,6 @@ import (
 	"io"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/admin/dataset"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -18,7 +17,7 @@ const maxValueBytes = 64 << 20
 
 // item is a record on its way through a sorter.
 type item struct {
-	dataset.Record
+	Record
 	order    uint64 // its place in the input; its seq in an export
 	source   uint64 // index of its file or folder
 	replaces uint64 // 1 + the seq of its key's live version; 0 for none

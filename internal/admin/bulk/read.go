@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/admin/dataset"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -18,7 +17,7 @@ import (
 func (m *importer) read(ctx context.Context) error {
 	step := m.stage("reading", -1)
 	for i, name := range m.names {
-		err := m.readSource(ctx, name, func(rec dataset.Record) error {
+		err := m.readSource(ctx, name, func(rec Record) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
@@ -33,13 +32,13 @@ func (m *importer) read(ctx context.Context) error {
 	return nil
 }
 
-func (m *importer) readSource(ctx context.Context, name string, each func(dataset.Record) error) error {
+func (m *importer) readSource(ctx context.Context, name string, each func(Record) error) error {
 	o := m.File
 	o.Note = func(text string) { m.notef("%s: %s", sourceName(name), text) }
 	if name == "-" {
 		in := interruptible(ctx, m.Stdin)
 		defer in.Close()
-		return dataset.Read(in, "stdin", o, each)
+		return ReadRecords(in, "stdin", o, each)
 	}
 	f, err := os.Open(name)
 	if err != nil {
@@ -50,11 +49,11 @@ func (m *importer) readSource(ctx context.Context, name string, each func(datase
 	case err != nil:
 		return err
 	case info.Mode().IsRegular():
-		return dataset.Read(f, name, o, each)
+		return ReadRecords(f, name, o, each)
 	case !info.IsDir():
 		in := interruptible(ctx, f)
 		defer in.Close()
-		return dataset.Read(in, name, o, each)
+		return ReadRecords(in, name, o, each)
 	case o.Key != nil || o.Format != "":
 		return errors.New("the files of a folder are taken whole, with --prefix and their paths as keys; " +
 			"to read their rows with --key or --format, name the files")
@@ -75,7 +74,7 @@ func interruptible(ctx context.Context, in io.Reader) io.ReadCloser {
 }
 
 // add takes a record in, unless no ledger would take it.
-func (m *importer) add(rec dataset.Record, source int) error {
+func (m *importer) add(rec Record, source int) error {
 	switch rec.Key = m.Prefix + rec.Key; {
 	case rec.Key == m.Prefix:
 		return errors.New("the key is empty")

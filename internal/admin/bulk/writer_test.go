@@ -1,4 +1,4 @@
-package dataset
+package bulk
 
 import (
 	"bytes"
@@ -54,10 +54,10 @@ func TestShapes(t *testing.T) {
 		{WriteOptions{Format: CSV, Exact: true}, mixed, "a,b,c\n1.0,,\n=x,,[1]\n", "no strings"},
 		{WriteOptions{Format: TSV, KeyColumn: "k"}, mixed, "k\ta\tb\tc\n0\t1.0\t\t\n1\t'=x\t\t[1]\n", "formulas"},
 		{WriteOptions{Format: CSV, KeyColumn: "a"}, mixed, "", "like --key-column"},
-		{WriteOptions{Shape: Rows}, mixed[1:], `{"c":[1],"a":"=x"}` + "\n", ""},
-		{WriteOptions{Shape: Rows}, values("{"), "", "no JSON object"},
+		{WriteOptions{Shape: ShapeRows}, mixed[1:], `{"c":[1],"a":"=x"}` + "\n", ""},
+		{WriteOptions{Shape: ShapeRows}, values("{"), "", "no JSON object"},
 		{WriteOptions{Format: CSV}, values("{}", "\xff"), "key,value,value_b64\n0,{},\n1,,/w==\n", "empty row"},
-		{WriteOptions{Format: CSV, Shape: Rows}, values(`{"a":1,"a":2}`), "", "two fields"},
+		{WriteOptions{Format: CSV, Shape: ShapeRows}, values(`{"a":1,"a":2}`), "", "two fields"},
 		{WriteOptions{Format: JSON}, nil, "[]\n", ""},
 	} {
 		got, said, err := write(c.o, c.records...)
@@ -76,12 +76,12 @@ func TestReadUndoesWrite(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := WriteOptions{Exact: true, CRLF: rapid.Bool().Draw(t, "crlf"), BOM: rapid.Bool().Draw(t, "bom"),
 			Format: rapid.SampledFrom([]Format{CSV, TSV, NDJSON, JSON}).Draw(t, "format"),
-			Shape:  rapid.SampledFrom([]Shape{Entries, Rows}).Draw(t, "shape")}
+			Shape:  rapid.SampledFrom([]Shape{ShapeEntries, ShapeRows}).Draw(t, "shape")}
 		var want, got []Record
-		var back Options
+		var back ReadOptions
 		for range rapid.IntRange(0, 5).Draw(t, "records") {
 			r := Record{Key: "k" + content.Draw(t, "key"), Value: []byte(content.Draw(t, "value")), ContentType: text.Draw(t, "type")}
-			if o.Shape == Rows {
+			if o.Shape == ShapeRows {
 				back.Key, _ = ParseTemplate("{id}")
 				r.Key, r.ContentType = "k"+text.Draw(t, "id"), "application/json"
 				r.Value = append(appendField(appendField([]byte("{"), "a;b", text.Draw(t, "cell")), "id", r.Key), '}')
@@ -92,7 +92,7 @@ func TestReadUndoesWrite(t *testing.T) {
 		if err != nil || notes != "" {
 			t.Fatal(notes, err)
 		}
-		err = Read(strings.NewReader(file), "", back, func(r Record) error {
+		err = ReadRecords(strings.NewReader(file), "", back, func(r Record) error {
 			r.Value = bytes.Clone(r.Value)
 			got = append(got, r)
 			return nil

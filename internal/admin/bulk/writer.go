@@ -1,4 +1,4 @@
-package dataset
+package bulk
 
 import (
 	"bufio"
@@ -18,9 +18,9 @@ import (
 type Shape int
 
 const (
-	Default Shape = iota // rows in a table if all values are JSON objects, else entries
-	Entries              // key, value and content type
-	Rows                 // the values alone, which are JSON objects
+	ShapeDefault Shape = iota // rows in a table if all values are JSON objects, else entries
+	ShapeEntries              // key, value and content type
+	ShapeRows                 // the values alone, which are JSON objects
 )
 
 // WriteOptions say how a file is written.
@@ -64,10 +64,10 @@ func NewWriter(out io.Writer, o WriteOptions) *Writer {
 		w.o.Note = func(string) {}
 	}
 	if o.KeyColumn != "" {
-		w.o.Shape = Rows
+		w.o.Shape = ShapeRows
 		w.columns.add(o.KeyColumn)
-	} else if o.Shape == Default && !o.Format.Table() {
-		w.o.Shape = Entries
+	} else if o.Shape == ShapeDefault && !o.Format.Table() {
+		w.o.Shape = ShapeEntries
 	}
 	return w
 }
@@ -79,7 +79,7 @@ func (w *Writer) Survey(rec Record) (err error) {
 	if rec.ContentType != "" {
 		w.entryFields["content_type"] = true
 	}
-	if w.o.Shape == Entries {
+	if w.o.Shape == ShapeEntries {
 		return nil
 	}
 	switch object := gjson.ParseBytes(rec.Value); {
@@ -90,11 +90,11 @@ func (w *Writer) Survey(rec Record) (err error) {
 	case w.o.Format.Table():
 		err = w.columns.survey(object, w.o.KeyColumn)
 	}
-	if err != nil && w.o.Shape == Rows {
+	if err != nil && w.o.Shape == ShapeRows {
 		return fmt.Errorf("the value of %s %w; --entries writes any key and value", excerpt(rec.Key), err)
 	}
 	if err != nil {
-		w.o.Shape = Entries
+		w.o.Shape = ShapeEntries
 		w.o.Note(fmt.Sprintf("the value of %s %v, so the columns are key and value", excerpt(rec.Key), err))
 	}
 	return nil
@@ -108,7 +108,7 @@ func (w *Writer) Write(rec Record) error {
 		w.out.WriteString("," + w.newline)
 	}
 	object := rec.Value
-	if w.o.Shape == Entries {
+	if w.o.Shape == ShapeEntries {
 		w.text = appendEntry(w.text[:0], rec)
 		object = w.text
 	}
@@ -144,7 +144,7 @@ func (w *Writer) begin() {
 	if !w.o.Format.Table() {
 		return
 	}
-	if w.o.Shape == Entries {
+	if w.o.Shape == ShapeEntries {
 		w.columns = columns{}
 		for name := range strings.FieldsSeq("key key_b64 value value_b64 content_type") {
 			if w.entryFields[name] {

@@ -1,4 +1,4 @@
-package dataset
+package bulk
 
 import (
 	"encoding/json"
@@ -26,7 +26,7 @@ const (
 type form struct {
 	text string
 	key  string // empty is {id}, "-" is none
-	o    Options
+	o    ReadOptions
 	want string // the records, where they are not the clean ones
 	says string // part of the note or the error
 }
@@ -41,7 +41,7 @@ func (f form) read(t *testing.T) (records, notes string, err error) {
 		}
 	}
 	f.o.Note = func(text string) { notes += text + "\n" }
-	err = Read(strings.NewReader(f.text), "some/march.txt", f.o, func(r Record) error {
+	err = ReadRecords(strings.NewReader(f.text), "some/march.txt", f.o, func(r Record) error {
 		if f.o.Key != nil && (!json.Valid(r.Value) || !utf8.Valid(r.Value)) {
 			t.Errorf("the row %q is no JSON", r.Value)
 		}
@@ -67,14 +67,14 @@ func with(old, new string) string { return strings.ReplaceAll(clean, old, new) }
 func TestFormsThatAreRead(t *testing.T) {
 	for name, f := range map[string]form{
 		"clean":            {text: clean},
-		"mark":             {text: byteOrderMark + clean, o: Options{Encoding: "1252"}},
+		"mark":             {text: byteOrderMark + clean, o: ReadOptions{Encoding: "1252"}},
 		"UTF-16":           {text: encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), with(",", "\t"))},
 		"UTF-16BE":         {text: encoded(t, unicode.UTF16(unicode.BigEndian, unicode.UseBOM), zoe+bob)},
-		"UTF-16 unmarked":  {text: encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), clean), o: Options{Encoding: "utf-16le"}},
+		"UTF-16 unmarked":  {text: encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), clean), o: ReadOptions{Encoding: "utf-16le"}},
 		"UTF-32":           {text: encoded(t, utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), clean)},
-		"Windows":          {text: encoded(t, charmap.Windows1252, clean), o: Options{Encoding: "1252"}},
-		"DOS":              {text: encoded(t, charmap.CodePage850, clean), o: Options{Encoding: "CP850"}},
-		"Japanese":         {text: encoded(t, japanese.ShiftJIS, "id\n表\n"), o: Options{Encoding: "cp932"}, want: `表={"id":"表"}`},
+		"Windows":          {text: encoded(t, charmap.Windows1252, clean), o: ReadOptions{Encoding: "1252"}},
+		"DOS":              {text: encoded(t, charmap.CodePage850, clean), o: ReadOptions{Encoding: "CP850"}},
+		"Japanese":         {text: encoded(t, japanese.ShiftJIS, "id\n表\n"), o: ReadOptions{Encoding: "cp932"}, want: `表={"id":"表"}`},
 		"CRLF":             {text: with("\n", "\r\n")},
 		"CR":               {text: with("\n", "\r")},
 		"no last line end": {text: strings.TrimSpace(clean)},
@@ -88,14 +88,14 @@ func TestFormsThatAreRead(t *testing.T) {
 		"spaced names":     {text: with("id,name", "id ,name "), says: "spaces around column names"},
 		"title":            {text: "\"Q1\" report, final\r\n;\r\n" + with(",", ";"), says: "line 3 is the header"},
 		"two headers":      {text: "Who,\n" + clean, says: `left out: "Who,"`},
-		"header line":      {text: "\"open\n" + clean, key: "{#}", o: Options{HeaderLine: 2}},
+		"header line":      {text: "\"open\n" + clean, key: "{#}", o: ReadOptions{HeaderLine: 2}},
 		"numbered":         {text: with(",", ";"), key: "{#}", says: "line 1 is taken as the header"},
-		"no header":        {text: with("id,name\n", ""), o: Options{Columns: []string{"id", "name"}}},
-		"renamed":          {text: with("name", "id"), o: Options{Columns: []string{"id", "name"}, HeaderLine: 1}},
-		"footer":           {text: clean + "Total,2\n\"", o: Options{LastLine: 3}},
+		"no header":        {text: with("id,name\n", ""), o: ReadOptions{Columns: []string{"id", "name"}}},
+		"renamed":          {text: with("name", "id"), o: ReadOptions{Columns: []string{"id", "name"}, HeaderLine: 1}},
+		"footer":           {text: clean + "Total,2\n\"", o: ReadOptions{LastLine: 3}},
 		"letter case":      {text: clean, key: "{ID}"},
-		"padded":           {text: "id,a\n1", o: Options{Pad: true}, want: `1={"id":"1","a":""}`},
-		"plain quotes":     {text: "id\ta\n1\t\"x\" y", o: Options{NoQuotes: true}, want: `1={"id":"1","a":"\"x\" y"}`},
+		"padded":           {text: "id,a\n1", o: ReadOptions{Pad: true}, want: `1={"id":"1","a":""}`},
+		"plain quotes":     {text: "id\ta\n1\t\"x\" y", o: ReadOptions{NoQuotes: true}, want: `1={"id":"1","a":"\"x\" y"}`},
 		"as typed": {text: "id;a;b;c;d\n007; 1.234,50 ;\"x\r\n\"\"y\";5\" <\x00;1E3",
 			want: `007={"id":"007","a":" 1.234,50 ","b":"x\r\n\"y","c":"5\" <\u0000","d":"1E3"}`},
 		"rewritten id": {text: "id\n1.0", want: `1.0={"id":"1.0"}`, says: "not as whole numbers"},
@@ -128,9 +128,9 @@ func TestFormsThatAreRefused(t *testing.T) {
 	for _, f := range []form{
 		{text: encoded(t, charmap.Windows1252, clean), says: `line 2: "Zo\xeb" is not UTF-8`},
 		{text: "N\xba\n1", key: "{Nº}", says: "--encoding"},
-		{text: clean, o: Options{Encoding: "latin1"}, says: "it reads as UTF-8"},
-		{text: clean, o: Options{Encoding: "ansi"}, says: "is unknown"},
-		{text: "id\n\x81\n", o: Options{Encoding: "shift_jis"}, says: "damaged, or not shift_jis"},
+		{text: clean, o: ReadOptions{Encoding: "latin1"}, says: "it reads as UTF-8"},
+		{text: clean, o: ReadOptions{Encoding: "ansi"}, says: "is unknown"},
+		{text: "id\n\x81\n", o: ReadOptions{Encoding: "shift_jis"}, says: "damaged, or not shift_jis"},
 		{text: "i\x00d\x00", says: "utf-16le"},
 		{text: "PK\x03\x04", says: "workbook"},
 		{text: "\x1f\x8b", says: "compressed"},
@@ -140,10 +140,10 @@ func TestFormsThatAreRefused(t *testing.T) {
 		{text: "1,Zoë\n", key: "{#}", says: "looks like data"},
 		{text: "Report\n" + with(",", ";"), key: "{#}", says: "--header-line"},
 		{text: "a,b;c\n1,2;3", key: "{#}", says: "could be the separator"},
-		{text: ",,\n", key: "{#}", o: Options{Separator: ','}, says: "no header"},
-		{text: clean, o: Options{HeaderLine: 9}, says: "from line 9 on"},
+		{text: ",,\n", key: "{#}", o: ReadOptions{Separator: ','}, says: "no header"},
+		{text: clean, o: ReadOptions{HeaderLine: 9}, says: "from line 9 on"},
 		{text: "id,a\r\n1,\"x\r\ny\"\r\n2\r\n", says: "line 4: the table has 2 columns, and this row 1"},
-		{text: clean + "3,a,b", o: Options{Pad: true}, says: "and this row 3"},
+		{text: clean + "3,a,b", o: ReadOptions{Pad: true}, says: "and this row 3"},
 		{text: "id,\n1,x", says: `column 2 holds "x", and has no name`},
 		{text: clean + "3,\"a\n4,b", says: "line 4: the quote that opens cell 2"},
 		{text: clean + "3,\"a\"b", says: "behind its closing quote"},
@@ -162,7 +162,7 @@ func TestFormsThatAreRefused(t *testing.T) {
 		{text: zoe + "\n// more", says: `line 2: "// more" stands where`},
 		{text: zoe + "\n" + `{"id":NaN}`, says: "is not JSON"},
 		{text: `{"id":"1`, says: "unexpected end"},
-		{text: zoe, o: Options{LastLine: 1}, says: "for tables"},
+		{text: zoe, o: ReadOptions{LastLine: 1}, says: "for tables"},
 		{text: `{"id":null}`, says: "is empty"},
 		{text: `{"id":[1]}`, says: "text or a number"},
 		{text: `{"a":1}`, says: "does not have"},
@@ -180,7 +180,7 @@ func TestFormsThatAreRefused(t *testing.T) {
 func TestFailedReadIsNoEnd(t *testing.T) {
 	for _, text := range []string{"", "key,value\n" + strings.Repeat("a", headBytes), `{"key":"` + strings.Repeat("a", headBytes)} {
 		in := io.MultiReader(strings.NewReader(text), iotest.ErrReader(io.ErrClosedPipe))
-		if err := Read(in, "", Options{}, func(Record) error { return nil }); !errors.Is(err, io.ErrClosedPipe) {
+		if err := ReadRecords(in, "", ReadOptions{}, func(Record) error { return nil }); !errors.Is(err, io.ErrClosedPipe) {
 			t.Errorf("%.20q: %v", text, err)
 		}
 	}
@@ -191,6 +191,6 @@ func FuzzRead(f *testing.F) {
 	f.Add("sep=;\na; \"b\"\n1;2", "{#}", uint8(2))
 	f.Add(`[{"key":"a","value_b64":"AA=="}]`, "-", uint8(0))
 	f.Fuzz(func(t *testing.T, text, key string, line uint8) {
-		form{text: text, key: key, o: Options{HeaderLine: int(line % 4), Pad: line > 127}}.read(t)
+		form{text: text, key: key, o: ReadOptions{HeaderLine: int(line % 4), Pad: line > 127}}.read(t)
 	})
 }

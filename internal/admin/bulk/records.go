@@ -1,4 +1,4 @@
-package dataset
+package bulk
 
 import (
 	"bufio"
@@ -50,8 +50,8 @@ type Record struct {
 	Line        int // on which it begins, from 1; 0 where there are no lines
 }
 
-// Options say how a file is read.
-type Options struct {
+// ReadOptions say how a file is read.
+type ReadOptions struct {
 	Format   Format       // empty: by the file's extension, else by its first character
 	Encoding string       // of a file without a byte-order mark; empty is UTF-8
 	Key      *Template    // nil: the file holds entries
@@ -68,7 +68,7 @@ type Options struct {
 
 // reader turns the objects of one file into records.
 type reader struct {
-	Options
+	ReadOptions
 	in    *bufio.Reader // UTF-8, unless the file is not what it is taken for
 	stem  string        // the file's name without folder and extension
 	rows  int
@@ -76,10 +76,10 @@ type reader struct {
 	each  func(Record) error
 }
 
-// Read calls each with the records of a file, in their order. A record's value is valid during the call. Only the end of a file may show
+// ReadRecords calls each with the records of a file, in their order. A record's value is valid during the call. Only the end of a file may show
 // that it is malformed, so a caller acts on no record before Read has returned nil.
-func Read(in io.Reader, name string, o Options, each func(Record) error) error {
-	r := &reader{Options: o, each: each, noted: make(map[string]bool)}
+func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) error) error {
+	r := &reader{ReadOptions: o, each: each, noted: make(map[string]bool)}
 	r.stem = strings.TrimSuffix(filepath.Base(name), filepath.Ext(name))
 	if err := r.decode(in); err != nil {
 		return err
