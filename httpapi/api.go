@@ -10,7 +10,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
-	"github.com/scribe-ledger/scribe/internal/base/inflight"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 )
@@ -19,7 +19,7 @@ import (
 type API struct {
 	opt     Options
 	router  *httprouter.Router
-	budget  *inflight.Budget
+	budget  *quota.Budget
 	metrics *metrics
 	fixed   fixedHeaders
 	ids     requestIDs
@@ -79,7 +79,7 @@ func newAPI(opt Options, needs map[string][]access.Need) *API {
 		opt:    opt,
 		needs:  needs,
 		router: httprouter.New(),
-		budget: inflight.New(opt.MaxInflightBytes, opt.BudgetWait),
+		budget: quota.NewBudget(opt.MaxInflightBytes, opt.BudgetWait),
 		fixed:  newFixedHeaders(),
 		ids:    newRequestIDs(),
 		keyed:  make(map[string]*route),

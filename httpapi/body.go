@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/inflight"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 )
 
 const (
@@ -30,7 +30,7 @@ func (c *call) readBody(most int, tooLarge func() error) ([]byte, error) {
 		return nil, nil
 	case n > int64(most):
 		err = tooLarge()
-	case n > 0 && n <= inflight.SmallBytes:
+	case n > 0 && n <= quota.SmallBytes:
 		buf, err = c.readSmall(int(n))
 	default:
 		buf, err = c.readPieces(most, tooLarge)

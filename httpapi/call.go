@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/inflight"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -38,7 +38,7 @@ type call struct {
 	reviewed bool              // whether it was let in is settled
 	taker
 
-	held, unsent inflight.Claim // for the work on the request, and for what waits until the client reads it
+	held, unsent quota.Claim // for the work on the request, and for what waits until the client reads it
 
 	code  string // of the problem that was answered; empty for none
 	about string // what is changed, for the audit trail

@@ -14,7 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/internal/base/inflight"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
@@ -257,7 +257,7 @@ func keysOf(entries []entryJSON) string {
 }
 
 // claim takes n bytes of the budget.
-func claim(t *testing.T, api *API, n int64) *inflight.Claim {
+func claim(t *testing.T, api *API, n int64) *quota.Claim {
 	t.Helper()
 	c := api.budget.Claim()
 	if !c.Grow(t.Context(), n) {

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/inflight"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -24,7 +24,7 @@ const (
 type piece struct {
 	ops    []request.StreamOp
 	memory int64
-	held   *inflight.Claim
+	held   *quota.Claim
 	end    error // why the body cannot be read further; such a piece is the last one, and empty
 }
 
@@ -76,9 +76,9 @@ func (s *streaming) release(p *piece) {
 type bodyBuffer struct {
 	s    *streaming
 	buf  []byte
-	held *inflight.Claim // an upload of cap(buf), while buf is larger than bodyPiece
-	due  int             // length of buf at which the client gets more time
-	left time.Duration   // of that time; only the wait for the client counts
+	held *quota.Claim  // an upload of cap(buf), while buf is larger than bodyPiece
+	due  int           // length of buf at which the client gets more time
+	left time.Duration // of that time; only the wait for the client counts
 }
 
 // readAll passes on all operations of the body. nil says that it has ended well.

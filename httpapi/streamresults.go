@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/internal/base/inflight"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 )
 
 const (
@@ -28,7 +28,7 @@ func (r *result) memory() int64 { return int64(cap(r.failure)) + resultBytes }
 
 // results are those of a stream that are not sent yet. The committer adds them, and the handler takes them.
 type results struct {
-	claim *inflight.Claim
+	claim *quota.Claim
 	ready chan struct{} // capacity 1; gets a value when there is something to take
 
 	mu       sync.Mutex

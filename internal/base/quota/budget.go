@@ -1,4 +1,4 @@
-package inflight
+package quota
 
 import (
 	"context"
@@ -40,8 +40,8 @@ type waiter struct {
 	granted chan bool // capacity 1
 }
 
-// New returns a budget of size bytes, for which a claim waits at most so long.
-func New(size int64, wait time.Duration) *Budget {
+// NewBudget returns a budget of size bytes, for which a claim waits at most so long.
+func NewBudget(size int64, wait time.Duration) *Budget {
 	return &Budget{limit: charge{all: size, large: size - size/16, unread: size/2 - size/16}, wait: wait}
 }
 

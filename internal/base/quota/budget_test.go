@@ -1,4 +1,4 @@
-package inflight
+package quota
 
 import (
 	"math/rand/v2"
@@ -12,7 +12,7 @@ const mib = 1 << 20
 
 func TestShares(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := New(16*mib, time.Second)
+		b := NewBudget(16*mib, time.Second)
 		for _, kind := range []struct {
 			claim      func() Claim
 			each, upTo int64
@@ -33,7 +33,7 @@ func TestShares(t *testing.T) {
 // TestUploadWaitsForACommit: nobody is evicted for room that comes back by itself.
 func TestUploadWaitsForACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := New(16*mib, time.Second)
+		b := NewBudget(16*mib, time.Second)
 		whole, older, newer := b.Claim(), b.Claim(), b.Claim()
 		whole.Grow(t.Context(), 14*mib)
 		older.BeginUpload(t.Fail)
@@ -48,7 +48,7 @@ func TestUploadWaitsForACommit(t *testing.T) {
 // TestNewestUploadIsEvicted: and no other one, where its room is enough.
 func TestNewestUploadIsEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := New(16*mib, time.Second)
+		b := NewBudget(16*mib, time.Second)
 		oldest, middle, newest := b.Claim(), b.Claim(), b.Claim()
 		oldest.BeginUpload(t.Fail)
 		middle.BeginUpload(t.Fail)
@@ -64,7 +64,7 @@ func TestNewestUploadIsEvicted(t *testing.T) {
 // TestAllComesBack: whatever claims do side by side, the budget is never overdrawn, and is empty in the end.
 func TestAllComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := New(mib, time.Second)
+		b := NewBudget(mib, time.Second)
 		var requests sync.WaitGroup
 		for i := range uint64(16) {
 			requests.Go(func() {
