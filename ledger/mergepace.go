@@ -3,7 +3,7 @@ package ledger
 import (
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/ratelimit"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -75,7 +75,7 @@ func (c *compactor) rate() float64 {
 type pacedWriter struct {
 	ledger   *Ledger
 	to       vfs.Appender
-	limit    ratelimit.Limiter
+	limit    quota.Bandwidth
 	unsynced int
 }
 

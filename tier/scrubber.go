@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/ratelimit"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -41,8 +41,8 @@ type Scrubber struct {
 	passSlot chan struct{} // capacity 1: one Pass at a time
 	repairMu sync.Mutex    // held while an object is repaired, or a file is evicted; taken before Daemon.mu and mu
 
-	mu      sync.Mutex        // guards everything below; never held while the store or the disk is asked
-	limit   ratelimit.Limiter // of what Step reads
+	mu      sync.Mutex      // guards everything below; never held while the store or the disk is asked
+	limit   quota.Bandwidth // of what Step reads
 	files   schedule
 	objects schedule
 	// damagedObjects are the objects that were found damaged and are not repaired, by segment id.
@@ -74,7 +74,7 @@ type ScrubOptions struct {
 // NewScrubber returns the scrubber of a node. The daemon is nil when the node has no store.
 func NewScrubber(host *Host, d *Daemon, o ScrubOptions) *Scrubber {
 	s := &Scrubber{host: host, daemon: d, store: o.Store, log: host.Logger, seed: o.Seed,
-		limit: ratelimit.Limiter{BytesPerSecond: float64(o.BytesPerSecond)},
+		limit: quota.Bandwidth{BytesPerSecond: float64(o.BytesPerSecond)},
 		wake:  make(chan struct{}, 1), passSlot: make(chan struct{}, 1), repairEnded: make(chan struct{}),
 		files: schedule{interval: o.Interval}, objects: schedule{interval: o.ObjectsInterval},
 		damagedObjects: make(map[string]*damagedObject), suspects: make(map[string]time.Time),

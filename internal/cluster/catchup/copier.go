@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/ratelimit"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -59,7 +59,7 @@ type Copier struct {
 	fetched      uint64            // bytes of segments that arrived
 	origins      map[string]string // where the segments of a repair came from, by id
 	repairing    string            // id of the segment that is being repaired, or was last
-	rate         ratelimit.Limiter // of what is fetched, and read from files
+	rate         quota.Bandwidth   // of what is fetched, and read from files
 	retryAt      time.Time         // when the fetcher goes on after a failure
 	storeRetryAt time.Time         // when the object store is asked again after a failure
 }

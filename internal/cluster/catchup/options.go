@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/internal/base/ratelimit"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
@@ -79,6 +79,6 @@ func (o Options) withDefaults() Options {
 const rateBurst = time.Second / 32
 
 // rateOf returns a limiter for one direction.
-func rateOf(o *Options) ratelimit.Limiter {
-	return ratelimit.Limiter{BytesPerSecond: float64(o.BytesPerSecond), Burst: rateBurst}
+func rateOf(o *Options) quota.Bandwidth {
+	return quota.Bandwidth{BytesPerSecond: float64(o.BytesPerSecond), Burst: rateBurst}
 }

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/ratelimit"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -32,7 +32,7 @@ const (
 type server struct {
 	opts      *Options
 	metrics   *metrics
-	rate      ratelimit.Limiter
+	rate      quota.Bandwidth
 	shareWith func(id uint64) (sh share, neighbour bool)
 
 	mu    sync.Mutex

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/ratelimit"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 )
 
 // meter is the bound on bytes a second that all connections to one region share.
@@ -17,7 +17,7 @@ type meter struct {
 	ahead      time.Duration
 
 	mu      sync.Mutex
-	limiter ratelimit.Limiter
+	limiter quota.Bandwidth
 }
 
 func newMeter(bytesPerSecond int64, keepalive time.Duration) *meter {
@@ -25,7 +25,7 @@ func newMeter(bytesPerSecond int64, keepalive time.Duration) *meter {
 	return &meter{
 		sliceBytes: int(min(max(rate*keepalive.Seconds()/50, 1), pieceBytes)),
 		ahead:      keepalive,
-		limiter:    ratelimit.Limiter{BytesPerSecond: rate, Burst: keepalive / 10},
+		limiter:    quota.Bandwidth{BytesPerSecond: rate, Burst: keepalive / 10},
 	}
 }
 

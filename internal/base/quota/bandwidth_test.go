@@ -1,4 +1,4 @@
-package ratelimit_test
+package quota_test
 
 import (
 	"math"
@@ -7,13 +7,13 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/scribe-ledger/scribe/internal/base/ratelimit"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 )
 
 var start = time.Unix(1_700_000_000, 0)
 
 func TestLargePieceIsPaidBack(t *testing.T) {
-	l := ratelimit.Limiter{BytesPerSecond: 1000, Burst: 100 * time.Millisecond}
+	l := quota.Bandwidth{BytesPerSecond: 1000, Burst: 100 * time.Millisecond}
 	if d := l.Wait(start); d != 0 {
 		t.Fatalf("the first piece waits for %v", d)
 	}
@@ -28,7 +28,7 @@ func TestLargePieceIsPaidBack(t *testing.T) {
 
 func TestBurst(t *testing.T) {
 	for burst, want := range map[time.Duration]int{0: 1, 50 * time.Millisecond: 6, 100 * time.Millisecond: 11} {
-		l := ratelimit.Limiter{BytesPerSecond: 1000, Burst: burst}
+		l := quota.Bandwidth{BytesPerSecond: 1000, Burst: burst}
 		now := start.Add(time.Hour) // a long rest gives no more than the burst
 		sent := 0
 		for l.Wait(now) == 0 {
@@ -43,7 +43,7 @@ func TestBurst(t *testing.T) {
 
 func TestNoBound(t *testing.T) {
 	for _, rate := range []float64{0, -1} {
-		l := ratelimit.Limiter{BytesPerSecond: rate}
+		l := quota.Bandwidth{BytesPerSecond: rate}
 		if l.Take(start, math.MaxInt64); l.Wait(start) != 0 {
 			t.Errorf("a rate of %v bounds", rate)
 		}
@@ -52,7 +52,7 @@ func TestNoBound(t *testing.T) {
 
 // TestExtremes: what is owed for more bytes than time can be counted for is a long wait, and no negative one.
 func TestExtremes(t *testing.T) {
-	l := ratelimit.Limiter{BytesPerSecond: 1e-3}
+	l := quota.Bandwidth{BytesPerSecond: 1e-3}
 	for range 5 {
 		if l.Take(start, math.MaxInt64); l.Wait(start) < 100*365*24*time.Hour {
 			t.Fatalf("wait of %v", l.Wait(start))
@@ -61,7 +61,7 @@ func TestExtremes(t *testing.T) {
 }
 
 func TestClockPutBack(t *testing.T) {
-	l := ratelimit.Limiter{BytesPerSecond: 1000}
+	l := quota.Bandwidth{BytesPerSecond: 1000}
 	l.Take(start, 2000)
 	if d := l.Wait(start.Add(-time.Hour)); d != 2*time.Second {
 		t.Errorf("with the clock put back by an hour, 2 s worth of bytes take %v", d)
@@ -72,7 +72,7 @@ func TestClockPutBack(t *testing.T) {
 // allow; and who waits as long as he is told may go on.
 func TestRateHolds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l := ratelimit.Limiter{BytesPerSecond: float64(rapid.IntRange(1, 1<<30).Draw(t, "rate")),
+		l := quota.Bandwidth{BytesPerSecond: float64(rapid.IntRange(1, 1<<30).Draw(t, "rate")),
 			Burst: time.Duration(rapid.IntRange(0, int(time.Second)).Draw(t, "burst"))}
 		type sent struct {
 			at    time.Time

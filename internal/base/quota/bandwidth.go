@@ -1,9 +1,9 @@
-package ratelimit
+package quota
 
 import "time"
 
-// Limiter bounds a rate. The zero Limiter has no bound. It is not safe for concurrent use.
-type Limiter struct {
+// Bandwidth bounds a rate. The zero Limiter has no bound. It is not safe for concurrent use.
+type Bandwidth struct {
 	// BytesPerSecond may change at any time, and counts for what is taken from then on. 0 or less: no bound.
 	BytesPerSecond float64
 	// Burst is the time whose bytes may be taken at once after a rest. 0: time that is not used is lost.
@@ -14,7 +14,7 @@ type Limiter struct {
 }
 
 // Wait is how long it takes until the next piece may go; 0 when it may go now.
-func (l *Limiter) Wait(now time.Time) time.Duration {
+func (l *Bandwidth) Wait(now time.Time) time.Duration {
 	if l.BytesPerSecond <= 0 {
 		return 0
 	}
@@ -23,7 +23,7 @@ func (l *Limiter) Wait(now time.Time) time.Duration {
 }
 
 // Take notes that n bytes go now, whether Wait allows it or not.
-func (l *Limiter) Take(now time.Time, n int64) {
+func (l *Bandwidth) Take(now time.Time, n int64) {
 	if l.BytesPerSecond <= 0 {
 		return
 	}
@@ -36,7 +36,7 @@ func (l *Limiter) Take(now time.Time, n int64) {
 }
 
 // tell moves what is owed along when a clock was put back, so that nobody waits for the time to come round again.
-func (l *Limiter) tell(now time.Time) {
+func (l *Bandwidth) tell(now time.Time) {
 	if now.Before(l.seen) {
 		l.paid = l.paid.Add(now.Sub(l.seen))
 	}
