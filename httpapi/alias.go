@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -21,7 +21,7 @@ type (
 	AccessTable      = access.Table
 	ClockReport      = clock.Report
 	ClockTrouble     = clock.Trouble
-	DebugRecorder    = debuginfo.Recorder
+	DebugRecorder    = diag.Recorder
 	FailoverAttempt  = failover.Attempt
 	FailoverPlan     = failover.Plan
 	FailoverProgress = failover.Progress

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -18,8 +18,8 @@ func (c *call) debugPart() error {
 		return err
 	}
 	seconds, given, err := q.number("seconds")
-	if err != nil || given && (seconds < 1 || seconds > debuginfo.MaxCPUSeconds) {
-		return badRequest(fmt.Sprintf("seconds is a number from 1 to %d", debuginfo.MaxCPUSeconds))
+	if err != nil || given && (seconds < 1 || seconds > diag.MaxCPUSeconds) {
+		return badRequest(fmt.Sprintf("seconds is a number from 1 to %d", diag.MaxCPUSeconds))
 	}
 	c.endRead()
 	ctx, cancel := context.WithCancel(c.r.Context())
@@ -27,9 +27,9 @@ func (c *call) debugPart() error {
 	defer context.AfterFunc(c.api.closing, cancel)()
 	body, mediaType, err := c.api.opt.Debug.Part(ctx, c.rawKey, time.Duration(max(seconds, 1))*time.Second)
 	switch {
-	case errors.Is(err, debuginfo.ErrNoPart):
+	case errors.Is(err, diag.ErrNoPart):
 		return badRequest(err.Error())
-	case errors.Is(err, debuginfo.ErrBusy):
+	case errors.Is(err, diag.ErrBusy):
 		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: err.Error()}
 	case err != nil:
 		return err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -31,7 +31,7 @@ type Options struct {
 	// Access is what /health tells of who can reach the node; default nothing.
 	Access func() Access
 	// Debug is what /v1/admin/debug shows; default profiles alone.
-	Debug *debuginfo.Recorder
+	Debug *diag.Recorder
 
 	// MaxKeyBytes is the length of the longest key: default and most ledger.MaxKeyBytes.
 	MaxKeyBytes int
@@ -89,7 +89,7 @@ type Certificate struct {
 // withDefaults returns o with every zero filled in and every limit cut to what the format can hold.
 func (o Options) withDefaults() Options {
 	if o.Debug == nil {
-		o.Debug = debuginfo.NewRecorder()
+		o.Debug = diag.NewRecorder()
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/DeRuina/timberjack"
 
-	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
@@ -19,13 +19,13 @@ type logging struct {
 	*slog.Logger
 	level  *slog.LevelVar
 	file   *logFile
-	recent *debuginfo.Recorder // the last lines and the settings, for scribe debug
+	recent *diag.Recorder // the last lines and the settings, for scribe debug
 }
 
 // newLogging returns a *config.Error for a log file that cannot be written: later it would fail line by line, unseen.
 func newLogging(all config.Config, stderr io.Writer) (*logging, error) {
 	c := all.Log
-	l := &logging{level: new(slog.LevelVar), recent: debuginfo.NewRecorder()}
+	l := &logging{level: new(slog.LevelVar), recent: diag.NewRecorder()}
 	l.record(all)
 	l.level.Set(c.SlogLevel())
 	out := stderr
@@ -49,7 +49,7 @@ func newLogging(all config.Config, stderr io.Writer) (*logging, error) {
 
 // record notes the settings in effect, and their secrets.
 func (l *logging) record(c config.Config) {
-	l.recent.Configure(c.Shareable(), c.Secrets(os.Environ(), debuginfo.ReadSecrets))
+	l.recent.Configure(c.Shareable(), c.Secrets(os.Environ(), diag.ReadSecrets))
 }
 
 func tryFile(name string) error {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/doctor"
-	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
@@ -152,8 +152,8 @@ is scribe-debug-TIME.tar.gz, and - is standard output. A protected ledger asks f
 		name := append(args, time.Now().UTC().Format("scribe-debug-20060102-150405.tar.gz"))[0]
 		told := a.stdout
 		switch {
-		case e.options.CPUSeconds < 0 || e.options.CPUSeconds > debuginfo.MaxCPUSeconds:
-			return &usageError{fmt.Sprintf("--cpu-seconds takes 0 to %d", debuginfo.MaxCPUSeconds)}
+		case e.options.CPUSeconds < 0 || e.options.CPUSeconds > diag.MaxCPUSeconds:
+			return &usageError{fmt.Sprintf("--cpu-seconds takes 0 to %d", diag.MaxCPUSeconds)}
 		case name == "-" && (a.json || a.isTerminal(a.stdout)):
 			return &usageError{"- writes an archive, which is nothing for --json or a terminal; name a file"}
 		case name == "-":

@@ -10,7 +10,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
@@ -31,7 +31,7 @@ func ReadLocal(ctx context.Context, w Where) *Local {
 	l := &Local{ConfigFile: w.ConfigFile, Dir: w.Dir}
 	c, loaded := l.readConfig(w)
 	if loaded {
-		l.Dir, l.settings, l.logFile, l.secrets = c.Node.DataDir, c.Shareable(), c.Log.File, c.Secrets(w.Environ, debuginfo.ReadSecrets)
+		l.Dir, l.settings, l.logFile, l.secrets = c.Node.DataDir, c.Shareable(), c.Log.File, c.Secrets(w.Environ, diag.ReadSecrets)
 		l.readCertificate(certs.Files{Cert: c.TLS.CertFile, Key: c.TLS.KeyFile, CA: c.TLS.ClientCAFile})
 		if c.Cluster.TLS != "off" {
 			l.readCertificate(certs.Files{Cert: c.Cluster.TLSCertFile, Key: c.Cluster.TLSKeyFile, CA: c.Cluster.TLSCAFile})

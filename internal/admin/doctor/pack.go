@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/debuginfo"
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 )
 
 const debugRoute = "/v1/admin/debug/"
@@ -32,7 +32,7 @@ type Contents struct {
 
 // packer writes the files of an archive, from several goroutines.
 type packer struct {
-	scrubber debuginfo.Scrubber
+	scrubber diag.Scrubber
 
 	mu       sync.Mutex // guards what is below
 	out      *tar.Writer
@@ -50,7 +50,7 @@ func Pack(ctx context.Context, w io.Writer, f Facts, o Options) (Contents, error
 		f.Local, secrets = &local, append(secrets, local.secrets...)
 	}
 	zip, nodes := gzip.NewWriter(w), distinct(f.Nodes)
-	p := &packer{scrubber: debuginfo.NewScrubber(secrets), out: tar.NewWriter(zip), contents: Contents{Nodes: len(nodes), Missing: []string{}}}
+	p := &packer{scrubber: diag.NewScrubber(secrets), out: tar.NewWriter(zip), contents: Contents{Nodes: len(nodes), Missing: []string{}}}
 	p.add("doctor.txt", []byte(Diagnose(f).String()))
 	var asked sync.WaitGroup
 	taken := map[uint64]int{}
@@ -174,8 +174,8 @@ func lastLines(name string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	from := max(0, info.Size()-debuginfo.MaxLogBytes)
-	b, err := io.ReadAll(io.NewSectionReader(f, from, debuginfo.MaxLogBytes))
+	from := max(0, info.Size()-diag.MaxLogBytes)
+	b, err := io.ReadAll(io.NewSectionReader(f, from, diag.MaxLogBytes))
 	if from > 0 {
 		_, b, _ = bytes.Cut(b, []byte("\n"))
 	}

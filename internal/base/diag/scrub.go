@@ -1,4 +1,4 @@
-package debuginfo
+package diag
 
 import (
 	"net/url"

@@ -1,4 +1,4 @@
-// Package debuginfo is what a node tells scribe debug about itself: its recent log lines, its settings and its profiles.
+// Package diag is what a node tells scribe debug about itself: its recent log lines, its settings and its profiles.
 //
 // # Invariants
 //
@@ -7,4 +7,4 @@
 //   - The log lines take at most 1 MiB, and one profile is taken at a time.
 //
 // A Recorder is safe for concurrent use, and starts no goroutine.
-package debuginfo
+package diag
