@@ -23,7 +23,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/scribe-ledger/scribe/internal/base/buildinfo"
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
@@ -49,7 +49,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 		fmt.Fprint(stdout, config.Usage())
 		return 0
 	case config.ShowVersion:
-		fmt.Fprintln(stdout, "scribe-node", buildinfo.Read())
+		fmt.Fprintln(stdout, "scribe-node", diag.ReadBuildInfo())
 		return 0
 	case config.PrintConfig:
 		for _, s := range c.Settings {
@@ -87,4 +87,4 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 }
 
 // version is the module's, for the log and the API.
-func version() string { return buildinfo.Read().Version }
+func version() string { return diag.ReadBuildInfo().Version }

@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/internal/base/buildinfo"
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 )
 
 func (a *app) version() *cobra.Command {
@@ -15,7 +15,7 @@ func (a *app) version() *cobra.Command {
   scribe version --json`,
 		Args: cobra.NoArgs,
 	}, func([]string) error {
-		info := buildinfo.Read()
+		info := diag.ReadBuildInfo()
 		return a.told(struct {
 			Version  string `json:"version"`
 			Revision string `json:"revision,omitempty"`

@@ -7,4 +7,9 @@
 //   - The log lines take at most 1 MiB, and one profile is taken at a time.
 //
 // A Recorder is safe for concurrent use, and starts no goroutine.
+//
+// # Build information
+//
+// This part says what a program was built from: the version of the module, the commit and the Go version, as the go
+// command notes them in every program. `go install …@version` notes the version, and a build in a checkout the commit too.
 package diag

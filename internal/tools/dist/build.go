@@ -61,7 +61,7 @@ func (b *builder) build(platform string, files, results tree) error {
 // compile builds the programs, and returns their directory.
 func (b *builder) compile(platform string) (dir string, err error) {
 	dir = filepath.Join(b.work, platform) + "/"
-	link := fmt.Sprintf("-s -w -X %s/internal/base/buildinfo.version=%s -X %[1]s/internal/base/buildinfo.revision=%[3]s", modulePath, b.version, b.revision)
+	link := fmt.Sprintf("-s -w -X %s/internal/base/diag.version=%s -X %[1]s/internal/base/diag.revision=%[3]s", modulePath, b.version, b.revision)
 	_, err = b.goCommand(platform, "build", "-trimpath", "-ldflags", link, "-o", dir)
 	return dir, err
 }

@@ -1,4 +1,4 @@
-package buildinfo
+package diag
 
 import (
 	"fmt"
@@ -7,8 +7,8 @@ import (
 	"golang.org/x/mod/module"
 )
 
-// Info is what a program was built from.
-type Info struct {
+// BuildInfo is what a program was built from.
+type BuildInfo struct {
 	Version  string // of the module, such as v1.2.0 or v0.0.0-20260102150405-0123456789ab; (devel) when it is not known
 	Revision string // the commit, or the twelve digits of it that the version tells; empty when neither is known
 	Go       string // such as go1.26.0
@@ -18,20 +18,20 @@ type Info struct {
 // an archive of the source.
 var version, revision string
 
-// Read returns what the running program was built from.
-func Read() Info {
+// ReadBuildInfo returns what the running program was built from.
+func ReadBuildInfo() BuildInfo {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		info = &debug.BuildInfo{}
 	}
 	if version != "" {
-		return Info{Version: version, Revision: revision, Go: info.GoVersion}
+		return BuildInfo{Version: version, Revision: revision, Go: info.GoVersion}
 	}
 	return from(info)
 }
 
-func from(b *debug.BuildInfo) Info {
-	i := Info{Version: b.Main.Version, Go: b.GoVersion}
+func from(b *debug.BuildInfo) BuildInfo {
+	i := BuildInfo{Version: b.Main.Version, Go: b.GoVersion}
 	if i.Version == "" {
 		i.Version = "(devel)"
 	}
@@ -47,7 +47,7 @@ func from(b *debug.BuildInfo) Info {
 }
 
 // String is the version first, and then what else is known: "v1.2.0 (revision 0123456789ab, go1.26.0)".
-func (i Info) String() string {
+func (i BuildInfo) String() string {
 	if i.Revision == "" {
 		return fmt.Sprintf("%s (%s)", i.Version, i.Go)
 	}

@@ -1,4 +1,4 @@
-package buildinfo
+package diag
 
 import (
 	"runtime/debug"
