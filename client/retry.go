@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 // call is one request of the contract, whichever endpoint it goes to.
@@ -198,11 +200,7 @@ func isDial(err error) bool {
 
 // backoff is the wait before round n, which counts from 1.
 func (c *Client) backoff(n int, err error) time.Duration {
-	d := c.opts.MaxBackoff
-	if shift := n - 1; shift < 20 {
-		d = min(d, c.opts.MinBackoff<<shift)
-	}
-	d = d/2 + time.Duration(c.opts.Rand()*float64(d/2))
+	d := backoff.Delay(c.opts.MinBackoff, c.opts.MaxBackoff, n, c.opts.Rand())
 	var e *Error
 	if errors.As(err, &e) {
 		d = max(d, min(e.retryAfter, c.opts.MaxBackoff))

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 // Backoff says how long to wait between tries. Delays double from Base up to Max; of each, the second half is drawn at
@@ -19,12 +21,7 @@ type Backoff struct {
 // what the store asked for ([Temporary]). random is in [0, 1).
 func (b Backoff) Delay(failures int, after time.Duration, random float64) time.Duration {
 	base, most := cmp.Or(b.Base, 100*time.Millisecond), cmp.Or(b.Max, 30*time.Second)
-	d := most
-	if shift := max(failures, 1) - 1; shift < 63 && base<<shift>>shift == base {
-		d = min(base<<shift, most)
-	}
-	half := d / 2
-	return max(half+time.Duration(random*float64(d-half)), after)
+	return max(backoff.Delay(base, most, failures, random), after)
 }
 
 // StoreFails is how many things fail in a row, each of them another one, before that is taken for a failure of the store

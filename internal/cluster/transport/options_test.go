@@ -187,13 +187,13 @@ func TestMetrics(t *testing.T) {
 func TestBackoff(t *testing.T) {
 	s := newStream(start(t, 1, nil).Transport, &peer{id: 2}, Messages)
 	for range 3 {
-		want := s.backoff.min
+		want := s.t.o.BackoffMin
 		for range 12 {
-			if got := s.backoff.pause(); got > want || got < want/2 {
+			if got := s.nextRetryDelay(); got > want || got < want/2 {
 				t.Errorf("pause of %v, want %v to %v", got, want/2, want)
 			}
-			want = min(2*want, s.backoff.max)
+			want = min(2*want, s.t.o.BackoffMax)
 		}
-		s.backoff.reset()
+		s.failures = 0
 	}
 }

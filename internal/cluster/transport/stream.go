@@ -9,18 +9,23 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 // stream is what goes to one peer in one class: the queue, and the sender that owns the connection.
 type stream struct {
-	t       *Transport
-	peer    *peer
-	id      uint64
-	class   Class
-	log     *slog.Logger
-	queue   *queue
-	nudge   chan struct{} // holds a token when the peer may be within reach now
-	backoff backoff       // the sender's
+	t     *Transport
+	peer  *peer
+	id    uint64
+	class Class
+	log   *slog.Logger
+	queue *queue
+	nudge chan struct{} // holds a token when the peer may be within reach now
+
+	// Owned by the sender goroutine.
+	failures int // consecutive failed connection attempts
+	rng      *rand.Rand
 
 	answers atomic.Bool // the peer is no member to us; it is only answered
 	large   atomic.Bool // something large is being written
@@ -45,13 +50,12 @@ type stream struct {
 
 func newStream(t *Transport, p *peer, c Class) *stream {
 	id := p.id
-	rng := rand.New(rand.NewPCG(t.o.Seed^id<<8, uint64(c)))
 	return &stream{
 		t: t, peer: p, id: id, class: c,
-		log:     t.o.Logger.With("peer", id, "class", c.String()),
-		queue:   newQueue(t.o.QueueFrames, t.o.QueueBytes),
-		nudge:   make(chan struct{}, 1),
-		backoff: backoff{min: t.o.BackoffMin, max: t.o.BackoffMax, rng: rng},
+		log:   t.o.Logger.With("peer", id, "class", c.String()),
+		queue: newQueue(t.o.QueueFrames, t.o.QueueBytes),
+		nudge: make(chan struct{}, 1),
+		rng:   rand.New(rand.NewPCG(t.o.Seed^id<<8, uint64(c))),
 	}
 }
 
@@ -140,7 +144,7 @@ func (s *stream) run(ctx context.Context) {
 		lasted := !failed && time.Since(began) > s.t.o.BackoffMax
 		s.ended(addr, err, lasted)
 		if lasted {
-			s.backoff.reset() // it was a good connection: look at once whether the peer is back
+			s.failures = 0 // it was a good connection: look at once whether the peer is back
 			continue
 		}
 		if failed {
@@ -185,13 +189,19 @@ func (s *stream) session(ctx context.Context, addr string) error {
 	return s.pump(ctx, l)
 }
 
+// nextRetryDelay counts a failed connection attempt and returns the time to wait before the next.
+func (s *stream) nextRetryDelay() time.Duration {
+	s.failures++
+	return backoff.Delay(s.t.o.BackoffMin, s.t.o.BackoffMax, s.failures, s.rng.Float64())
+}
+
 func (s *stream) pause(ctx context.Context) {
-	timer := time.NewTimer(s.backoff.pause())
+	timer := time.NewTimer(s.nextRetryDelay())
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 	case <-s.nudge:
-		s.backoff.reset()
+		s.failures = 0
 	case <-ctx.Done():
 	}
 }
