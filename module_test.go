@@ -12,8 +12,9 @@ import (
 	"golang.org/x/mod/zip"
 )
 
-// TestModuleCanBePacked: `go install` and `go get` take this module as a zip archive, and one file whose name some system
-// forbids, or two that differ in case alone, make them refuse all of it.
+// TestModuleCanBePacked checks that the module is a valid module zip. `go install` and `go get`
+// reject the whole module if one file name is forbidden on some system, or if two names differ only
+// in case.
 func TestModuleCanBePacked(t *testing.T) {
 	list, err := exec.Command("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").Output()
 	if err != nil {
@@ -21,26 +22,26 @@ func TestModuleCanBePacked(t *testing.T) {
 	}
 	var files []zip.File
 	for name := range strings.SplitSeq(strings.TrimSuffix(string(list), "\x00"), "\x00") {
-		if _, err := os.Lstat(name); err == nil { // else it is deleted, and that is not committed yet
-			files = append(files, packed(name))
+		if _, err := os.Lstat(name); err == nil { // Skip files whose deletion is not committed yet.
+			files = append(files, checkoutFile(name))
 		}
 		for name != "." {
 			name = path.Dir(name)
-			_, _ = os.Stat(name) // so that go test does not answer from its cache when a file has come
+			_, _ = os.Stat(name) // Invalidate the cached test result when a file is added.
 		}
 	}
 	checked, err := zip.CheckFiles(files)
 	if err != nil {
-		t.Errorf("no module archive may hold this:\n%v", err)
+		t.Errorf("invalid module zip:\n%v", err)
 	}
 	if len(checked.Valid) == 0 {
 		t.Error("the archive would be empty")
 	}
 }
 
-// packed is a file of the checkout by its name, as package zip wants it.
-type packed string
+// A checkoutFile is the path of a file in the checkout. It implements zip.File.
+type checkoutFile string
 
-func (p packed) Path() string                 { return string(p) }
-func (p packed) Lstat() (fs.FileInfo, error)  { return os.Lstat(string(p)) }
-func (p packed) Open() (io.ReadCloser, error) { return os.Open(string(p)) }
+func (f checkoutFile) Path() string                 { return string(f) }
+func (f checkoutFile) Lstat() (fs.FileInfo, error)  { return os.Lstat(string(f)) }
+func (f checkoutFile) Open() (io.ReadCloser, error) { return os.Open(string(f)) }

@@ -1,0 +1,127 @@
+package scribe_test
+
+import (
+	"go/importer"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestPublicAPIIsNameable checks that every internal type that the exported API of a public package
+// reaches has an alias in a public package. Other modules could not name the type otherwise.
+func TestPublicAPIIsNameable(t *testing.T) {
+	w := apiWalker{reached: make(map[*types.TypeName]string), aliased: make(map[*types.TypeName]bool)}
+	for _, pkg := range loadPublicPackages(t) {
+		for _, name := range pkg.Scope().Names() {
+			obj := pkg.Scope().Lookup(name)
+			if !obj.Exported() {
+				continue
+			}
+			if alias, ok := obj.(*types.TypeName); ok && alias.IsAlias() {
+				if named, ok := types.Unalias(alias.Type()).(*types.Named); ok {
+					w.aliased[named.Obj()] = true
+				}
+			}
+			w.walk(obj.Type(), pkg.Name()+"."+name)
+		}
+	}
+	if len(w.aliased) == 0 {
+		t.Error("found no aliases")
+	}
+	for name, from := range w.reached {
+		if isInternal(name.Pkg().Path()) && name.Exported() && !w.aliased[name] {
+			t.Errorf("%s exposes %s, which has no public alias", from, name.Type())
+		}
+	}
+}
+
+func isInternal(importPath string) bool {
+	return slices.Contains(strings.Split(importPath, "/"), "internal")
+}
+
+// An apiWalker collects the types of this module that are reachable from exported declarations.
+type apiWalker struct {
+	reached map[*types.TypeName]string // the value is a declaration that reaches the type
+	aliased map[*types.TypeName]bool
+}
+
+func (w apiWalker) walk(typ types.Type, from string) {
+	walkExported := func(obj types.Object) {
+		if obj.Exported() {
+			w.walk(obj.Type(), from)
+		}
+	}
+	switch typ := types.Unalias(typ).(type) {
+	case *types.Named:
+		for arg := range typ.TypeArgs().Types() {
+			w.walk(arg, from)
+		}
+		name := typ.Obj()
+		if name.Pkg() == nil || !strings.HasPrefix(name.Pkg().Path(), module) || w.reached[name] != "" {
+			return
+		}
+		w.reached[name] = from
+		w.walk(typ.Underlying(), from)
+		for method := range typ.Methods() {
+			walkExported(method)
+		}
+	case *types.Struct:
+		for field := range typ.Fields() {
+			walkExported(field)
+		}
+	case *types.Interface:
+		for method := range typ.Methods() {
+			walkExported(method)
+		}
+	case *types.Signature:
+		w.walk(typ.Params(), from)
+		w.walk(typ.Results(), from)
+	case *types.Tuple:
+		for v := range typ.Variables() {
+			w.walk(v.Type(), from)
+		}
+	case *types.Map:
+		w.walk(typ.Key(), from)
+		w.walk(typ.Elem(), from)
+	case interface{ Elem() types.Type }: // array, channel, pointer or slice
+		w.walk(typ.Elem(), from)
+	}
+}
+
+// loadPublicPackages imports the library packages outside internal/ from their export data.
+func loadPublicPackages(t *testing.T) []*types.Package {
+	t.Helper()
+	var paths []string
+	for _, f := range sourceFiles(t) {
+		if !isInternal(f.pkg) && !isUnder(f.pkg, []string{"cmd"}) && !slices.Contains(paths, module+f.pkg) {
+			paths = append(paths, module+f.pkg)
+		}
+	}
+	args := append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)
+	out, err := exec.Command("go", args...).Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	exportFiles := make(map[string]string)
+	for line := range strings.Lines(string(out)) {
+		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+		exportFiles[path] = file
+	}
+	imp := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+		return os.Open(exportFiles[path])
+	})
+	var pkgs []*types.Package
+	for _, path := range paths {
+		pkg, err := imp.Import(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pkgs = append(pkgs, pkg)
+	}
+	return pkgs
+}

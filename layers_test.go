@@ -1,0 +1,286 @@
+package scribe_test
+
+import (
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+const module = "github.com/scribe-ledger/scribe/"
+
+// layers lists the production packages from the lowest layer to the highest. Each entry maps a
+// package to the names of the packages that it may import, all of which must be in lower layers.
+var layers = []map[string]string{
+	{
+		"internal/base/backoff":   "",
+		"internal/base/humanize":  "",
+		"internal/base/metricset": "",
+		"internal/base/quota":     "",
+		"internal/base/runbook":   "",
+		"internal/base/socket":    "",
+		"internal/base/wire":      "",
+		"internal/security/certs": "",
+		"merkle":                  "",
+		"raft":                    "",
+		"vfs":                     "",
+	},
+	{
+		"internal/cluster/bootstrap": "raft vfs",
+		"internal/cluster/transport": "backoff quota raft socket",
+		"internal/security/access":   "wire",
+		"internal/server/httpserver": "metricset socket",
+		"ledger/manifest":            "merkle wire",
+		"segfile":                    "vfs",
+		"tlog":                       "merkle",
+		"wal":                        "metricset raft vfs",
+	},
+	{
+		"internal/base/diag":        "access vfs",
+		"internal/cluster/identity": "bootstrap merkle raft vfs wal",
+		"internal/storage/memtable": "merkle tlog",
+		"sign":                      "merkle tlog",
+		"sstable":                   "merkle segfile tlog vfs wire",
+		"tier/objstore":             "backoff merkle metricset segfile tlog vfs wire",
+	},
+	{
+		"client":                 "access backoff merkle sign tlog",
+		"internal/cluster/clock": "merkle sign wire",
+		"internal/server/config": "bootstrap objstore sign",
+		"ledger/command":         "access manifest merkle sign tlog wire",
+		"tier/archive":           "manifest merkle objstore sign tlog vfs",
+		"tier/objstore/s3store":  "objstore",
+		"witness":                "merkle metricset sign",
+	},
+	{
+		"internal/server/request":  "command tlog",
+		"internal/storage/objopen": "config objstore s3store vfs",
+		"ledger": `access command manifest memtable merkle metricset quota
+			segfile sign sstable tlog vfs`,
+		"ledger/nodeapi": "client identity merkle objstore",
+	},
+	{
+		"internal/cluster/catchup": `ledger manifest merkle metricset nodeapi quota raft vfs
+			wire`,
+		"internal/cluster/discovery":  "bootstrap config metricset nodeapi raft transport vfs wire",
+		"internal/cluster/failover":   "identity ledger merkle metricset nodeapi raft",
+		"internal/cluster/forward":    "ledger merkle nodeapi raft sign wire",
+		"internal/cluster/membership": "identity nodeapi raft wire",
+		"internal/security/signer": `clock command identity ledger merkle metricset nodeapi
+			raft sign tlog vfs wire`,
+		"internal/server/feed": "access ledger",
+		"tier": `archive ledger manifest merkle metricset nodeapi objstore
+			quota raft segfile sstable tlog vfs wire`,
+	},
+	{
+		"internal/cluster/regions": "membership nodeapi raft transport wire",
+	},
+	{
+		"internal/cluster/node": `access archive bootstrap catchup clock command failover
+			forward identity ledger membership merkle metricset nodeapi raft regions sign signer
+			tier tlog vfs wal wire`,
+		"internal/cluster/recovery": `bootstrap command identity ledger manifest merkle nodeapi
+			raft segfile tlog vfs wal`,
+	},
+	{
+		"httpapi": `access clock diag failover feed httpserver ledger merkle
+			metricset nodeapi objstore quota request runbook sign tlog vfs`,
+		"internal/admin/audit": `access archive command identity manifest merkle objstore
+			segfile sign sstable tlog vfs`,
+		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
+			segfile tier tlog vfs`,
+		"internal/admin/bulk":     "access client tlog",
+		"internal/admin/failback": "client identity merkle raft recovery",
+		"internal/admin/fsck": `access archive bootstrap command discovery identity ledger
+			manifest merkle objstore raft signer sstable tlog vfs wal`,
+		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
+			manifest objstore raft sstable tlog vfs wal`,
+		"internal/admin/reconcile": "access client command merkle recovery tlog",
+		"internal/storage/readonly": `access archive clock ledger merkle metricset nodeapi
+			objstore raft sign tier tlog vfs`,
+	},
+	{
+		"internal/admin/doctor": `bootstrap certs client config diag fsck humanize identity
+			manifest raft runbook vfs`,
+	},
+	{
+		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
+			config diag doctor failback fsck httpapi humanize identity inspect merkle objopen
+			objstore readonly reconcile recovery segfile sign sstable tlog vfs witness`,
+		"cmd/scribe-cluster": "certs client config sign signer vfs",
+		"cmd/scribe-demo":    "client",
+		"cmd/scribe-node": `access archive backup bootstrap certs client clock config
+			diag discovery failover httpapi httpserver identity ledger membership merkle node
+			nodeapi objopen objstore quota raft readonly recovery regions segfile sign signer
+			tier tlog transport vfs wal witness`,
+	},
+}
+
+// testKits are the packages that only tests and test harnesses may import.
+var testKits = []string{
+	"internal/server/httpserver/servertest",
+	"internal/storage/readonly/buckettest",
+	"internal/storage/s3test",
+	"internal/storage/storetest",
+	"internal/test/testkit",
+}
+
+// harnesses are the directories whose packages may import anything and are imported by no
+// production package.
+var harnesses = []string{"bench", "deploy", "fuzz", "internal/test"}
+
+// A sourceFile is a Go file of a production package, or one of that package's tests.
+type sourceFile struct {
+	name    string // slash-separated, relative to the module root
+	pkg     string
+	isTest  bool
+	imports []string
+}
+
+func TestImportsFollowLayers(t *testing.T) {
+	layerOf := make(map[string]int)
+	allowed := make(map[string][]string)
+	for i, layer := range layers {
+		for pkg, names := range layer {
+			layerOf[pkg], allowed[pkg] = i, strings.Fields(names)
+		}
+	}
+	used := make(map[string][]string)
+	for _, f := range sourceFiles(t) {
+		layer, ok := layerOf[f.pkg]
+		if !ok {
+			t.Errorf("%s: package %s is not in the layer table", f.name, f.pkg)
+			continue
+		}
+		names := used[f.pkg]
+		for _, imp := range f.imports {
+			dep, ok := strings.CutPrefix(imp, module)
+			if !ok || f.isTest && isUnder(dep, testKits) {
+				continue
+			}
+			depLayer, ok := layerOf[dep]
+			switch {
+			case !ok:
+				t.Errorf("%s imports %s, which is not a production package", f.name, dep)
+			case depLayer > layer, depLayer == layer && !f.isTest:
+				t.Errorf("%s (layer %d) imports %s (layer %d)", f.name, layer, dep, depLayer)
+			case f.isTest: // A test may import any package up to its own layer.
+			case !slices.Contains(allowed[f.pkg], path.Base(dep)):
+				t.Errorf("%s imports %s, which the layer table does not allow", f.name, dep)
+			default:
+				names = append(names, path.Base(dep))
+			}
+		}
+		used[f.pkg] = names
+	}
+	for pkg, names := range allowed {
+		if _, ok := used[pkg]; !ok {
+			t.Errorf("package %s is in the layer table but has no files", pkg)
+		}
+		for _, name := range names {
+			if !slices.Contains(used[pkg], name) {
+				t.Errorf("package %s does not import %s; remove it from the layer table", pkg, name)
+			}
+		}
+	}
+}
+
+// TestFileAccessGoesThroughVFS checks that the storage and cluster packages make no system calls of
+// their own, so that tests can inject faults and crashes into all of their I/O.
+func TestFileAccessGoesThroughVFS(t *testing.T) {
+	exempt := []string{
+		"vfs", "internal/base/socket",
+		// These work on the operator's files or on the network, not on a node's data.
+		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
+		"internal/storage/objopen", "internal/storage/readonly",
+		"internal/cluster/discovery/finder_udp.go",
+	}
+	for _, f := range sourceFiles(t) {
+		if !f.isTest && !isUnder(f.name, exempt) {
+			f.forbidImports(t, "file access belongs in vfs", "os", "syscall", "golang.org/x/sys/unix")
+		}
+	}
+}
+
+// TestOnlyS3StoreImportsAWSSDK checks that no other package depends on the SDK or pays for
+// compiling it.
+func TestOnlyS3StoreImportsAWSSDK(t *testing.T) {
+	for _, f := range sourceFiles(t) {
+		for _, imp := range f.imports {
+			if strings.HasPrefix(imp, "github.com/aws/") && f.pkg != "tier/objstore/s3store" {
+				t.Errorf("%s imports %s, which only tier/objstore/s3store may import", f.name, imp)
+			}
+		}
+	}
+}
+
+// TestPureCores checks that the protocols, trees and codecs use no clock, network or file.
+func TestPureCores(t *testing.T) {
+	pure := []string{
+		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire",
+		"internal/cluster/bootstrap", "internal/server/request",
+	}
+	// These parse times and addresses, and need the packages that define those types.
+	exempt := []string{"internal/server/request/address.go", "internal/server/request/time.go"}
+	for _, f := range sourceFiles(t) {
+		if !f.isTest && isUnder(f.name, pure) && !isUnder(f.name, exempt) {
+			f.forbidImports(t, "the package must stay pure",
+				"context", "log/slog", "net", "os", "time", "golang.org/x/sys/unix")
+		}
+	}
+}
+
+func (f sourceFile) forbidImports(t *testing.T, reason string, forbidden ...string) {
+	t.Helper()
+	for _, imp := range f.imports {
+		if slices.Contains(forbidden, imp) {
+			t.Errorf("%s imports %s: %s", f.name, imp, reason)
+		}
+	}
+}
+
+// sourceFiles parses the imports of all production packages and their tests.
+func sourceFiles(t *testing.T) []sourceFile {
+	t.Helper()
+	skipped := slices.Concat(harnesses, testKits, []string{"internal/tools"})
+	var files []sourceFile
+	err := filepath.WalkDir(".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || name == "." {
+			return err
+		}
+		name = filepath.ToSlash(name)
+		if d.IsDir() && (d.Name()[0] == '.' || d.Name() == "testdata" || isUnder(name, skipped)) {
+			return filepath.SkipDir
+		}
+		if path.Ext(name) != ".go" || path.Dir(name) == "." {
+			return nil
+		}
+		parsed, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)
+		if err != nil {
+			return err
+		}
+		f := sourceFile{name: name, pkg: path.Dir(name), isTest: strings.HasSuffix(name, "_test.go")}
+		for _, spec := range parsed.Imports {
+			imp, _ := strconv.Unquote(spec.Path.Value) // The parser has validated the literal.
+			f.imports = append(f.imports, imp)
+		}
+		files = append(files, f)
+		return nil
+	})
+	if err != nil || len(files) == 0 {
+		t.Fatalf("found %d Go files: %v", len(files), err)
+	}
+	return files
+}
+
+// isUnder reports whether name is one of roots or is inside one of them.
+func isUnder(name string, roots []string) bool {
+	return slices.ContainsFunc(roots, func(root string) bool {
+		return name == root || strings.HasPrefix(name, root+"/")
+	})
+}
