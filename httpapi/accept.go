@@ -9,14 +9,14 @@ import (
 )
 
 // negotiate is prefers for an answer that depends on it.
-func (c *call) negotiate(media ...string) bool {
-	c.vary("Accept")
-	return prefers(c.r.Header, media...)
+func (rw *responseWriter) negotiate(media ...string) bool {
+	rw.addVary("Accept")
+	return prefers(rw.req.Header, media...)
 }
 
 // vary tells caches of one more header of the request that the answer depends on.
-func (c *call) vary(name string) {
-	h := c.w.Header()
+func (rw *responseWriter) addVary(name string) {
+	h := rw.w.Header()
 	if before := h.Get("Vary"); before != "" {
 		name = before + ", " + name
 	}

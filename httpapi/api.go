@@ -12,7 +12,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/server/feed"
 )
 
 // API is the HTTP handler. It is safe for concurrent use and holds nothing that needs closing.
@@ -34,18 +33,14 @@ type API struct {
 	origins   *origins
 	preflight *route // of what a browser asks before the request of a page
 
-	hub              *feed.Hub
-	watches, streams *seats
-	commands         *streamCommands
-	backups          *seats
-	draining         atomic.Bool     // the server is about to shut down
-	closing          context.Context // done once the server shuts down
-	close            context.CancelFunc
+	draining atomic.Bool     // the server is about to shut down
+	closing  context.Context // done once the server shuts down
+	close    context.CancelFunc
 
 	calls    sync.Pool // of *call
 	pieces   sync.Pool // of *[readPiece]byte
 	inFlight atomic.Int64
-	heardBy  atomic.Pointer[Backend] // the one that has heard the newest state since it was started; nil for none
+	synced   atomic.Pointer[authBackend] // the backend that has passed a read barrier since it started; nil if none
 }
 
 // route is one handler under one method.
@@ -85,17 +80,13 @@ func newAPI(opt Options, needs map[string][]access.Need) *API {
 		keyed:  make(map[string]*route),
 		other:  make(map[string]*route),
 	}
-	a.calls.New = func() any { return &call{api: a} }
+	a.calls.New = func() any { return new(call) }
 	a.pieces.New = func() any { return new([readPiece]byte) }
 	a.metrics = newMetrics(a)
 	a.callers = newCallers(opt, a.metrics)
-	a.hub = feed.NewHub(func() feed.Ledger { return opt.Backend() })
-	a.watches, a.streams = newSeats("watches", opt.MaxWatches, opt.Registerer), newSeats("streams", opt.MaxStreams, opt.Registerer)
-	a.commands = newStreamCommands(opt.Registerer)
-	a.backups = newSeats("backups", maxBackups, opt.Registerer)
 	a.closing, a.close = context.WithCancel(context.Background())
 	a.origins = newOrigins(opt.Origins)
-	a.preflight = &route{class: classOther, method: http.MethodOptions, handler: (*call).preflight}
+	a.preflight = &route{class: classOther, method: http.MethodOptions, handler: servePreflight}
 	a.prepare(a.preflight, []access.Need{access.Nothing})
 	// Lookup alone is used, and it neither redirects nor cleans; the switches say so to whoever reads this.
 	a.router.RedirectTrailingSlash = false
@@ -108,73 +99,83 @@ func newAPI(opt Options, needs map[string][]access.Need) *API {
 
 // routes fills the router. Every GET is a HEAD as well.
 func (a *API) routes() {
+	opt := &a.opt
+	kv := bind(kvHandler{opt: opt, pieces: &a.pieces})
+	lists := bind(listHandler{})
+	proofs := bind(proofHandler{opt: opt})
+	streams := bind(newStreamHandler(a.closing, opt, a.budget))
+	cluster := bind(clusterHandler{})
+	admin := bind(adminHandler{opt: opt, closing: a.closing, backups: newSeats("backups", maxBackups, opt.Registerer)})
+	keys := bind(keysHandler{})
+	health := bind(healthHandler{opt: opt, metrics: a.metrics, budget: a.budget, inFlight: &a.inFlight, draining: &a.draining})
+
 	get := func(path string, cl class, h func(*call) error) {
 		a.add(path, &route{class: cl, method: http.MethodGet, handler: h})
 		a.add(path, &route{class: cl, method: http.MethodHead, handler: h})
 	}
 	for _, rt := range []*route{
-		{class: classKVGet, method: http.MethodGet, handler: (*call).getKV, brief: true},
-		{class: classKVGet, method: http.MethodHead, handler: (*call).getKV},
-		{class: classKVPut, method: http.MethodPut, handler: (*call).putKV, writes: true, brief: true},
-		{class: classKVDelete, method: http.MethodDelete, handler: (*call).deleteKV, writes: true},
+		{class: classKVGet, method: http.MethodGet, handler: kv(kvHandler.getKey), brief: true},
+		{class: classKVGet, method: http.MethodHead, handler: kv(kvHandler.getKey)},
+		{class: classKVPut, method: http.MethodPut, handler: kv(kvHandler.putKey), writes: true, brief: true},
+		{class: classKVDelete, method: http.MethodDelete, handler: kv(kvHandler.deleteKey), writes: true},
 	} {
 		a.add("/v1/kv/*key", rt)
 		a.keyed[rt.method] = rt
 	}
-	get("/v1/history/*key", classHistory, (*call).history)
-	get("/v1/range", classRange, (*call).scan)
-	get("/v1/entries", classEntries, (*call).entries)
-	a.add("/v1/batch", &route{class: classBatch, method: http.MethodPost, handler: (*call).batch,
+	get("/v1/history/*key", classHistory, lists(listHandler.listHistory))
+	get("/v1/range", classRange, lists(listHandler.listRange))
+	get("/v1/entries", classEntries, lists(listHandler.listEntries))
+	a.add("/v1/batch", &route{class: classBatch, method: http.MethodPost, handler: kv(kvHandler.writeBatch),
 		writes: true, batch: true})
-	get("/v1/watch", classWatch, (*call).watch)
-	a.add("/v1/stream", &route{class: classStream, method: http.MethodPost, handler: (*call).writeStream, writes: true})
-	get("/verify/*key", classVerify, (*call).verify)
-	get("/v1/proof/consistency", classConsistency, (*call).consistencyProof)
-	get("/v1/proof/latest/*key", classLatestProof, (*call).latestProof)
-	get("/v1/proof/range", classRangeProof, (*call).rangeProof)
-	get("/v1/manifest", classManifest, (*call).manifest)
-	get("/v1/segments", classManifest, (*call).segments)
-	a.add("/v1/admin/seal", &route{class: classAdmin, method: http.MethodPost, handler: (*call).seal})
-	a.add("/v1/admin/compact", &route{class: classAdmin, method: http.MethodPost, handler: (*call).compact})
-	a.add("/v1/admin/tier", &route{class: classAdmin, method: http.MethodPost, handler: (*call).tier})
-	get("/v1/admin/tier", classAdmin, (*call).tierStatus)
-	a.add("/v1/admin/scrub", &route{class: classAdmin, method: http.MethodPost, handler: (*call).scrub, mends: true})
-	a.add("/v1/admin/backup", &route{class: classAdmin, method: http.MethodPost, handler: (*call).backup})
+	get("/v1/watch", classWatch, streams(streamHandler.serveWatch))
+	a.add("/v1/stream", &route{class: classStream, method: http.MethodPost, handler: streams(streamHandler.serveStream), writes: true})
+	get("/verify/*key", classVerify, proofs(proofHandler.proveInclusion))
+	get("/v1/proof/consistency", classConsistency, proofs(proofHandler.proveConsistency))
+	get("/v1/proof/latest/*key", classLatestProof, proofs(proofHandler.proveLatest))
+	get("/v1/proof/range", classRangeProof, proofs(proofHandler.proveRange))
+	get("/v1/manifest", classManifest, admin(adminHandler.getManifest))
+	get("/v1/segments", classManifest, admin(adminHandler.listSegments))
+	a.add("/v1/admin/seal", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runSeal)})
+	a.add("/v1/admin/compact", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runCompaction)})
+	a.add("/v1/admin/tier", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runTiering)})
+	get("/v1/admin/tier", classAdmin, admin(adminHandler.getTierStatus))
+	a.add("/v1/admin/scrub", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runScrub), mends: true})
+	a.add("/v1/admin/backup", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.sendBackup)})
 	for _, method := range []string{http.MethodGet, http.MethodHead} {
-		a.add("/v1/admin/tail/:cluster", &route{class: classAdmin, method: method, handler: rejoining((*call).tail), offline: true})
-		a.add("/v1/admin/failback", &route{class: classAdmin, method: method, handler: rejoining((*call).failback), offline: true})
+		a.add("/v1/admin/tail/:cluster", &route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.sendTail)), offline: true})
+		a.add("/v1/admin/failback", &route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.serveFailback)), offline: true})
 	}
-	a.add("/v1/admin/failback", &route{class: classAdmin, method: http.MethodPost, handler: rejoining((*call).failback), offline: true})
-	get("/v1/admin/debug/:part", classAdmin, (*call).debugPart)
-	get("/v1/admin/keys", classAdmin, (*call).listKeys)
-	a.add("/v1/admin/keys", &route{class: classAdmin, method: http.MethodPost, handler: (*call).addKey, writes: true})
-	a.add("/v1/admin/keys/:name", &route{class: classAdmin, method: http.MethodDelete, handler: (*call).revokeKey, writes: true})
-	a.add("/v1/admin/keys/:name/rotate", &route{class: classAdmin, method: http.MethodPost, handler: (*call).rotateKey, writes: true})
-	get("/cluster/status", classCluster, (*call).clusterStatus)
-	get("/cluster/members", classCluster, (*call).clusterMembers)
-	get("/cluster/leader", classCluster, (*call).clusterLeader)
+	a.add("/v1/admin/failback", &route{class: classAdmin, method: http.MethodPost, handler: admin(withRejoiner(adminHandler.serveFailback)), offline: true})
+	get("/v1/admin/debug/:part", classAdmin, admin(adminHandler.getDebugPart))
+	get("/v1/admin/keys", classAdmin, keys(keysHandler.listKeys))
+	a.add("/v1/admin/keys", &route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.addKey), writes: true})
+	a.add("/v1/admin/keys/:name", &route{class: classAdmin, method: http.MethodDelete, handler: keys(keysHandler.revokeKey), writes: true})
+	a.add("/v1/admin/keys/:name/rotate", &route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.rotateKey), writes: true})
+	get("/cluster/status", classCluster, cluster(clusterHandler.getStatus))
+	get("/cluster/members", classCluster, cluster(clusterHandler.getMembers))
+	get("/cluster/leader", classCluster, cluster(clusterHandler.getLeader))
 	for path, handler := range map[string]func(*call) error{
-		"/cluster/join": (*call).join, "/cluster/leave": (*call).leave,
-		"/cluster/promote": (*call).promote, "/cluster/demote": (*call).demote, "/cluster/transfer": (*call).transfer,
-		"/cluster/upgrade/confirm": (*call).confirmUpgrade,
+		"/cluster/join": cluster(clusterHandler.addMember), "/cluster/leave": cluster(clusterHandler.removeMember),
+		"/cluster/promote": cluster(clusterHandler.promoteMember), "/cluster/demote": cluster(clusterHandler.demoteMember), "/cluster/transfer": cluster(clusterHandler.transferLeadership),
+		"/cluster/upgrade/confirm": cluster(clusterHandler.confirmUpgrade),
 	} {
 		a.add(path, &route{class: classCluster, method: http.MethodPost, handler: handler, writes: true})
 	}
-	a.add("/cluster/failover", &route{class: classCluster, method: http.MethodPost, handler: (*call).failover, offline: true})
-	get("/checkpoint", classCheckpoint, (*call).checkpoint)
-	get("/checkpoint/key", classCheckpoint, (*call).checkpointKey)
-	get("/checkpoint/key/changes", classCheckpoint, (*call).keyChanges)
-	a.add("/v1/admin/signing/rotate", &route{class: classAdmin, method: http.MethodPost, handler: (*call).rotateSigningKey, writes: true})
-	get("/tile/*tile", classTile, (*call).tile)
-	get("/health", classHealth, (*call).health)
-	get("/livez", classHealth, (*call).livez)
-	get("/readyz", classHealth, (*call).readyz)
-	get("/metrics", classMetrics, (*call).metricsDigest)
-	get("/metrics/prometheus", classMetrics, (*call).metricsText)
-	get("/v1/openapi.yaml", classIndex, (*call).openAPI)
-	get("/", classIndex, (*call).index)
+	a.add("/cluster/failover", &route{class: classCluster, method: http.MethodPost, handler: cluster(clusterHandler.startFailover), offline: true})
+	get("/checkpoint", classCheckpoint, proofs(proofHandler.getCheckpoint))
+	get("/checkpoint/key", classCheckpoint, proofs(proofHandler.getVerifierKeys))
+	get("/checkpoint/key/changes", classCheckpoint, proofs(proofHandler.getKeyChanges))
+	a.add("/v1/admin/signing/rotate", &route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.rotateSigningKey), writes: true})
+	get("/tile/*tile", classTile, proofs(proofHandler.getTile))
+	get("/health", classHealth, health(healthHandler.getHealth))
+	get("/livez", classHealth, health(healthHandler.getLiveness))
+	get("/readyz", classHealth, health(healthHandler.getReadiness))
+	get("/metrics", classMetrics, health(healthHandler.getMetricsSummary))
+	get("/metrics/prometheus", classMetrics, health(healthHandler.getMetricsText))
+	get("/v1/openapi.yaml", classIndex, serveOpenAPI)
+	get("/", classIndex, health(healthHandler.getIndex))
 	for _, method := range append(knownMethods(), "") {
-		rt := &route{class: classOther, method: method, handler: (*call).unrouted}
+		rt := &route{class: classOther, method: method, handler: a.serveUnrouted}
 		a.prepare(rt, a.needs[unroutedNeeds])
 		a.other[method] = rt
 	}
@@ -259,14 +260,14 @@ func shortForm(path string) (rawKey string, ok bool) {
 }
 
 // unrouted answers what no route takes: OPTIONS, 405 where another method is served, else 404.
-func (c *call) unrouted() error {
-	allow := c.api.allowed(c.rawKey)
+func (a *API) serveUnrouted(c *call) error {
+	allow := a.allowed(c.req.rawKey)
 	switch {
 	case allow == "":
 		return noRoute()
-	case c.r.Method == http.MethodOptions:
-		c.head.add("Allow", allow)
-		c.send(http.StatusNoContent, nil)
+	case c.req.Method == http.MethodOptions:
+		c.resp.head.add("Allow", allow)
+		c.resp.send(http.StatusNoContent, nil)
 		return nil
 	}
 	return &problem{status: http.StatusMethodNotAllowed, code: codeMethodNotAllowed, allow: allow,

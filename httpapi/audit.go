@@ -34,31 +34,31 @@ const (
 )
 
 // audit tells of the call, if it is one to tell of, once it has been answered.
-func (c *call) audit() {
-	if c.api.opt.Audit == nil {
+func (a *API) auditRequest(c *call) {
+	if a.opt.Audit == nil {
 		return
 	}
 	event := AuditAdmin
 	switch {
-	case c.status == http.StatusUnauthorized, c.status == http.StatusForbidden, c.status == http.StatusTooManyRequests:
+	case c.resp.status == http.StatusUnauthorized, c.resp.status == http.StatusForbidden, c.resp.status == http.StatusTooManyRequests:
 		event = AuditRefused
-	case slices.Contains(c.route.needs, access.Administer) && c.route.path != "/v1/admin/backup":
+	case slices.Contains(c.req.route.needs, access.Administer) && c.req.route.path != "/v1/admin/backup":
 		event = AuditKey
-	case !c.route.operates:
+	case !c.req.route.operates:
 		return
-	case strings.HasPrefix(c.route.path, "/cluster/"):
+	case strings.HasPrefix(c.req.route.path, "/cluster/"):
 		event = AuditMember
 	}
-	e := AuditEvent{Time: c.start.UTC(), Event: event, Address: c.address(), RequestID: access.Redact(string(c.id)), Method: c.route.method,
-		Route: c.route.path, About: access.Redact(c.about), Status: c.status, Outcome: "ok"}
-	if c.who != nil {
-		e.Principal = c.who.Name
+	e := AuditEvent{Time: c.req.start.UTC(), Event: event, Address: c.req.clientAddr(), RequestID: access.Redact(string(c.req.id)), Method: c.req.route.method,
+		Route: c.req.route.path, About: access.Redact(c.auth.subject), Status: c.resp.status, Outcome: "ok"}
+	if c.auth.principal != nil {
+		e.Principal = c.auth.principal.Name
 	}
 	switch {
-	case c.status == 0:
+	case c.resp.status == 0:
 		e.Outcome = "aborted"
-	case c.code != "":
-		e.Outcome = c.code
+	case c.resp.code != "":
+		e.Outcome = c.resp.code
 	}
-	c.api.opt.Audit(e)
+	a.opt.Audit(e)
 }

@@ -35,8 +35,8 @@ type Snapshot interface {
 }
 
 // backup answers POST /v1/admin/backup.
-func (c *call) backup() error {
-	body, err := c.readBody(maxBackupRequest, func() error { return badRequest("the body has more than 16 MiB") })
+func (h adminHandler) sendBackup(c *call) error {
+	body, err := c.body.readAll(maxBackupRequest, func() error { return badRequest("the body has more than 16 MiB") })
 	if err != nil {
 		return err
 	}
@@ -47,28 +47,28 @@ func (c *call) backup() error {
 	if len(body) > 0 && (bytes.Count(body, []byte(",")) > maxBackupRequest/64 || json.Unmarshal(body, &has) != nil) {
 		return badRequest(`the body says what the backup has, as {"entries":40,"segments":["<object>"]}, or is empty`)
 	}
-	if err := c.barrier(&query{}); err != nil {
+	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
-	from, ok := c.backend.(Snapshots)
+	from, ok := h.backend.(Snapshots)
 	if !ok {
 		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server reads an archive; scribe tier copy copies that"}
 	}
-	if err := c.api.backups.take(); err != nil {
+	if err := h.backups.take(); err != nil {
 		return err
 	}
-	defer c.api.backups.leave()
-	snapshot, err := from.OpenSnapshot(c.r.Context())
+	defer h.backups.leave()
+	snapshot, err := from.OpenSnapshot(c.req.Context())
 	if err != nil {
 		return err
 	}
 	defer snapshot.Close()
-	if c.beginLasting("application/x-tar") != nil {
+	if c.resp.startStreaming("application/x-tar") != nil {
 		return nil // there is nobody left to tell
 	}
-	out := &backupWriter{call: c}
+	out := &backupWriter{c: c, closing: h.closing}
 	w := bufio.NewWriterSize(out, smallBytes)
-	if err = snapshot.Send(c.r.Context(), w, has.Entries, has.Segments); err == nil {
+	if err = snapshot.Send(c.req.Context(), w, has.Entries, has.Segments); err == nil {
 		err = w.Flush()
 	}
 	if out.gone {
@@ -79,18 +79,19 @@ func (c *call) backup() error {
 
 // backupWriter sends a snapshot at the caller's rate, while the caller's key is valid and the server runs.
 type backupWriter struct {
-	*call
-	gone bool // the connection has failed
+	c       *call
+	closing context.Context
+	gone    bool // the connection has failed
 }
 
 func (w *backupWriter) Write(p []byte) (int, error) {
-	w.throttle(w.r.Context(), len(p))
-	if err := cmp.Or(w.api.closing.Err(), w.rejudge()); err != nil {
+	w.c.usage.throttle(w.c.req.Context(), len(p))
+	if err := cmp.Or(w.closing.Err(), w.c.auth.reauthorize()); err != nil {
 		return 0, err
 	}
-	w.last = time.Now()
-	_ = http.NewResponseController(w.w).SetWriteDeadline(w.last.Add(backupPause))
-	n, err := w.w.Write(p)
+	w.c.resp.lastWrite = time.Now()
+	_ = http.NewResponseController(w.c.resp.w).SetWriteDeadline(w.c.resp.lastWrite.Add(backupPause))
+	n, err := w.c.resp.w.Write(p)
 	w.gone = err != nil
 	return n, err
 }

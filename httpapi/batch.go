@@ -16,9 +16,9 @@ const (
 )
 
 // batch answers POST /v1/batch.
-func (c *call) batch() error {
-	c.unread = true // until the body was read
-	q, err := c.query()
+func (h kvHandler) writeBatch(c *call) error {
+	c.body.unread = true // until the body was read
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
@@ -26,54 +26,54 @@ func (c *call) batch() error {
 	if err != nil {
 		return err
 	}
-	h := c.r.Header
-	if len(h["If-Match"])+len(h["If-None-Match"])+len(h["If-Unmodified-Since"])+len(h[ifUnchanged]) > 0 {
+	header := c.req.Header
+	if len(header["If-Match"])+len(header["If-None-Match"])+len(header["If-Unmodified-Since"])+len(header[ifUnchanged]) > 0 {
 		return badRequest("the preconditions of a batch stand in its operations, not in headers")
 	}
-	idem, err := idempotencyKey(h)
+	idem, err := idempotencyKey(header)
 	if err != nil {
 		return err
 	}
-	media, _, err := mime.ParseMediaType(h.Get("Content-Type"))
+	media, _, err := mime.ParseMediaType(header.Get("Content-Type"))
 	if err != nil || media != mediaJSON && media != mediaBinaryBatch {
 		return &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
 			detail: "a batch is " + mediaJSON + " or " + mediaBinaryBatch}
 	}
-	limits := c.api.opt.limits()
-	body, err := c.readBody(limits.Bytes, limits.BatchTooLarge)
+	limits := h.opt.limits()
+	body, err := c.body.readAll(limits.Bytes, limits.BatchTooLarge)
 	if err != nil {
 		return err
 	}
-	c.unread = false
+	c.body.unread = false
 	cmd := &ledger.Command{IdempotencyKey: idem}
-	c.identify(cmd, nil, body)
+	c.req.setRequestHash(cmd, nil, body)
 	if media == mediaJSON {
 		cmd.Ops, err = request.DecodeJSON(body, limits)
 	} else {
 		cmd.Ops, err = request.DecodeBinary(body, limits)
 	}
 	if err == nil {
-		err = c.understood(cmd.Ops)
+		err = h.checkFeatureLevel(c, cmd.Ops)
 	}
 	if err != nil {
 		return err
 	}
-	rc, err := c.write(cmd)
+	rc, err := h.commitCommand(c, cmd)
 	if err != nil {
 		return err
 	}
-	c.out = append(c.out[:0], `{"first_seq":`...)
-	c.out = strconv.AppendUint(c.out, rc.FirstSeq, 10)
-	c.out = append(c.out, `,"count":`...)
-	c.out = strconv.AppendUint(c.out, rc.Count, 10)
-	c.out = append(c.out, `,"time":"`...)
-	c.out = appendTime(c.out, rc.Time)
-	c.out = appendPrincipal(append(c.out, '"'), cmd.Principal)
-	c.out = append(c.out, "}\n"...)
+	c.resp.out = append(c.resp.out[:0], `{"first_seq":`...)
+	c.resp.out = strconv.AppendUint(c.resp.out, rc.FirstSeq, 10)
+	c.resp.out = append(c.resp.out, `,"count":`...)
+	c.resp.out = strconv.AppendUint(c.resp.out, rc.Count, 10)
+	c.resp.out = append(c.resp.out, `,"time":"`...)
+	c.resp.out = appendTime(c.resp.out, rc.Time)
+	c.resp.out = appendPrincipal(append(c.resp.out, '"'), cmd.Principal)
+	c.resp.out = append(c.resp.out, "}\n"...)
 	if covered {
-		c.out = c.appendCovered(c.out, &rc)
+		c.resp.out = h.appendCheckpoint(c, c.resp.out, &rc)
 	}
-	c.sendJSON(http.StatusCreated, c.out)
+	c.resp.sendJSON(http.StatusCreated, c.resp.out)
 	return nil
 }
 

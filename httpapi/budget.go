@@ -1,10 +1,6 @@
 package httpapi
 
-import (
-	"cmp"
-	"net/http"
-	"time"
-)
+import "cmp"
 
 // midAnswerWaits is how many times Options.BudgetWait an answer waits that is under way: it cannot be refused any more, only cut off.
 const midAnswerWaits = 10
@@ -14,18 +10,18 @@ func noRoom() *problem {
 }
 
 // hold takes n more bytes of the budget, to be given back when the call ends.
-func (c *call) hold(n int) error {
-	if !c.held.Grow(c.r.Context(), int64(n)) {
+func (u *usage) reserveMemory(n int) error {
+	if !u.claim.Grow(u.req.Context(), int64(n)) {
 		return noRoom()
 	}
 	return nil
 }
 
 // holdUnsent is hold for bytes that stay until the client reads them.
-func (c *call) holdUnsent(n int) error {
-	ctx := c.r.Context()
-	for waits := 1; !c.unsent.Grow(ctx, int64(n)); waits++ {
-		if c.status == 0 || waits == midAnswerWaits || cmp.Or(ctx.Err(), c.api.closing.Err()) != nil {
+func (rw *responseWriter) reserveUnsent(n int) error {
+	ctx := rw.req.Context()
+	for waits := 1; !rw.unsent.Grow(ctx, int64(n)); waits++ {
+		if rw.status == 0 || waits == midAnswerWaits || cmp.Or(ctx.Err(), rw.closing.Err()) != nil {
 			return noRoom()
 		}
 	}
@@ -33,16 +29,11 @@ func (c *call) holdUnsent(n int) error {
 }
 
 // holdOut holds the answer in c.out, in the place of what was held to make it.
-func (c *call) holdOut() error {
-	defer c.held.Release()
-	if len(c.out) <= smallBytes || c.unsent.GrowIfSpare(int64(cap(c.out))) {
+func (rw *responseWriter) reserveOut() error {
+	defer rw.usage.claim.Release()
+	if len(rw.out) <= smallBytes || rw.unsent.GrowIfSpare(int64(cap(rw.out))) {
 		return nil
 	}
-	c.held.Release() // it may be all of the budget
-	return c.holdUnsent(cap(c.out))
-}
-
-// interruptRead ends a read of the body, from any goroutine.
-func (c *call) interruptRead() {
-	_ = http.NewResponseController(c.w).SetReadDeadline(time.Unix(1, 0))
+	rw.usage.claim.Release() // it may be all of the budget
+	return rw.reserveUnsent(cap(rw.out))
 }

@@ -11,17 +11,17 @@ import (
 )
 
 // readBundle reads an entry bundle, compressed if the client takes that.
-func (c *call) readBundle(t merkle.Tile) error {
+func (h proofHandler) readBundle(c *call, t merkle.Tile) error {
 	// Records are read one after the other, and then put in order.
-	if err := c.hold(t.Width * 2 * tlog.MaxRecordBytes); err != nil {
+	if err := c.usage.reserveMemory(t.Width * 2 * tlog.MaxRecordBytes); err != nil {
 		return err
 	}
 	var err error
-	if c.out, err = c.backend.AppendBundle(c.out[:0], t.Index, t.Width); err != nil {
+	if c.resp.out, err = h.backend.AppendBundle(c.resp.out[:0], t.Index, t.Width); err != nil {
 		return err
 	}
-	c.vary("Accept-Encoding")
-	if !takesGzip(c.r.Header["Accept-Encoding"]) {
+	c.resp.addVary("Accept-Encoding")
+	if !takesGzip(c.req.Header["Accept-Encoding"]) {
 		return nil
 	}
 	var b bytes.Buffer
@@ -29,11 +29,11 @@ func (c *call) readBundle(t merkle.Tile) error {
 	if err != nil {
 		return err
 	}
-	if _, err = w.Write(c.out); err == nil {
+	if _, err = w.Write(c.resp.out); err == nil {
 		err = w.Close()
 	}
-	c.out = b.Bytes()
-	c.head.add("Content-Encoding", "gzip")
+	c.resp.out = b.Bytes()
+	c.resp.head.add("Content-Encoding", "gzip")
 	return err
 }
 

@@ -1,15 +1,15 @@
 package httpapi
 
 import (
+	"context"
 	"errors"
 	"net/http"
-	"net/netip"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
-	"github.com/scribe-ledger/scribe/internal/server/request"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // Rates bound what somebody takes. A zero is no bound.
@@ -65,58 +65,53 @@ func newCallers(opt Options, m *metrics) callers {
 		wrongKeys: quota.NewRates(wrongKeysPerSecond, wrongKeysBurst, now), wrong: m.limited.WithLabelValues("address", "wrong_keys")}
 }
 
-// taker is a call as the bounds know it: who takes, and what.
-type taker struct {
-	from            netip.Addr // see call.address
+// usage tracks what one request consumes: rate limit quota and in-flight memory.
+type usage struct {
+	req     *requestInfo
+	callers *callers
+	closing context.Context // done once the server shuts down
+
 	address, caller struct {
 		id     quota.Caller
-		inside bool // counted as open
+		inside bool // counted as an open request
 	}
-	bytes int64 // taken, and not charged yet
+	bytes int64       // transferred but not yet charged
+	claim quota.Claim // memory reserved for processing the request
 }
 
-// letIn says why a request is not served: it is not for whoever sent it, or they have taken enough. Probes are always let in, as an
-// orchestrator would restart a node that does not answer them.
-func (c *call) letIn() error {
-	if c.route.probe {
-		return c.admit()
+// admitAddress applies the per-address limits.
+func (u *usage) admitAddress() error {
+	if u.callers.address == nil {
+		return nil
 	}
-	if err := c.api.origins.check(c.r); err != nil {
-		return err
+	u.address.id = u.callers.At(u.req.clientAddr())
+	err := u.callers.address.enter(u.req.start, u.address.id)
+	u.address.inside = err == nil
+	return err
+}
+
+// admitCaller applies the per-caller limits. If who is nil, the caller is the client's address.
+func (u *usage) admitCaller(who *access.Principal) error {
+	if u.callers.caller == nil {
+		return nil
 	}
-	by, t := &c.api.callers, &c.taker
-	if by.address != nil {
-		t.address.id = by.At(c.address())
-		if err := by.address.enter(c.start, t.address.id); err != nil {
-			return err
-		}
-		t.address.inside = true
+	u.caller.id = u.callers.At(u.req.clientAddr())
+	if who != nil {
+		u.caller.id = u.callers.Named(who.Name)
 	}
-	err := c.admit()
-	if by.caller != nil {
-		t.caller.id = by.At(c.address())
-		if c.who != nil {
-			t.caller.id = by.Named(c.who.Name)
-		}
-		if err := by.caller.enter(c.start, t.caller.id); err != nil {
-			return err
-		}
-		t.caller.inside = true
-	}
-	if err != nil && c.r.Header["Authorization"] != nil {
-		return c.wrongKey(err)
-	}
+	err := u.callers.caller.enter(u.req.start, u.caller.id)
+	u.caller.inside = err == nil
 	return err
 }
 
 // wrongKey answers a request that was not let in, and tells one of many wrong keys to wait.
-func (c *call) wrongKey(err error) error {
+func (u *usage) throttleInvalidKey(err error) error {
 	var p *problem
 	if !errors.As(err, &p) || p.code != codeUnauthenticated {
 		return err
 	}
-	by := &c.api.callers
-	if wait := by.wrongKeys.Admit(c.start, by.At(c.address())); wait > 0 {
+	by := u.callers
+	if wait := by.wrongKeys.Admit(u.req.start, by.At(u.req.clientAddr())); wait > 0 {
 		by.wrong.Inc()
 		return rateLimited("too many wrong keys came from this address; a right one is served at once", wait)
 	}
@@ -145,43 +140,34 @@ func rateLimited(detail string, wait time.Duration) *problem {
 }
 
 // took notes bytes of a body or an answer.
-func (c *call) took(n int) {
-	if c.bytes += int64(n); c.bytes >= chargePiece {
-		c.charge()
+func (u *usage) addBytes(n int) {
+	if u.bytes += int64(n); u.bytes >= chargePiece {
+		u.chargeBytes()
 	}
 }
 
 // charge makes whoever sent the request owe what it has taken.
-func (c *call) charge() {
+func (u *usage) chargeBytes() {
 	now := time.Now()
-	if c.taker.address.inside {
-		c.api.callers.address.bytes.Take(now, c.taker.address.id, c.bytes)
+	if u.address.inside {
+		u.callers.address.bytes.Take(now, u.address.id, u.bytes)
 	}
-	if c.taker.caller.inside {
-		c.api.callers.caller.bytes.Take(now, c.taker.caller.id, c.bytes)
+	if u.caller.inside {
+		u.callers.caller.bytes.Take(now, u.caller.id, u.bytes)
 	}
-	c.bytes = 0
+	u.bytes = 0
 }
 
 // settle ends what letIn began.
-func (c *call) settle() {
-	if !c.taker.address.inside && !c.taker.caller.inside {
+func (u *usage) releaseLimits() {
+	if !u.address.inside && !u.caller.inside {
 		return
 	}
-	c.charge()
-	if c.taker.address.inside {
-		c.api.callers.address.open.Leave(c.taker.address.id)
+	u.chargeBytes()
+	if u.address.inside {
+		u.callers.address.open.Leave(u.address.id)
 	}
-	if c.taker.caller.inside {
-		c.api.callers.caller.open.Leave(c.taker.caller.id)
+	if u.caller.inside {
+		u.callers.caller.open.Leave(u.caller.id)
 	}
-}
-
-// address is where the request comes from; behind a trusted proxy, where the proxy has it from.
-func (c *call) address() netip.Addr {
-	if !c.from.IsValid() {
-		remote, _ := netip.ParseAddrPort(c.r.RemoteAddr) // all sockets without addresses are one caller
-		c.from = request.ClientAddress(remote.Addr().Unmap().WithZone(""), c.r.Header, c.api.opt.TrustedProxies)
-	}
-	return c.from
 }

@@ -48,10 +48,10 @@ func membersJSON(members []nodeapi.View) []memberJSON {
 }
 
 // clusterStatus answers /cluster/status. Like all of /cluster it shows this node's view and asks nobody.
-func (c *call) clusterStatus() error {
-	s := c.backend.Status()
+func (h clusterHandler) getStatus(c *call) error {
+	s := h.backend.Status()
 	_, health := healthOf(s)
-	return c.sendValueJSON(http.StatusOK, struct {
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		NodeID       uint64           `json:"node_id"`
 		ClusterID    string           `json:"cluster_id"`
 		Status       string           `json:"status"`
@@ -74,15 +74,15 @@ func (c *call) clusterStatus() error {
 }
 
 // clusterMembers answers /cluster/members.
-func (c *call) clusterMembers() error {
-	return c.sendValueJSON(http.StatusOK, struct {
+func (h clusterHandler) getMembers(c *call) error {
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		Members []memberJSON `json:"members"`
-	}{membersJSON(c.backend.Status().Members)})
+	}{membersJSON(h.backend.Status().Members)})
 }
 
 // clusterLeader answers /cluster/leader.
-func (c *call) clusterLeader() error {
-	s := c.backend.Status()
+func (h clusterHandler) getLeader(c *call) error {
+	s := h.backend.Status()
 	if s.Leader == 0 {
 		return &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "this node knows of no leader"}
 	}
@@ -97,5 +97,5 @@ func (c *call) clusterLeader() error {
 			answer.RaftAddr, answer.HTTPAddr = m.RaftAddr, m.HTTPAddr
 		}
 	}
-	return c.sendValueJSON(http.StatusOK, answer)
+	return c.resp.encodeJSON(http.StatusOK, answer)
 }

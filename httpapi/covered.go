@@ -19,19 +19,19 @@ func (q *query) awaitsCheckpoint() (bool, error) {
 
 // appendProven puts the proof of an entry that was written just now into its receipt, which dst ends with. The entry is durable whether
 // there is a proof or not, so what keeps one from coming is told, and is no error.
-func (c *call) appendProven(dst []byte, key []byte, seq uint64) []byte {
-	text, err := c.portable(key, seq, c.covering)
-	return c.appendLate(dst, "proof", text, err)
+func (h kvHandler) appendEntryProof(c *call, dst []byte, key []byte, seq uint64) []byte {
+	text, err := h.portableProof(key, seq, c.read.awaitCheckpoint)
+	return appendOptionalField(dst, "proof", text, err)
 }
 
 // appendCovered is appendProven for a batch, whose entries share a checkpoint.
-func (c *call) appendCovered(dst []byte, rc *ledger.Receipt) []byte {
-	signed, err := c.covering(rc.FirstSeq + max(rc.Count, 1) - 1)
-	return c.appendLate(dst, "checkpoint", signed.Note, err)
+func (h kvHandler) appendCheckpoint(c *call, dst []byte, rc *ledger.Receipt) []byte {
+	signed, err := c.read.awaitCheckpoint(rc.FirstSeq + max(rc.Count, 1) - 1)
+	return appendOptionalField(dst, "checkpoint", signed.Note, err)
 }
 
 // appendLate puts one more field before the end of an object: a text, or null with the reason why there is none yet.
-func (c *call) appendLate(dst []byte, name, text string, err error) []byte {
+func appendOptionalField(dst []byte, name, text string, err error) []byte {
 	dst = append(dst[:len(dst)-len("}\n")], `,"`...)
 	dst = append(dst, name...)
 	if err == nil {
@@ -49,8 +49,8 @@ func (c *call) appendLate(dst []byte, name, text string, err error) []byte {
 }
 
 // portable returns the proof of an entry as C2SP tlog-proof has it, with the entry's record.
-func (c *call) portable(key []byte, seq uint64, cover ledger.Cover) (string, error) {
-	p, err := c.backend.Prove(key, ledger.Selector{Kind: ledger.BySeq, Seq: seq}, cover)
+func (h kvHandler) portableProof(key []byte, seq uint64, cover ledger.Cover) (string, error) {
+	p, err := h.backend.Prove(key, ledger.Selector{Kind: ledger.BySeq, Seq: seq}, cover)
 	if err != nil {
 		return "", err
 	}
@@ -62,11 +62,11 @@ func (c *call) portable(key []byte, seq uint64, cover ledger.Cover) (string, err
 }
 
 // covering returns the signed checkpoint that is shown and covers an entry, and waits for one.
-func (c *call) covering(seq uint64) (sign.Signed, error) {
-	if state := c.backend.Signing(); state != nil && state.Shown.Size > seq {
+func (rs *readState) awaitCheckpoint(seq uint64) (sign.Signed, error) {
+	if state := rs.backend.Signing(); state != nil && state.Shown.Size > seq {
 		return state.Shown, nil
 	}
-	wait, cancel := c.patience()
+	wait, cancel := rs.req.waitContext()
 	defer cancel()
-	return c.backend.Covering(wait, seq+1)
+	return rs.backend.Covering(wait, seq+1)
 }

@@ -12,8 +12,8 @@ import (
 )
 
 // debugPart answers GET /v1/admin/debug/{part}. It needs no leader.
-func (c *call) debugPart() error {
-	q, err := c.query()
+func (h adminHandler) getDebugPart(c *call) error {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
@@ -21,11 +21,11 @@ func (c *call) debugPart() error {
 	if err != nil || given && (seconds < 1 || seconds > diag.MaxCPUSeconds) {
 		return badRequest(fmt.Sprintf("seconds is a number from 1 to %d", diag.MaxCPUSeconds))
 	}
-	c.endRead()
-	ctx, cancel := context.WithCancel(c.r.Context())
+	c.req.clearReadDeadline()
+	ctx, cancel := context.WithCancel(c.req.Context())
 	defer cancel()
-	defer context.AfterFunc(c.api.closing, cancel)()
-	body, mediaType, err := c.api.opt.Debug.Part(ctx, c.rawKey, time.Duration(max(seconds, 1))*time.Second)
+	defer context.AfterFunc(h.closing, cancel)()
+	body, mediaType, err := h.opt.Debug.Part(ctx, c.req.rawKey, time.Duration(max(seconds, 1))*time.Second)
 	switch {
 	case errors.Is(err, diag.ErrNoPart):
 		return badRequest(err.Error())
@@ -34,7 +34,7 @@ func (c *call) debugPart() error {
 	case err != nil:
 		return err
 	}
-	c.head.add("Content-Type", mediaType)
-	c.send(http.StatusOK, body)
+	c.resp.head.add("Content-Type", mediaType)
+	c.resp.send(http.StatusOK, body)
 	return nil
 }

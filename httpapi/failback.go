@@ -17,21 +17,21 @@ type Rejoiner interface {
 }
 
 // rejoining is a handler that needs a Rejoiner.
-func rejoining(handle func(*call, Rejoiner) error) func(*call) error {
-	return func(c *call) error {
-		if b, ok := c.backend.(interface{ Rejoiner() Rejoiner }); ok {
-			return handle(c, b.Rejoiner())
+func withRejoiner(handle func(adminHandler, *call, Rejoiner) error) func(adminHandler, *call) error {
+	return func(h adminHandler, c *call) error {
+		if b, ok := h.backend.(interface{ Rejoiner() Rejoiner }); ok {
+			return handle(h, c, b.Rejoiner())
 		}
-		return cmp.Or[error](c.barrier(&query{}), &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server is no member"})
+		return cmp.Or[error](c.read.awaitConsistency(&query{}), &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server is no member"})
 	}
 }
 
 // failback answers /v1/admin/failback.
-func (c *call) failback(r Rejoiner) error {
-	if c.r.Method == http.MethodPost {
-		order, err := c.readBody(maxChangeBody, func() error { return badRequest("the body has more than 16 KiB") })
+func (h adminHandler) serveFailback(c *call, r Rejoiner) error {
+	if c.req.Method == http.MethodPost {
+		order, err := c.body.readAll(maxChangeBody, func() error { return badRequest("the body has more than 16 KiB") })
 		if err == nil {
-			err = r.Begin(c.r.Context(), order)
+			err = r.Begin(c.req.Context(), order)
 		}
 		if err != nil {
 			return err
@@ -39,35 +39,35 @@ func (c *call) failback(r Rejoiner) error {
 	}
 	state, err := r.State()
 	if err == nil {
-		c.sendJSON(http.StatusOK, state)
+		c.resp.sendJSON(http.StatusOK, state)
 	}
 	return err
 }
 
 // tail answers GET /v1/admin/tail/{cluster}. It counts as a backup.
-func (c *call) tail(r Rejoiner) error {
-	q, err := c.query()
+func (h adminHandler) sendTail(c *call, r Rejoiner) error {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
 	from, _, err := q.number("from")
 	if err == nil {
-		err = c.api.backups.take()
+		err = h.backups.take()
 	}
 	if err != nil {
 		return err
 	}
-	defer c.api.backups.leave()
-	c.endRead()
-	tail, err := r.Tail(c.r.Context(), c.rawKey, from)
+	defer h.backups.leave()
+	c.req.clearReadDeadline()
+	tail, err := r.Tail(c.req.Context(), c.req.rawKey, from)
 	if err != nil {
 		return err
 	}
 	defer tail.Close()
-	if c.beginLasting("application/octet-stream") != nil || c.r.Method == http.MethodHead {
+	if c.resp.startStreaming("application/octet-stream") != nil || c.req.Method == http.MethodHead {
 		return nil
 	}
-	out := &backupWriter{call: c}
+	out := &backupWriter{c: c, closing: h.closing}
 	if _, err := io.Copy(out, tail); !out.gone {
 		return err
 	}

@@ -18,8 +18,8 @@ type Failovers interface {
 }
 
 // failover answers POST /cluster/failover.
-func (c *call) failover() error {
-	body, err := c.readBody(maxChangeBody, func() error { return badRequest("the body is too long for a fail-over") })
+func (h clusterHandler) startFailover(c *call) error {
+	body, err := c.body.readAll(maxChangeBody, func() error { return badRequest("the body is too long for a fail-over") })
 	if err != nil {
 		return err
 	}
@@ -28,14 +28,14 @@ func (c *call) failover() error {
 	if d.DisallowUnknownFields(); len(body) > 0 && (!json.Valid(body) || d.Decode(&r) != nil) {
 		return badRequest("the body is an object with the texts region and cluster, the node ids survivors, and the booleans confirm, force, finish and abort")
 	}
-	node, ok := c.backend.(Failovers)
+	node, ok := h.backend.(Failovers)
 	if !ok {
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, detail: "no member runs here now; ask again, or ask another node"}
 	}
 	r.Region = strings.ToLower(r.Region)
-	plan, err := node.BeginFailover(r).Wait(c.r.Context())
+	plan, err := node.BeginFailover(r).Wait(c.req.Context())
 	if err != nil {
 		return err
 	}
-	return c.sendValueJSON(http.StatusOK, plan)
+	return c.resp.encodeJSON(http.StatusOK, plan)
 }

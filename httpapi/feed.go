@@ -10,20 +10,20 @@ import (
 
 // history answers /v1/history/<key>. Its cursor is the seq of the last version shown, in decimal, and works as
 // ?cursor= beside the first query or as ?before= alone.
-func (c *call) history() error {
-	// Not c.readKey: that scratch space is what list keeps the last key in, while the iterator may look at this one.
-	key, err := decodeKey(nil, c.rawKey, ledger.MaxKeyBytes)
+func (h listHandler) listHistory(c *call) error {
+	// Not c.parseVersionRequest: that scratch space is what list keeps the last key in, while the iterator may look at this one.
+	key, err := decodeKey(nil, c.req.rawKey, ledger.MaxKeyBytes)
 	if err != nil {
 		return err
 	}
-	if err := c.covered(key); err != nil {
+	if err := c.auth.checkKey(key); err != nil {
 		return err
 	}
-	q, err := c.query()
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	p, err := c.pageOf(&q, "")
+	p, err := parsePage(c, &q, "")
 	if err != nil {
 		return err
 	}
@@ -44,35 +44,35 @@ func (c *call) history() error {
 		}
 		before = at
 	}
-	if err := c.barrier(&q); err != nil {
+	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if resumed && c.mayLag() && at > c.backend.NextSeq() {
+	if resumed && c.read.canLag() && at > h.backend.NextSeq() {
 		return cursorAhead()
 	}
-	exists, err := c.backend.Exists(key)
+	exists, err := h.backend.Exists(key)
 	if err != nil {
 		return err
 	}
 	if !exists {
-		return c.missing(key, ledger.Selector{}, &ledger.NotFoundError{})
+		return c.read.explainNotFound(key, ledger.Selector{}, &ledger.NotFoundError{})
 	}
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq, 10) }
-	return c.list(&filtered{Walk: feed.History(c.backend, key, before, p.values), c: c}, p)
+	return h.sendList(c, &filtered{Walk: feed.History(h.backend, key, before, p.values), c: c, reader: h.backend}, p)
 }
 
 // entries answers /v1/entries. Its cursor is the seq that comes next, in decimal, and works as ?cursor= beside the
 // first query or as ?from= alone.
-func (c *call) entries() error {
-	q, err := c.query()
+func (h listHandler) listEntries(c *call) error {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	p, err := c.pageOf(&q, "keys_only")
+	p, err := parsePage(c, &q, "keys_only")
 	if err != nil {
 		return err
 	}
-	f, err := c.feedFilterOf(&q)
+	f, err := parseFeedFilter(c, &q)
 	if err != nil {
 		return err
 	}
@@ -90,21 +90,21 @@ func (c *call) entries() error {
 		}
 		from = at
 	}
-	if err := c.barrier(&q); err != nil {
+	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if resumed && c.mayLag() && at > c.backend.NextSeq() {
+	if resumed && c.read.canLag() && at > h.backend.NextSeq() {
 		return cursorAhead()
 	}
-	if from, err = c.skipEarly(&f, from); err != nil {
+	if from, err = skipEarly(h.backend, &f, from); err != nil {
 		return err
 	}
-	if from >= c.backend.NextSeq() {
-		if err := c.undecided(nil, nil); err != nil {
+	if from >= h.backend.NextSeq() {
+		if err := c.read.checkDecided(nil, nil); err != nil {
 			return err
 		}
-		return c.emptyList(p)
+		return h.sendEmptyList(c, p)
 	}
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }
-	return c.list(c.feed(from, c.backend.NextSeq(), &f, p.values), p)
+	return h.sendList(c, walkFeed(c, h.backend, from, h.backend.NextSeq(), &f, p.values), p)
 }

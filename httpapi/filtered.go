@@ -22,7 +22,7 @@ const (
 const maxFields = 32
 
 // filterOf reads the conditions of a query, but for its prefix.
-func (c *call) filterOf(q *query) (f request.Filter, err error) {
+func parseFilter(c *call, q *query) (f request.Filter, err error) {
 	if f.From, err = q.timeBound("from_time"); err != nil {
 		return f, err
 	}
@@ -33,7 +33,7 @@ func (c *call) filterOf(q *query) (f request.Filter, err error) {
 		return f, err
 	}
 	for _, condition := range q.all("where") {
-		if !c.readsValues() {
+		if !c.auth.canReadValues() {
 			return f, forbidden("where looks into values, which your role may not read")
 		}
 		if len(f.Fields) == maxFields {
@@ -49,8 +49,8 @@ func (c *call) filterOf(q *query) (f request.Filter, err error) {
 }
 
 // feedFilterOf is filterOf for the ledger in seq order, where the prefix is a condition too.
-func (c *call) feedFilterOf(q *query) (request.Filter, error) {
-	f, err := c.filterOf(q)
+func parseFeedFilter(c *call, q *query) (request.Filter, error) {
+	f, err := parseFilter(c, q)
 	if err != nil {
 		return f, err
 	}
@@ -74,23 +74,24 @@ func (q *query) op() (tlog.Op, error) {
 }
 
 // skipEarly returns the first seq from which on entries are late enough for a filter, and not less than from.
-func (c *call) skipEarly(f *request.Filter, from uint64) (uint64, error) {
+func skipEarly(r EntryReader, f *request.Filter, from uint64) (uint64, error) {
 	if f.From == nil {
 		return from, nil
 	}
-	early, err := c.backend.SeqAtTime(*f.From - 1)
+	early, err := r.SeqAtTime(*f.From - 1)
 	return max(from, early), err
 }
 
 // feed walks the entries in [from, end) that a filter wants, and that whoever asks may see.
-func (c *call) feed(from, end uint64, f *request.Filter, values bool) *filtered {
-	return &filtered{Walk: feed.Entries(c.backend, from, end, !values && len(f.Fields) == 0), c: c, filter: f, inOrder: true}
+func walkFeed(c *call, r EntryReader, from, end uint64, f *request.Filter, values bool) *filtered {
+	return &filtered{Walk: feed.Entries(r, from, end, !values && len(f.Fields) == 0), c: c, reader: r, filter: f, inOrder: true}
 }
 
 // filtered leaves out of a walk what a filter does not want, and what whoever asks may not see. It charges the values that it loads.
 type filtered struct {
 	*feed.Walk
 	c       *call
+	reader  EntryReader
 	filter  *request.Filter // nil: nothing is left out
 	inOrder bool            // of seqs, and so of times
 	most    int             // entries to look at, within maxSeenBytes; 0 for no bound on either
@@ -111,8 +112,8 @@ func (f *filtered) Next() bool {
 			return false
 		}
 		if f.seen++; f.seen%1024 == 0 {
-			f.Pause()                                        // a long search sends nothing
-			if f.err = f.c.r.Context().Err(); f.err != nil { // a client that leaves ends the walk
+			f.Pause()                                          // a long search sends nothing
+			if f.err = f.c.req.Context().Err(); f.err != nil { // a client that leaves ends the walk
 				return false
 			}
 		}
@@ -131,7 +132,7 @@ func (f *filtered) Next() bool {
 
 // wants judges an entry, and loads its value where that is needed.
 func (f *filtered) wants(e *ledger.Entry) bool {
-	if !f.filter.Record(&e.Record) || f.c.bounded() && (e.Op == tlog.OpSegment || !f.c.who.Covers(e.Key)) {
+	if !f.filter.Record(&e.Record) || f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key)) {
 		return false
 	}
 	if len(f.filter.Fields) == 0 {

@@ -148,11 +148,11 @@ func newCaching(by string) caching {
 }
 
 // caching says how long, and by whom, an answer to this request may be kept.
-func (c *call) caching() *caching {
-	if c.who != nil || c.r.TLS != nil && len(c.r.TLS.PeerCertificates) > 0 {
-		return &c.api.fixed.protected
+func (c *call) cachePolicy() *caching {
+	if c.auth.principal != nil || c.req.TLS != nil && len(c.req.TLS.PeerCertificates) > 0 {
+		return &c.resp.fixed.protected
 	}
-	return &c.api.fixed.open
+	return &c.resp.fixed.open
 }
 
 // directHeaders are those of stored values that do not go through headers.

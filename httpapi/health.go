@@ -97,65 +97,65 @@ func certificateOf(c Certificate) *certificateJSON {
 
 // health answers /health: 503 when this node cannot serve. One that serves reads alone, or will soon,
 // is degraded, and 200.
-func (c *call) health() error {
-	s := c.backend.Status()
+func (h healthHandler) getHealth(c *call) error {
+	s := h.backend.Status()
 	status, body := healthOf(s)
-	body.Region = c.api.opt.Region
+	body.Region = h.opt.Region
 	for _, m := range s.Members {
 		if m.NodeID == s.Leader {
 			body.LeaderRegion = m.Region
 		}
 	}
-	if age := c.staleness(); age.Known {
+	if age := c.read.staleness(); age.Known {
 		body.Staleness = new(age.Seconds())
 	}
-	access, signing := c.api.opt.Access(), c.backend.SigningStatus()
-	now := c.backend.Clock()
+	access, signing := h.opt.Access(), h.backend.SigningStatus()
+	now := h.backend.Clock()
 	for _, problem := range []string{access.Audit, signing.Warning, now.Warning()} {
 		if problem != "" && body.Status == "ok" {
 			body.Status, body.Detail = "degraded", problem
 		}
 	}
 	if status != http.StatusOK {
-		c.head.add("Retry-After", "1")
+		c.resp.head.add("Retry-After", "1")
 	}
-	if !c.operator() {
-		return c.sendValueJSON(status, body.vitalsJSON)
+	if !c.auth.isOperator() {
+		return c.resp.encodeJSON(status, body.vitalsJSON)
 	}
 	body.Runbook = runbook.OfDetail(body.Detail).LinkFor(body.Detail)
 	for _, d := range s.Damaged {
 		body.Damaged = append(body.Damaged, damageJSON{d.Segment, d.What, d.Problem, runbook.OfDamage(d.What, d.Problem).Link()})
 	}
-	body.Tier, body.Signing = tierHealthOf(c.backend.TierStatus()), signingOf(signing)
+	body.Tier, body.Signing = tierHealthOf(h.backend.TierStatus()), signingOf(signing)
 	if problem := now.Warning(); problem != "" {
 		body.Clock = &clockJSON{problem, now.Offset().Seconds(), now.LedgerAhead().Seconds(), runbook.WrongClock.Link()}
 	}
 	body.Open, body.OpenRunbook = access.Open, runbook.OpenPort.LinkFor(access.Open)
 	body.Certificate, body.Cluster = certificateOf(access.Client), certificateOf(access.Cluster)
-	return c.sendValueJSON(status, body)
+	return c.resp.encodeJSON(status, body)
 }
 
 // readyz answers /readyz, for those that route requests.
-func (c *call) readyz() error {
-	status, body := healthOf(c.backend.Status())
-	all := c.operator()
+func (h healthHandler) getReadiness(c *call) error {
+	status, body := healthOf(h.backend.Status())
+	all := c.auth.isOperator()
 	switch {
-	case c.api.draining.Load():
+	case h.draining.Load():
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, detail: "this node was told to stop; ask another one"}
 	case status != http.StatusOK && !all:
 		return &problem{status: status, code: codeNotReady, detail: "this node cannot serve now; /health tells an operator why"}
 	case status != http.StatusOK:
 		return &problem{status: status, code: codeNotReady, detail: body.Detail}
 	case !all:
-		return c.sendValueJSON(status, body.vitalsJSON)
+		return c.resp.encodeJSON(status, body.vitalsJSON)
 	}
-	return c.sendValueJSON(status, body)
+	return c.resp.encodeJSON(status, body)
 }
 
 // livez answers /livez, for those that restart processes: the process answers, and that is all that is asked. A node
 // with a fault stays up, as a restart would not mend it and the fault can be read from it.
-func (c *call) livez() error {
-	return c.sendValueJSON(http.StatusOK, struct {
+func (h healthHandler) getLiveness(c *call) error {
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		Status string `json:"status"`
 	}{"ok"})
 }

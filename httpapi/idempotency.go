@@ -27,22 +27,22 @@ func idempotencyKey(h http.Header) (string, error) {
 
 // identify gives a command with an idempotency key the hash of the request: method, route's key, body, content type
 // and preconditions, all as sent. Each part goes in behind its length, so no two requests run together.
-func (c *call) identify(cmd *ledger.Command, key, body []byte) {
+func (ri *requestInfo) setRequestHash(cmd *ledger.Command, key, body []byte) {
 	if cmd.IdempotencyKey == "" {
 		return
 	}
 	h := sha256.New()
-	hashPart(h, []byte(c.r.Method))
+	hashPart(h, []byte(ri.Method))
 	hashPart(h, key)
 	hashPart(h, body)
 	for _, name := range []string{"Content-Type", "If-Match", "If-None-Match"} {
-		lines := c.r.Header[name]
+		lines := ri.Header[name]
 		hashLength(h, len(lines))
 		for _, line := range lines {
 			hashPart(h, []byte(line))
 		}
 	}
-	for _, line := range c.r.Header[ifUnchanged] {
+	for _, line := range ri.Header[ifUnchanged] {
 		hashPart(h, []byte(line))
 	}
 	h.Sum(cmd.RequestHash[:0])

@@ -26,12 +26,12 @@ curl http://HOST/verify/greeting</pre>
 `
 
 // index answers /: what this is and where things are.
-func (c *call) index() error {
-	prefix := pathPrefix(c.r.Header)
-	if c.negotiate("text/html") {
-		c.head.add("Content-Type", "text/html; charset=utf-8")
-		c.head.add("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
-		c.send(http.StatusOK, []byte(strings.ReplaceAll(indexPage, `href=".`, `href="`+cmp.Or(prefix, "."))))
+func (h healthHandler) getIndex(c *call) error {
+	prefix := pathPrefix(c.req.Header)
+	if c.resp.negotiate("text/html") {
+		c.resp.head.add("Content-Type", "text/html; charset=utf-8")
+		c.resp.head.add("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
+		c.resp.send(http.StatusOK, []byte(strings.ReplaceAll(indexPage, `href=".`, `href="`+cmp.Or(prefix, "."))))
 		return nil
 	}
 	routes := map[string]string{
@@ -64,14 +64,14 @@ func (c *call) index() error {
 	for name, path := range routes {
 		routes[name] = prefix + path
 	}
-	s := c.backend.Status()
-	return c.sendValueJSON(http.StatusOK, struct {
+	s := h.backend.Status()
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		Name      string            `json:"name"`
 		Version   string            `json:"version,omitempty"`
 		NodeID    uint64            `json:"node_id"`
 		ClusterID string            `json:"cluster_id"`
 		Routes    map[string]string `json:"routes"`
-	}{"Scribe Ledger", c.api.opt.Version, s.NodeID, s.ClusterID, routes})
+	}{"Scribe Ledger", h.opt.Version, s.NodeID, s.ClusterID, routes})
 }
 
 // pathPrefix returns the path below which a proxy shows this server, by X-Forwarded-Prefix. Anything but a plain path is ignored, so

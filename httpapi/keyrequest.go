@@ -22,19 +22,19 @@ type keyRequest struct {
 const maxKeyBody = 16<<10 + 6*access.MaxPrefixes*access.MaxPrefixBytes
 
 // readKeyBody reads the JSON body of a request about a key.
-func (c *call) readKeyBody() ([]byte, error) {
-	if err := checkJSONType(c.r.Header.Get("Content-Type")); err != nil {
-		c.unread = true
+func (br *bodyReader) readKeyBody() ([]byte, error) {
+	if err := checkJSONType(br.req.Header.Get("Content-Type")); err != nil {
+		br.unread = true
 		return nil, err
 	}
-	return c.readBody(maxKeyBody, func() error {
+	return br.readAll(maxKeyBody, func() error {
 		return badRequest("the body that asks for a key has at most " + strconv.Itoa(maxKeyBody) + " bytes")
 	})
 }
 
 // readKeyRequest reads the body for a new key or, with made unset, for a rotation, which needs none.
-func (c *call) readKeyRequest(made bool) (*keyRequest, error) {
-	body, err := c.readKeyBody()
+func readKeyRequest(c *call, made bool) (*keyRequest, error) {
+	body, err := c.body.readKeyBody()
 	if err != nil {
 		return nil, err
 	}

@@ -30,15 +30,15 @@ func accessKeyOf(k *access.Key) accessKeyJSON {
 }
 
 // listKeys answers GET /v1/admin/keys, with those that another node has just made too.
-func (c *call) listKeys() error {
-	q, err := c.query()
+func (h keysHandler) listKeys(c *call) error {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	if err := c.barrier(&q); err != nil {
+	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	keys, err := c.backend.Access()
+	keys, err := h.backend.Access()
 	if err != nil {
 		return err
 	}
@@ -46,25 +46,25 @@ func (c *call) listKeys() error {
 	for _, k := range keys.Keys() {
 		out = append(out, accessKeyOf(&k))
 	}
-	return c.sendValueJSON(http.StatusOK, struct {
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		Keys []accessKeyJSON `json:"keys"`
 	}{out})
 }
 
 // addKey answers POST /v1/admin/keys. The same request again is answered as the first one, if the client has drawn the secret: the
 // answer to the first key of a ledger must not be the only way to open it.
-func (c *call) addKey() error {
-	asked, err := c.readKeyRequest(true)
+func (h keysHandler) addKey(c *call) error {
+	asked, err := readKeyRequest(c, true)
 	if err != nil {
 		return err
 	}
 	k := asked.key
-	c.about = k.Name
+	c.auth.subject = k.Name
 	secret, hash, err := asked.secret()
 	if err != nil {
 		return err
 	}
-	err = c.changeKeys(func(keys *access.Table) (access.Change, error) {
+	err = h.changeKeys(c, func(keys *access.Table) (access.Change, error) {
 		if !k.Certificate || keys == nil || asked.hash != nil { // a certificate is enough, but not for the first key
 			k.Secrets = []access.Secret{{SHA256: hash}}
 		} else {
@@ -73,21 +73,21 @@ func (c *call) addKey() error {
 		if held := keys.Key(k.Name); held != nil && sameKey(held, &k) {
 			return access.Change{}, errHolds
 		}
-		return keys.Add(k, asked.reserved, c.timeOfDay())
+		return keys.Add(k, asked.reserved, c.auth.clusterTime())
 	})
 	if err != nil {
 		return err
 	}
-	return c.sendKey(http.StatusCreated, &k, secret, time.Time{})
+	return sendKey(c, http.StatusCreated, &k, secret, time.Time{})
 }
 
 // rotateKey answers POST /v1/admin/keys/<name>/rotate.
-func (c *call) rotateKey() error {
-	name, err := c.keyName()
+func (h keysHandler) rotateKey(c *call) error {
+	name, err := parseKeyName(c)
 	if err != nil {
 		return err
 	}
-	asked, err := c.readKeyRequest(false)
+	asked, err := readKeyRequest(c, false)
 	if err != nil {
 		return err
 	}
@@ -95,9 +95,9 @@ func (c *call) rotateKey() error {
 	if err != nil {
 		return err
 	}
-	until := c.timeOfDay().Add(asked.overlap).UTC().Truncate(time.Second)
+	until := c.auth.clusterTime().Add(asked.overlap).UTC().Truncate(time.Second)
 	var k access.Key
-	err = c.changeKeys(func(keys *access.Table) (access.Change, error) {
+	err = h.changeKeys(c, func(keys *access.Table) (access.Change, error) {
 		held := keys.Key(name)
 		if held == nil {
 			return access.Change{}, access.ErrNoKey
@@ -106,21 +106,21 @@ func (c *call) rotateKey() error {
 		if lasts(held, hash) {
 			return access.Change{}, errHolds
 		}
-		return keys.Rotate(name, hash, until, c.timeOfDay())
+		return keys.Rotate(name, hash, until, c.auth.clusterTime())
 	})
 	if err != nil {
 		return err
 	}
-	return c.sendKey(http.StatusOK, &k, secret, until)
+	return sendKey(c, http.StatusOK, &k, secret, until)
 }
 
 // revokeKey answers DELETE /v1/admin/keys/<name>.
-func (c *call) revokeKey() error {
-	name, err := c.keyName()
+func (h keysHandler) revokeKey(c *call) error {
+	name, err := parseKeyName(c)
 	if err != nil {
 		return err
 	}
-	err = c.changeKeys(func(keys *access.Table) (access.Change, error) {
+	err = h.changeKeys(c, func(keys *access.Table) (access.Change, error) {
 		if held, ok := keys.Named(name); ok {
 			name = held
 		}
@@ -129,25 +129,25 @@ func (c *call) revokeKey() error {
 	if err != nil {
 		return err
 	}
-	return c.sendValueJSON(http.StatusOK, struct {
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		Name string `json:"name"`
 	}{name})
 }
 
-func (c *call) sendKey(status int, k *access.Key, secret string, previous time.Time) error {
+func sendKey(c *call, status int, k *access.Key, secret string, previous time.Time) error {
 	answer := accessKeyOf(k)
 	answer.Key, answer.PreviousExpires = secret, previous
-	c.head.add("Cache-Control", "no-store")
-	return c.sendValueJSON(status, answer)
+	c.resp.head.add("Cache-Control", "no-store")
+	return c.resp.encodeJSON(status, answer)
 }
 
 // keyName returns the name in the path.
-func (c *call) keyName() (string, error) {
-	name, ok := unescape(nil, c.rawKey)
+func parseKeyName(c *call) (string, error) {
+	name, ok := unescape(nil, c.req.rawKey)
 	if !ok {
 		return "", badRequest("the name has a bad percent-encoding")
 	}
-	c.about = string(name[:min(len(name), access.MaxNameBytes)])
+	c.auth.subject = string(name[:min(len(name), access.MaxNameBytes)])
 	return string(name), nil
 }
 
@@ -155,11 +155,11 @@ func (c *call) keyName() (string, error) {
 var errHolds = errors.New("the keys are as they were asked to be")
 
 // changeKeys changes the ledger's keys, if by the newest of them whoever asks may do so.
-func (c *call) changeKeys(change func(*access.Table) (access.Change, error)) error {
-	wait, cancel := c.patience()
+func (h keysHandler) changeKeys(c *call, change func(*access.Table) (access.Change, error)) error {
+	wait, cancel := c.req.waitContext()
 	defer cancel()
-	err := c.backend.ChangeKeys(wait, c.principal(), func(keys *access.Table) (access.Change, error) {
-		if _, err := c.judge(keys); err != nil {
+	err := h.backend.ChangeKeys(wait, c.auth.principalName(), func(keys *access.Table) (access.Change, error) {
+		if _, err := c.auth.authorize(keys); err != nil {
 			return access.Change{}, err
 		}
 		made, err := change(keys)

@@ -16,75 +16,67 @@ import (
 const defaultContentType = "application/octet-stream"
 
 // getKV answers GET and HEAD of a key.
-func (c *call) getKV() error {
-	key, err := c.readKey()
+func (h kvHandler) getKey(c *call) error {
+	key, q, sel, err := c.parseVersionRequest()
 	if err != nil {
 		return err
 	}
-	q, err := c.query()
-	if err != nil {
-		return err
-	}
-	sel, err := q.selector()
-	if err != nil {
-		return err
-	}
-	if err := c.barrier(&q); err != nil {
+	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
 	if sel.Kind == ledger.AsOfTime {
-		if newest, err := c.meansNewest(sel.Time); err != nil {
+		if newest, err := c.read.meansNewest(sel.Time); err != nil {
 			return err
 		} else if newest {
 			sel = ledger.Selector{}
 		}
 	}
-	e, err := c.backend.Peek(key, sel)
+	e, err := h.backend.Peek(key, sel)
 	if err != nil {
-		return c.missing(key, sel, err)
+		return c.read.explainNotFound(key, sel, err)
 	}
-	if err := c.proofHeaders(&q, key, e.Seq); err != nil {
+	if err := h.addProofHeaders(c, &q, key, e.Seq); err != nil {
 		return err
 	}
-	h := c.r.Header
-	if conditional(h) {
-		notModified, err := evaluate(h, e)
+	header := c.req.Header
+	if conditional(header) {
+		notModified, err := evaluate(header, e)
 		if err != nil {
 			return err
 		}
 		if notModified {
-			c.versionHeaders(e)
-			c.send(http.StatusNotModified, nil)
+			c.resp.addVersionHeaders(e)
+			c.resp.send(http.StatusNotModified, nil)
 			return nil
 		}
 	}
 	size := int(e.ValueSize)
 	part := request.ByteRange{Length: size}
 	// RFC 9110 §14.2: Range is defined for GET alone.
-	if field := h["Range"]; len(field) == 1 && c.r.Method == http.MethodGet && request.RangeApplies(h["If-Range"], e.Seq) {
+	if field := header["Range"]; len(field) == 1 && c.req.Method == http.MethodGet && request.RangeApplies(header["If-Range"], e.Seq) {
 		var ok bool
 		if part, ok = request.PickRange(field[0], size); !ok {
 			return &problem{status: http.StatusRequestedRangeNotSatisfiable, code: codeRange, size: size,
 				detail: "the value has " + strconv.Itoa(size) + " bytes"}
 		}
 	}
-	return c.sendValue(e, part)
+	return h.sendValue(c, e, part)
 }
 
 // sendValue sends a version's value, or the part of it that was asked for. A large one is never held as a whole.
-func (c *call) sendValue(e *ledger.Entry, part request.ByteRange) error {
+func (h kvHandler) sendValue(c *call, e *ledger.Entry, part request.ByteRange) error {
 	large := e.Value == nil && part.Length > 0 || len(e.Value) > wholeBytes
-	if large && c.r.Method != http.MethodHead {
-		return c.stream(e, part)
+	if large && c.req.Method != http.MethodHead {
+		return h.streamValue(c, e, part)
 	}
-	if c.r.Method != http.MethodHead && part.Length > smallBytes {
-		if err := c.hold(part.Length); err != nil {
+	if c.req.Method != http.MethodHead && part.Length > smallBytes {
+		if err := c.usage.reserveMemory(part.Length); err != nil {
 			return err
 		}
 	}
-	c.begin(c.valueHead(e, part))
-	if c.r.Method != http.MethodHead {
-		_, _ = c.Write(e.Value[part.From : part.From+part.Length])
+	c.resp.writeHeader(c.resp.addValueHeaders(e, part))
+	if c.req.Method != http.MethodHead {
+		_, _ = c.resp.Write(e.Value[part.From : part.From+part.Length])
 	}
 	return nil
 }
@@ -107,13 +99,13 @@ func containsFold(s, part string) bool {
 }
 
 // versionHeaders names the version that is answered.
-func (c *call) versionHeaders(e *ledger.Entry) {
-	c.head.addETag(e.Seq)
-	c.head.addUint("X-Scribe-Seq", e.Seq)
-	c.head.addTime("X-Scribe-Time", e.Time)
-	c.head.addDate("Last-Modified", min(e.Time, c.start.UnixMicro())) // never later than Date (RFC 9110 §8.8.2.1)
+func (rw *responseWriter) addVersionHeaders(e *ledger.Entry) {
+	rw.head.addETag(e.Seq)
+	rw.head.addUint("X-Scribe-Seq", e.Seq)
+	rw.head.addTime("X-Scribe-Time", e.Time)
+	rw.head.addDate("Last-Modified", min(e.Time, rw.req.start.UnixMicro())) // never later than Date (RFC 9110 §8.8.2.1)
 	// Without this a cache may guess a lifetime from Last-Modified, and answer reads that we promised to be current.
-	c.w.Header()["Cache-Control"] = c.api.fixed.noCache
+	rw.w.Header()["Cache-Control"] = rw.fixed.noCache
 }
 
 // valueSum is the value's SHA-256, computed where the entry does not carry it. The entry may be shared with other
@@ -133,70 +125,70 @@ type single struct {
 }
 
 // putKV answers PUT of a key.
-func (c *call) putKV() error {
-	s, err := c.prepareWrite(tlog.OpPut)
+func (h kvHandler) putKey(c *call) error {
+	s, err := h.prepareWrite(c, tlog.OpPut)
 	if err != nil {
-		c.unread = c.r.ContentLength != 0
+		c.body.unread = c.req.ContentLength != 0
 		return err
 	}
 	op := &s.ops[0]
-	op.Value, err = c.readBody(c.api.opt.MaxValueBytes, c.api.opt.limits().ValueTooLarge)
+	op.Value, err = c.body.readAll(h.opt.MaxValueBytes, h.opt.limits().ValueTooLarge)
 	if err != nil {
 		return err
 	}
-	c.identify(&s.cmd, op.Key, op.Value)
-	rc, err := c.write(&s.cmd)
+	c.req.setRequestHash(&s.cmd, op.Key, op.Value)
+	rc, err := h.commitCommand(c, &s.cmd)
 	if err != nil {
 		return err
 	}
-	c.receiptHeaders(&rc)
-	c.head.buf = append(append(c.head.buf, pathPrefix(c.r.Header)...), "/v1/kv/"...)
-	c.head.buf = appendEscapedKey(c.head.buf, op.Key)
-	c.head.buf = append(c.head.buf, "?seq="...)
-	c.head.addUint("Location", rc.FirstSeq)
-	c.out = appendReceipt(c.out[:0], &rc, s.cmd.Principal, op.Key, len(op.Value))
+	c.resp.addReceiptHeaders(&rc)
+	c.resp.head.buf = append(append(c.resp.head.buf, pathPrefix(c.req.Header)...), "/v1/kv/"...)
+	c.resp.head.buf = appendEscapedKey(c.resp.head.buf, op.Key)
+	c.resp.head.buf = append(c.resp.head.buf, "?seq="...)
+	c.resp.head.addUint("Location", rc.FirstSeq)
+	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, op.Key, len(op.Value))
 	if s.proven {
-		c.out = c.appendProven(c.out, op.Key, rc.FirstSeq)
+		c.resp.out = h.appendEntryProof(c, c.resp.out, op.Key, rc.FirstSeq)
 	}
-	c.sendJSON(http.StatusCreated, c.out)
+	c.resp.sendJSON(http.StatusCreated, c.resp.out)
 	return nil
 }
 
 // deleteKV answers DELETE of a key. A body, if there is one, means nothing and is not read.
-func (c *call) deleteKV() error {
-	s, err := c.prepareWrite(tlog.OpDelete)
+func (h kvHandler) deleteKey(c *call) error {
+	s, err := h.prepareWrite(c, tlog.OpDelete)
 	if err != nil {
 		return err
 	}
-	c.identify(&s.cmd, s.ops[0].Key, nil)
-	rc, err := c.write(&s.cmd)
+	c.req.setRequestHash(&s.cmd, s.ops[0].Key, nil)
+	rc, err := h.commitCommand(c, &s.cmd)
 	if err != nil {
 		return err
 	}
-	c.receiptHeaders(&rc)
-	c.out = appendReceipt(c.out[:0], &rc, s.cmd.Principal, s.ops[0].Key, 0)
+	c.resp.addReceiptHeaders(&rc)
+	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, s.ops[0].Key, 0)
 	if s.proven {
-		c.out = c.appendProven(c.out, s.ops[0].Key, rc.FirstSeq)
+		c.resp.out = h.appendEntryProof(c, c.resp.out, s.ops[0].Key, rc.FirstSeq)
 	}
-	c.sendJSON(http.StatusOK, c.out)
+	c.resp.sendJSON(http.StatusOK, c.resp.out)
 	return nil
 }
 
 // prepareWrite reads all of a put or delete but its body.
-func (c *call) prepareWrite(op tlog.Op) (*single, error) {
+func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*single, error) {
 	// The key is the command's to keep, so it is not decoded into scratch space.
 	most := ledger.MaxKeyBytes
 	if op == tlog.OpPut {
-		most = c.api.opt.MaxKeyBytes
+		most = h.opt.MaxKeyBytes
 	}
-	key, err := decodeKey(make([]byte, 0, len(c.rawKey)), c.rawKey, most)
+	key, err := decodeKey(make([]byte, 0, len(c.req.rawKey)), c.req.rawKey, most)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.writable(key); err != nil {
+	if err := c.auth.checkWritable(key); err != nil {
 		return nil, err // before there is a body to read
 	}
-	q, err := c.query()
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return nil, err
 	}
@@ -204,55 +196,55 @@ func (c *call) prepareWrite(op tlog.Op) (*single, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := c.r.Header
-	if len(h["Content-Range"]) > 0 {
+	header := c.req.Header
+	if len(header["Content-Range"]) > 0 {
 		return nil, badRequest("a value is written as a whole; Content-Range is refused") // RFC 9110 §14.5
 	}
-	conds, err := c.conditions()
+	conds, err := c.req.parseConditions()
 	if err != nil {
 		return nil, err
 	}
 	s := &single{proven: proven}
 	s.ops[0] = ledger.WriteOp{Op: op, Key: key, Conditions: conds}
 	s.cmd.Ops = s.ops[:]
-	if err := c.addUnchanged(s.cmd.Ops); err != nil {
+	if err := h.addUnchangedCondition(c, s.cmd.Ops); err != nil {
 		return nil, err
 	}
 	if op == tlog.OpPut {
-		s.ops[0].ContentType = h.Get("Content-Type")
+		s.ops[0].ContentType = header.Get("Content-Type")
 		if err := request.CheckContentType(s.ops[0].ContentType); err != nil {
 			return nil, err
 		}
 	}
-	s.cmd.IdempotencyKey, err = idempotencyKey(h)
+	s.cmd.IdempotencyKey, err = idempotencyKey(header)
 	return s, err
 }
 
 // write hands the command to the node and waits for its commit.
-func (c *call) write(cmd *ledger.Command) (ledger.Receipt, error) {
+func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, error) {
 	for i := range cmd.Ops {
-		if err := c.writable(cmd.Ops[i].Key); err != nil {
-			if c.route.batch {
+		if err := c.auth.checkWritable(cmd.Ops[i].Key); err != nil {
+			if c.req.route.batch {
 				err = classify(err, false).atOp(i)
 			}
 			return ledger.Receipt{}, err
 		}
 	}
-	c.attribute(cmd)
-	return c.backend.Write(c.unhurried(), cmd)
+	c.auth.setPrincipal(cmd)
+	return h.backend.Write(c.req.deadlineContext(), cmd)
 }
 
 // attribute says who stands behind a command.
-func (c *call) attribute(cmd *ledger.Command) {
-	if c.who != nil {
-		cmd.Principal = c.who.Name
+func (az *authorization) setPrincipal(cmd *ledger.Command) {
+	if az.principal != nil {
+		cmd.Principal = az.principal.Name
 		if cmd.IdempotencyKey != "" {
-			cmd.IdempotencyKey = ledger.OwnedKey(c.who.Name, cmd.IdempotencyKey)
+			cmd.IdempotencyKey = ledger.OwnedKey(az.principal.Name, cmd.IdempotencyKey)
 		}
 	}
 }
 
-func (c *call) receiptHeaders(rc *ledger.Receipt) {
-	c.head.addETag(rc.FirstSeq)
-	c.head.addUint("X-Scribe-Seq", rc.FirstSeq)
+func (rw *responseWriter) addReceiptHeaders(rc *ledger.Receipt) {
+	rw.head.addETag(rc.FirstSeq)
+	rw.head.addUint("X-Scribe-Seq", rc.FirstSeq)
 }

@@ -21,15 +21,15 @@ const (
 // stream sends a part of a large value piece by piece, each verified before it goes. Damage in the first piece is answered
 // like any error. Later the status is out, and the length with it: then the connection is cut, so that nobody takes what
 // came for the whole.
-func (c *call) stream(e *ledger.Entry, part request.ByteRange) error {
-	if err := c.hold(readBytes); err != nil {
+func (h kvHandler) streamValue(c *call, e *ledger.Entry, part request.ByteRange) error {
+	if err := c.usage.reserveMemory(readBytes); err != nil {
 		return err
 	}
-	value := feed.ValueOf(c.backend, e)
-	status := c.valueHead(e, part) // the last use of e, which may keep the whole value
+	value := feed.ValueOf(h.backend, e)
+	status := c.resp.addValueHeaders(e, part) // the last use of e, which may keep the whole value
 	defer value.Close()
-	buf, _ := c.api.pieces.Get().(*[readPiece]byte) // the pool's New makes nothing else
-	defer c.api.pieces.Put(buf)
+	buf, _ := h.pieces.Get().(*[readPiece]byte) // the pool's New makes nothing else
+	defer h.pieces.Put(buf)
 	at, end := int64(part.From), int64(part.From+part.Length)
 	for first := true; at < end; first = false {
 		piece := buf[:min(int64(readPiece), end-at)]
@@ -40,38 +40,38 @@ func (c *call) stream(e *ledger.Entry, part request.ByteRange) error {
 			return err
 		}
 		if first {
-			c.begin(status)
+			c.resp.writeHeader(status)
 		}
-		if err := c.sendPiece(piece); err != nil {
+		if err := c.resp.sendChunk(piece); err != nil {
 			return nil // there is nobody left to tell
 		}
 		at += int64(len(piece))
 	}
-	c.extendWrite() // for what net/http sends at the end
+	c.resp.extendWriteDeadline() // for what net/http sends at the end
 	return nil
 }
 
 // valueHead prepares the headers of a value, or of a part of it, and returns the status.
-func (c *call) valueHead(e *ledger.Entry, part request.ByteRange) (status int) {
-	c.versionHeaders(e)
+func (rw *responseWriter) addValueHeaders(e *ledger.Entry, part request.ByteRange) (status int) {
+	rw.addVersionHeaders(e)
 	contentType := e.ContentType
 	if contentType == "" {
 		contentType = defaultContentType
 	}
-	c.untyped = contentType == defaultContentType
-	c.head.add("Content-Type", contentType)
-	c.head.addDigest(valueSum(e))
-	c.contentLength(part.Length)
+	rw.untyped = contentType == defaultContentType
+	rw.head.add("Content-Type", contentType)
+	rw.head.addDigest(valueSum(e))
+	rw.setContentLength(part.Length)
 	status = http.StatusOK
 	if part.Partial {
 		status = http.StatusPartialContent
-		c.head.addContentRange(part, e.ValueSize)
+		rw.head.addContentRange(part, e.ValueSize)
 	}
 	if e.ValueSize > netBuffer {
-		c.w.Header()["Accept-Ranges"] = c.api.fixed.ranges // who would read a short value in parts?
+		rw.w.Header()["Accept-Ranges"] = rw.fixed.ranges // who would read a short value in parts?
 	}
 	if active(contentType) {
-		c.w.Header()["Content-Security-Policy"] = c.api.fixed.sandbox
+		rw.w.Header()["Content-Security-Policy"] = rw.fixed.sandbox
 	}
 	return status
 }

@@ -49,24 +49,8 @@ func overloaded(detail string) *problem {
 	return &problem{status: http.StatusServiceUnavailable, code: codeOverloaded, detail: detail}
 }
 
-// beginLasting sends the headers at once, and keeps proxies from holding back what follows.
-func (c *call) beginLasting(media string) error {
-	c.head.add("Content-Type", media)
-	c.head.add("X-Accel-Buffering", "no")
-	c.begin(http.StatusOK)
-	return c.flush()
-}
-
-// flush sends what was written, and lifts the deadline for it: in HTTP/2 it would end an answer that has nothing to say.
-func (c *call) flush() error {
-	rc := http.NewResponseController(c.w)
-	err := rc.Flush()
-	_ = rc.SetWriteDeadline(time.Time{})
-	return err
-}
-
 // throttle charges n bytes, and waits until the rates of the caller allow more. Any goroutine of the request may call it.
-func (c *call) throttle(ctx context.Context, n int) {
+func (u *usage) throttle(ctx context.Context, n int) {
 	now := time.Now()
 	var wait time.Duration
 	take := func(b *bounds, who quota.Caller) {
@@ -75,13 +59,13 @@ func (c *call) throttle(ctx context.Context, n int) {
 			wait = max(wait, b.bytes.Wait(now, who))
 		}
 	}
-	take(c.api.callers.address, c.taker.address.id)
-	take(c.api.callers.caller, c.taker.caller.id)
+	take(u.callers.address, u.address.id)
+	take(u.callers.caller, u.caller.id)
 	if wait > 0 {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
-		case <-c.api.closing.Done():
+		case <-u.closing.Done():
 		}
 	}
 }
@@ -93,9 +77,9 @@ func appendFailure(dst []byte, p *problem) []byte {
 }
 
 // appendEnd appends the last line of a watch or a stream: why it ends, and where its client goes on.
-func (c *call) appendEnd(dst []byte, err error, resume uint64) []byte {
-	p := problemOf(err, c.route.writes, false)
-	if c.api.closing.Err() == nil {
+func (h streamHandler) appendEnd(c *call, dst []byte, err error, resume uint64) []byte {
+	p := problemOf(err, c.req.route.writes, false)
+	if h.closing.Err() == nil {
 		c.logFailure(p, err)
 	} else if errors.Is(err, ledger.ErrClosed) {
 		p.detail = "the node is shutting down"

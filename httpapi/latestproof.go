@@ -14,15 +14,15 @@ import (
 
 // provable makes the proofs that follow as fresh as the query asks, of the keys in [start, end), and returns how many entries they have to
 // be as of at least. pinned is a size that an earlier page was as of, or 0.
-func (c *call) provable(q *query, start, end []byte, pinned uint64) (size uint64, err error) {
+func (h proofHandler) awaitProvable(c *call, q *query, start, end []byte, pinned uint64) (size uint64, err error) {
 	if size, _, err = q.number("as_of"); err != nil {
 		return 0, err
 	}
-	if err := c.barrier(q); err != nil {
+	if err := c.read.awaitConsistency(q); err != nil {
 		return 0, err
 	}
-	if n := c.backend.NextSeq(); max(size, pinned) > n {
-		if err := c.undecided(nil, nil); err != nil {
+	if n := h.backend.NextSeq(); max(size, pinned) > n {
+		if err := c.read.checkDecided(nil, nil); err != nil {
 			return 0, err
 		}
 		if pinned > n {
@@ -33,12 +33,12 @@ func (c *call) provable(q *query, start, end []byte, pinned uint64) (size uint64
 	if size = max(size, pinned); pinned > 0 {
 		end = start // what came since does not matter
 	}
-	if (c.alone || c.takesAnyExtent(q)) && size == 0 {
+	if (c.read.localOnly || c.read.acceptsAnyExtent(q)) && size == 0 {
 		return 0, nil
 	}
-	wait, cancel := c.patience()
+	wait, cancel := c.req.waitContext()
 	defer cancel()
-	return size, c.backend.Provable(wait, start, end, size)
+	return size, h.backend.Provable(wait, start, end, size)
 }
 
 // unproven is the answer when there is no proof, or none that is as of enough entries.
@@ -54,33 +54,25 @@ func unproven(err error) error {
 const segmentProofBytes = 8 << 10
 
 // latestProof answers /v1/proof/latest/<key>.
-func (c *call) latestProof() error {
-	key, err := c.readKey()
-	if err != nil {
-		return err
-	}
-	q, err := c.query()
-	if err != nil {
-		return err
-	}
-	sel, err := q.selector()
+func (h proofHandler) proveLatest(c *call) error {
+	key, q, sel, err := c.parseVersionRequest()
 	if err != nil {
 		return err
 	}
 	if sel.Kind != ledger.Newest {
 		return badRequest("the proof is of the newest version; /verify/<key> proves any")
 	}
-	size, err := c.provable(&q, key, append(bytes.Clone(key), 0), 0)
+	size, err := h.awaitProvable(c, &q, key, append(bytes.Clone(key), 0), 0)
 	if err != nil {
 		return err
 	}
-	if err := c.hold(len(c.backend.Manifest().Segments) * segmentProofBytes); err != nil {
+	if err := c.usage.reserveMemory(len(h.backend.Manifest().Segments) * segmentProofBytes); err != nil {
 		return err
 	}
-	p, err := c.backend.ProveLatest(key, c.cover)
-	if errors.Is(err, ledger.ErrUnrecorded) && c.takesAnyExtent(&q) {
+	p, err := h.backend.ProveLatest(key, c.read.checkpointFor)
+	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(&q) {
 		p = &ledger.LatestProof{}
-		p.Checkpoint, err = c.covering(0)
+		p.Checkpoint, err = c.read.awaitCheckpoint(0)
 	}
 	if err == nil && p.AsOf < size {
 		err = merkle.ErrRange
@@ -88,11 +80,11 @@ func (c *call) latestProof() error {
 	if err != nil {
 		return unproven(err)
 	}
-	c.out = appendLatest(c.out[:0], key, p)
-	if err := c.holdOut(); err != nil {
+	c.resp.out = appendLatest(c.resp.out[:0], key, p)
+	if err := c.resp.reserveOut(); err != nil {
 		return err
 	}
-	c.sendJSON(http.StatusOK, c.out)
+	c.resp.sendJSON(http.StatusOK, c.resp.out)
 	return nil
 }
 

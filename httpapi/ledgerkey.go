@@ -12,27 +12,27 @@ import (
 )
 
 // keyChanges answers /checkpoint/key/changes: the signed notes by which whoever trusts an old key finds the one of today.
-func (c *call) keyChanges() error {
-	q, err := c.query()
+func (h proofHandler) getKeyChanges(c *call) error {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	if err := c.barrier(&q); err != nil {
+	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	changes, err := c.backend.KeyChanges()
+	changes, err := h.backend.KeyChanges()
 	if err != nil {
 		return err
 	}
-	c.w.Header()["Cache-Control"] = c.api.fixed.noCache
-	return c.sendValueJSON(http.StatusOK, struct {
+	c.resp.w.Header()["Cache-Control"] = c.resp.fixed.noCache
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		Changes []string `json:"changes"`
 	}{list(changes)})
 }
 
 // rotateSigningKey answers POST /v1/admin/signing/rotate.
-func (c *call) rotateSigningKey() error {
-	body, err := c.readKeyBody()
+func (h keysHandler) rotateSigningKey(c *call) error {
+	body, err := c.body.readKeyBody()
 	if err != nil {
 		return err
 	}
@@ -40,15 +40,15 @@ func (c *call) rotateSigningKey() error {
 	if err != nil {
 		return err
 	}
-	wait, cancel := c.patience()
+	wait, cancel := c.req.waitContext()
 	defer cancel()
-	done, err := c.backend.ReplaceKey(wait, c.principal(), r)
+	done, err := h.backend.ReplaceKey(wait, c.auth.principalName(), r)
 	if err != nil {
 		return signingProblem(err)
 	}
-	c.about = done.Key
-	_, _ = c.covering(done.Seq) // the key is the ledger's, whether its first checkpoint comes in time or not
-	return c.sendValueJSON(http.StatusOK, struct {
+	c.auth.subject = done.Key
+	_, _ = c.read.awaitCheckpoint(done.Seq) // the key is the ledger's, whether its first checkpoint comes in time or not
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		Key             string    `json:"key"`
 		Seq             uint64    `json:"seq"`
 		PreviousExpires time.Time `json:"previous_expires"`

@@ -17,8 +17,8 @@ type page struct {
 
 // pageOf reads what all lists have in common. keysParam is the flag that leaves values out, or "" where the flag
 // "values" asks for them instead.
-func (c *call) pageOf(q *query, keysParam string) (page, error) {
-	p := page{ndjson: c.negotiate(mediaNDJSON)}
+func parsePage(c *call, q *query, keysParam string) (page, error) {
+	p := page{ndjson: c.resp.negotiate(mediaNDJSON)}
 	var err error
 	if p.limit, err = q.limit(); err != nil {
 		return p, err
@@ -35,29 +35,29 @@ func (c *call) pageOf(q *query, keysParam string) (page, error) {
 		p.values, err = q.flag(keysParam)
 		p.values = !p.values
 	}
-	p.values = p.values && c.readsValues()
+	p.values = p.values && c.auth.canReadValues()
 	return p, err
 }
 
 // list answers with the walk's entries and closes it. A JSON page is made whole before its first byte goes out, so
 // that damage met on the way is a 500; only an entry that fills a page by itself is streamed. NDJSON goes out in
 // pieces, whatever its length, and is cut off by an error.
-func (c *call) list(it *filtered, p page) error {
+func (h listHandler) sendList(c *call, it *filtered, p page) error {
 	defer it.Close()
-	if it.filter != nil && (!it.filter.All() || c.bounded()) {
-		c.head.add("X-Scribe-Filtered", "1")
+	if it.filter != nil && (!it.filter.All() || c.auth.hasPrefixes()) {
+		c.resp.head.add("X-Scribe-Filtered", "1")
 		if !p.ndjson {
 			it.most = maxSeen
 		}
 	} else {
 		it.filter = nil
 	}
-	w := listWriter{c: c, from: it, ndjson: p.ndjson, values: p.values, room: smallBytes, buf: c.out[:0]}
+	w := listWriter{c: c, from: it, ndjson: p.ndjson, values: p.values, room: smallBytes, buf: c.resp.out[:0]}
 	var err error
 	switch {
 	case !p.ndjson:
 		err = w.addPage(&p)
-	case c.r.Method == http.MethodHead:
+	case c.req.Method == http.MethodHead:
 		err = w.spill() // the headers; the body would be walked for nothing
 	default:
 		err = w.addLines(p.limit)
@@ -70,13 +70,13 @@ func (c *call) list(it *filtered, p page) error {
 }
 
 // emptyList answers that there is nothing to list, unless there is no ledger to ask.
-func (c *call) emptyList(p page) error {
-	if c.backend.NextSeq() == 0 {
-		if err := c.present(); err != nil {
+func (h listHandler) sendEmptyList(c *call, p page) error {
+	if h.backend.NextSeq() == 0 {
+		if err := c.read.checkAvailable(); err != nil {
 			return err
 		}
 	}
-	return c.list(&filtered{Walk: feed.Entries(c.backend, 0, 0, true), c: c}, p)
+	return h.sendList(c, &filtered{Walk: feed.Entries(h.backend, 0, 0, true), c: c, reader: h.backend}, p)
 }
 
 // addLines adds up to limit entries, or all for 0. No cursor says whether there are more, so none is looked for.
@@ -98,14 +98,14 @@ func (w *listWriter) addPage(p *page) error {
 	for n := 0; it.Next(); n++ {
 		e := it.Entry()
 		if n == p.limit || w.sent || !w.makeRoom(encodedLen(e, p.values)) && n > 0 {
-			next = p.next(c.key, lastSeq)
+			next = p.next(c.req.key, lastSeq)
 			break
 		}
 		if err := w.add(comma, ""); err != nil {
 			return err
 		}
 		// The entry is gone with the next step, so what the cursor needs of it is kept.
-		c.key, lastSeq, comma = append(c.key[:0], e.Key...), e.Seq, ","
+		c.req.key, lastSeq, comma = append(c.req.key[:0], e.Key...), e.Seq, ","
 	}
 	if it.cut {
 		next = p.next(it.Entry().Key, it.Entry().Seq)

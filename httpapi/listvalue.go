@@ -16,7 +16,7 @@ func (f *filtered) Load() error {
 	if size := int(f.Entry().ValueSize); size > smallBytes && f.charged == 0 {
 		f.unload() // of a memtable, which may be flushed during the wait
 		f.Pause()
-		if err := f.c.holdUnsent(size); err != nil {
+		if err := f.c.resp.reserveUnsent(size); err != nil {
 			return err
 		}
 		f.charged = size
@@ -30,7 +30,7 @@ func (f *filtered) unload() {
 		f.piecewise.Close()
 		f.piecewise = nil
 	}
-	f.c.unsent.Shrink(int64(f.charged))
+	f.c.resp.unsent.Shrink(int64(f.charged))
 	f.Entry().Value, f.charged = nil, 0
 }
 
@@ -43,14 +43,14 @@ func (f *filtered) prepareValue() (err error) {
 		return nil
 	case size <= readBytes || f.charged > 0:
 		return f.Load()
-	case f.c.unsent.GrowIfSpare(int64(size)):
+	case f.c.resp.unsent.GrowIfSpare(int64(size)):
 		f.charged = size
 		return f.Load()
 	}
-	value := feed.ValueOf(f.c.backend, f.Entry())
+	value := feed.ValueOf(f.reader, f.Entry())
 	f.unload()
 	f.Pause()
-	if err := f.c.holdUnsent(readBytes); err != nil {
+	if err := f.c.resp.reserveUnsent(readBytes); err != nil {
 		return err
 	}
 	f.piecewise, f.charged = value, readBytes

@@ -31,7 +31,7 @@ type listWriter struct {
 
 // makeRoom says whether a JSON page can grow by n bytes, and charges them.
 func (w *listWriter) makeRoom(n int) bool {
-	w.whole = len(w.buf)+n <= w.c.api.opt.MaxPageBytes && w.grow(len(w.buf)+n)
+	w.whole = len(w.buf)+n <= w.c.req.opt.MaxPageBytes && w.grow(len(w.buf)+n)
 	return w.whole
 }
 
@@ -41,7 +41,7 @@ func (w *listWriter) grow(size int) bool {
 		return true
 	}
 	step := (size - w.room + holdStep - 1) / holdStep * holdStep
-	ok := w.c.unsent.GrowIfSpare(int64(step)) || size <= smallBytes+holdStep && w.c.holdUnsent(step) == nil
+	ok := w.c.resp.unsent.GrowIfSpare(int64(step)) || size <= smallBytes+holdStep && w.c.resp.reserveUnsent(step) == nil
 	if ok {
 		w.room += step
 	}
@@ -72,7 +72,7 @@ func (w *listWriter) add(before, behind string) error {
 
 func (w *listWriter) spillIfLong() error {
 	// Escapes make an entry longer than was reckoned.
-	if n := len(w.buf); n <= w.room || w.whole && n <= w.c.api.opt.MaxPageBytes+smallBytes && w.grow(n) {
+	if n := len(w.buf); n <= w.room || w.whole && n <= w.c.req.opt.MaxPageBytes+smallBytes && w.grow(n) {
 		return nil
 	}
 	return w.spill()
@@ -82,13 +82,13 @@ func (w *listWriter) spillIfLong() error {
 func (w *listWriter) spill() error {
 	if !w.sent {
 		w.sent, w.whole = true, false
-		w.c.head.add("Content-Type", w.contentType())
-		w.c.begin(http.StatusOK)
+		w.c.resp.head.add("Content-Type", w.contentType())
+		w.c.resp.writeHeader(http.StatusOK)
 	}
 	if w.from != nil {
 		w.from.Pause()
 	}
-	err := w.c.sendPiece(w.buf)
+	err := w.c.resp.sendChunk(w.buf)
 	if w.buf = w.buf[:0]; err != nil {
 		return errGone
 	}
@@ -97,13 +97,13 @@ func (w *listWriter) spill() error {
 
 // close sends what is left of the list.
 func (w *listWriter) close() error {
-	w.c.out = w.buf // the space goes back to the pool with the call
+	w.c.resp.out = w.buf // the space goes back to the pool with the call
 	if w.sent {
-		defer w.c.extendWrite() // for what net/http sends at the end
+		defer w.c.resp.extendWriteDeadline() // for what net/http sends at the end
 		return w.spill()
 	}
-	w.c.head.add("Content-Type", w.contentType())
-	w.c.send(http.StatusOK, w.buf)
+	w.c.resp.head.add("Content-Type", w.contentType())
+	w.c.resp.send(http.StatusOK, w.buf)
 	return nil
 }
 

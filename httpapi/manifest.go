@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"encoding/json"
 	"net/http"
 	"unicode/utf8"
 
@@ -27,8 +26,8 @@ type segmentJSON struct {
 }
 
 // segmentsJSON shows segments, with their ranges of keys to those who may see keys.
-func (c *call) segmentsJSON(infos []ledger.SegmentInfo) []segmentJSON {
-	keys := c.who == nil || c.who.May(access.InspectAll)
+func segmentsJSON(c *call, infos []ledger.SegmentInfo) []segmentJSON {
+	keys := c.auth.principal == nil || c.auth.principal.May(access.InspectAll)
 	out := make([]segmentJSON, 0, len(infos))
 	for i := range infos {
 		s := &infos[i]
@@ -58,33 +57,33 @@ func keyJSON(key []byte) (text *string, b64 []byte) {
 }
 
 // manifest answers /v1/manifest.
-func (c *call) manifest() error {
-	m := c.backend.Manifest()
+func (h adminHandler) getManifest(c *call) error {
+	m := h.backend.Manifest()
 	settings := m.Settings
 	if settings == nil {
 		settings = map[string]string{}
 	}
-	return c.sendValueJSON(http.StatusOK, struct {
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		Version      uint64            `json:"version"`
 		AppliedIndex uint64            `json:"applied_index"`
 		TreeSize     uint64            `json:"tree_size"`
 		Segments     []segmentJSON     `json:"segments"`
 		Members      []memberJSON      `json:"members"`
 		Settings     map[string]string `json:"settings"`
-	}{m.Version, m.AppliedIndex, m.TreeSize, c.segmentsJSON(m.Segments),
-		membersJSON(c.backend.Status().Members), settings})
+	}{m.Version, m.AppliedIndex, m.TreeSize, segmentsJSON(c, m.Segments),
+		membersJSON(h.backend.Status().Members), settings})
 }
 
 // segments answers /v1/segments.
-func (c *call) segments() error {
-	return c.sendValueJSON(http.StatusOK, struct {
+func (h adminHandler) listSegments(c *call) error {
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		Segments []segmentJSON `json:"segments"`
-	}{c.segmentsJSON(c.backend.Manifest().Segments)})
+	}{segmentsJSON(c, h.backend.Manifest().Segments)})
 }
 
 // seal answers /v1/admin/seal. It takes as long as the seal does; the client's leaving ends it.
-func (c *call) seal() error {
-	result, err := c.backend.Seal(c.r.Context())
+func (h adminHandler) runSeal(c *call) error {
+	result, err := h.backend.Seal(c.req.Context())
 	if err != nil {
 		return err
 	}
@@ -98,12 +97,12 @@ func (c *call) seal() error {
 	if result.Any {
 		answer.SealedThrough = &result.SealedThrough
 	}
-	return c.sendValueJSON(http.StatusOK, answer)
+	return c.resp.encodeJSON(http.StatusOK, answer)
 }
 
 // compact answers /v1/admin/compact. It takes as long as the merges do; the client's leaving ends the wait, not the merges.
-func (c *call) compact() error {
-	q, err := c.query()
+func (h adminHandler) runCompaction(c *call) error {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
@@ -111,7 +110,7 @@ func (c *call) compact() error {
 	if err != nil {
 		return err
 	}
-	result, err := c.backend.Compact(c.r.Context(), full)
+	result, err := h.backend.Compact(c.req.Context(), full)
 	if err != nil {
 		return err
 	}
@@ -123,15 +122,5 @@ func (c *call) compact() error {
 	if answer.Segments == nil {
 		answer.Segments = []string{}
 	}
-	return c.sendValueJSON(http.StatusOK, answer)
-}
-
-// sendValueJSON encodes and sends the answer of a route that is seldom called.
-func (c *call) sendValueJSON(status int, v any) error {
-	body, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	c.sendJSON(status, append(body, '\n'))
-	return nil
+	return c.resp.encodeJSON(http.StatusOK, answer)
 }

@@ -27,8 +27,8 @@ const (
 )
 
 // join answers POST /cluster/join.
-func (c *call) join() error {
-	m, err := c.readChange(true)
+func (h clusterHandler) addMember(c *call) error {
+	m, err := readChange(c, true)
 	switch {
 	case err != nil:
 		return err
@@ -39,33 +39,39 @@ func (c *call) join() error {
 	case m.HTTPAddr != "" && !dialable(m.HTTPAddr):
 		return badRequest(`"http_addr" is host:port, such as 10.0.0.4:8001`)
 	}
-	return c.change("join", m, func(ctx context.Context) (uint64, error) {
-		joined, err := c.backend.Join(ctx, m)
+	return h.applyChange(c, "join", m, func(ctx context.Context) (uint64, error) {
+		joined, err := h.backend.Join(ctx, m)
 		return cmp.Or(m.NodeID, joined.NodeID), err
 	})
 }
 
 // leave answers POST /cluster/leave.
-func (c *call) leave() error { return c.changeByID("leave", c.backend.Leave) }
+func (h clusterHandler) removeMember(c *call) error { return h.changeByID(c, "leave", h.backend.Leave) }
 
 // promote answers POST /cluster/promote.
-func (c *call) promote() error { return c.changeByID("promote", c.backend.Promote) }
+func (h clusterHandler) promoteMember(c *call) error {
+	return h.changeByID(c, "promote", h.backend.Promote)
+}
 
 // demote answers POST /cluster/demote.
-func (c *call) demote() error { return c.changeByID("demote", c.backend.Demote) }
+func (h clusterHandler) demoteMember(c *call) error {
+	return h.changeByID(c, "demote", h.backend.Demote)
+}
 
 // transfer answers POST /cluster/transfer. Without a node_id any voter may lead next.
-func (c *call) transfer() error { return c.changeByID(transferred, c.backend.Transfer) }
+func (h clusterHandler) transferLeadership(c *call) error {
+	return h.changeByID(c, transferred, h.backend.Transfer)
+}
 
-func (c *call) changeByID(what string, do func(context.Context, uint64) error) error {
-	m, err := c.readChange(false)
+func (h clusterHandler) changeByID(c *call, what string, do func(context.Context, uint64) error) error {
+	m, err := readChange(c, false)
 	switch {
 	case err != nil:
 		return err
 	case m.NodeID == 0 && what != transferred:
 		return needsNodeID()
 	}
-	return c.change(what, m, func(ctx context.Context) (uint64, error) { return m.NodeID, do(ctx, m.NodeID) })
+	return h.applyChange(c, what, m, func(ctx context.Context) (uint64, error) { return m.NodeID, do(ctx, m.NodeID) })
 }
 
 // transferred is a change of who leads, not of the members.
@@ -76,12 +82,12 @@ func needsNodeID() *problem {
 }
 
 // readChange reads the body of a change: with addresses for a join, else a node's id alone.
-func (c *call) readChange(join bool) (nodeapi.JoinRequest, error) {
-	if err := checkJSONType(c.r.Header.Get("Content-Type")); err != nil {
-		c.unread = true
+func readChange(c *call, join bool) (nodeapi.JoinRequest, error) {
+	if err := checkJSONType(c.req.Header.Get("Content-Type")); err != nil {
+		c.body.unread = true
 		return nodeapi.JoinRequest{}, err
 	}
-	body, err := c.readBody(maxChangeBody, func() error {
+	body, err := c.body.readAll(maxChangeBody, func() error {
 		return badRequest("the body of a change of the members has at most " + strconv.Itoa(maxChangeBody) + " bytes")
 	})
 	if err != nil {
@@ -150,29 +156,29 @@ func dialable(addr string) bool {
 }
 
 // change does a change and answers with the members, as this node knows them then.
-func (c *call) change(what string, m nodeapi.JoinRequest, do func(context.Context) (id uint64, err error)) error {
-	c.aboutNode(m.NodeID)
-	wait, cancel := c.patience()
+func (h clusterHandler) applyChange(c *call, what string, m nodeapi.JoinRequest, do func(context.Context) (id uint64, err error)) error {
+	c.auth.setSubjectNode(m.NodeID)
+	wait, cancel := c.req.waitContext()
 	defer cancel()
-	if err := c.record(wait, what, m); err != nil {
+	if err := h.recordChange(c, wait, what, m); err != nil {
 		return err
 	}
 	id, err := do(wait)
 	if err != nil {
 		return err
 	}
-	c.aboutNode(id)
-	b := c.backend
+	c.auth.setSubjectNode(id)
+	b := h.backend
 	if s := b.Status(); id != s.NodeID {
 		// The change is committed, but this node may not have heard of it yet. That is no reason to fail.
-		ctx, cancel := context.WithTimeout(c.r.Context(), viewWait)
+		ctx, cancel := context.WithTimeout(c.req.Context(), viewWait)
 		defer cancel()
 		if err := b.Barrier(ctx); errors.Is(err, context.Canceled) {
 			return err
 		}
 	}
 	s := b.Status()
-	return c.sendValueJSON(http.StatusOK, struct {
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		NodeID    uint64       `json:"node_id,omitempty"`
 		ClusterID string       `json:"cluster_id"`
 		LedgerID  string       `json:"ledger_id"`
@@ -181,16 +187,16 @@ func (c *call) change(what string, m nodeapi.JoinRequest, do func(context.Contex
 	}{id, s.ClusterID, s.LedgerID, s.Leader, membersJSON(s.Members)})
 }
 
-func (c *call) aboutNode(id uint64) {
+func (az *authorization) setSubjectNode(id uint64) {
 	if id != 0 {
-		c.about = "node " + strconv.FormatUint(id, 10)
+		az.subject = "node " + strconv.FormatUint(id, 10)
 	}
 }
 
 // record puts a change of the members into the audit trail of a protected ledger. It does so before the change is made, so that none is
 // made without.
-func (c *call) record(ctx context.Context, what string, m nodeapi.JoinRequest) error {
-	if c.who == nil || what == transferred {
+func (h clusterHandler) recordChange(c *call, ctx context.Context, what string, m nodeapi.JoinRequest) error {
+	if c.auth.principal == nil || what == transferred {
 		return nil
 	}
 	value, err := json.Marshal(struct {
@@ -200,9 +206,9 @@ func (c *call) record(ctx context.Context, what string, m nodeapi.JoinRequest) e
 		HTTPAddr  string `json:"http_addr,omitempty"`
 		Learner   bool   `json:"learner,omitempty"`
 		RequestID string `json:"request_id"`
-	}{what, m.NodeID, m.RaftAddr, m.HTTPAddr, m.Learner, access.Redact(string(c.id))})
+	}{what, m.NodeID, m.RaftAddr, m.HTTPAddr, m.Learner, access.Redact(string(c.req.id))})
 	if err != nil {
 		return err
 	}
-	return c.backend.Record(ctx, c.who.Name, "members/"+strconv.FormatUint(m.NodeID, 10), value)
+	return h.backend.Record(ctx, c.auth.principal.Name, "members/"+strconv.FormatUint(m.NodeID, 10), value)
 }

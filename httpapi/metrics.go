@@ -113,20 +113,19 @@ type latencyJSON struct {
 }
 
 // metricsDigest answers /metrics: a digest for people, and the full text for a scraper, which says so in Accept.
-func (c *call) metricsDigest() error {
-	if c.negotiate("text/plain", "application/openmetrics-text", "application/vnd.google.protobuf") {
-		return c.metricsText()
+func (h healthHandler) getMetricsSummary(c *call) error {
+	if c.resp.negotiate("text/plain", "application/openmetrics-text", "application/vnd.google.protobuf") {
+		return h.getMetricsText(c)
 	}
-	a := c.api
 	routes := make(map[string]latencyJSON)
 	for cl := range numClasses {
-		count, at := a.metrics.latencies[cl].Quantiles(0.5, 0.95, 0.99)
+		count, at := h.metrics.latencies[cl].Quantiles(0.5, 0.95, 0.99)
 		if count > 0 {
 			routes[cl.String()] = latencyJSON{count, millis(at[0]), millis(at[1]), millis(at[2])}
 		}
 	}
-	s := c.backend.Status()
-	return c.sendValueJSON(http.StatusOK, struct {
+	s := h.backend.Status()
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		NodeID        uint64                 `json:"node_id"`
 		Role          string                 `json:"role"`
 		UptimeSeconds float64                `json:"uptime_seconds"`
@@ -139,19 +138,19 @@ func (c *call) metricsDigest() error {
 		Routes        map[string]latencyJSON `json:"routes"`
 		Tier          *tierStatusJSON        `json:"tier,omitempty"`
 		Signing       *signingJSON           `json:"signing,omitempty"`
-	}{s.NodeID, s.Role, time.Since(a.metrics.started).Seconds(), s.Term, s.CommitIndex, s.AppliedIndex, s.TreeSize,
-		a.inFlight.Load(), a.budget.Held(), routes, tierDigest(c.backend.TierStatus()), signingOf(c.backend.SigningStatus())})
+	}{s.NodeID, s.Role, time.Since(h.metrics.started).Seconds(), s.Term, s.CommitIndex, s.AppliedIndex, s.TreeSize,
+		h.inFlight.Load(), h.budget.Held(), routes, tierDigest(h.backend.TierStatus()), signingOf(h.backend.SigningStatus())})
 }
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 // metricsText answers /metrics/prometheus, in text whatever else the scraper takes.
-func (c *call) metricsText() error {
-	c.r.Header.Del("Accept") // promhttp would answer in protocol buffers
-	c.head.add("Cache-Control", "no-store")
-	c.head.moveTo(c.w.Header())
-	c.status = http.StatusOK
-	c.extendWrite()
-	c.api.metrics.text.ServeHTTP(c.w, c.r)
+func (h healthHandler) getMetricsText(c *call) error {
+	c.req.Header.Del("Accept") // promhttp would answer in protocol buffers
+	c.resp.head.add("Cache-Control", "no-store")
+	c.resp.head.moveTo(c.resp.w.Header())
+	c.resp.status = http.StatusOK
+	c.resp.extendWriteDeadline()
+	h.metrics.text.ServeHTTP(c.resp.w, c.req.Request)
 	return nil
 }

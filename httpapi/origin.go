@@ -61,15 +61,15 @@ func (o *origins) asks(r *http.Request) bool {
 }
 
 // preflight answers that it may. Whoever sends the request needs a key all the same.
-func (c *call) preflight() error {
-	h := c.w.Header()
-	if names := c.r.Header["Access-Control-Request-Headers"]; names != nil {
+func servePreflight(c *call) error {
+	h := c.resp.w.Header()
+	if names := c.req.Header["Access-Control-Request-Headers"]; names != nil {
 		h["Access-Control-Allow-Headers"] = slices.Clone(names)
 	}
 	h["Vary"] = []string{"Origin, Access-Control-Request-Headers"}
-	c.head.add("Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, DELETE")
-	c.head.add("Access-Control-Max-Age", "600")
-	c.send(http.StatusNoContent, nil)
+	c.resp.head.add("Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, DELETE")
+	c.resp.head.add("Access-Control-Max-Age", "600")
+	c.resp.send(http.StatusNoContent, nil)
 	return nil
 }
 

@@ -14,9 +14,9 @@ import (
 var openAPIText string
 
 // openAPI answers /v1/openapi.yaml.
-func (c *call) openAPI() error {
-	c.head.add("Content-Type", "application/yaml")
-	c.send(http.StatusOK, []byte(openAPIText))
+func serveOpenAPI(c *call) error {
+	c.resp.head.add("Content-Type", "application/yaml")
+	c.resp.send(http.StatusOK, []byte(openAPIText))
 	return nil
 }
 
@@ -57,13 +57,6 @@ func paramsOf(method, path string) []string {
 	}[method+" "+path])
 }
 
-// query parses the request's query, and leaves out the parameters that the route does not know.
-func (c *call) query() (query, error) {
-	q, err := parseQuery(c.rawQuery())
-	q.params = slices.DeleteFunc(q.params, func(p param) bool { return !slices.Contains(c.route.params, p.name) })
-	return q, err
-}
-
 // Bounds of X-Scribe-Ignored, which fits into the 4 KiB that proxies have for all headers.
 const (
 	maxIgnored      = 8
@@ -71,16 +64,16 @@ const (
 )
 
 // nameIgnored has the answer, a problem too, name the parameters that the route does not know. It allocates only if there are any.
-func (c *call) nameIgnored() {
+func (rw *responseWriter) reportIgnoredParams() {
 	var ignored []string
-	for n, rest := 0, c.rawQuery(); rest != "" && n < maxParams && len(ignored) < maxIgnored; n++ {
+	for n, rest := 0, rw.req.rawQuery(); rest != "" && n < maxParams && len(ignored) < maxIgnored; n++ {
 		var name string
 		name, rest, _ = strings.Cut(rest, "&")
 		name, _, _ = strings.Cut(name, "=")
 		if plain, err := url.PathUnescape(name); err == nil {
 			name = plain
 		}
-		if name == "" || slices.Contains(c.route.params, name) {
+		if name == "" || slices.Contains(rw.req.route.params, name) {
 			continue
 		}
 		name = access.Redact(name)
@@ -89,6 +82,6 @@ func (c *call) nameIgnored() {
 		}
 	}
 	if ignored != nil {
-		c.w.Header().Set("X-Scribe-Ignored", strings.Join(ignored, ", "))
+		rw.w.Header().Set("X-Scribe-Ignored", strings.Join(ignored, ", "))
 	}
 }

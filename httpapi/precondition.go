@@ -95,8 +95,8 @@ func (t *etags) matchWeak(seq uint64) bool {
 }
 
 // conditions turns a write's preconditions into those of its command.
-func (c *call) conditions() ([]ledger.Condition, error) {
-	h := c.r.Header
+func (ri *requestInfo) parseConditions() ([]ledger.Condition, error) {
+	h := ri.Header
 	if len(h["If-Match"]) == 0 && len(h["If-None-Match"]) == 0 {
 		if len(h["If-Unmodified-Since"]) > 0 {
 			return nil, badRequest("If-Unmodified-Since is too coarse to guard a write; use If-Match")
@@ -185,8 +185,8 @@ func httpDate(h http.Header, name string) (seconds int64, ok bool) {
 const ifUnchanged = "X-Scribe-If-Unchanged-Since"
 
 // addUnchanged gives the only op of a write the condition of the header ifUnchanged.
-func (c *call) addUnchanged(ops []ledger.WriteOp) error {
-	lines := c.r.Header[ifUnchanged]
+func (h kvHandler) addUnchangedCondition(c *call, ops []ledger.WriteOp) error {
+	lines := c.req.Header[ifUnchanged]
 	if len(lines) == 0 {
 		return nil
 	}
@@ -195,18 +195,18 @@ func (c *call) addUnchanged(ops []ledger.WriteOp) error {
 		return badRequest(ifUnchanged + " is one seq, and goes with no other condition")
 	}
 	ops[0].Conditions = []ledger.Condition{{Kind: ledger.IfUnchanged, Seqs: []uint64{seq}}}
-	return c.understood(ops)
+	return h.checkFeatureLevel(c, ops)
 }
 
 // understood refuses a condition that a member of the cluster might not be able to apply.
-func (c *call) understood(ops []ledger.WriteOp) error {
+func (h kvHandler) checkFeatureLevel(c *call, ops []ledger.WriteOp) error {
 	isNew := func(op ledger.WriteOp) bool {
 		return len(op.Conditions) > 0 && op.Conditions[0].Kind == ledger.IfUnchanged
 	}
-	if !slices.ContainsFunc(ops, isNew) || c.backend.Status().Level >= ledger.LevelUnchanged {
+	if !slices.ContainsFunc(ops, isNew) || h.backend.Status().Level >= ledger.LevelUnchanged {
 		return nil
 	}
-	if err := c.barrier(&query{}); err != nil || c.backend.Status().Level >= ledger.LevelUnchanged {
+	if err := c.read.awaitConsistency(&query{}); err != nil || h.backend.Status().Level >= ledger.LevelUnchanged {
 		return err
 	}
 	return badRequest("the condition that a key is unchanged takes a cluster that speaks level 4; see scribe upgrade")

@@ -8,21 +8,21 @@ import (
 )
 
 // timeOfDay is the cluster's time, by which keys end.
-func (c *call) timeOfDay() time.Time { return c.backend.Clock().Now() }
+func (az *authorization) clusterTime() time.Time { return az.backend.Clock().Now() }
 
 // meansNewest says whether an as_of_time asks for the present in a ledger whose time is ahead. Proofs and filters do not ask: their
 // callers compare the times of the entries that they get.
-func (c *call) meansNewest(micros int64) (bool, error) {
-	now := c.backend.Clock()
+func (rs *readState) meansNewest(micros int64) (bool, error) {
+	now := rs.backend.Clock()
 	if !now.MeansNewest(time.UnixMicro(micros)) {
 		return false, nil
 	}
 	// A moment just before the clock is not the present if an entry carries it, or a time since.
-	before, err := c.backend.SeqAtTime(micros - 1)
+	before, err := rs.backend.SeqAtTime(micros - 1)
 	if err != nil {
 		return false, err
 	}
-	past, err := c.backend.SeqAtTime(now.Cluster.UnixMicro() - 1)
+	past, err := rs.backend.SeqAtTime(now.Cluster.UnixMicro() - 1)
 	return past <= before, err
 }
 

@@ -9,16 +9,16 @@ import (
 )
 
 // scan answers /v1/range.
-func (c *call) scan() error {
-	q, err := c.query()
+func (h listHandler) listRange(c *call) error {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	p, err := c.pageOf(&q, "keys_only")
+	p, err := parsePage(c, &q, "keys_only")
 	if err != nil {
 		return err
 	}
-	f, err := c.filterOf(&q)
+	f, err := parseFilter(c, &q)
 	if err != nil {
 		return err
 	}
@@ -45,21 +45,21 @@ func (c *call) scan() error {
 			return err
 		}
 	}
-	if err := c.barrier(&q); err != nil {
+	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	next := c.backend.NextSeq()
+	next := h.backend.NextSeq()
 	if pin.byTime {
-		if pin.newest, err = c.meansNewest(pin.micros); err != nil {
+		if pin.newest, err = c.read.meansNewest(pin.micros); err != nil {
 			return err
 		}
 	}
-	size, wanted, err := pin.resolve(c.backend)
+	size, wanted, err := pin.resolve(h.backend)
 	if err != nil {
 		return err
 	}
-	if !resumed && (!pin.bySeq || pin.seq >= c.backend.NextSeq()) {
-		if err := c.undecided(opts.Start, opts.End); err != nil {
+	if !resumed && (!pin.bySeq || pin.seq >= h.backend.NextSeq()) {
+		if err := c.read.checkDecided(opts.Start, opts.End); err != nil {
 			return err
 		}
 	}
@@ -78,12 +78,12 @@ func (c *call) scan() error {
 		opts = feed.After(opts, from.last)
 	} else {
 		if size == 0 {
-			return c.emptyList(p)
+			return h.sendEmptyList(c, p)
 		}
 		position.pinned, position.clamped = size-1, pin.newest || pin.bySeq && wanted > size-1
 	}
 	if opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
-		return c.emptyList(p)
+		return h.sendEmptyList(c, p)
 	}
 	opts.AsOf = position.pinned
 	p.next = func(lastKey []byte, _ uint64) string {
@@ -91,10 +91,10 @@ func (c *call) scan() error {
 		return position.encode()
 	}
 	spans := []access.Span{{Start: opts.Start, End: opts.End}}
-	if c.bounded() {
-		spans = c.who.Spans(spans[0])
+	if c.auth.hasPrefixes() {
+		spans = c.auth.principal.Spans(spans[0])
 	}
-	return c.list(&filtered{Walk: feed.Scan(c.backend, opts, spans), c: c, filter: &f}, p)
+	return h.sendList(c, &filtered{Walk: feed.Scan(h.backend, opts, spans), c: c, reader: h.backend, filter: &f}, p)
 }
 
 // bounds returns the key range of a query: the keys in [start, end) that begin with prefix. A nil end is no bound.
@@ -144,7 +144,7 @@ func (q *query) pin() (pin, error) {
 
 // resolve returns how many entries of the ledger the scan sees, and the last seq that was wished for, which may lie
 // beyond the end.
-func (p *pin) resolve(r Reader) (size, wanted uint64, err error) {
+func (p *pin) resolve(r EntryReader) (size, wanted uint64, err error) {
 	size = r.NextSeq()
 	switch {
 	case p.bySeq:

@@ -12,29 +12,29 @@ import (
 
 // rangeProof answers /v1/proof/range. Each page is a proof of its own, of the part of the range that it names. A cursor has where the
 // next part begins, and how many entries the first page was as of.
-func (c *call) rangeProof() error {
-	q, err := c.query()
+func (h proofHandler) proveRange(c *call) error {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	opts, position, err := c.partOf(&q)
+	opts, position, err := parseRangeProofQuery(&q)
 	if err != nil {
 		return err
 	}
-	size, err := c.provable(&q, opts.Start, opts.End, opts.AsOf)
+	size, err := h.awaitProvable(c, &q, opts.Start, opts.End, opts.AsOf)
 	if err != nil {
 		return err
 	}
 	// A page of records, their text, and the hashes beside them.
-	page := c.api.opt.MaxPageBytes
-	if err := c.hold(page); err != nil {
+	page := h.opt.MaxPageBytes
+	if err := c.usage.reserveMemory(page); err != nil {
 		return err
 	}
 	opts.Bytes = page / 3
-	p, err := c.backend.ProveRange(opts, c.cover)
-	if errors.Is(err, ledger.ErrUnrecorded) && c.takesAnyExtent(&q) {
+	p, err := h.backend.ProveRange(opts, c.read.checkpointFor)
+	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(&q) {
 		p = &ledger.RangeProof{Start: opts.Start, End: opts.End}
-		p.Checkpoint, err = c.covering(0)
+		p.Checkpoint, err = c.read.awaitCheckpoint(0)
 	}
 	if err == nil && p.AsOf < size {
 		err = merkle.ErrRange
@@ -50,16 +50,16 @@ func (c *call) rangeProof() error {
 		position.last = p.End
 		next = position.encode()
 	}
-	c.out = appendRange(c.out[:0], p, next)
-	if err := c.holdOut(); err != nil {
+	c.resp.out = appendRange(c.resp.out[:0], p, next)
+	if err := c.resp.reserveOut(); err != nil {
 		return err
 	}
-	c.sendJSON(http.StatusOK, c.out)
+	c.resp.sendJSON(http.StatusOK, c.resp.out)
 	return nil
 }
 
 // partOf returns which part of a range a query wants, and the cursor for the next part but for where that begins.
-func (c *call) partOf(q *query) (opts ledger.RangeProofOptions, position cursor, err error) {
+func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cursor, err error) {
 	if opts.Start, opts.End, err = q.bounds(); err != nil {
 		return opts, position, err
 	}

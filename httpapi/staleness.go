@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"math"
@@ -25,34 +24,30 @@ const (
 	cutOffAge      = 3 * time.Second        // from this age on it refuses at once
 )
 
-func (c *call) staleness() clock.Staleness {
-	if r, ok := c.backend.(Replica); ok {
+func (rs *readState) staleness() clock.Staleness {
+	if r, ok := rs.backend.(Replica); ok {
 		return r.Staleness()
 	}
 	return clock.Staleness{}
 }
 
 // keep sees to it that the state is no older than bound.
-func (c *call) keep(bound time.Duration) error {
-	if !c.age.Measured { // without signed times a node can only ask, and then its state is not old at all
-		return c.backend.Barrier(c.unhurried())
+func (rs *readState) enforceStaleness(bound time.Duration) error {
+	if !rs.age.Measured { // without signed times a node can only ask, and then its state is not old at all
+		return rs.backend.Barrier(rs.req.deadlineContext())
 	}
-	if c.age.Within(bound) {
+	if rs.age.Within(bound) {
 		return nil
 	}
-	if _, archive := c.backend.(Archive); !archive && c.age.AtMost < cutOffAge {
-		wait, cancel := c.briefly()
+	if _, archive := rs.backend.(Archive); !archive && rs.age.AtMost < cutOffAge {
+		wait, cancel := rs.req.shortWaitContext()
 		defer cancel()
-		if c.backend.Barrier(wait) == nil {
-			c.age = clock.Staleness{Measured: true, Known: true}
+		if rs.backend.Barrier(wait) == nil {
+			rs.age = clock.Staleness{Measured: true, Known: true}
 			return nil
 		}
 	}
-	return tooOld("state", c.age, bound)
-}
-
-func (c *call) briefly() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(c.unhurried(), min(leaderPatience, c.api.opt.RequestTimeout))
+	return tooOld("state", rs.age, bound)
 }
 
 func tooOld(what string, age clock.Staleness, bound time.Duration) error {
@@ -60,61 +55,61 @@ func tooOld(what string, age clock.Staleness, bound time.Duration) error {
 		"this node's %s is %v, and max_staleness is %v; ask another node, or allow more", what, age, bound)}
 }
 
-func (c *call) ageHeader() {
-	if c.age.Known {
-		c.head.buf = strconv.AppendFloat(c.head.buf, c.age.Seconds(), 'f', 3, 64)
-		c.head.end("X-Scribe-Staleness")
+func (rs *readState) addStalenessHeader() {
+	if rs.age.Known {
+		rs.head.buf = strconv.AppendFloat(rs.head.buf, rs.age.Seconds(), 'f', 3, 64)
+		rs.head.end("X-Scribe-Staleness")
 	}
 }
 
 // dated returns a checkpoint with a signed time that keeps max_staleness: the given one, or one that is signed for this request. The time
 // goes into the answer's headers.
-func (c *call) dated(q *query, under sign.Signed) (sign.Signed, error) {
+func (rs *readState) withSignedTime(q *query, under sign.Signed) (sign.Signed, error) {
 	want, err := q.consistency()
-	r, ok := c.backend.(Replica)
+	r, ok := rs.backend.(Replica)
 	if err != nil || !ok {
 		return under, err
 	}
 	t := r.SignedTime(under.Size)
-	if want.bounded && c.age.Measured && !t.Age.Within(want.maxStaleness) {
+	if want.bounded && rs.age.Measured && !t.Age.Within(want.maxStaleness) {
 		newest := r.SignedTime(math.MaxUint64)
 		if !newest.Age.Within(want.maxStaleness) {
 			return under, tooOld("signed time", newest.Age, want.maxStaleness)
 		}
-		wait, cancel := c.briefly()
+		wait, cancel := rs.req.shortWaitContext()
 		defer cancel()
-		if under, err = c.backend.Covering(wait, newest.Size); err != nil {
+		if under, err = rs.backend.Covering(wait, newest.Size); err != nil {
 			return under, tooOld("signed checkpoint", t.Age, want.maxStaleness)
 		}
 		t = newest
 	}
 	if t.Note != "" {
-		c.head.add("X-Scribe-Signed-Time", base64.StdEncoding.EncodeToString([]byte(t.Note)))
+		rs.head.add("X-Scribe-Signed-Time", base64.StdEncoding.EncodeToString([]byte(t.Note)))
 	}
 	return under, nil
 }
 
 // proofHeaders gives the answer with a version its portable proof and a signed time, if the query asks for them.
-func (c *call) proofHeaders(q *query, key []byte, seq uint64) error {
+func (h kvHandler) addProofHeaders(c *call, q *query, key []byte, seq uint64) error {
 	if wanted, err := q.flag("proof"); err != nil || !wanted {
 		return err
 	}
-	under, err := c.cover(seq)
+	under, err := c.read.checkpointFor(seq)
 	if err == nil {
-		under, err = c.dated(q, under)
+		under, err = c.read.withSignedTime(q, under)
 	}
 	if err != nil {
 		return err
 	}
-	text, err := c.portable(key, seq, func(uint64) (sign.Signed, error) { return under, nil })
+	text, err := h.portableProof(key, seq, func(uint64) (sign.Signed, error) { return under, nil })
 	if err == nil {
-		c.head.add("X-Scribe-Proof", base64.StdEncoding.EncodeToString([]byte(text)))
+		c.resp.head.add("X-Scribe-Proof", base64.StdEncoding.EncodeToString([]byte(text)))
 	}
 	return err
 }
 
 // takesAnyExtent says that the client reads the entries behind a proof's segments itself, so that nothing need be sealed: as_of=0.
-func (c *call) takesAnyExtent(q *query) bool {
+func (rs *readState) acceptsAnyExtent(q *query) bool {
 	size, given, _ := q.number("as_of")
-	return given && size == 0 && c.age.Measured
+	return given && size == 0 && rs.age.Measured
 }

@@ -33,6 +33,7 @@ const (
 
 // streaming is a stream under way. Reader and committer only read the fields of the call.
 type streaming struct {
+	h           streamHandler
 	c           *call
 	conn        *http.ResponseController
 	cut         request.Cutter
@@ -47,45 +48,45 @@ type streaming struct {
 }
 
 // writeStream answers POST /v1/stream.
-func (c *call) writeStream() error {
-	c.unread = true
-	s, err := c.prepareStream()
+func (h streamHandler) serveStream(c *call) error {
+	c.body.unread = true
+	s, err := h.prepareStream(c)
 	if err != nil {
 		return err
 	}
-	if err := c.api.streams.take(); err != nil {
+	if err := h.streams.take(); err != nil {
 		return err
 	}
-	defer c.api.streams.leave()
-	if c.r.ProtoMajor < 2 {
+	defer h.streams.leave()
+	if c.req.ProtoMajor < 2 {
 		_ = s.conn.EnableFullDuplex()
-		c.head.add("Connection", "close") // the body may not be read to its end
+		c.resp.head.add("Connection", "close") // the body may not be read to its end
 	}
-	if c.r.Header["Expect"] != nil {
-		c.w.WriteHeader(http.StatusContinue)
+	if c.req.Header["Expect"] != nil {
+		c.resp.w.WriteHeader(http.StatusContinue)
 	}
-	if c.beginLasting(mediaNDJSON) == nil {
+	if c.resp.startStreaming(mediaNDJSON) == nil {
 		s.run()
 	}
 	return nil
 }
 
-func (c *call) prepareStream() (*streaming, error) {
-	q, err := c.query()
+func (h streamHandler) prepareStream(c *call) (*streaming, error) {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return nil, err
 	}
-	s := &streaming{c: c, conn: http.NewResponseController(c.w), pieces: make(chan *piece, maxStreamPieces),
-		ahead: semaphore.NewWeighted(maxStreamAhead), results: results{claim: &c.unsent, ready: make(chan struct{}, 1)}}
+	s := &streaming{h: h, c: c, conn: http.NewResponseController(c.resp.w), pieces: make(chan *piece, maxStreamPieces),
+		ahead: semaphore.NewWeighted(maxStreamAhead), results: results{claim: &c.resp.unsent, ready: make(chan struct{}, 1)}}
 	if s.stopOnError, err = q.flag("stop_on_error"); err != nil {
 		return nil, err
 	}
 	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", ifUnchanged, "Idempotency-Key"} {
-		if c.r.Header[name] != nil {
+		if c.req.Header[name] != nil {
 			return nil, badRequest("the preconditions and idempotency keys of a stream stand in its operations, not in " + name)
 		}
 	}
-	switch media, _, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type")); media {
+	switch media, _, _ := mime.ParseMediaType(c.req.Header.Get("Content-Type")); media {
 	case mediaNDJSON:
 		s.cut = &request.LineCutter{}
 	case mediaBinaryBatch:
@@ -94,13 +95,13 @@ func (c *call) prepareStream() (*streaming, error) {
 		return nil, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
 			detail: "a stream is " + mediaNDJSON + " or " + mediaBinaryBatch}
 	}
-	return s, c.checkCoding()
+	return s, c.body.checkEncoding()
 }
 
 // run serves the stream to its end, and gives back all that it has held.
 func (s *streaming) run() {
 	var stop context.CancelFunc
-	s.intake, stop = context.WithCancel(s.c.api.closing)
+	s.intake, stop = context.WithCancel(s.h.closing)
 	var workers sync.WaitGroup
 	workers.Go(s.read)
 	workers.Go(func() {
@@ -136,19 +137,19 @@ func (s *streaming) guarded(work func() error) (err error) {
 // extendWrite gives the client time to take what is sent. While it sends operations it need not read: their results are bounded.
 func (s *streaming) extendWrite() {
 	if s.intake.Err() != nil {
-		_ = s.conn.SetWriteDeadline(time.Now().Add(s.c.api.opt.WriteTimeout))
+		_ = s.conn.SetWriteDeadline(time.Now().Add(s.h.opt.WriteTimeout))
 	}
 }
 
 // answer sends a line for each result, and one more if the stream ends before its body does.
 func (s *streaming) answer() {
 	c, lines := s.c, uint64(0)
-	c.out = c.out[:0]
+	c.resp.out = c.resp.out[:0]
 	for {
 		r, last, end := s.results.next()
 		switch {
 		case r.failure != nil:
-			c.out = append(c.out, r.failure...)
+			c.resp.out = append(c.resp.out, r.failure...)
 			lines++
 		case r.count > 0:
 			n, err := s.appendReceipts(r)
@@ -159,10 +160,10 @@ func (s *streaming) answer() {
 			}
 		}
 		if end != nil {
-			c.out = c.appendEnd(c.out, end, lines)
+			c.resp.out = s.h.appendEnd(c, c.resp.out, end, lines)
 		}
 		idle := r.count == 0 && r.failure == nil
-		if (idle || last || len(c.out) >= streamPiece) && s.send() != nil || last {
+		if (idle || last || len(c.resp.out) >= streamPiece) && s.send() != nil || last {
 			return
 		}
 		if idle {
@@ -174,23 +175,23 @@ func (s *streaming) answer() {
 func (s *streaming) send() error {
 	c := s.c
 	s.extendWrite()
-	n, err := c.w.Write(c.out)
-	c.took(n)
-	c.out, c.last = c.out[:0], time.Now()
+	n, err := c.resp.w.Write(c.resp.out)
+	c.usage.addBytes(n)
+	c.resp.out, c.resp.lastWrite = c.resp.out[:0], time.Now()
 	return cmp.Or(err, s.conn.Flush())
 }
 
 // appendReceipts makes receipts of the ledger's entries, and says how many.
 func (s *streaming) appendReceipts(r result) (n uint64, err error) {
 	c := s.c
-	if c.backend.NextSeq() < r.first+r.count { // a follower that lags far acknowledges what it has yet to apply
-		ctx, cancel := context.WithTimeout(context.Background(), c.api.opt.RequestTimeout)
+	if s.h.backend.NextSeq() < r.first+r.count { // a follower that lags far acknowledges what it has yet to apply
+		ctx, cancel := context.WithTimeout(context.Background(), s.h.opt.RequestTimeout)
 		defer cancel()
-		if err := c.backend.Barrier(ctx); err != nil {
+		if err := s.h.backend.Barrier(ctx); err != nil {
 			return 0, err
 		}
 	}
-	it, err := c.backend.Entries(r.first, true)
+	it, err := s.h.backend.Entries(r.first, true)
 	if err != nil {
 		return 0, err
 	}
@@ -200,7 +201,7 @@ func (s *streaming) appendReceipts(r result) (n uint64, err error) {
 			return n, cmp.Or(it.Err(), ledger.ErrVersionNotFound)
 		}
 		e := it.Entry()
-		c.out = appendReceipt(c.out, &ledger.Receipt{FirstSeq: e.Seq, Time: e.Time, LeafHash: e.Leaf}, e.Principal, e.Key, int(e.ValueSize))
+		c.resp.out = appendReceipt(c.resp.out, &ledger.Receipt{FirstSeq: e.Seq, Time: e.Time, LeafHash: e.Leaf}, e.Principal, e.Key, int(e.ValueSize))
 	}
 	return n, nil
 }

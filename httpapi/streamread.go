@@ -30,7 +30,7 @@ type piece struct {
 
 // read is the reader of a stream.
 func (s *streaming) read() {
-	body := bodyBuffer{s: s, held: new(s.c.api.budget.Claim())}
+	body := bodyBuffer{s: s, held: new(s.h.budget.Claim())}
 	err := s.guarded(body.readAll)
 	body.buf = nil
 	body.held.Release()
@@ -48,11 +48,11 @@ func (s *streaming) linger() {
 	buf := make([]byte, bodyPiece)
 	for {
 		at := s.answered.Load()
-		if at != nil && time.Since(*at) > s.c.api.opt.BodyTimeout {
+		if at != nil && time.Since(*at) > s.h.opt.BodyTimeout {
 			return
 		}
-		s.extendRead(s.c.api.opt.BodyTimeout)
-		if _, err := s.c.r.Body.Read(buf); err != nil {
+		s.extendRead(s.h.opt.BodyTimeout)
+		if _, err := s.c.req.Body.Read(buf); err != nil {
 			return
 		}
 	}
@@ -113,19 +113,19 @@ func (b *bodyBuffer) readAll() error {
 func (b *bodyBuffer) fill() error {
 	s, have := b.s, len(b.buf)
 	if have == 0 {
-		b.left = s.c.api.opt.IdleTimeout
+		b.left = b.s.h.opt.IdleTimeout
 	} else if have >= b.due {
-		b.left, b.due = s.c.api.opt.BodyTimeout, have+bodyPiece
+		b.left, b.due = b.s.h.opt.BodyTimeout, have+bodyPiece
 	}
 	begun := time.Now()
 	s.extendRead(b.left)
 	if b.held.Evicted() { // the new deadline may have undone the interruption
 		return noRoom()
 	}
-	n, err := s.c.r.Body.Read(b.buf[have:min(cap(b.buf), have+bodyPiece)])
-	s.c.endRead() // in HTTP/2 the deadline would end the body while the reader waits for the committer, or for the caller's rate
+	n, err := s.c.req.Body.Read(b.buf[have:min(cap(b.buf), have+bodyPiece)])
+	s.c.req.clearReadDeadline() // in HTTP/2 the deadline would end the body while the reader waits for the committer, or for the caller's rate
 	b.buf, b.left = b.buf[:have+n], b.left-time.Since(begun)
-	s.c.throttle(s.intake, n)
+	s.c.usage.throttle(s.intake, n)
 	return err
 }
 
@@ -134,13 +134,13 @@ func (b *bodyBuffer) makeRoom() error {
 	if len(b.buf) < cap(b.buf) {
 		return nil
 	}
-	api := b.s.c.api
-	if len(b.buf) >= api.opt.MaxBatchBytes {
+	opt := b.s.h.opt
+	if len(b.buf) >= opt.MaxBatchBytes {
 		return &problem{status: http.StatusRequestEntityTooLarge, code: codeValueTooLarge,
-			detail: fmt.Sprintf("an operation of a stream takes at most %d bytes", api.opt.MaxBatchBytes)}
+			detail: fmt.Sprintf("an operation of a stream takes at most %d bytes", opt.MaxBatchBytes)}
 	}
-	size := min(2*cap(b.buf), api.opt.MaxBatchBytes)
-	b.held.BeginUpload(b.s.c.interruptRead)
+	size := min(2*cap(b.buf), opt.MaxBatchBytes)
+	b.held.BeginUpload(b.s.c.req.interruptRead)
 	if !b.held.Grow(b.s.intake, int64(size)-b.charged()) {
 		return noRoom()
 	}
@@ -170,7 +170,7 @@ func (b *bodyBuffer) pass(n, ops int) error {
 		s.release(p)
 		return noRoom()
 	}
-	b.held = new(s.c.api.budget.Claim())
+	b.held = new(b.s.h.budget.Claim())
 	whole, rest := b.buf[:n], b.buf[n:]
 	if cap(b.buf) > bodyPiece { // a large buffer goes with its operation
 		b.buf = make([]byte, 0, bodyPiece)
@@ -179,10 +179,10 @@ func (b *bodyBuffer) pass(n, ops int) error {
 	}
 	b.buf, b.due = append(b.buf[:0], rest...), 0
 	p.ops = s.cut.Decode(make([]request.StreamOp, 0, ops), whole)
-	limits := s.c.api.opt.limits()
+	limits := b.s.h.opt.limits()
 	for i := range p.ops {
 		if op := &p.ops[i]; op.Refused == nil {
-			op.Refused = cmp.Or(limits.Check(&op.Op), s.c.writable(op.Key))
+			op.Refused = cmp.Or(limits.Check(&op.Op), s.c.auth.checkWritable(op.Key))
 		}
 	}
 	s.pieces <- p

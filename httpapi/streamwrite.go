@@ -30,8 +30,8 @@ func newStreamCommands(reg prometheus.Registerer) *streamCommands {
 
 // writeAll writes the commands of a group when it is their turn. An error says that none was tried.
 func (s *streaming) writeAll(commands []*ledger.Command) ([]ledger.Result, error) {
-	c, all, n := s.c, s.c.api.commands, len(commands)
-	ctx, cancel := context.WithTimeout(s.intake, c.api.opt.RequestTimeout)
+	c, all, n := s.c, s.h.commands, len(commands)
+	ctx, cancel := context.WithTimeout(s.intake, s.h.opt.RequestTimeout)
 	defer cancel()
 	if all.room.Acquire(ctx, int64(n)) != nil {
 		if s.intake.Err() != nil {
@@ -42,11 +42,11 @@ func (s *streaming) writeAll(commands []*ledger.Command) ([]ledger.Result, error
 	defer all.room.Release(int64(n))
 	all.underWay.Add(float64(n))
 	defer all.underWay.Sub(float64(n))
-	if err := c.rejudge(); err != nil {
+	if err := c.auth.reauthorize(); err != nil {
 		return nil, err
 	}
 	for _, cmd := range commands {
-		c.attribute(cmd)
+		c.auth.setPrincipal(cmd)
 	}
-	return c.backend.WriteAll(c.unhurried(), commands), nil
+	return s.h.backend.WriteAll(c.req.deadlineContext(), commands), nil
 }

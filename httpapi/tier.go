@@ -66,17 +66,17 @@ func tierDigest(s nodeapi.TierStatus) *tierStatusJSON {
 }
 
 // tierStatus answers GET /v1/admin/tier, from what this node knows; the store is not asked.
-func (c *call) tierStatus() error {
-	s := tierDigest(c.backend.TierStatus())
+func (h adminHandler) getTierStatus(c *call) error {
+	s := tierDigest(h.backend.TierStatus())
 	if s == nil {
 		return noColdTier()
 	}
-	return c.sendValueJSON(http.StatusOK, s)
+	return c.resp.encodeJSON(http.StatusOK, s)
 }
 
 // tier answers POST /v1/admin/tier. It takes as long as the uploads do; the client's leaving ends the wait.
-func (c *call) tier() error {
-	q, err := c.query()
+func (h adminHandler) runTiering(c *call) error {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
@@ -84,11 +84,11 @@ func (c *call) tier() error {
 	if err != nil {
 		return err
 	}
-	r, err := c.backend.Tier(c.r.Context(), evict)
+	r, err := h.backend.Tier(c.req.Context(), evict)
 	if err != nil {
 		return storeProblem(err)
 	}
-	return c.sendValueJSON(http.StatusOK, struct {
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		Uploaded      []string `json:"uploaded"`
 		UploadedBytes uint64   `json:"uploaded_bytes"`
 		Evicted       []string `json:"evicted"`
@@ -109,8 +109,8 @@ type findingJSON struct {
 }
 
 // scrub answers POST /v1/admin/scrub, once all copies that this node has were read and checked.
-func (c *call) scrub() error {
-	r, err := c.backend.Scrub(c.r.Context())
+func (h adminHandler) runScrub(c *call) error {
+	r, err := h.backend.Scrub(c.req.Context())
 	if err != nil {
 		return storeProblem(err)
 	}
@@ -119,7 +119,7 @@ func (c *call) scrub() error {
 		findings = append(findings, findingJSON{Segment: f.Segment, File: f.File, Offset: f.Offset, Reason: f.Reason,
 			Repaired: f.Repaired, From: f.From})
 	}
-	return c.sendValueJSON(http.StatusOK, struct {
+	return c.resp.encodeJSON(http.StatusOK, struct {
 		Segments int           `json:"segments"`
 		Objects  int           `json:"objects"`
 		Bytes    uint64        `json:"bytes"`

@@ -9,53 +9,53 @@ import (
 
 // tile answers /tile/…: the tiles of C2SP tlog-tiles, and the entries that go with them, for every size up to that of the newest signed
 // checkpoint. What was served once is the same for good.
-func (c *call) tile() error {
-	t, err := merkle.ParseTilePath("tile/" + c.rawKey)
+func (h proofHandler) getTile(c *call) error {
+	t, err := merkle.ParseTilePath("tile/" + c.req.rawKey)
 	if err != nil {
 		return noRoute()
 	}
-	if t.Level == merkle.EntryBundle && c.who != nil && !c.who.May(access.InspectAll) {
-		return lacking(c.who, []access.Need{access.InspectAll}) // an entry shows its key
+	if t.Level == merkle.EntryBundle && c.auth.principal != nil && !c.auth.principal.May(access.InspectAll) {
+		return lacking(c.auth.principal, []access.Need{access.InspectAll}) // an entry shows its key
 	}
-	q, err := c.query()
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	if err := c.barrier(&q); err != nil {
+	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	state := c.backend.Signing()
+	state := h.backend.Signing()
 	if state == nil || merkle.TileWidthAt(t.Level, t.Index, state.Newest.Size) < t.Width {
-		if err := c.undecided(nil, nil); err != nil {
+		if err := c.read.checkDecided(nil, nil); err != nil {
 			return err
 		}
 		return unsigned("this server knows of no signed checkpoint that has this tile")
 	}
 	if t.Level == merkle.EntryBundle {
-		err = c.readBundle(t)
+		err = h.readBundle(c, t)
 	} else {
-		err = c.readHashes(t)
+		err = h.readHashes(c, t)
 	}
 	if err == nil {
-		err = c.holdOut()
+		err = c.resp.reserveOut()
 	}
 	if err != nil {
 		return err
 	}
-	c.w.Header()["Cache-Control"] = c.caching().forever
-	c.head.add("Content-Type", "application/octet-stream")
-	c.send(http.StatusOK, c.out)
+	c.resp.w.Header()["Cache-Control"] = c.cachePolicy().forever
+	c.resp.head.add("Content-Type", "application/octet-stream")
+	c.resp.send(http.StatusOK, c.resp.out)
 	return nil
 }
 
-func (c *call) readHashes(t merkle.Tile) error {
-	hashes, err := c.backend.TileHashes(t)
+func (h proofHandler) readHashes(c *call, t merkle.Tile) error {
+	hashes, err := h.backend.TileHashes(t)
 	if err != nil {
 		return err
 	}
-	c.out = c.out[:0]
+	c.resp.out = c.resp.out[:0]
 	for i := range hashes {
-		c.out = append(c.out, hashes[i][:]...)
+		c.resp.out = append(c.resp.out, hashes[i][:]...)
 	}
 	return nil
 }

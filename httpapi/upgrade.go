@@ -30,15 +30,15 @@ func upgradeOf(u nodeapi.Upgrade) upgradeJSON {
 }
 
 // confirmUpgrade answers POST /cluster/upgrade/confirm. It cannot be undone, so a body that asks for anything is refused.
-func (c *call) confirmUpgrade() error {
-	body, err := c.readBody(maxChangeBody, func() error { return badRequest("a confirmation has no body") })
+func (h clusterHandler) confirmUpgrade(c *call) error {
+	body, err := c.body.readAll(maxChangeBody, func() error { return badRequest("a confirmation has no body") })
 	if err == nil && len(body) > 0 {
 		err = request.DecodeObject(body, func(*request.Scanner, string) (bool, error) { return false, nil })
 	}
 	if err != nil {
 		return err
 	}
-	return c.change("confirm upgrade", nodeapi.JoinRequest{}, func(ctx context.Context) (uint64, error) {
-		return 0, c.backend.ConfirmUpgrade(ctx)
+	return h.applyChange(c, "confirm upgrade", nodeapi.JoinRequest{}, func(ctx context.Context) (uint64, error) {
+		return 0, h.backend.ConfirmUpgrade(ctx)
 	})
 }

@@ -14,35 +14,27 @@ import (
 )
 
 // verify answers /verify/<key>: a proof that was checked here before it goes out.
-func (c *call) verify() error {
-	key, err := c.readKey()
-	if err != nil {
-		return err
-	}
-	q, err := c.query()
-	if err != nil {
-		return err
-	}
-	sel, err := q.selector()
+func (h proofHandler) proveInclusion(c *call) error {
+	key, q, sel, err := c.parseVersionRequest()
 	if err != nil {
 		return err
 	}
 	if sel.Kind != ledger.Newest && sel.Kind != ledger.BySeq {
 		return badRequest("a proof is for the newest version, or for one picked by seq")
 	}
-	if err := c.barrier(&q); err != nil {
+	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	proof, err := c.backend.Prove(key, sel, c.cover)
+	proof, err := h.backend.Prove(key, sel, c.read.checkpointFor)
 	if err != nil {
-		return c.missing(key, sel, err)
+		return c.read.explainNotFound(key, sel, err)
 	}
 	record, err := checkProof(proof, key)
 	if err != nil {
 		return err
 	}
-	c.out = appendProof(c.out[:0], proof, &record)
-	c.sendJSON(http.StatusOK, c.out)
+	c.resp.out = appendProof(c.resp.out[:0], proof, &record)
+	c.resp.sendJSON(http.StatusOK, c.resp.out)
 	return nil
 }
 
@@ -112,8 +104,8 @@ func appendProof(dst []byte, p *ledger.Proof, record *tlog.Record) []byte {
 }
 
 // consistencyProof answers /v1/proof/consistency. Without to, it is to the ledger's present size.
-func (c *call) consistencyProof() error {
-	q, err := c.query()
+func (h proofHandler) proveConsistency(c *call) error {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
@@ -128,26 +120,26 @@ func (c *call) consistencyProof() error {
 	if err != nil {
 		return err
 	}
-	if err := c.barrier(&q); err != nil {
+	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	size := c.backend.NextSeq()
+	size := h.backend.NextSeq()
 	if !ok {
 		to = size
 	}
 	if to > size {
-		if err := c.undecided(nil, nil); err != nil {
+		if err := c.read.checkDecided(nil, nil); err != nil {
 			return err
 		}
 	}
 	if from > to || to > size {
 		return badRequest("from is at most to, and to at most the ledger's size, which is " + strconv.FormatUint(size, 10))
 	}
-	fromRoot, toRoot, proof, err := c.backend.Consistency(from, to)
+	fromRoot, toRoot, proof, err := h.backend.Consistency(from, to)
 	if err != nil {
 		return err
 	}
-	dst := append(c.out[:0], `{"from":`...)
+	dst := append(c.resp.out[:0], `{"from":`...)
 	dst = strconv.AppendUint(dst, from, 10)
 	dst = append(dst, `,"to":`...)
 	dst = strconv.AppendUint(dst, to, 10)
@@ -157,7 +149,7 @@ func (c *call) consistencyProof() error {
 	dst = appendHash(dst, toRoot)
 	dst = append(dst, `,"proof":`...)
 	dst = appendHashes(dst, proof)
-	c.out = append(dst, "}\n"...)
-	c.sendJSON(http.StatusOK, c.out)
+	c.resp.out = append(dst, "}\n"...)
+	c.resp.sendJSON(http.StatusOK, c.resp.out)
 	return nil
 }

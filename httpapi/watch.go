@@ -15,6 +15,7 @@ import (
 
 // watching is a watch under way. Its walk is paused while it waits for its client, and it has none while it waits for entries.
 type watching struct {
+	h      streamHandler
 	c      *call
 	filter request.Filter
 	sse    bool // Server-Sent Events; else NDJSON
@@ -29,44 +30,44 @@ type watching struct {
 var errGone = errors.New("the client has gone")
 
 // watch answers /v1/watch.
-func (c *call) watch() error {
-	w, err := c.prepareWatch()
+func (h streamHandler) serveWatch(c *call) error {
+	w, err := h.prepareWatch(c)
 	if err != nil {
 		return err
 	}
-	if err := c.api.watches.take(); err != nil {
+	if err := h.watches.take(); err != nil {
 		return err
 	}
-	defer c.api.watches.leave()
+	defer h.watches.leave()
 	media := mediaNDJSON
 	if w.sse {
 		media = "text/event-stream"
 	}
-	c.head.addUint("X-Scribe-From", w.next)
-	c.head.add("X-Scribe-Cluster", c.backend.Status().ClusterID)
-	if c.beginLasting(media) != nil || c.r.Method == http.MethodHead {
+	c.resp.head.addUint("X-Scribe-From", w.next)
+	c.resp.head.add("X-Scribe-Cluster", h.backend.Status().ClusterID)
+	if c.resp.startStreaming(media) != nil || c.req.Method == http.MethodHead {
 		return nil
 	}
-	if err := w.follow(); !errors.Is(err, errGone) && c.r.Context().Err() == nil {
+	if err := w.follow(); !errors.Is(err, errGone) && c.req.Context().Err() == nil {
 		w.frame("event: end\ndata: ")
-		w.out.buf = c.appendEnd(w.out.buf, err, w.next)
+		w.out.buf = h.appendEnd(c, w.out.buf, err, w.next)
 		w.frame("\n")
 		_ = w.out.spill() // there is nobody else to tell
 	}
-	c.extendWrite() // for what net/http sends at the end
+	c.resp.extendWriteDeadline() // for what net/http sends at the end
 	return nil
 }
 
 // prepareWatch reads the request, and finds where the watch begins.
-func (c *call) prepareWatch() (*watching, error) {
-	q, err := c.query()
+func (h streamHandler) prepareWatch(c *call) (*watching, error) {
+	q, err := c.req.parseQuery()
 	if err != nil {
 		return nil, err
 	}
-	w := &watching{c: c, sse: !c.negotiate(mediaNDJSON)}
+	w := &watching{h: h, c: c, sse: !c.resp.negotiate(mediaNDJSON)}
 	// A piece that is not full yet has room for one more small entry. Such pieces do not draw on the budget: seats bound them.
 	w.out = listWriter{c: c, ndjson: true, sent: true, room: 2 * watchPiece}
-	if w.filter, err = c.feedFilterOf(&q); err != nil {
+	if w.filter, err = parseFeedFilter(c, &q); err != nil {
 		return nil, err
 	}
 	if w.filter.To != nil {
@@ -76,25 +77,25 @@ func (c *call) prepareWatch() (*watching, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.out.values = !keysOnly && c.readsValues()
-	from, given, err := c.watchFrom(&q)
+	w.out.values = !keysOnly && c.auth.canReadValues()
+	from, given, err := parseWatchStart(c, &q)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.barrier(&q); err != nil {
+	if err := c.read.awaitConsistency(&q); err != nil {
 		return nil, err
 	}
 	if !given && w.filter.From == nil {
-		from = c.backend.NextSeq()
+		from = h.backend.NextSeq()
 	}
-	w.next, err = c.skipEarly(&w.filter, from)
+	w.next, err = skipEarly(h.backend, &w.filter, from)
 	return w, err
 }
 
 // watchFrom returns the first seq that is asked for. A browser that connects again repeats its query, so Last-Event-ID beats from.
-func (c *call) watchFrom(q *query) (from uint64, given bool, err error) {
+func parseWatchStart(c *call, q *query) (from uint64, given bool, err error) {
 	from, given, err = q.number("from")
-	if id := c.r.Header.Get("Last-Event-Id"); id != "" && err == nil {
+	if id := c.req.Header.Get("Last-Event-Id"); id != "" && err == nil {
 		last, err := strconv.ParseUint(id, 10, 63)
 		if err != nil {
 			return 0, false, badRequest("Last-Event-ID is the seq of the last entry that was seen")
@@ -106,10 +107,9 @@ func (c *call) watchFrom(q *query) (from uint64, given bool, err error) {
 
 // follow sends entries as they come, and returns why it has ceased to.
 func (w *watching) follow() error {
-	api := w.c.api
-	watcher := api.hub.Watch(string(w.filter.Prefix), w.next)
+	watcher := w.h.hub.Watch(string(w.filter.Prefix), w.next)
 	defer watcher.Close()
-	w.beat = time.NewTicker(api.opt.Heartbeat)
+	w.beat = time.NewTicker(w.h.opt.Heartbeat)
 	defer w.beat.Stop()
 	for {
 		spans, through := watcher.Take()
@@ -127,9 +127,9 @@ func (w *watching) follow() error {
 		case <-watcher.Woken():
 		case <-w.beat.C:
 			err = w.signOfLife()
-		case <-w.c.r.Context().Done():
+		case <-w.c.req.Context().Done():
 			err = errGone
-		case <-api.closing.Done():
+		case <-w.h.closing.Done():
 			err = ledger.ErrClosed
 		}
 		if err != nil {
@@ -140,7 +140,7 @@ func (w *watching) follow() error {
 
 // sendSpan sends the wanted entries of a span, all but its last piece.
 func (w *watching) sendSpan(s feed.Span) error {
-	w.out.from = w.c.feed(s.First, s.End, &w.filter, w.out.values)
+	w.out.from = walkFeed(w.c, w.h.backend, s.First, s.End, &w.filter, w.out.values)
 	defer func() {
 		w.out.from.Close()
 		w.out.from = nil
@@ -156,7 +156,7 @@ func (w *watching) sendSpan(s feed.Span) error {
 		select {
 		case <-w.beat.C: // a long history may have nothing that is wanted
 			err = w.signOfLife()
-		case <-w.c.api.closing.Done():
+		case <-w.h.closing.Done():
 			err = ledger.ErrClosed
 		default:
 		}
@@ -171,16 +171,16 @@ func (w *watching) sendSpan(s feed.Span) error {
 // from the others ends its watches, unless they are stale ones. An election is over before the second look.
 func (w *watching) signOfLife() error {
 	c := w.c
-	if c.api.opt.Backend() != c.backend {
+	if w.h.opt.Backend() != w.h.backend {
 		return ledger.ErrRebuilding
 	}
-	if err := c.rejudge(); err != nil {
+	if err := c.auth.reauthorize(); err != nil {
 		return err
 	}
-	if !c.alone {
-		ctx, cancel := context.WithTimeout(c.r.Context(), c.api.opt.Heartbeat/3)
+	if !c.read.localOnly {
+		ctx, cancel := context.WithTimeout(c.req.Context(), w.h.opt.Heartbeat/3)
 		defer cancel()
-		if err := c.backend.Barrier(ctx); err == nil {
+		if err := w.h.backend.Barrier(ctx); err == nil {
 			w.doubts = 0
 		} else if w.doubts++; w.doubts == 2 {
 			return err

@@ -16,7 +16,7 @@ const (
 
 // gather encodes the next piece of the walk.
 func (w *watching) gather() error {
-	if err := w.c.rejudge(); err != nil { // by keys that are as new as the entries, which were applied before the walk began
+	if err := w.c.auth.reauthorize(); err != nil { // by keys that are as new as the entries, which were applied before the walk began
 		return err
 	}
 	it := w.out.from
@@ -72,13 +72,13 @@ func (w *watching) send() error {
 	}
 	w.unsent = false
 	c := w.c
-	if w.out.spill() != nil || c.flush() != nil {
+	if w.out.spill() != nil || c.resp.flush() != nil {
 		return errGone
 	}
-	if time.Since(c.last) > c.api.opt.WriteTimeout/2 {
+	if time.Since(c.resp.lastWrite) > w.h.opt.WriteTimeout/2 {
 		return overloaded("the entries of this watch are read too slowly")
 	}
 	w.out.buf = trim(w.out.buf)
-	c.throttle(c.r.Context(), 0)
+	c.usage.throttle(c.req.Context(), 0)
 	return nil
 }

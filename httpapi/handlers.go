@@ -1,0 +1,155 @@
+package httpapi
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// Each handler type serves one group of routes. It holds the state that the group shares and the
+// part of Backend that the group uses. The backend can change between requests, so every request
+// runs on its own copy of the handler, which does not allocate.
+
+// bind returns a function that turns a method of h into a route handler.
+func bind[H interface{ withBackend(Backend) H }](h H) func(func(H, *call) error) func(*call) error {
+	return func(method func(H, *call) error) func(*call) error {
+		return func(c *call) error { return method(h.withBackend(c.backend), c) }
+	}
+}
+
+// kvHandler serves reads and writes of single keys, and batches.
+type kvHandler struct {
+	backend interface {
+		EntryReader
+		Writer
+		StatusReporter
+		Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error)
+	}
+	opt    *Options
+	pieces *sync.Pool // shared read buffers
+}
+
+func (h kvHandler) withBackend(b Backend) kvHandler {
+	h.backend = b
+	return h
+}
+
+// listHandler serves key histories, range scans and the list of entries.
+type listHandler struct {
+	backend EntryReader
+}
+
+func (h listHandler) withBackend(b Backend) listHandler {
+	h.backend = b
+	return h
+}
+
+// proofHandler serves proofs, checkpoints and tiles.
+type proofHandler struct {
+	backend interface {
+		ProofReader
+		Synchronizer
+		StatusReporter
+		NextSeq() uint64
+	}
+	opt *Options
+}
+
+func (h proofHandler) withBackend(b Backend) proofHandler {
+	h.backend = b
+	return h
+}
+
+// streamHandler serves watches and write streams.
+type streamHandler struct {
+	backend interface {
+		EntryReader
+		Writer
+		StatusReporter
+		Barrier(ctx context.Context) error
+	}
+	opt     *Options
+	budget  *quota.Budget
+	closing context.Context // done once the server shuts down
+
+	hub              *feed.Hub
+	watches, streams *seats
+	commands         *streamCommands
+}
+
+func newStreamHandler(closing context.Context, opt *Options, budget *quota.Budget) streamHandler {
+	return streamHandler{
+		opt:      opt,
+		budget:   budget,
+		closing:  closing,
+		hub:      feed.NewHub(func() feed.Ledger { return opt.Backend() }),
+		watches:  newSeats("watches", opt.MaxWatches, opt.Registerer),
+		streams:  newSeats("streams", opt.MaxStreams, opt.Registerer),
+		commands: newStreamCommands(opt.Registerer),
+	}
+}
+
+func (h streamHandler) withBackend(b Backend) streamHandler {
+	h.backend = b
+	return h
+}
+
+// clusterHandler serves cluster status, membership changes, upgrades and failover.
+type clusterHandler struct {
+	backend interface {
+		Membership
+		StatusReporter
+		Barrier(ctx context.Context) error
+	}
+}
+
+func (h clusterHandler) withBackend(b Backend) clusterHandler {
+	h.backend = b
+	return h
+}
+
+// adminHandler serves storage maintenance, backups, failback and debug data.
+type adminHandler struct {
+	backend interface {
+		Maintainer
+		StatusReporter
+		Manifest() ledger.ManifestInfo
+	}
+	opt     *Options
+	closing context.Context // done once the server shuts down
+	backups *seats
+}
+
+func (h adminHandler) withBackend(b Backend) adminHandler {
+	h.backend = b
+	return h
+}
+
+// keysHandler manages access keys and the signing key.
+type keysHandler struct {
+	backend KeyManager
+}
+
+func (h keysHandler) withBackend(b Backend) keysHandler {
+	h.backend = b
+	return h
+}
+
+// healthHandler serves health probes, metrics and the index page.
+type healthHandler struct {
+	backend  StatusReporter
+	opt      *Options
+	metrics  *metrics
+	budget   *quota.Budget
+	inFlight *atomic.Int64
+	draining *atomic.Bool
+}
+
+func (h healthHandler) withBackend(b Backend) healthHandler {
+	h.backend = b
+	return h
+}
