@@ -14,7 +14,7 @@ import (
 const storeAdvice = "; is the object store there, and SCRIBE_TIER_S3_ENDPOINT right?"
 
 // advice is what to do about a failure, as far as that is known.
-func (a *app) advice(err error) string {
+func (ep *exitPolicy) hintFor(err error) string {
 	var unknown *client.OutcomeUnknownError
 	var answer *client.Error
 	var dial *net.OpError
@@ -25,7 +25,7 @@ func (a *app) advice(err error) string {
 	case errors.As(err, &unknown):
 		return secure + "; repeat it with --idempotency-key " + unknown.IdempotencyKey
 	case errors.As(err, new(*objstore.Error)) && (secure != "" || errors.As(err, &dial)), // the flags for nodes do not apply to it
-		a.offline && client.IsCode(err, client.CodeColdUnavailable):
+		ep.offline && client.IsCode(err, client.CodeColdUnavailable):
 		return storeAdvice
 	case secure != "":
 		return secure
@@ -35,7 +35,7 @@ func (a *app) advice(err error) string {
 		return "; name another bucket, or have scribe tier publish what is sealed"
 	case errors.Is(err, objstore.ErrNoBucket):
 		return "; name another bucket"
-	case errors.As(err, new(*vfs.CorruptError)), a.offline && client.IsCode(err, client.CodeCorrupt):
+	case errors.As(err, new(*vfs.CorruptError)), ep.offline && client.IsCode(err, client.CodeCorrupt):
 		return "; scribe fsck says what is damaged, and what to do"
 	case errors.As(err, new(*net.DNSError)):
 		return "; is the host's name right? name another with --endpoint or " + endpointEnv
@@ -50,7 +50,7 @@ func (a *app) advice(err error) string {
 	case client.IsCode(err, client.CodeVersionNotFound):
 		return "; scribe history lists the versions"
 	case client.IsCode(err, client.CodeOverloaded, client.CodeNoLeader, client.CodeNotReady, client.CodeRateLimited):
-		if a.writes {
+		if ep.writes {
 			return "; nothing was written, try again"
 		}
 		return "; try again, or see scribe status"

@@ -31,7 +31,7 @@ func TestAdviceFitsTheCause(t *testing.T) {
 		{alert(70), false, "its log"},
 		{&client.OutcomeUnknownError{IdempotencyKey: "k", Err: alert(116)}, false, "--idempotency-key k"},
 	} {
-		if got := (&app{offline: tc.offline}).advice(tc.err); !strings.Contains(got, tc.says) {
+		if got := (&exitPolicy{offline: tc.offline}).hintFor(tc.err); !strings.Contains(got, tc.says) {
 			t.Errorf("%v: %q, want %q", tc.err, got, tc.says)
 		}
 	}

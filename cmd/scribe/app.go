@@ -1,22 +1,15 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/diag"
-	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/security/certs"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // Exit codes.
@@ -32,80 +25,42 @@ const (
 	preferEnv   = "SCRIBE_PREFER_REGIONS"
 )
 
-// app is one run of the command, with everything it has of the world.
+// app builds the command tree for one invocation and holds the parts that commands receive.
 type app struct {
-	stdin      io.Reader
-	stdout     io.Writer
-	stderr     io.Writer
-	getenv     func(string) string
-	environ    []string // all of it, for the settings of object stores
-	isTerminal func(any) bool
-	fs         vfs.FS                               // of the state file, and of what is read offline
-	lock       func(name string) (io.Closer, error) // a shared lock on an existing file
-	loginFile  string                               // of scribe login; empty where there is no place for one
-	readSecret func() ([]byte, error)               // from the terminal, without an echo
-
-	interrupted  <-chan struct{} // closed by a signal
-	detailedExit bool
-
-	contextName string
-	endpoint    string
-	prefer      string
-	tls         certs.Files
-	keyFrom     string
-	keyInClear  bool
-	reached     *reach // nil until it is asked for
-
-	json    bool
-	offline bool // it reads an archive, and asks no server
-	writes  bool // it appends to the ledger
-	trusts  bool // it was given a key of the ledger to check against
-	began   bool // a command has begun, so its errors are no longer about the command line
+	env      *environment
+	out      *printer
+	contexts *contextStore
+	conn     *connector
+	prompt   *prompter
+	exit     *exitPolicy
 }
 
-// usageError is a mistake on the command line that only the command itself can see.
-type usageError struct{ text string }
-
-func (e *usageError) Error() string { return e.text }
+// newApp returns an app that prints results to stdout and keeps its login in loginFile.
+func newApp(env *environment, stdout io.Writer, loginFile string) *app {
+	a := &app{env: env, exit: &exitPolicy{}}
+	a.out = &printer{stdout: stdout, stderr: env.stderr, isTerminal: env.isTerminal}
+	a.contexts = &contextStore{env: a.env, loginFile: loginFile}
+	a.conn = &connector{env: a.env, contexts: a.contexts}
+	a.prompt = &prompter{env: a.env, conn: a.conn, out: a.out}
+	return a
+}
 
 func (a *app) run(ctx context.Context, args []string) int {
 	root := a.root()
-	a.interrupted = ctx.Done()
+	a.env.interrupted = ctx.Done()
 	if len(args) == 2 && slices.Contains(args, "--version") && slices.Contains(args, "--json") {
 		args = []string{"version", "--json"}
 	}
 	root.SetArgs(keepDashes(root, args))
-	root.SetIn(a.stdin)
-	root.SetOut(a.stdout)
-	root.SetErr(a.stderr)
+	root.SetIn(a.env.stdin)
+	root.SetOut(a.out.stdout)
+	root.SetErr(a.env.stderr)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return exitOK
 	}
-	var usage *usageError
-	text := oneLine(err.Error())
-	if ctx.Err() != nil { // only a signal ends it
-		text, a.began = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted"), true
-	}
-	if !a.began || errors.As(err, &usage) {
-		fmt.Fprintf(a.stderr, "scribe: %s; see %s --help\n", text, cmd.CommandPath())
-		return exitUsage
-	}
-	fmt.Fprintf(a.stderr, "scribe: %s: %s%s\n", cmd.Name(), text, a.advice(err))
-	var status *statusError
-	if errors.As(err, &status) {
-		return status.code
-	}
-	if a.trusts && client.Refused(err) {
-		return exitDamage
-	}
-	if a.detailedExit {
-		return detailedExit(err)
-	}
-	return exitFailure
+	return a.exit.reportError(ctx, a.env.stderr, cmd, err)
 }
-
-func oneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
@@ -130,28 +85,22 @@ whose outcome is unknown.`,
 		DisableAutoGenTag: true,
 	}
 	flags := root.PersistentFlags()
-	flags.StringVar(&a.endpoint, "endpoint", "",
+	flags.StringVar(&a.conn.endpoint, "endpoint", "",
 		"URLs or HOST:PORT of the ledger's nodes, separated by commas (default $"+endpointEnv+", else "+client.DefaultEndpoint+")")
-	flags.StringVar(&a.prefer, "prefer-regions", "",
+	flags.StringVar(&a.conn.preferRegions, "prefer-regions", "",
 		"`REGIONS` to read from, the best first, separated by commas (default $"+preferEnv+", else the nearest endpoint)")
-	flags.StringVar(&a.tls.CA, "ca-file", "",
+	flags.StringVar(&a.conn.tls.CA, "ca-file", "",
 		"PEM `FILE` of the CA of the nodes' certificates (default $"+caFileEnv+", else the system's CAs)")
-	flags.StringVar(&a.tls.Cert, "cert-file", "", "PEM `FILE` of a certificate to show to nodes (default $"+certFileEnv+")")
-	flags.StringVar(&a.tls.Key, "key-file", "", "PEM `FILE` of the certificate's private key (default $"+keyFileEnv+")")
-	flags.StringVar(&a.keyFrom, "key-from", "",
+	flags.StringVar(&a.conn.tls.Cert, "cert-file", "", "PEM `FILE` of a certificate to show to nodes (default $"+certFileEnv+")")
+	flags.StringVar(&a.conn.tls.Key, "key-file", "", "PEM `FILE` of the certificate's private key (default $"+keyFileEnv+")")
+	flags.StringVar(&a.conn.keyFrom, "key-from", "",
 		"`FILE` that holds a key of the ledger, - for standard input (default $"+keyFromEnv+", or the key itself in $"+keyEnv+")")
-	flags.BoolVar(&a.keyInClear, "key-in-clear", false, "send the key over plain HTTP to other machines, where all on the way can read it")
-	flags.StringVar(&a.contextName, "context", "", "the ledger that scribe context add has kept under this `NAME` (default $"+contextEnv+")")
-	flags.BoolVar(&a.detailedExit, "detailed-exit-codes", false,
+	flags.BoolVar(&a.conn.keyInClear, "key-in-clear", false, "send the key over plain HTTP to other machines, where all on the way can read it")
+	flags.StringVar(&a.contexts.contextName, "context", "", "the ledger that scribe context add has kept under this `NAME` (default $"+contextEnv+")")
+	flags.BoolVar(&a.exit.detailed, "detailed-exit-codes", false,
 		"exit with 3 for not found, 4 for a conflict, 6 for unavailable, 7 for an unknown outcome (default $"+detailedExitEnv+")")
-	flags.BoolVar(&a.json, "json", false, "print JSON, one object a line")
-	root.AddCommand(a.put(), a.get(), a.del(), a.history(), a.scan(), a.entries(), a.watch(), a.verify(), a.checkpoint(),
-		a.status(), a.members(), a.join(), a.leave(), a.promote(), a.demote(), a.transfer(), a.upgrade(),
-		a.importFiles(), a.export(), a.seal(), a.compact(), a.tier(), a.scrub(), a.backup(), a.restore(),
-		a.inspect(), a.fsck(), a.audit(), a.tamperDemo(), a.recover(), a.reconcile(), a.certs(),
-		a.key(), a.signing(), a.login(), a.logout())
-	root.AddCommand(a.batch(), a.bench(), a.contexts(), a.version())
-	root.AddCommand(a.doctor(), a.debug(), a.region())
+	flags.BoolVar(&a.out.json, "json", false, "print JSON, one object a line")
+	a.addCommands(root)
 	root.PersistentPreRunE = a.checkGlobalFlags
 	root.SetFlagErrorFunc(flagError)
 	a.addBuiltins(root)
@@ -159,60 +108,123 @@ whose outcome is unknown.`,
 	return root
 }
 
+// addCommands adds all commands to root, grouped by task.
+func (a *app) addCommands(root *cobra.Command) {
+	env, out, contexts, conn, prompt, exit := a.env, a.out, a.contexts, a.conn, a.prompt, a.exit
+	run := &runner{env: env, conn: conn, exit: exit}
+	login := &loginFlow{contexts: contexts, conn: conn, prompt: prompt, out: out, exit: exit}
+	addGroup := func(name string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: name, Title: name + " Commands:"})
+		for _, cmd := range commands {
+			cmd.GroupID = name
+		}
+		root.AddCommand(commands...)
+	}
+	addGroup("Data",
+		newPutCommand(run, env, out, exit),
+		newGetCommand(run, env, out, exit),
+		newDeleteCommand(run, prompt, out, exit),
+		newBatchCommand(run, env, out, exit),
+		newHistoryCommand(run, out),
+		newRangeCommand(run, env, out),
+		newEntriesCommand(run, env, out),
+		newWatchCommand(run, env, out),
+		newImportCommand(run, env, out),
+		newExportCommand(run, env, out))
+	addGroup("Verification",
+		newVerifyCommand(run, env, out, exit),
+		newCheckpointCommand(run, out),
+		newAuditCommand(env, conn, out, exit),
+		newTamperDemoCommand(env, conn, out, exit))
+	addGroup("Cluster",
+		newStatusCommand(run, conn, out),
+		newMembersCommand(run, out),
+		newJoinCommand(run, out),
+		newLeaveCommand(run, out),
+		newPromoteCommand(run, out),
+		newDemoteCommand(run, out),
+		newTransferCommand(run, out),
+		newUpgradeCommand(run, conn, out),
+		newRegionCommand(run, env, conn, prompt, out))
+	addGroup("Storage",
+		newSealCommand(run, out),
+		newCompactCommand(run, out),
+		newTierCommand(run, env, out, exit),
+		newScrubCommand(run, out))
+	addGroup("Recovery",
+		newBackupCommand(run, env, out),
+		newRestoreCommand(env, out, exit),
+		newRecoverCommand(env, prompt, out, exit),
+		newReconcileCommand(run, env, conn, prompt, out))
+	addGroup("Diagnostic",
+		newDoctorCommand(run, env, conn, out, exit),
+		newDebugCommand(run, env, conn, out),
+		newInspectCommand(env, out, exit),
+		newFsckCommand(env, out, exit),
+		newBenchCommand(run, prompt, out))
+	addGroup("Security",
+		newKeyCommand(run, env, out, exit),
+		newSigningCommand(run, env, out, exit),
+		newCertsCommand(out, exit))
+	addGroup("Connection",
+		newLoginCommand(contexts, login),
+		newLogoutCommand(env, contexts, out, exit),
+		newContextCommand(run, env, contexts, out, login))
+	root.AddCommand(newVersionCommand(run, out))
+}
+
 func (a *app) checkGlobalFlags(cmd *cobra.Command, _ []string) error {
-	if cmd.Flags().Changed("context") && a.contextName == "" { // an unset variable of a script must not choose another ledger
+	if cmd.Flags().Changed("context") && a.contexts.contextName == "" { // an unset variable of a script must not choose another ledger
 		return &usageError{"--context is empty"}
 	}
 	if cmd.Flags().Changed("detailed-exit-codes") {
 		return nil
 	}
-	return a.readDetailedExit()
+	return a.exit.readEnv(a.env.getenv)
 }
 
-// command gives a cobra command its body.
-func (a *app) command(cmd *cobra.Command, body func(ctx context.Context, c *client.Client, args []string) error,
-) *cobra.Command {
-	return a.commandWith(cmd, client.Options{}, body)
-}
-
-func (a *app) commandWith(cmd *cobra.Command, o client.Options,
-	body func(ctx context.Context, c *client.Client, args []string) error) *cobra.Command {
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(o)
-		if err != nil {
-			a.began = true
-			return err
+// addBuiltins adds cobra's own commands, with examples. They print no JSON, and say so.
+func (a *app) addBuiltins(root *cobra.Command) {
+	root.SetOut(a.out.stdout) // completion keeps the writer that it finds
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	for _, cmd := range root.Commands() {
+		switch cmd.Name() {
+		case "help":
+			cmd.Example = "  scribe help put"
+		case "completion":
+			cmd.Example = "  source <(scribe completion bash)"
+			for _, shell := range cmd.Commands() {
+				shell.Example = "  scribe completion " + shell.Name()
+			}
+		default:
+			continue
 		}
-		defer c.CloseIdleConnections()
-		a.began = true
-		return body(cmd.Context(), c, args)
+		cmd.PersistentPreRunE = func(*cobra.Command, []string) error {
+			if a.out.json {
+				return &usageError{cmd.Name() + " has no --json"}
+			}
+			return nil
+		}
 	}
-	return cmd
 }
 
-// client makes a client of the ledger.
-func (a *app) client(o client.Options) (*client.Client, error) {
-	r, err := a.reach()
-	if err != nil {
-		return nil, err
+// addCompletions has the shell complete keys and the names of contexts.
+func (a *app) addCompletions(root *cobra.Command) {
+	_ = root.RegisterFlagCompletionFunc("context", a.contexts.completeName) // fails only for a flag that is not there
+	for _, cmd := range root.Commands() {
+		if takesKey(cmd) {
+			cmd.ValidArgsFunction = a.conn.completeKey
+		}
+		if cmd.Flags().Lookup("prefix") != nil {
+			_ = cmd.RegisterFlagCompletionFunc("prefix", a.conn.completeKey)
+		}
 	}
-	if o, err = r.options(o); err != nil {
-		return nil, err
-	}
-	o.Measure = true
-	o.Regions = strings.Fields(strings.ReplaceAll(cmp.Or(a.prefer, a.reachEnv(preferEnv)), ",", " "))
-	var warned sync.Once
-	o.Ignored = func(names string) {
-		warned.Do(func() {
-			fmt.Fprintf(a.stderr, "scribe: warning: the server does not know %s, and has ignored it\n", humanize.Line(names))
-		})
-	}
-	c, err := client.New(r.endpoints, o)
-	if errors.Is(err, client.ErrKeyInClear) {
-		return nil, &usageError{err.Error() + "; use https://, or --key-in-clear"}
-	}
-	if err != nil {
-		return nil, &usageError{err.Error()}
-	}
-	return c, nil
 }
+
+// usageError is a mistake on the command line that only the command itself can see.
+type usageError struct{ text string }
+
+func (e *usageError) Error() string { return e.text }
+
+func oneLine(s string) string { return strings.Join(strings.Fields(s), " ") }

@@ -164,11 +164,11 @@ func newCommand(t *testing.T) (*ledgerServer, *command) {
 
 func (c *command) run(args ...string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
-	a := &app{stdin: strings.NewReader(c.stdin), stdout: &out, stderr: &errs, fs: c.fs, lock: vfs.NewOS().LockShared,
+	a := newApp(&environment{stdin: strings.NewReader(c.stdin), stderr: &errs, fs: c.fs, lock: vfs.NewOS().LockShared,
 		getenv: func(name string) string { return c.env[name] }, isTerminal: func(any) bool { return c.terminal },
-		loginFile: c.login, readSecret: func() ([]byte, error) { return []byte(c.typed), nil }}
+		readSecret: func() ([]byte, error) { return []byte(c.typed), nil }}, &out, c.login)
 	if c.full {
-		a.stdout = fullDisk{}
+		a.out.stdout = fullDisk{}
 	}
 	code = a.run(context.Background(), args)
 	if s := errs.String(); (code == exitOK) != (s == "") || strings.Count(s, "\n") > 1 {

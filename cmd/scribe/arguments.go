@@ -71,26 +71,13 @@ const (
 	maxCompletions    = 500
 )
 
-// addCompletions has the shell complete keys and the names of contexts.
-func (a *app) addCompletions(root *cobra.Command) {
-	_ = root.RegisterFlagCompletionFunc("context", a.completeContext) // fails only for a flag that is not there
-	for _, cmd := range root.Commands() {
-		if takesKey(cmd) {
-			cmd.ValidArgsFunction = a.completeKey
-		}
-		if cmd.Flags().Lookup("prefix") != nil {
-			_ = cmd.RegisterFlagCompletionFunc("prefix", a.completeKey)
-		}
-	}
-}
-
-func (a *app) completeKey(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+func (cn *connector) completeKey(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 	directive := cobra.ShellCompDirectiveNoFileComp
 	if len(args) > 0 || cmd.Flags().Changed("bucket") {
 		return nil, directive
 	}
-	a.stdin = strings.NewReader("") // the terminal is the shell's, so --key-from - must not wait for it
-	c, err := a.client(client.Options{Rounds: 1})
+	cn.env.stdin = strings.NewReader("") // the terminal is the shell's, so --key-from - must not wait for it
+	c, err := cn.newClient(client.Options{Rounds: 1})
 	if err != nil {
 		return nil, directive
 	}

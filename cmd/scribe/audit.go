@@ -25,8 +25,18 @@ type auditing struct {
 	shown string // the keys that are trusted because the source shows them
 }
 
-func (a *app) audit() *cobra.Command {
-	var o auditing
+// auditCmd implements scribe audit.
+type auditCmd struct {
+	env  *environment
+	conn *connector
+	out  *printer
+	exit *exitPolicy
+
+	flags auditing
+}
+
+func newAuditCommand(env *environment, conn *connector, out *printer, exit *exitPolicy) *cobra.Command {
+	ac := &auditCmd{env: env, conn: conn, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "audit",
 		Short: "Check the whole ledger from outside, and go on from where the last audit ended",
@@ -58,47 +68,49 @@ Exit status: 0 when all holds, 5 when something does not, 1 when it could not be
 		Args: cobra.NoArgs,
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.bucket, "bucket", "", bucketHelp)
-	f.StringVar(&o.dir, "data-dir", "", "read the segments in this data `DIR`, which no node uses")
-	f.StringArrayVar(&o.keys, "key", nil, "the ledger's `VERIFIER_OR_FILE`: a verifier key, or a file with some; can be repeated")
-	f.StringVar(&o.state, "state", "", "go on from what `FILE` says, and keep it there")
-	f.StringVar(&o.policy, "policy", "", "C2SP tlog-policy `FILE`: enough of its witnesses must have signed the checkpoint, too")
-	f.BoolVar(&o.all, "all", false, "with --state: read the entries again that were audited before")
-	f.BoolVar(&o.noValues, "no-values", false, "ask the server for no values, and check all else")
-	f.DurationVar(&o.follow, "follow", 0, "audit again after this `INTERVAL`, until it is stopped")
-	f.StringVar(&o.metrics, "metrics", "", "with --follow: serve Prometheus metrics at this loopback `ADDRESS`, like 127.0.0.1:9101")
+	f.StringVar(&ac.flags.bucket, "bucket", "", bucketHelp)
+	f.StringVar(&ac.flags.dir, "data-dir", "", "read the segments in this data `DIR`, which no node uses")
+	f.StringArrayVar(&ac.flags.keys, "key", nil, "the ledger's `VERIFIER_OR_FILE`: a verifier key, or a file with some; can be repeated")
+	f.StringVar(&ac.flags.state, "state", "", "go on from what `FILE` says, and keep it there")
+	f.StringVar(&ac.flags.policy, "policy", "", "C2SP tlog-policy `FILE`: enough of its witnesses must have signed the checkpoint, too")
+	f.BoolVar(&ac.flags.all, "all", false, "with --state: read the entries again that were audited before")
+	f.BoolVar(&ac.flags.noValues, "no-values", false, "ask the server for no values, and check all else")
+	f.DurationVar(&ac.flags.follow, "follow", 0, "audit again after this `INTERVAL`, until it is stopped")
+	f.StringVar(&ac.flags.metrics, "metrics", "", "with --follow: serve Prometheus metrics at this loopback `ADDRESS`, like 127.0.0.1:9101")
 	cmd.MarkFlagsMutuallyExclusive("bucket", "data-dir", "no-values")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if (o.bucket != "" || o.dir != "") && cmd.Flags().Changed("endpoint") {
-			return &usageError{"--bucket and --data-dir read without a server, and --endpoint names one: give one of them"}
-		}
-		if o.follow < 0 || o.metrics != "" && o.follow == 0 {
-			return &usageError{"--follow takes a time such as 1m, and --metrics goes with it"}
-		}
-		if o.metrics != "" {
-			if err := checkMetricsAddress(o.metrics); err != nil {
-				return err
-			}
-		}
-		return a.runAudit(cmd.Context(), &o)
-	}
+	cmd.RunE = ac.run
 	return cmd
 }
 
-func (a *app) runAudit(ctx context.Context, o *auditing) error {
-	from, err := a.openAudited(o)
+func (ac *auditCmd) run(cmd *cobra.Command, _ []string) error {
+	if (ac.flags.bucket != "" || ac.flags.dir != "") && cmd.Flags().Changed("endpoint") {
+		return &usageError{"--bucket and --data-dir read without a server, and --endpoint names one: give one of them"}
+	}
+	if ac.flags.follow < 0 || ac.flags.metrics != "" && ac.flags.follow == 0 {
+		return &usageError{"--follow takes a time such as 1m, and --metrics goes with it"}
+	}
+	if ac.flags.metrics != "" {
+		if err := checkMetricsAddress(ac.flags.metrics); err != nil {
+			return err
+		}
+	}
+	return ac.runAudit(cmd.Context())
+}
+
+func (ac *auditCmd) runAudit(ctx context.Context) error {
+	from, err := openAuditSource(ac.env, ac.conn, ac.exit, &ac.flags)
 	if err != nil {
 		return err
 	}
-	a.began = true
+	ac.exit.started = true
 	defer from.close()
-	state, err := a.readAudit(o.state)
+	state, err := ac.env.readAuditState(ac.flags.state)
 	if err != nil {
 		return err
 	}
-	opts := audit.Options{Scratch: auditScratch, All: o.all, NoValues: o.noValues}
+	opts := audit.Options{Scratch: auditScratch, All: ac.flags.all, NoValues: ac.flags.noValues}
 	var policy *witness.Policy
-	if opts.Keys, policy, err = a.trust(o.keys, o.policy); err != nil {
+	if opts.Keys, policy, err = loadTrust(ac.env, ac.exit, ac.flags.keys, ac.flags.policy); err != nil {
 		return err
 	}
 	if policy != nil {
@@ -109,22 +121,22 @@ func (a *app) runAudit(ctx context.Context, o *auditing) error {
 	}
 	if len(opts.Keys) == 0 && (state == nil || len(state.Keys) == 0) {
 		if opts.Keys, err = from.keys(ctx); audit.Damaged(err) != nil {
-			return a.endAudit(from.name(), "", "", audit.Damaged(err))
+			return ac.finishAudit(from.name(), "", "", audit.Damaged(err))
 		} else if err != nil {
 			return err
 		}
-		o.shown = strings.Join(opts.Keys, " ")
+		ac.flags.shown = strings.Join(opts.Keys, " ")
 	}
 	var end func()
-	if o.follow == 0 {
+	if ac.flags.follow == 0 {
 		var move func(done, total int64)
-		if move, end = a.progressWith("auditing", progressbar.OptionShowIts(), progressbar.OptionSetItsString("entries")); move != nil {
+		if move, end = ac.out.startProgressWith("auditing", progressbar.OptionShowIts(), progressbar.OptionSetItsString("entries")); move != nil {
 			opts.Progress = func(done, total uint64) { move(int64(done), int64(total)) }
 		}
 	}
-	auditor := a.newKeptAudit(o, state, opts)
-	if o.follow > 0 {
-		err := a.followLedger(ctx, o, from, auditor)
+	auditor := ac.newPersistentAuditor(state, opts)
+	if ac.flags.follow > 0 {
+		err := ac.followLedger(ctx, from, auditor)
 		return errors.Join(err, auditor.Close())
 	}
 	known, r, err := auditor.step(ctx, from)
@@ -132,12 +144,12 @@ func (a *app) runAudit(ctx context.Context, o *auditing) error {
 	if err = errors.Join(err, auditor.Close()); err != nil {
 		return err
 	}
-	return a.endAudit(from.name(), known, o.shown, r)
+	return ac.finishAudit(from.name(), known, ac.flags.shown, r)
 }
 
 // endAudit prints a report, and returns what decides the exit status.
-func (a *app) endAudit(source, known, shown string, r *audit.Report) error {
-	if err := a.reportAudit(source, known, shown, r); err != nil {
+func (ac *auditCmd) finishAudit(source, known, shown string, r *audit.Report) error {
+	if err := ac.out.printAuditReport(source, known, shown, r); err != nil {
 		return err
 	}
 	if !r.Clean() {

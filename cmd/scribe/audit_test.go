@@ -159,8 +159,8 @@ func TestAuditFollows(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	read, write := io.Pipe()
-	a := &app{stdin: strings.NewReader(""), stdout: write, stderr: io.Discard, fs: c.fs, getenv: func(name string) string { return c.env[name] },
-		isTerminal: func(any) bool { return false }}
+	a := newApp(&environment{stdin: strings.NewReader(""), stderr: io.Discard, fs: c.fs, getenv: func(name string) string { return c.env[name] },
+		isTerminal: func(any) bool { return false }}, write, "")
 	ended := make(chan int, 1)
 	go func() {
 		ended <- a.run(ctx, []string{"audit", "--follow", "1ms", "--metrics", "127.0.0.1:0"})

@@ -20,19 +20,19 @@ const rest = 10
 
 // followLedger audits again and again until the context ends. What does not hold is told each time, and decides the exit status;
 // else the last audit does.
-func (a *app) followLedger(ctx context.Context, o *auditing, from auditSource, auditor *keptAudit) error {
+func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor *keptAudit) error {
 	m := newAuditMetrics()
-	if o.metrics != "" {
-		at, end, err := m.serve(o.metrics)
+	if ac.flags.metrics != "" {
+		at, end, err := m.serve(ac.flags.metrics)
 		if err != nil {
 			return err
 		}
 		defer end()
-		if !a.json {
-			fmt.Fprintf(a.stdout, "metrics     http://%s/metrics\n", at)
+		if !ac.out.json {
+			fmt.Fprintf(ac.out.stdout, "metrics     http://%s/metrics\n", at)
 		}
 	}
-	found, shown := 0, o.shown
+	found, shown := 0, ac.flags.shown
 	last := errors.New("it was stopped before the first audit had ended")
 	for {
 		began := time.Now()
@@ -45,16 +45,16 @@ func (a *app) followLedger(ctx context.Context, o *auditing, from auditSource, a
 			err = lagOf(from.name(), r)
 		}
 		last = err
-		pause := o.follow
+		pause := ac.flags.follow
 		switch {
 		case err != nil:
-			fmt.Fprintf(a.stderr, "scribe: audit: %s%s\n", oneLine(err.Error()), a.advice(err))
+			fmt.Fprintf(ac.env.stderr, "scribe: audit: %s%s\n", oneLine(err.Error()), ac.exit.hintFor(err))
 		case !r.Clean():
 			found += len(r.Findings)
 			pause = max(pause, rest*time.Since(began))
 			fallthrough
-		case r.Entries > 0 || shown != "" || r.NewKeys != nil || a.json:
-			if err := a.reportAudit(from.name(), known, shown, r); err != nil {
+		case r.Entries > 0 || shown != "" || r.NewKeys != nil || ac.out.json:
+			if err := ac.out.printAuditReport(from.name(), known, shown, r); err != nil {
 				return err
 			}
 			shown = ""

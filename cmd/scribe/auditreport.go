@@ -42,7 +42,7 @@ type findingJSON struct {
 	Problem string `json:"problem"`
 }
 
-func (a *app) reportAuditJSON(source, known, shown string, r *audit.Report) error {
+func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) error {
 	out := auditJSON{Source: source, Clean: r.Clean() && !r.Behind, Origin: r.Checkpoint.Origin, TreeSize: r.Checkpoint.Size,
 		Before: r.Before, Entries: r.Entries, ValueBytes: r.ValueBytes, Segments: r.Records, Uncovered: r.Uncovered, Behind: r.Behind,
 		More: r.More, Findings: []findingJSON{}, Checkpoint: r.Note, NoValues: r.NoValues, ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys}
@@ -64,17 +64,17 @@ func (a *app) reportAuditJSON(source, known, shown string, r *audit.Report) erro
 		}
 		out.Findings = append(out.Findings, j)
 	}
-	encode := json.NewEncoder(a.stdout)
+	encode := json.NewEncoder(pr.stdout)
 	encode.SetEscapeHTML(false)
 	return encode.Encode(out)
 }
 
 // reportAudit prints what a step came to. known is the checkpoint that was seen before it, shown the keys that nobody has given.
-func (a *app) reportAudit(source, known, shown string, r *audit.Report) error {
-	if a.json {
-		return a.reportAuditJSON(source, known, shown, r)
+func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report) error {
+	if pr.json {
+		return pr.printAuditJSON(source, known, shown, r)
 	}
-	out := &humanize.Printer{W: a.stdout}
+	out := &humanize.Printer{W: pr.stdout}
 	if r.Checkpoint.Origin != "" {
 		out.Printf("ledger      %s, %s\n", humanize.Key(r.Checkpoint.Origin), source)
 		out.Printf("checkpoint  %d entries, root %s\n", r.Checkpoint.Size, r.Checkpoint.Root)

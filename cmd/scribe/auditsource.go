@@ -30,31 +30,31 @@ type auditSource interface {
 }
 
 // openAudited opens what is to be audited.
-func (a *app) openAudited(o *auditing) (auditSource, error) {
+func openAuditSource(env *environment, conn *connector, exit *exitPolicy, o *auditing) (auditSource, error) {
 	switch {
 	case o.dir != "":
 		dir := filepath.ToSlash(filepath.Clean(o.dir))
-		if err := inspect.NotArchive(a.fs, "audit", dir); err != nil {
-			a.began = true
+		if err := inspect.NotArchive(env.fs, "audit", dir); err != nil {
+			exit.started = true
 			return nil, err
 		}
-		return &auditedDirectory{a: a, dir: dir, witnessed: o.policy != ""}, nil
+		return &auditedDirectory{env: env, dir: dir, witnessed: o.policy != ""}, nil
 	case o.bucket != "":
-		a.offline = true
-		store, err := a.openBucket(o.bucket)
+		exit.offline = true
+		store, err := env.openBucket(o.bucket)
 		return &auditedBucket{store: store}, err
 	}
-	c, err := a.client(client.Options{})
+	c, err := conn.newClient(client.Options{})
 	if err != nil {
 		return nil, err
 	}
-	r, err := a.reach()
+	r, err := conn.resolveTarget()
 	return &auditedServer{c: c, noValues: o.noValues, at: cmp.Or(strings.Join(r.endpoints, ","), client.DefaultEndpoint)}, err
 }
 
 // auditedDirectory is the data directory of a node that is stopped.
 type auditedDirectory struct {
-	a         *app
+	env       *environment
 	dir       string
 	witnessed bool // cosignatures are asked for
 }
@@ -64,7 +64,7 @@ func (d *auditedDirectory) close()       {}
 
 // open reads the manifest, and keeps nodes away meanwhile.
 func (d *auditedDirectory) open(do func(*audit.Directory) error) error {
-	held, err := d.a.lock(path.Join(d.dir, identity.LockName))
+	held, err := d.env.lock(path.Join(d.dir, identity.LockName))
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
 		return fmt.Errorf("%w: a node uses this directory; stop it, audit a copy or a snapshot of the directory, or ask the node", err)
@@ -73,7 +73,7 @@ func (d *auditedDirectory) open(do func(*audit.Directory) error) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	opened, err := audit.OpenDirectory(d.a.fs, d.dir)
+	opened, err := audit.OpenDirectory(d.env.fs, d.dir)
 	if err != nil {
 		return err
 	}

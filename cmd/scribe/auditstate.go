@@ -15,18 +15,18 @@ import (
 // so none writes an older state over a newer one, and a fork between two shows.
 type keptAudit struct {
 	*audit.Auditor
-	app   *app
+	env   *environment
 	flags *auditing
 	opts  audit.Options
 	saved []byte // the state as this audit has last read or written it
 }
 
-func (a *app) newKeptAudit(o *auditing, state *audit.State, opts audit.Options) *keptAudit {
-	k := &keptAudit{app: a, flags: o, opts: opts}
-	if o.state != "" {
+func (ac *auditCmd) newPersistentAuditor(state *audit.State, opts audit.Options) *keptAudit {
+	k := &keptAudit{env: ac.env, flags: &ac.flags, opts: opts}
+	if ac.flags.state != "" {
 		k.opts.Save = func(s *audit.State) error {
 			k.saved = s.Encode()
-			return writeFile(a.fs, o.state, k.saved)
+			return writeFile(ac.env.fs, ac.flags.state, k.saved)
 		}
 	}
 	if state != nil {
@@ -39,7 +39,7 @@ func (a *app) newKeptAudit(o *auditing, state *audit.State, opts audit.Options) 
 // step audits once. known is the checkpoint that was accepted before.
 func (k *keptAudit) step(ctx context.Context, from auditSource) (known string, r *audit.Report, err error) {
 	if k.flags.state != "" {
-		lock, err := lockState(ctx, k.app.fs, k.flags.state)
+		lock, err := lockState(ctx, k.env.fs, k.flags.state)
 		if err != nil {
 			return "", nil, err
 		}
@@ -58,7 +58,7 @@ func (k *keptAudit) step(ctx context.Context, from auditSource) (known string, r
 
 // reload takes over what another audit has saved meanwhile.
 func (k *keptAudit) reload() error {
-	state, err := k.app.readAudit(k.flags.state)
+	state, err := k.env.readAuditState(k.flags.state)
 	if err != nil || state == nil || bytes.Equal(state.Encode(), k.saved) {
 		return err
 	}
@@ -71,11 +71,11 @@ func (k *keptAudit) reload() error {
 }
 
 // readAudit reads the state of an audit; nil when there is none yet.
-func (a *app) readAudit(name string) (*audit.State, error) {
+func (env *environment) readAuditState(name string) (*audit.State, error) {
 	if name == "" {
 		return nil, nil
 	}
-	b, err := vfs.ReadFile(a.fs, name, audit.MaxStateBytes)
+	b, err := vfs.ReadFile(env.fs, name, audit.MaxStateBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

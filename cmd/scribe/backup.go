@@ -27,7 +27,18 @@ A place is s3://bucket/prefix, dir:/path or a folder. Endpoint and credentials o
 SCRIBE_TIER_S3_ENDPOINT and so on, or the file that SCRIBE_CONFIG names; else the AWS SDK's usual chain.
 What was cut short goes on when it is run again. Exit status: 5 for damage.`
 
-func (a *app) backup() *cobra.Command {
+// backupCmd implements scribe backup.
+type backupCmd struct {
+	env *environment
+	out *printer
+
+	cmd        *cobra.Command
+	opts       backup.Options
+	pruneAfter time.Duration
+}
+
+func newBackupCommand(run *runner, env *environment, out *printer) *cobra.Command {
+	bc := &backupCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "backup DEST",
 		Short: "Back up a running ledger into a folder or a bucket",
@@ -38,27 +49,30 @@ A protected ledger asks for an admin's key.` + backupNote,
   scribe backup ./backup --recheck --prune-after 24h`,
 		Args: cobra.ExactArgs(1),
 	}
-	opts := backup.Options{Scratch: newScratch, Retrying: func(err error) {
-		fmt.Fprintf(a.stderr, "scribe: backup: %s; trying again\n", oneLine(err.Error()))
+	bc.cmd = cmd
+	bc.opts = backup.Options{Scratch: newScratch, Retrying: func(err error) {
+		fmt.Fprintf(env.stderr, "scribe: backup: %s; trying again\n", oneLine(err.Error()))
 	}}
-	cmd.Flags().BoolVar(&opts.Recheck, "recheck", false, "read the segments that DEST has already, too, and replace damaged ones")
-	age := cmd.Flags().Duration("prune-after", 0, "delete segments and manifests that newer ones in DEST replaced this long ago (default: never)")
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		if cmd.Flags().Changed("prune-after") && *age <= 0 {
-			return &usageError{"--prune-after takes a time above zero, such as 24h"}
-		}
-		store, err := a.openCopy(args[0])
-		if err != nil {
-			return err
-		}
-		opts.Snapshot = c.Snapshot
-		return errors.Join(backupError(a.takeBackup(ctx, store, opts, *age)), objopen.Close(store))
-	})
+	cmd.Flags().BoolVar(&bc.opts.Recheck, "recheck", false, "read the segments that DEST has already, too, and replace damaged ones")
+	cmd.Flags().DurationVar(&bc.pruneAfter, "prune-after", 0, "delete segments and manifests that newer ones in DEST replaced this long ago (default: never)")
+	return run.withClient(cmd, bc.run)
 }
 
-func (a *app) takeBackup(ctx context.Context, store objstore.Store, opts backup.Options, pruneAge time.Duration) error {
+func (bc *backupCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	if bc.cmd.Flags().Changed("prune-after") && bc.pruneAfter <= 0 {
+		return &usageError{"--prune-after takes a time above zero, such as 24h"}
+	}
+	store, err := bc.env.openOrCreateBucket(args[0])
+	if err != nil {
+		return err
+	}
+	bc.opts.Snapshot = c.Snapshot
+	return errors.Join(backupError(bc.takeBackup(ctx, store, bc.opts, bc.pruneAfter)), objopen.Close(store))
+}
+
+func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts backup.Options, pruneAge time.Duration) error {
 	var done func()
-	opts.Progress, done = a.progress("backing up")
+	opts.Progress, done = bc.out.startProgress("backing up")
 	r, err := backup.Take(ctx, store, opts)
 	done()
 	if err != nil {
@@ -71,17 +85,17 @@ func (a *app) takeBackup(ctx context.Context, store objstore.Store, opts backup.
 		PrunedBytes int64 `json:"pruned_bytes"`
 	}{backupJSON: backupOf(store, r.Published), Copied: r.Copied, CopiedBytes: r.Bytes}
 	if !out.Signed {
-		fmt.Fprintln(a.stderr, "scribe: backup: its checkpoint has no signature; see signing.problem in /health")
+		fmt.Fprintln(bc.env.stderr, "scribe: backup: its checkpoint has no signature; see signing.problem in /health")
 	}
 	if pruneAge > 0 {
 		if out.PrunedBytes, err = backup.Prune(ctx, store, r.Published, pruneAge); err != nil {
 			return fmt.Errorf("the backup is complete, but pruning failed: %w", err)
 		}
 	}
-	if a.json {
-		return json.NewEncoder(a.stdout).Encode(out)
+	if bc.out.json {
+		return json.NewEncoder(bc.out.stdout).Encode(out)
 	}
-	p := out.print(a.stdout)
+	p := out.print(bc.out.stdout)
 	p.Printf("copied    %s, %s\n", humanize.Count(r.Copied, "segment", "segments"), humanize.Size(uint64(r.Bytes)))
 	if pruneAge > 0 {
 		p.Printf("pruned    %s\n", humanize.Size(uint64(out.PrunedBytes)))
@@ -89,7 +103,17 @@ func (a *app) takeBackup(ctx context.Context, store objstore.Store, opts backup.
 	return p.Err
 }
 
-func (a *app) restore() *cobra.Command {
+// restoreCmd implements scribe restore.
+type restoreCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+
+	opts backup.RestoreOptions
+}
+
+func newRestoreCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	rc := &restoreCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "restore SOURCE DIR",
 		Short: "Make a data directory of a backup",
@@ -100,27 +124,29 @@ The ledger keeps its access keys, and goes on under a new signing key and origin
   scribe restore ./backup ./restored`,
 		Args: cobra.ExactArgs(2),
 	}
-	opts := backup.RestoreOptions{RaftAddr: "127.0.0.1:9001", HTTPAddr: "127.0.0.1:8001"}
-	cmd.Flags().Uint64Var(&opts.NodeID, "node-id", 1, "the id of the node that is to run on DIR")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if opts.NodeID == 0 || args[1] == "" {
-			return &usageError{"DIR must not be empty, and --node-id is 1 or more"}
-		}
-		a.began, a.offline = true, true
-		store, err := a.openBucket(args[0])
-		if err != nil {
-			return err
-		}
-		opts.FS, opts.Dir = a.fs, args[1]
-		err = cmp.Or(backupError(a.restoreBackup(cmd.Context(), store, opts)), vfs.KeepOwner(opts.Dir))
-		return errors.Join(err, objopen.Close(store))
-	}
+	rc.opts = backup.RestoreOptions{RaftAddr: "127.0.0.1:9001", HTTPAddr: "127.0.0.1:8001"}
+	cmd.Flags().Uint64Var(&rc.opts.NodeID, "node-id", 1, "the id of the node that is to run on DIR")
+	cmd.RunE = rc.run
 	return cmd
 }
 
-func (a *app) restoreBackup(ctx context.Context, store objstore.Store, opts backup.RestoreOptions) error {
+func (rc *restoreCmd) run(cmd *cobra.Command, args []string) error {
+	if rc.opts.NodeID == 0 || args[1] == "" {
+		return &usageError{"DIR must not be empty, and --node-id is 1 or more"}
+	}
+	rc.exit.started, rc.exit.offline = true, true
+	store, err := rc.env.openBucket(args[0])
+	if err != nil {
+		return err
+	}
+	rc.opts.FS, rc.opts.Dir = rc.env.fs, args[1]
+	err = cmp.Or(backupError(rc.restoreBackup(cmd.Context(), store, rc.opts)), vfs.KeepOwner(rc.opts.Dir))
+	return errors.Join(err, objopen.Close(store))
+}
+
+func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, opts backup.RestoreOptions) error {
 	var done func()
-	opts.Progress, done = a.progress("restoring")
+	opts.Progress, done = rc.out.startProgress("restoring")
 	from, err := backup.Restore(ctx, store, opts)
 	done()
 	if errors.Is(err, archive.ErrNothingPublished) {
@@ -132,10 +158,10 @@ func (a *app) restoreBackup(ctx context.Context, store objstore.Store, opts back
 		backupJSON
 		Dir string `json:"dir"`
 	}{backupOf(store, from), opts.Dir}
-	if a.json {
-		return json.NewEncoder(a.stdout).Encode(out)
+	if rc.out.json {
+		return json.NewEncoder(rc.out.stdout).Encode(out)
 	}
-	p := out.print(a.stdout)
+	p := out.print(rc.out.stdout)
 	p.Printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", humanize.Key(opts.Dir), opts.NodeID)
 	return p.Err
 }

@@ -20,7 +20,17 @@ import (
 // maxBatchOps is the most that any ledger takes in a batch.
 const maxBatchOps = 10_000
 
-func (a *app) batch() *cobra.Command {
+// batchCmd implements scribe batch.
+type batchCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+
+	key string
+}
+
+func newBatchCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	bc := &batchCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "batch [FILE | -]",
 		Short: "Append several puts and deletes, all or none",
@@ -32,34 +42,36 @@ Fields: op (put or delete), key or key_b64, value or value_b64, content_type, if
   scribe batch changes.json --idempotency-key release-42`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	key := cmd.Flags().String("idempotency-key", "", "to repeat a write whose outcome is unknown")
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		a.writes = true
-		if len(args) == 0 && a.isTerminal(a.stdin) {
-			return &usageError{"batch needs operations: FILE, or - for standard input"}
-		}
-		if len(args) > 0 && args[0] != "-" {
-			args = []string{"@" + strings.TrimPrefix(args[0], "@")}
-		}
-		data, err := a.value(args)
-		if err != nil {
-			return err
-		}
-		ops, err := parseBatch(config.PlainText(data))
-		if err != nil {
-			return fmt.Errorf("%w; nothing was written", err)
-		}
-		r, err := c.Batch(ctx, ops, *key)
-		if err != nil {
-			return err
-		}
-		at := r.Time.Format(humanize.TimeLayout)
-		return a.told(struct {
-			FirstSeq uint64 `json:"first_seq"`
-			Count    uint64 `json:"count"`
-			Time     string `json:"time"`
-		}{r.FirstSeq, r.Count, at}, "%s  %s", humanize.Indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
-	})
+	cmd.Flags().StringVar(&bc.key, "idempotency-key", "", "to repeat a write whose outcome is unknown")
+	return run.withClient(cmd, bc.run)
+}
+
+func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	bc.exit.writes = true
+	if len(args) == 0 && bc.env.isTerminal(bc.env.stdin) {
+		return &usageError{"batch needs operations: FILE, or - for standard input"}
+	}
+	if len(args) > 0 && args[0] != "-" {
+		args = []string{"@" + strings.TrimPrefix(args[0], "@")}
+	}
+	data, err := bc.env.awaitValue(args)
+	if err != nil {
+		return err
+	}
+	ops, err := parseBatch(config.PlainText(data))
+	if err != nil {
+		return fmt.Errorf("%w; nothing was written", err)
+	}
+	r, err := c.Batch(ctx, ops, bc.key)
+	if err != nil {
+		return err
+	}
+	at := r.Time.Format(humanize.TimeLayout)
+	return bc.out.printResult(struct {
+		FirstSeq uint64 `json:"first_seq"`
+		Count    uint64 `json:"count"`
+		Time     string `json:"time"`
+	}{r.FirstSeq, r.Count, at}, "%s  %s", humanize.Indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
 }
 
 // parseBatch reads operations in any of the three forms. An unknown field is refused: it may be a mistyped condition.

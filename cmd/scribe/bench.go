@@ -34,8 +34,16 @@ type benchFlags struct {
 // benchRequest makes request number n, and returns how long the ledger took.
 type benchRequest func(ctx context.Context, n int) (time.Duration, error)
 
-func (a *app) bench() *cobra.Command {
-	var f benchFlags
+// benchCmd implements scribe bench.
+type benchCmd struct {
+	prompt *prompter
+	out    *printer
+
+	flags benchFlags
+}
+
+func newBenchCommand(run *runner, prompt *prompter, out *printer) *cobra.Command {
+	bc := &benchCmd{prompt: prompt, out: out}
 	cmd := &cobra.Command{
 		Use:   "bench [put | get]",
 		Short: "Measure how fast a ledger writes or reads",
@@ -50,47 +58,49 @@ ledger that you can throw away. Get writes nothing: it reads the first 10,000 ke
 		ValidArgs: []string{"put", "get"},
 		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
 	}
-	cmd.Flags().IntVarP(&f.requests, "requests", "n", 10_000, "requests in all")
-	cmd.Flags().IntVarP(&f.clients, "clients", "c", 16, "requests at a time")
-	cmd.Flags().StringVar(&f.size, "size", "256", "`BYTES` of each value that is put")
-	cmd.Flags().StringVar(&f.prefix, "prefix", "bench/", "of the keys")
-	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "write without asking")
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		if f.requests < 1 || f.requests > maxBenchRequests || f.clients < 1 || f.clients > maxBenchClients {
-			return &usageError{fmt.Sprintf("--requests takes 1 to %d, and --clients 1 to %d", maxBenchRequests, maxBenchClients)}
-		}
-		f.clients = min(f.clients, f.requests)
-		op, prepare := "put", a.benchPuts
-		if len(args) > 0 && args[0] == "get" {
-			op, prepare = "get", benchGets
-		}
-		request, err := prepare(ctx, c, f)
-		if err != nil {
-			return err
-		}
-		move, end := a.progressWith(op, progressbar.OptionShowCount(), progressbar.OptionShowIts())
-		began := time.Now()
-		latencies, err := f.run(ctx, request, move)
-		took := time.Since(began)
-		end()
-		if err != nil {
-			err = fmt.Errorf("stopped after %d of %d requests: %w", len(latencies), f.requests, withoutRetryKey(err))
-		}
-		if len(latencies) == 0 {
-			return err
-		}
-		report := newBenchReport(op, f.clients, took, latencies)
-		return cmp.Or(err, a.told(report, "%s", report))
-	})
+	cmd.Flags().IntVarP(&bc.flags.requests, "requests", "n", 10_000, "requests in all")
+	cmd.Flags().IntVarP(&bc.flags.clients, "clients", "c", 16, "requests at a time")
+	cmd.Flags().StringVar(&bc.flags.size, "size", "256", "`BYTES` of each value that is put")
+	cmd.Flags().StringVar(&bc.flags.prefix, "prefix", "bench/", "of the keys")
+	cmd.Flags().BoolVarP(&bc.flags.yes, "yes", "y", false, "write without asking")
+	return run.withClient(cmd, bc.run)
 }
 
-func (a *app) benchPuts(_ context.Context, c *client.Client, f benchFlags) (benchRequest, error) {
+func (bc *benchCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	if bc.flags.requests < 1 || bc.flags.requests > maxBenchRequests || bc.flags.clients < 1 || bc.flags.clients > maxBenchClients {
+		return &usageError{fmt.Sprintf("--requests takes 1 to %d, and --clients 1 to %d", maxBenchRequests, maxBenchClients)}
+	}
+	bc.flags.clients = min(bc.flags.clients, bc.flags.requests)
+	op, prepare := "put", bc.preparePuts
+	if len(args) > 0 && args[0] == "get" {
+		op, prepare = "get", benchGets
+	}
+	request, err := prepare(ctx, c, bc.flags)
+	if err != nil {
+		return err
+	}
+	move, end := bc.out.startProgressWith(op, progressbar.OptionShowCount(), progressbar.OptionShowIts())
+	began := time.Now()
+	latencies, err := bc.flags.run(ctx, request, move)
+	took := time.Since(began)
+	end()
+	if err != nil {
+		err = fmt.Errorf("stopped after %d of %d requests: %w", len(latencies), bc.flags.requests, withoutRetryKey(err))
+	}
+	if len(latencies) == 0 {
+		return err
+	}
+	report := newBenchReport(op, bc.flags.clients, took, latencies)
+	return cmp.Or(err, bc.out.printResult(report, "%s", report))
+}
+
+func (bc *benchCmd) preparePuts(_ context.Context, c *client.Client, f benchFlags) (benchRequest, error) {
 	size, err := config.ParseSize(f.size)
 	if err != nil || size > maxValueBytes || size*int64(f.clients) > maxBenchBytes {
 		return nil, &usageError{"--size takes a size such as 256 or 4KiB: at most 64MiB, and 1GiB for all clients together"}
 	}
 	prefix := fmt.Sprintf("%s%012x/", f.prefix, rand.Uint64()>>16) // so that no key of anybody gets a new version
-	err = a.agree(f.yes, fmt.Sprintf("appends %s with %s of values below %s, which can never be removed",
+	err = bc.prompt.confirmChange(f.yes, fmt.Sprintf("appends %s with %s of values below %s, which can never be removed",
 		humanize.Count(f.requests, "entry", "entries"), humanize.Size(uint64(size)*uint64(f.requests)), humanize.Key(f.prefix)))
 	return func(ctx context.Context, n int) (time.Duration, error) {
 		value := make([]byte, 0, size+8)

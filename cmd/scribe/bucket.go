@@ -2,19 +2,13 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"sync"
-
-	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/internal/server/config"
-	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -27,40 +21,6 @@ const bucketNote = `
 With --bucket URL it is read from the ledger's archive in an object store, with no server: what was published last, held
 against its checkpoint. Endpoint and credentials of the store are as for a node: SCRIBE_TIER_S3_ENDPOINT,
 SCRIBE_TIER_S3_PATH_STYLE and so on, or the file that SCRIBE_CONFIG names; else the AWS SDK's usual chain.`
-
-// reading is command for one that reads, from a node or from an archive.
-func (a *app) reading(cmd *cobra.Command, body func(ctx context.Context, c *client.Client, args []string) error,
-) *cobra.Command {
-	cmd = a.command(cmd, body)
-	fromNode := cmd.RunE
-	bucket := cmd.Flags().String("bucket", "", bucketHelp)
-	cmd.Long += bucketNote
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if *bucket == "" {
-			return fromNode(cmd, args)
-		}
-		if cmd.Flags().Changed("endpoint") {
-			return &usageError{"--bucket reads without a server, and --endpoint names one: give one of them"}
-		}
-		a.began, a.offline = true, true
-		store, err := a.openBucket(*bucket)
-		if err != nil {
-			return err
-		}
-		err = withArchive(cmd.Context(), store, func(c *client.Client) error { return body(cmd.Context(), c, args) })
-		return errors.Join(err, objopen.Close(store))
-	}
-	return cmd
-}
-
-// openBucket opens the store that a URL names. What the URL does not say is as in a node's configuration.
-func (a *app) openBucket(url string) (objstore.Store, error) {
-	c, err := config.Load([]string{"--read-only", "--bucket", url}, a.environ, os.ReadFile)
-	if err != nil {
-		return nil, &usageError{err.Error()}
-	}
-	return objopen.Store(c.Tier, objopen.Options{Existing: true})
-}
 
 // withArchive opens an archive for a client. They speak HTTP, as a client and a node do, through a pipe: so what an
 // archive answers, and what a client checks of it, is what it is with a server.

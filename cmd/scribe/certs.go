@@ -32,7 +32,7 @@ func (i *issuing) lifetime() (time.Duration, error) {
 	return time.Duration(i.days) * day, nil
 }
 
-func (a *app) certs() *cobra.Command {
+func newCertsCommand(out *printer, exit *exitPolicy) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "certs",
 		Short: "Make a private CA, and certificates for nodes and clients",
@@ -45,18 +45,18 @@ belongs on no node; ca.pem goes to everyone.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.certsCA(),
-		a.certsFor(certs.Node, "node NAME HOST...", "Make the certificate of a node", 365,
+	cmd.AddCommand(newCertsCACommand(out, exit),
+		newCertsIssueCommand(out, exit, certs.Node, "node NAME HOST...", "Make the certificate of a node", 365,
 			`Node makes a certificate for the node that clients reach at each HOST: a name, a wildcard such as *.example.com, or an IP
 address. Give all that stand in URLs, and 127.0.0.1 or localhost for commands on the node itself.
 
 For TLS between members it says who the node is, by --ledger and --node-id, and has the host of its raft address.`,
 			`  scribe certs node node1 10.0.0.1 ledger1.example.com localhost 127.0.0.1
   scribe certs node node1 10.0.0.1 --ledger payments --node-id 1`, cobra.MinimumNArgs(2)),
-		a.certsFor(certs.Client, "client NAME", "Make the certificate of a program that reads and writes", 365,
+		newCertsIssueCommand(out, exit, certs.Client, "client NAME", "Make the certificate of a program that reads and writes", 365,
 			`Client makes a certificate that a node with tls.client_ca_file lets in.`,
 			`  scribe certs client orders`, cobra.ExactArgs(1)),
-		a.certsFor(certs.Operator, "operator NAME", "Make the certificate of a person who runs the ledger", 90,
+		newCertsIssueCommand(out, exit, certs.Operator, "operator NAME", "Make the certificate of a person who runs the ledger", 90,
 			`Operator makes a certificate that a node with tls.client_ca_file lets in. It says that it is an operator's, and lasts for a
 shorter time; what it may do is what every client may.`,
 			`  scribe certs operator alice`, cobra.ExactArgs(1)))
@@ -69,8 +69,17 @@ func (i *issuing) flags(cmd *cobra.Command, days int) {
 	cmd.Flags().BoolVar(&i.overwrite, "overwrite", false, "replace files of the same name")
 }
 
-func (a *app) certsCA() *cobra.Command {
-	var i issuing
+// certsCACmd implements scribe certs ca.
+type certsCACmd struct {
+	out  *printer
+	exit *exitPolicy
+
+	flags issuing
+	name  string
+}
+
+func newCertsCACommand(out *printer, exit *exitPolicy) *cobra.Command {
+	cc := &certsCACmd{out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "ca",
 		Short: "Make a private CA",
@@ -80,55 +89,69 @@ only you can read it. With another CA in its place, every certificate has to be 
   scribe certs ca --dir /root/ledger-ca --name 'Example Ltd, ledgers'`,
 		Args: cobra.NoArgs,
 	}
-	i.flags(cmd, 3650)
-	name := cmd.Flags().String("name", "Scribe Ledger CA", "what certificates call it")
-	cmd.RunE = func(*cobra.Command, []string) error {
-		lifetime, err := i.lifetime()
-		if err != nil {
-			return err
-		}
-		a.began = true
-		expires, err := certs.NewAuthority(i.dir, *name, lifetime, time.Now(), i.overwrite)
-		return a.issued(i.dir, "ca", expires, err)
-	}
+	cc.flags.flags(cmd, 3650)
+	cmd.Flags().StringVar(&cc.name, "name", "Scribe Ledger CA", "what certificates call it")
+	cmd.RunE = cc.run
 	return cmd
+}
+
+func (cc *certsCACmd) run(*cobra.Command, []string) error {
+	lifetime, err := cc.flags.lifetime()
+	if err != nil {
+		return err
+	}
+	cc.exit.started = true
+	expires, err := certs.NewAuthority(cc.flags.dir, cc.name, lifetime, time.Now(), cc.flags.overwrite)
+	return cc.out.printCertificate(cc.flags.dir, "ca", expires, err)
+}
+
+// certsIssueCmd implements scribe certs node, client and operator.
+type certsIssueCmd struct {
+	out  *printer
+	exit *exitPolicy
+
+	flags  issuing
+	member certs.Member
+	role   certs.Role
 }
 
 // certsFor is the command that makes certificates of one role.
-func (a *app) certsFor(role certs.Role, use, short string, days int, long, example string, args cobra.PositionalArgs) *cobra.Command {
-	var i issuing
+func newCertsIssueCommand(out *printer, exit *exitPolicy, role certs.Role, use, short string, days int, long, example string, args cobra.PositionalArgs) *cobra.Command {
+	cc := &certsIssueCmd{out: out, exit: exit}
 	cmd := &cobra.Command{Use: use, Short: short, Long: long, Example: example, Args: args}
-	i.flags(cmd, days)
-	var member certs.Member
+	cc.flags.flags(cmd, days)
+	cc.role = role
 	if role == certs.Node {
-		cmd.Flags().StringVar(&member.Ledger, "ledger", "", "`NAME` of the ledger, the same for all its members, for TLS between them")
-		cmd.Flags().Uint64Var(&member.ID, "node-id", 0, "the node's id, for TLS between members")
+		cmd.Flags().StringVar(&cc.member.Ledger, "ledger", "", "`NAME` of the ledger, the same for all its members, for TLS between them")
+		cmd.Flags().Uint64Var(&cc.member.ID, "node-id", 0, "the node's id, for TLS between members")
 	}
-	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		lifetime, err := i.lifetime()
-		if err != nil {
-			return err
-		}
-		if (member.Ledger == "") != (member.ID == 0) {
-			return &usageError{"--ledger and --node-id go together: give both or none"}
-		}
-		if member.ID != 0 {
-			args = append(args, member.String())
-		}
-		a.began = true
-		now := time.Now()
-		ca, err := certs.OpenAuthority(i.dir, now)
-		if err != nil {
-			return err
-		}
-		expires, err := ca.Issue(role, args[0], args[1:], lifetime, now, i.overwrite)
-		return a.issued(i.dir, args[0], expires, err)
-	}
+	cmd.RunE = cc.run
 	return cmd
 }
 
+func (cc *certsIssueCmd) run(_ *cobra.Command, args []string) error {
+	lifetime, err := cc.flags.lifetime()
+	if err != nil {
+		return err
+	}
+	if (cc.member.Ledger == "") != (cc.member.ID == 0) {
+		return &usageError{"--ledger and --node-id go together: give both or none"}
+	}
+	if cc.member.ID != 0 {
+		args = append(args, cc.member.String())
+	}
+	cc.exit.started = true
+	now := time.Now()
+	ca, err := certs.OpenAuthority(cc.flags.dir, now)
+	if err != nil {
+		return err
+	}
+	expires, err := ca.Issue(cc.role, args[0], args[1:], lifetime, now, cc.flags.overwrite)
+	return cc.out.printCertificate(cc.flags.dir, args[0], expires, err)
+}
+
 // issued tells what was made.
-func (a *app) issued(dir, name string, expires time.Time, err error) error {
+func (pr *printer) printCertificate(dir, name string, expires time.Time, err error) error {
 	if err != nil {
 		return err
 	}
@@ -137,9 +160,9 @@ func (a *app) issued(dir, name string, expires time.Time, err error) error {
 		Key     string `json:"key_file"`
 		Expires string `json:"expires"`
 	}{filepath.Join(dir, name+".pem"), filepath.Join(dir, name+"-key.pem"), expires.UTC().Format(time.RFC3339)}
-	if a.json {
-		return json.NewEncoder(a.stdout).Encode(made)
+	if pr.json {
+		return json.NewEncoder(pr.stdout).Encode(made)
 	}
-	_, err = fmt.Fprintf(a.stdout, "%s and %s, valid until %s\n", humanize.Key(made.Cert), humanize.Key(made.Key), made.Expires)
+	_, err = fmt.Fprintf(pr.stdout, "%s and %s, valid until %s\n", humanize.Key(made.Cert), humanize.Key(made.Key), made.Expires)
 	return err
 }

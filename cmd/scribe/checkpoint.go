@@ -11,8 +11,15 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-func (a *app) checkpoint() *cobra.Command {
-	var key bool
+// checkpointCmd implements scribe checkpoint.
+type checkpointCmd struct {
+	out *printer
+
+	key bool
+}
+
+func newCheckpointCommand(run *runner, out *printer) *cobra.Command {
+	cc := &checkpointCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "checkpoint",
 		Short: "Show the newest signed checkpoint, or the key that signs",
@@ -28,38 +35,40 @@ word: compare it with what the ledger's operator has published before you trust 
   scribe checkpoint --bucket s3://archive/ledger`,
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().BoolVar(&key, "key", false, "print the ledger's verifier key")
-	return a.reading(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
-		if key {
-			return a.showVerifiers(ctx, c)
-		}
-		s, err := c.Checkpoint(ctx)
-		if err != nil {
-			return err
-		}
-		if !a.json {
-			_, err = io.WriteString(a.stdout, s.Note)
-			return err
-		}
-		return json.NewEncoder(a.stdout).Encode(struct {
-			Origin string `json:"origin"`
-			Size   uint64 `json:"tree_size"`
-			Root   string `json:"root"`
-			Note   string `json:"checkpoint"`
-		}{s.Origin, s.Size, s.Root.String(), s.Note})
-	})
+	cmd.Flags().BoolVar(&cc.key, "key", false, "print the ledger's verifier key")
+	return run.withClientOrArchive(cmd, cc.run)
 }
 
-func (a *app) showVerifiers(ctx context.Context, c *client.Client) error {
+func (cc *checkpointCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	if cc.key {
+		return cc.printVerifiers(ctx, c)
+	}
+	s, err := c.Checkpoint(ctx)
+	if err != nil {
+		return err
+	}
+	if !cc.out.json {
+		_, err = io.WriteString(cc.out.stdout, s.Note)
+		return err
+	}
+	return json.NewEncoder(cc.out.stdout).Encode(struct {
+		Origin string `json:"origin"`
+		Size   uint64 `json:"tree_size"`
+		Root   string `json:"root"`
+		Note   string `json:"checkpoint"`
+	}{s.Origin, s.Size, s.Root.String(), s.Note})
+}
+
+func (cc *checkpointCmd) printVerifiers(ctx context.Context, c *client.Client) error {
 	keys, err := c.FetchVerifiers(ctx)
 	if err != nil {
 		return err
 	}
-	if a.json {
-		return json.NewEncoder(a.stdout).Encode(struct {
+	if cc.out.json {
+		return json.NewEncoder(cc.out.stdout).Encode(struct {
 			Keys []string `json:"keys"`
 		}{keys})
 	}
-	_, err = io.WriteString(a.stdout, strings.Join(keys, "\n")+"\n")
+	_, err = io.WriteString(cc.out.stdout, strings.Join(keys, "\n")+"\n")
 	return err
 }

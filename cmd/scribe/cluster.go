@@ -15,7 +15,13 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-func (a *app) members() *cobra.Command {
+// membersCmd implements scribe members.
+type membersCmd struct {
+	out *printer
+}
+
+func newMembersCommand(run *runner, out *printer) *cobra.Command {
+	mc := &membersCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "members",
 		Short: "List the members of the cluster",
@@ -24,17 +30,26 @@ func (a *app) members() *cobra.Command {
   scribe members --json`,
 		Args: cobra.NoArgs,
 	}
-	return a.commandWith(cmd, impatient(), func(ctx context.Context, c *client.Client, _ []string) error {
-		members, err := c.Members(ctx)
-		if err != nil {
-			return err
-		}
-		return a.memberList(members)
-	})
+	return run.withClientOptions(cmd, impatient(), mc.run)
 }
 
-func (a *app) join() *cobra.Command {
-	var m client.NewMember
+func (mc *membersCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	members, err := c.Members(ctx)
+	if err != nil {
+		return err
+	}
+	return mc.out.printMembers(members)
+}
+
+// joinCmd implements scribe join.
+type joinCmd struct {
+	out *printer
+
+	member client.NewMember
+}
+
+func newJoinCommand(run *runner, out *printer) *cobra.Command {
+	jc := &joinCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "join NODE_ID",
 		Short: "Make a node a member of the cluster",
@@ -45,23 +60,25 @@ It succeeds when the change is committed, and when the node is a member already.
   scribe join 5 --raft-addr 10.0.0.5:9001 --http-addr 10.0.0.5:8001 --learner`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVar(&m.RaftAddr, "raft-addr", "", "the node's raft address, `HOST:PORT`")
-	cmd.Flags().StringVar(&m.HTTPAddr, "http-addr", "", "the node's HTTP address, `HOST:PORT`")
-	cmd.Flags().BoolVar(&m.Learner, "learner", false, "it stays a learner, without a vote")
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
-		if m.NodeID, err = parseNodeID(args[0]); err != nil {
-			return err
-		}
-		if m.RaftAddr == "" {
-			return &usageError{"join needs --raft-addr, where the others reach the node"}
-		}
-		out, err := c.Join(ctx, m)
-		return a.changed(fmt.Sprintf("node %d is a member", m.NodeID), out, err)
-	})
+	cmd.Flags().StringVar(&jc.member.RaftAddr, "raft-addr", "", "the node's raft address, `HOST:PORT`")
+	cmd.Flags().StringVar(&jc.member.HTTPAddr, "http-addr", "", "the node's HTTP address, `HOST:PORT`")
+	cmd.Flags().BoolVar(&jc.member.Learner, "learner", false, "it stays a learner, without a vote")
+	return run.withClient(cmd, jc.run)
 }
 
-func (a *app) leave() *cobra.Command {
-	return a.memberChange("leave NODE_ID", "Remove a member from the cluster",
+func (jc *joinCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	if jc.member.NodeID, err = parseNodeID(args[0]); err != nil {
+		return err
+	}
+	if jc.member.RaftAddr == "" {
+		return &usageError{"join needs --raft-addr, where the others reach the node"}
+	}
+	out, err := c.Join(ctx, jc.member)
+	return jc.out.printMembershipChange(fmt.Sprintf("node %d is a member", jc.member.NodeID), out, err)
+}
+
+func newLeaveCommand(run *runner, out *printer) *cobra.Command {
+	return newMemberChangeCommand(run, out, "leave NODE_ID", "Remove a member from the cluster",
 		`Leave removes a member, living or dead. Its data directory stays as it is, and cannot be used in this cluster again;
 its node id can, with an empty directory. The members that remain must be able to commit without it, so replace a
 dead member before another one dies.`,
@@ -70,35 +87,53 @@ dead member before another one dies.`,
 		"node %d is no member", (*client.Client).Leave)
 }
 
-func (a *app) promote() *cobra.Command {
-	return a.memberChange("promote NODE_ID", "Give a learner a vote",
+func newPromoteCommand(run *runner, out *printer) *cobra.Command {
+	return newMemberChangeCommand(run, out, "promote NODE_ID", "Give a learner a vote",
 		`Promote makes a learner a voter. It must have caught up, or the others would wait for it.`,
 		`  scribe promote 4`,
 		"node %d has a vote", (*client.Client).Promote)
 }
 
-func (a *app) demote() *cobra.Command {
-	return a.memberChange("demote NODE_ID", "Take a member's vote away",
+func newDemoteCommand(run *runner, out *printer) *cobra.Command {
+	return newMemberChangeCommand(run, out, "demote NODE_ID", "Take a member's vote away",
 		`Demote makes a voter a learner, which keeps its copy and serves reads. The leader hands over first, by scribe transfer.`,
 		`  scribe demote 2`,
 		"node %d is a learner", (*client.Client).Demote)
 }
 
-// memberChange is a command that takes a node's id and no more.
-func (a *app) memberChange(use, short, long, example, done string,
-	change func(*client.Client, context.Context, uint64) (client.Membership, error)) *cobra.Command {
-	cmd := &cobra.Command{Use: use, Short: short, Long: long, Example: example, Args: cobra.ExactArgs(1)}
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		id, err := parseNodeID(args[0])
-		if err != nil {
-			return err
-		}
-		out, err := change(c, ctx, id)
-		return a.changed(fmt.Sprintf(done, id), out, err)
-	})
+// memberChangeCmd implements scribe leave, promote and demote.
+type memberChangeCmd struct {
+	out *printer
+
+	done   string
+	change func(*client.Client, context.Context, uint64) (client.Membership, error)
 }
 
-func (a *app) transfer() *cobra.Command {
+// memberChange is a command that takes a node's id and no more.
+func newMemberChangeCommand(run *runner, out *printer, use, short, long, example, done string,
+	change func(*client.Client, context.Context, uint64) (client.Membership, error)) *cobra.Command {
+	mc := &memberChangeCmd{out: out}
+	mc.done, mc.change = done, change
+	cmd := &cobra.Command{Use: use, Short: short, Long: long, Example: example, Args: cobra.ExactArgs(1)}
+	return run.withClient(cmd, mc.run)
+}
+
+func (mc *memberChangeCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	id, err := parseNodeID(args[0])
+	if err != nil {
+		return err
+	}
+	out, err := mc.change(c, ctx, id)
+	return mc.out.printMembershipChange(fmt.Sprintf(mc.done, id), out, err)
+}
+
+// transferCmd implements scribe transfer.
+type transferCmd struct {
+	out *printer
+}
+
+func newTransferCommand(run *runner, out *printer) *cobra.Command {
+	tc := &transferCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "transfer [NODE_ID]",
 		Short: "Hand the leadership to another member",
@@ -108,18 +143,20 @@ is lost. A node that is stopped by SIGTERM does this by itself.`,
   scribe transfer 2`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
-		var id uint64
-		done := "the leadership has moved"
-		if len(args) > 0 {
-			if id, err = parseNodeID(args[0]); err != nil {
-				return err
-			}
-			done = fmt.Sprintf("node %d leads", id)
+	return run.withClient(cmd, tc.run)
+}
+
+func (tc *transferCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	var id uint64
+	done := "the leadership has moved"
+	if len(args) > 0 {
+		if id, err = parseNodeID(args[0]); err != nil {
+			return err
 		}
-		out, err := c.Transfer(ctx, id)
-		return a.changed(done, out, err)
-	})
+		done = fmt.Sprintf("node %d leads", id)
+	}
+	out, err := c.Transfer(ctx, id)
+	return tc.out.printMembershipChange(done, out, err)
 }
 
 func parseNodeID(text string) (uint64, error) {
@@ -131,22 +168,22 @@ func parseNodeID(text string) (uint64, error) {
 }
 
 // changed prints what a change of the membership came to.
-func (a *app) changed(done string, m client.Membership, err error) error {
+func (pr *printer) printMembershipChange(done string, m client.Membership, err error) error {
 	switch {
 	case err != nil:
 		return err
-	case a.json:
-		return json.NewEncoder(a.stdout).Encode(m)
+	case pr.json:
+		return json.NewEncoder(pr.stdout).Encode(m)
 	}
-	fmt.Fprintf(a.stdout, "%s\n\n", done)
-	return a.memberList(m.Members)
+	fmt.Fprintf(pr.stdout, "%s\n\n", done)
+	return pr.printMembers(m.Members)
 }
 
-func (a *app) memberList(members []client.Member) error {
-	if a.json {
-		return json.NewEncoder(a.stdout).Encode(client.Membership{Members: members})
+func (pr *printer) printMembers(members []client.Member) error {
+	if pr.json {
+		return json.NewEncoder(pr.stdout).Encode(client.Membership{Members: members})
 	}
-	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+	w := tabwriter.NewWriter(pr.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\t"+regionCell(members, "REGION")+"ROLE\tVOTES\tHTTP\tRAFT\tHEARD")
 	for _, m := range members {
 		fmt.Fprintf(w, "%d\t%s%s\t%s\t%s\t%s\t%s\n", m.NodeID, regionCell(members, m.Region),
@@ -173,7 +210,7 @@ func silenceOf(m client.Member) string {
 }
 
 // memberNotes prints below a table who is silent, and who stands by.
-func (a *app) memberNotes(members []client.Member) {
+func (pr *printer) printMemberNotes(members []client.Member) {
 	var notes []string
 	for _, m := range members {
 		switch {
@@ -191,6 +228,6 @@ func (a *app) memberNotes(members []client.Member) {
 		}
 	}
 	if len(notes) > 0 {
-		fmt.Fprintf(a.stdout, "\n%s\n", strings.Join(notes, "\n"))
+		fmt.Fprintf(pr.stdout, "\n%s\n", strings.Join(notes, "\n"))
 	}
 }

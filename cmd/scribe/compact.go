@@ -11,7 +11,13 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-func (a *app) seal() *cobra.Command {
+// sealCmd implements scribe seal.
+type sealCmd struct {
+	out *printer
+}
+
+func newSealCommand(run *runner, out *printer) *cobra.Command {
+	sc := &sealCmd{out: out}
 	cmd := &cobra.Command{
 		Use:     "seal",
 		Short:   "Put all that is committed into segments",
@@ -19,17 +25,26 @@ func (a *app) seal() *cobra.Command {
 		Example: `  scribe seal && scribe tier`,
 		Args:    cobra.NoArgs,
 	}
-	return a.command(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
-		r, err := c.Seal(ctx)
-		if err != nil {
-			return err
-		}
-		return a.told(r, "all is sealed; %s", humanize.Count(len(r.Segments), "new segment", "new segments"))
-	})
+	return run.withClient(cmd, sc.run)
 }
 
-func (a *app) compact() *cobra.Command {
-	var full bool
+func (sc *sealCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	r, err := c.Seal(ctx)
+	if err != nil {
+		return err
+	}
+	return sc.out.printResult(r, "all is sealed; %s", humanize.Count(len(r.Segments), "new segment", "new segments"))
+}
+
+// compactCmd implements scribe compact.
+type compactCmd struct {
+	out *printer
+
+	full bool
+}
+
+func newCompactCommand(run *runner, out *printer) *cobra.Command {
+	cc := &compactCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "compact",
 		Short: "Merge segments",
@@ -39,16 +54,18 @@ dropped: reads have fewer places to look in. With --full as few segments are lef
   scribe compact --full`,
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().BoolVar(&full, "full", false, "leave as few segments as the limits allow")
-	return a.commandWith(cmd, client.Options{AttemptTimeout: patient().AttemptTimeout}, func(ctx context.Context, c *client.Client, _ []string) error {
-		r, err := c.Compact(ctx, full)
-		if err != nil {
-			return err
-		}
-		if a.json {
-			return json.NewEncoder(a.stdout).Encode(r)
-		}
-		_, err = fmt.Fprintf(a.stdout, "%d segments merged into %d; %d segments\n", r.Merged, len(r.Segments), r.Left)
+	cmd.Flags().BoolVar(&cc.full, "full", false, "leave as few segments as the limits allow")
+	return run.withClientOptions(cmd, client.Options{AttemptTimeout: patient().AttemptTimeout}, cc.run)
+}
+
+func (cc *compactCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	r, err := c.Compact(ctx, cc.full)
+	if err != nil {
 		return err
-	})
+	}
+	if cc.out.json {
+		return json.NewEncoder(cc.out.stdout).Encode(r)
+	}
+	_, err = fmt.Fprintf(cc.out.stdout, "%d segments merged into %d; %d segments\n", r.Merged, len(r.Segments), r.Left)
+	return err
 }

@@ -18,9 +18,17 @@ const contextEnv = "SCRIBE_CONTEXT"
 
 var errNoHome = errors.New("there is no configuration directory to keep it in: set HOME")
 
+// contextCmd implements scribe context and its subcommands.
+type contextCmd struct {
+	env      *environment
+	contexts *contextStore
+	out      *printer
+}
+
 // contexts are logins with names, a file each. The one in use is copied to the file of scribe login.
-func (a *app) contexts() *cobra.Command {
-	cmd := a.local(&cobra.Command{
+func newContextCommand(run *runner, env *environment, contexts *contextStore, out *printer, flow *loginFlow) *cobra.Command {
+	cc := &contextCmd{env: env, contexts: contexts, out: out}
+	cmd := run.withoutClient(&cobra.Command{
 		Use:   "context",
 		Short: "Keep several ledgers under names",
 		Long: `A context is a login with a name: a ledger's URLs, certificates and key, in a file with mode 0600. --context NAME or
@@ -29,7 +37,7 @@ $` + contextEnv + ` chooses one for a command, and context use for all that foll
   scribe --context local status
   scribe context use local`,
 		Args: cobra.NoArgs,
-	}, a.listContexts)
+	}, cc.listContexts)
 	cmd.AddCommand(&cobra.Command{
 		Use:   "add NAME [URL[,URL...]]",
 		Short: "Keep a ledger's address, certificates and key under a name",
@@ -38,56 +46,65 @@ $` + contextEnv + ` chooses one for a command, and context use for all that foll
   scribe context add prod https://10.0.0.1:8001,https://10.0.0.2:8001 --ca-file certs/ca.pem --key-from alice.key`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			file, err := a.contextFile(args[0])
+			file, err := contexts.contextFile(args[0])
 			if err != nil {
 				return err
 			}
-			return a.askAndLogIn(cmd.Context(), login{Name: args[0], file: file}, args[1:])
+			return flow.askAndLogIn(cmd.Context(), login{Name: args[0], file: file}, args[1:])
 		},
-	}, a.local(&cobra.Command{
+	}, run.withoutClient(&cobra.Command{
 		Use:               "use NAME",
 		Short:             "Make a context the login of later commands",
 		Long:              `Use puts the context in the place of what scribe login has kept, until the next use, login or logout.`,
 		Example:           `  scribe context use local`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: a.completeContext,
-	}, a.useContext), a.local(&cobra.Command{
+		ValidArgsFunction: contexts.completeName,
+	}, cc.useContext), run.withoutClient(&cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List the contexts",
 		Long:    `List shows the contexts without their keys. A star marks the one that context use has chosen.`,
 		Example: `  scribe context list`,
 		Args:    cobra.NoArgs,
-	}, a.listContexts), a.local(&cobra.Command{
+	}, cc.listContexts), run.withoutClient(&cobra.Command{
 		Use:               "remove NAME",
 		Aliases:           []string{"rm", "delete"},
 		Short:             "Forget a context",
 		Long:              `Remove forgets a context, and logs out if it is in use. Its key goes on to open the ledger: scribe key revoke ends it.`,
 		Example:           `  scribe context remove local`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: a.completeContext,
-	}, a.removeContext))
+		ValidArgsFunction: contexts.completeName,
+	}, cc.removeContext))
 	return cmd
 }
 
-func (a *app) contextDir() string { return filepath.Join(filepath.Dir(a.loginFile), "contexts") }
+// contextStore reads and writes the saved login and the named contexts.
+type contextStore struct {
+	env         *environment
+	loginFile   string // written by scribe login; empty if there is no configuration directory
+	contextName string // set by --context
+}
 
-func (a *app) contextFile(name string) (string, error) {
+func (cs *contextStore) contextDir() string {
+	return filepath.Join(filepath.Dir(cs.loginFile), "contexts")
+}
+
+func (cs *contextStore) contextFile(name string) (string, error) {
 	if !regexp.MustCompile(`^\w[\w.-]{0,63}$`).MatchString(name) {
 		return "", &usageError{"the name of a context is a word such as prod or eu-1, of at most 64 characters"}
 	}
-	if a.loginFile == "" {
+	if cs.loginFile == "" {
 		return "", errNoHome
 	}
-	return filepath.Join(a.contextDir(), name+".json"), nil
+	return filepath.Join(cs.contextDir(), name+".json"), nil
 }
 
 func noContext(name string) error {
 	return fmt.Errorf("there is no context %s; scribe context list shows those that there are", name)
 }
 
-func (a *app) readContext(name string) (login, error) {
-	file, err := a.contextFile(name)
+func (cs *contextStore) readContext(name string) (login, error) {
+	file, err := cs.contextFile(name)
 	if err != nil {
 		return login{}, err
 	}
@@ -99,26 +116,9 @@ func (a *app) readContext(name string) (login, error) {
 	return l, err
 }
 
-// chosenLogin is the context that a flag or the variable names, else the login. Endpoints of another ledger contradict a context,
-// unless a flag names them and only the variable names the context.
-func (a *app) chosenLogin(r *reach) (login, error) {
-	name := cmp.Or(a.contextName, a.getenv(contextEnv))
-	if name == "" {
-		l, err := a.readLogin()
-		r.addSchemes(l)
-		return l, err
-	}
-	l, err := a.readContext(name)
-	r.addSchemes(l)
-	if err == nil && !l.isFor(r.endpoints) && (a.contextName != "" || a.endpoint == "") {
-		err = &usageError{"--endpoint or " + endpointEnv + " names a node that the context " + name + " does not have: give one of the two"}
-	}
-	return l, err
-}
-
 // contextInUse says that the login is a copy of this context.
-func (a *app) contextInUse(name string) bool {
-	l, err := a.readLogin()
+func (cs *contextStore) isInUse(name string) bool {
+	l, err := cs.readLogin()
 	return err == nil && name != "" && l.Name == name
 }
 
@@ -128,46 +128,46 @@ type contextJSON struct {
 	InUse     bool     `json:"in_use"`
 }
 
-func (a *app) useContext(args []string) error {
-	l, err := a.readContext(args[0])
+func (cc *contextCmd) useContext(args []string) error {
+	l, err := cc.contexts.readContext(args[0])
 	if err != nil {
 		return err
 	}
-	if old, _ := a.readLogin(); old.Name == "" && old.Key != "" && old.Key != l.Key { // perhaps the only copy of that key
-		return fmt.Errorf("the login in %s has another key, which would be lost; scribe logout first", a.loginFile)
+	if old, _ := cc.contexts.readLogin(); old.Name == "" && old.Key != "" && old.Key != l.Key { // perhaps the only copy of that key
+		return fmt.Errorf("the login in %s has another key, which would be lost; scribe logout first", cc.contexts.loginFile)
 	}
-	if err := a.writeLogin(l, a.loginFile); err != nil {
+	if err := cc.contexts.writeLogin(l, cc.contexts.loginFile); err != nil {
 		return err
 	}
 	for _, name := range []string{contextEnv, endpointEnv} {
-		if a.getenv(name) != "" {
-			fmt.Fprintf(a.stderr, "scribe: %s is set, and comes before the context in use\n", name)
+		if cc.env.getenv(name) != "" {
+			fmt.Fprintf(cc.env.stderr, "scribe: %s is set, and comes before the context in use\n", name)
 		}
 	}
-	return a.told(contextJSON{l.Name, l.Endpoints, true}, "%s is in use: %s", l.Name, strings.Join(l.Endpoints, ", "))
+	return cc.out.printResult(contextJSON{l.Name, l.Endpoints, true}, "%s is in use: %s", l.Name, strings.Join(l.Endpoints, ", "))
 }
 
-func (a *app) removeContext(args []string) error {
-	file, err := a.contextFile(args[0])
-	if err == nil && a.contextInUse(args[0]) {
-		err = a.fs.Remove(a.loginFile)
+func (cc *contextCmd) removeContext(args []string) error {
+	file, err := cc.contexts.contextFile(args[0])
+	if err == nil && cc.contexts.isInUse(args[0]) {
+		err = cc.env.fs.Remove(cc.contexts.loginFile)
 	}
 	if err != nil {
 		return err
 	}
-	if err := a.fs.Remove(file); errors.Is(err, fs.ErrNotExist) {
+	if err := cc.env.fs.Remove(file); errors.Is(err, fs.ErrNotExist) {
 		return noContext(args[0])
 	} else if err != nil {
 		return err
 	}
-	return a.told(contextJSON{Name: args[0]}, "%s is forgotten", args[0])
+	return cc.out.printResult(contextJSON{Name: args[0]}, "%s is forgotten", args[0])
 }
 
-func (a *app) contextNames() (names []string, err error) {
-	if a.loginFile == "" {
+func (cs *contextStore) listNames() (names []string, err error) {
+	if cs.loginFile == "" {
 		return nil, nil
 	}
-	files, err := os.ReadDir(a.contextDir())
+	files, err := os.ReadDir(cs.contextDir())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -179,19 +179,19 @@ func (a *app) contextNames() (names []string, err error) {
 	return names, err
 }
 
-func (a *app) listContexts([]string) error {
-	names, failed := a.contextNames()
-	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
-	if !a.json && a.isTerminal(a.stdout) {
+func (cc *contextCmd) listContexts([]string) error {
+	names, failed := cc.contexts.listNames()
+	w := tabwriter.NewWriter(cc.out.stdout, 0, 0, 2, ' ', 0)
+	if !cc.out.json && cc.env.isTerminal(cc.out.stdout) {
 		fmt.Fprintln(w, "  NAME\tENDPOINTS")
 	}
 	for _, name := range names {
-		l, err := a.readContext(name)
+		l, err := cc.contexts.readContext(name)
 		switch {
 		case err != nil:
-		case a.json:
-			err = a.told(contextJSON{name, l.Endpoints, a.contextInUse(name)}, "")
-		case a.contextInUse(name):
+		case cc.out.json:
+			err = cc.out.printResult(contextJSON{name, l.Endpoints, cc.contexts.isInUse(name)}, "")
+		case cc.contexts.isInUse(name):
 			fmt.Fprintf(w, "* %s\t%s\n", name, strings.Join(l.Endpoints, ","))
 		default:
 			fmt.Fprintf(w, "  %s\t%s\n", name, strings.Join(l.Endpoints, ","))
@@ -201,7 +201,7 @@ func (a *app) listContexts([]string) error {
 	return cmp.Or(failed, w.Flush())
 }
 
-func (a *app) completeContext(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	names, _ := a.contextNames() // a completion has no place for an error
+func (cs *contextStore) completeName(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	names, _ := cs.listNames() // a completion has no place for an error
 	return names, cobra.ShellCompDirectiveNoFileComp
 }

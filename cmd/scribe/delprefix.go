@@ -24,7 +24,8 @@ type prefixDelete struct {
 	Deleted int    `json:"deleted"`
 }
 
-func (a *app) deletePrefix(ctx context.Context, c *client.Client, prefix string, yes bool) error {
+func (dc *deleteCmd) deletePrefix(ctx context.Context, c *client.Client) error {
+	prefix := dc.prefix
 	if prefix == "" {
 		return &usageError{"--prefix is empty, which would delete every key"}
 	}
@@ -39,19 +40,19 @@ func (a *app) deletePrefix(ctx context.Context, c *client.Client, prefix string,
 		return fmt.Errorf("%s: %w", humanize.Key(prefix), errNoKeys)
 	}
 	keys := humanize.Count(d.Counted, "key", "keys")
-	if err := a.agree(yes, fmt.Sprintf("deletes %s with the prefix %s", keys, humanize.Key(prefix))); err != nil {
+	if err := dc.prompt.confirmChange(dc.yes, fmt.Sprintf("deletes %s with the prefix %s", keys, humanize.Key(prefix))); err != nil {
 		return err
 	}
-	move, end := a.progressWith("deleting", progressbar.OptionShowCount())
+	move, end := dc.out.startProgressWith("deleting", progressbar.OptionShowCount())
 	err := d.run(ctx, move)
 	end()
 	if err != nil {
 		return fmt.Errorf("stopped after %d of %s: %w", d.Deleted, keys, withoutRetryKey(err))
 	}
 	if d.Deleted < d.Counted {
-		return a.told(d, "%d of %s deleted; the others were written or deleted since the count", d.Deleted, keys)
+		return dc.out.printResult(d, "%d of %s deleted; the others were written or deleted since the count", d.Deleted, keys)
 	}
-	return a.told(d, "%s deleted", keys)
+	return dc.out.printResult(d, "%s deleted", keys)
 }
 
 // withoutRetryKey takes the idempotency key out of the error of a command that has no flag to give it back.

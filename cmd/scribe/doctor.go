@@ -28,12 +28,14 @@ const (
 
 // examination is what doctor and debug are told to look at.
 type examination struct {
+	env     *environment
+	conn    *connector
 	where   doctor.Where
 	options doctor.Options
 }
 
-func newExamination(cmd *cobra.Command) *examination {
-	e := &examination{options: doctor.Options{TLSAdvice: tlsAdvice}}
+func newExamination(cmd *cobra.Command, env *environment, conn *connector) *examination {
+	e := &examination{env: env, conn: conn, options: doctor.Options{TLSAdvice: tlsAdvice}}
 	cmd.Flags().StringVar(&e.where.ConfigFile, "config", "", "configuration `FILE` of the node on this machine (default $SCRIBE_CONFIG, else "+packagedConfig+")")
 	cmd.Flags().StringVar(&e.where.Dir, "data-dir", "", "its data directory `DIR` (default: that of its configuration)")
 	cmd.Flags().DurationVar(&e.options.Timeout, "timeout", 5*time.Second, "longest wait for the members, and longest search for damage")
@@ -41,13 +43,13 @@ func newExamination(cmd *cobra.Command) *examination {
 }
 
 // findNode completes where this machine's node is, and says whether there is one.
-func (a *app) findNode(w *doctor.Where) bool {
+func (env *environment) findLocalNode(w *doctor.Where) bool {
 	exists := func(name string) bool {
 		_, err := os.Stat(name)
 		return !errors.Is(err, fs.ErrNotExist)
 	}
-	w.Environ, w.ConfigFile = a.environ, cmp.Or(w.ConfigFile, a.getenv("SCRIBE_CONFIG"))
-	found := cmp.Or(w.ConfigFile, w.Dir, a.getenv("SCRIBE_DATA_DIR"), a.getenv("SCRIBE_NODE_DATA_DIR")) != "" || exists(config.Default().Node.DataDir)
+	w.Environ, w.ConfigFile = env.environ, cmp.Or(w.ConfigFile, env.getenv("SCRIBE_CONFIG"))
+	found := cmp.Or(w.ConfigFile, w.Dir, env.getenv("SCRIBE_DATA_DIR"), env.getenv("SCRIBE_NODE_DATA_DIR")) != "" || exists(config.Default().Node.DataDir)
 	if !found && exists(packagedConfig) {
 		w.ConfigFile, found = packagedConfig, true
 	}
@@ -58,11 +60,11 @@ func (a *app) findNode(w *doctor.Where) bool {
 }
 
 // examine reads what is local, and asks the members.
-func (a *app) examine(ctx context.Context, e *examination) (f doctor.Facts, err error) {
+func (e *examination) collectFacts(ctx context.Context) (f doctor.Facts, err error) {
 	if e.options.Timeout <= 0 {
 		return f, &usageError{"--timeout must be more than 0"}
 	}
-	r, err := a.reach()
+	r, err := e.conn.resolveTarget()
 	if err != nil {
 		return f, err
 	}
@@ -70,13 +72,13 @@ func (a *app) examine(ctx context.Context, e *examination) (f doctor.Facts, err 
 		return f, err
 	}
 	localNamed := e.where.ConfigFile != "" || e.where.Dir != ""
-	if a.findNode(&e.where) {
+	if e.env.findLocalNode(&e.where) {
 		ctx, cancel := context.WithTimeout(ctx, e.options.Timeout)
 		defer cancel()
 		f.Local = doctor.ReadLocal(ctx, e.where)
 	}
 	// Addresses in local files never get the key of a ledger that was named, or logged in to.
-	ledgerNamed := cmp.Or(a.endpoint, a.reachEnv(endpointEnv), r.kept.Key) != "" || len(r.kept.Endpoints) > 0
+	ledgerNamed := cmp.Or(e.conn.endpoint, e.conn.connectionEnv(endpointEnv), r.kept.Key) != "" || len(r.kept.Endpoints) > 0
 	endpoints := r.endpoints
 	if f.Local != nil && !ledgerNamed {
 		endpoints = nil
@@ -96,7 +98,16 @@ func (a *app) examine(ctx context.Context, e *examination) (f doctor.Facts, err 
 	return f, ctx.Err()
 }
 
-func (a *app) doctor() *cobra.Command {
+// doctorCmd implements scribe doctor.
+type doctorCmd struct {
+	out  *printer
+	exit *exitPolicy
+
+	exam *examination
+}
+
+func newDoctorCommand(run *runner, env *environment, conn *connector, out *printer, exit *exitPolicy) *cobra.Command {
+	dc := &doctorCmd{out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Say what is wrong, and which command mends it",
@@ -111,30 +122,41 @@ line. With --detailed-exit-codes a critical finding is 6.`,
   scribe doctor --endpoint http://10.0.0.1:8001,http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	e := newExamination(cmd)
-	return a.command(cmd, func(ctx context.Context, _ *client.Client, _ []string) error {
-		facts, err := a.examine(ctx, e)
-		if err != nil {
-			return err
-		}
-		report := doctor.Diagnose(facts)
-		if a.json {
-			err = json.NewEncoder(a.stdout).Encode(report)
-		} else {
-			_, err = fmt.Fprint(a.stdout, report)
-		}
-		if err != nil || report.Status < doctor.Warning {
-			return err
-		}
-		failure := &statusError{exitFailure, humanize.Line(report.Findings[0].Problem)}
-		if report.Status == doctor.Critical && a.detailedExit {
-			failure.code = exitUnavailable
-		}
-		return failure
-	})
+	dc.exam = newExamination(cmd, env, conn)
+	return run.withClient(cmd, dc.run)
 }
 
-func (a *app) debug() *cobra.Command {
+func (dc *doctorCmd) run(ctx context.Context, _ *client.Client, _ []string) error {
+	facts, err := dc.exam.collectFacts(ctx)
+	if err != nil {
+		return err
+	}
+	report := doctor.Diagnose(facts)
+	if dc.out.json {
+		err = json.NewEncoder(dc.out.stdout).Encode(report)
+	} else {
+		_, err = fmt.Fprint(dc.out.stdout, report)
+	}
+	if err != nil || report.Status < doctor.Warning {
+		return err
+	}
+	failure := &statusError{exitFailure, humanize.Line(report.Findings[0].Problem)}
+	if report.Status == doctor.Critical && dc.exit.detailed {
+		failure.code = exitUnavailable
+	}
+	return failure
+}
+
+// debugCmd implements scribe debug.
+type debugCmd struct {
+	env *environment
+	out *printer
+
+	exam *examination
+}
+
+func newDebugCommand(run *runner, env *environment, conn *connector, out *printer) *cobra.Command {
+	dc := &debugCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "debug [FILE]",
 		Short: "Pack logs, metrics, profiles and settings of all members into one file",
@@ -146,40 +168,42 @@ is scribe-debug-TIME.tar.gz, and - is standard output. A protected ledger asks f
   scribe debug report.tar.gz --config /etc/scribe/scribe.toml`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	e := newExamination(cmd)
-	cmd.Flags().IntVar(&e.options.CPUSeconds, "cpu-seconds", 5, "length of the CPU profiles; 0 for none")
-	return a.command(cmd, func(ctx context.Context, _ *client.Client, args []string) error {
-		name := append(args, time.Now().UTC().Format("scribe-debug-20060102-150405.tar.gz"))[0]
-		told := a.stdout
-		switch {
-		case e.options.CPUSeconds < 0 || e.options.CPUSeconds > diag.MaxCPUSeconds:
-			return &usageError{fmt.Sprintf("--cpu-seconds takes 0 to %d", diag.MaxCPUSeconds)}
-		case name == "-" && (a.json || a.isTerminal(a.stdout)):
-			return &usageError{"- writes an archive, which is nothing for --json or a terminal; name a file"}
-		case name == "-":
-			told = a.stderr
-		}
-		contents, err := a.pack(ctx, e, name)
-		if err != nil {
-			return err
-		}
-		if a.json {
-			return json.NewEncoder(told).Encode(struct {
-				File string `json:"file"`
-				doctor.Contents
-			}{name, contents})
-		}
-		for _, line := range contents.Missing {
-			fmt.Fprintln(told, "missing:", line)
-		}
-		_, err = fmt.Fprintf(told, "wrote %d files into %s; nodes that answered: %d\n", contents.Files, humanize.Key(name), contents.Nodes)
+	dc.exam = newExamination(cmd, env, conn)
+	cmd.Flags().IntVar(&dc.exam.options.CPUSeconds, "cpu-seconds", 5, "length of the CPU profiles; 0 for none")
+	return run.withClient(cmd, dc.run)
+}
+
+func (dc *debugCmd) run(ctx context.Context, _ *client.Client, args []string) error {
+	name := append(args, time.Now().UTC().Format("scribe-debug-20060102-150405.tar.gz"))[0]
+	told := dc.out.stdout
+	switch {
+	case dc.exam.options.CPUSeconds < 0 || dc.exam.options.CPUSeconds > diag.MaxCPUSeconds:
+		return &usageError{fmt.Sprintf("--cpu-seconds takes 0 to %d", diag.MaxCPUSeconds)}
+	case name == "-" && (dc.out.json || dc.env.isTerminal(dc.out.stdout)):
+		return &usageError{"- writes an archive, which is nothing for --json or a terminal; name a file"}
+	case name == "-":
+		told = dc.env.stderr
+	}
+	contents, err := dc.writeBundle(ctx, name)
+	if err != nil {
 		return err
-	})
+	}
+	if dc.out.json {
+		return json.NewEncoder(told).Encode(struct {
+			File string `json:"file"`
+			doctor.Contents
+		}{name, contents})
+	}
+	for _, line := range contents.Missing {
+		fmt.Fprintln(told, "missing:", line)
+	}
+	_, err = fmt.Fprintf(told, "wrote %d files into %s; nodes that answered: %d\n", contents.Files, humanize.Key(name), contents.Nodes)
+	return err
 }
 
 // pack leaves no file behind when it fails.
-func (a *app) pack(ctx context.Context, e *examination, name string) (contents doctor.Contents, err error) {
-	out := a.stdout
+func (dc *debugCmd) writeBundle(ctx context.Context, name string) (contents doctor.Contents, err error) {
+	out := dc.out.stdout
 	if name != "-" {
 		var file *os.File
 		if file, err = os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
@@ -192,11 +216,11 @@ func (a *app) pack(ctx context.Context, e *examination, name string) (contents d
 		}()
 		out = file
 	}
-	facts, err := a.examine(ctx, e)
+	facts, err := dc.exam.collectFacts(ctx)
 	if err != nil {
 		return contents, err
 	}
-	if contents, err = doctor.Pack(ctx, out, facts, e.options); err == nil && contents.Nodes == 0 && facts.Local == nil {
+	if contents, err = doctor.Pack(ctx, out, facts, dc.exam.options); err == nil && contents.Nodes == 0 && facts.Local == nil {
 		err = fmt.Errorf("no node answers (%s); name one with --endpoint, or its files with --config or --data-dir", strings.Join(contents.Missing, "; "))
 	}
 	return contents, err

@@ -3,11 +3,15 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 )
@@ -22,10 +26,44 @@ const (
 
 const detailedExitEnv = "SCRIBE_DETAILED_EXIT_CODES"
 
+// exitPolicy maps a command's error to an exit status and a hint. Commands set its fields as they run.
+type exitPolicy struct {
+	started       bool // the command line was accepted, so errors are no longer usage errors
+	offline       bool // the command reads an archive and contacts no server
+	writes        bool // the command appends to the ledger
+	hasTrustedKey bool // the command was given a verifier key to check against
+	detailed      bool // set by --detailed-exit-codes
+}
+
+// reportError prints the error that cmd returned and returns the exit status.
+func (ep *exitPolicy) reportError(ctx context.Context, stderr io.Writer, cmd *cobra.Command, err error) int {
+	var usage *usageError
+	text := oneLine(err.Error())
+	if ctx.Err() != nil { // only a signal ends it
+		text, ep.started = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted"), true
+	}
+	if !ep.started || errors.As(err, &usage) {
+		fmt.Fprintf(stderr, "scribe: %s; see %s --help\n", text, cmd.CommandPath())
+		return exitUsage
+	}
+	fmt.Fprintf(stderr, "scribe: %s: %s%s\n", cmd.Name(), text, ep.hintFor(err))
+	var status *statusError
+	if errors.As(err, &status) {
+		return status.code
+	}
+	if ep.hasTrustedKey && client.Refused(err) {
+		return exitDamage
+	}
+	if ep.detailed {
+		return detailedExit(err)
+	}
+	return exitFailure
+}
+
 // readDetailedExit takes --detailed-exit-codes from its variable.
-func (a *app) readDetailedExit() (err error) {
-	if text := a.getenv(detailedExitEnv); text != "" {
-		if a.detailedExit, err = strconv.ParseBool(text); err != nil {
+func (ep *exitPolicy) readEnv(getenv func(string) string) (err error) {
+	if text := getenv(detailedExitEnv); text != "" {
+		if ep.detailed, err = strconv.ParseBool(text); err != nil {
 			return &usageError{detailedExitEnv + " takes 1 or 0, not " + strconv.Quote(text)}
 		}
 	}

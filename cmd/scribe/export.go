@@ -20,8 +20,16 @@ type exportFlags struct {
 	conditions        filterFlags
 }
 
-func (a *app) export() *cobra.Command {
-	var o exportFlags
+// exportCmd implements scribe export.
+type exportCmd struct {
+	env *environment
+	out *printer
+
+	flags exportFlags
+}
+
+func newExportCommand(run *runner, env *environment, out *printer) *cobra.Command {
+	ec := &exportCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "export [PREFIX]",
 		Short: "Write live keys as NDJSON, JSON, CSV, TSV or a folder",
@@ -36,34 +44,36 @@ of import.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.Range.Prefix, "prefix", "", "only keys that begin with this")
-	f.StringVar(&o.asOf, "as-of-seq", "", "as it was after the entry with this seq")
-	o.conditions.addAll(cmd)
-	f.StringVarP(&o.output, "output", "o", "-", "write to this `FILE`; - is standard output")
-	f.StringVar(&o.dir, "dir", "", "write a file for each key into this new or empty `FOLDER`")
-	formatFlags(cmd, &o.File.Format, &o.File.Separator)
-	f.BoolVar(&o.rows, "rows", false, "write the values alone, which must be JSON objects")
-	f.BoolVar(&o.entries, "entries", false, "write key, value and content type, also in a table")
-	f.StringVar(&o.File.KeyColumn, "key-column", "", "give a table of rows a first column of this `NAME` with their keys")
-	f.BoolVar(&o.ByKey, "by-key", false, "in the order of the keys")
-	f.BoolVar(&o.File.Exact, "exact", false, "leave cells as they are that a spreadsheet would run as formulas")
-	f.BoolVar(&o.File.CRLF, "crlf", false, "end lines as Windows does")
-	f.BoolVar(&o.File.BOM, "bom", false, "begin with a byte-order mark, by which Excel knows UTF-8")
-	return a.reading(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
-		if o.Range.Prefix, err = prefixOf(o.Range.Prefix, args); err != nil {
-			return err
-		}
-		if o.Range.Filter, err = a.filter(&o.conditions); err != nil {
-			return err
-		}
-		if o.Range.AsOfSeq, err = optionalSeq("--as-of-seq", o.asOf); err != nil {
-			return err
-		}
-		if err := o.chooseFile(a.json); err != nil {
-			return err
-		}
-		return a.exportTo(ctx, c, &o)
-	})
+	f.StringVar(&ec.flags.Range.Prefix, "prefix", "", "only keys that begin with this")
+	f.StringVar(&ec.flags.asOf, "as-of-seq", "", "as it was after the entry with this seq")
+	ec.flags.conditions.addAll(cmd)
+	f.StringVarP(&ec.flags.output, "output", "o", "-", "write to this `FILE`; - is standard output")
+	f.StringVar(&ec.flags.dir, "dir", "", "write a file for each key into this new or empty `FOLDER`")
+	formatFlags(cmd, &ec.flags.File.Format, &ec.flags.File.Separator)
+	f.BoolVar(&ec.flags.rows, "rows", false, "write the values alone, which must be JSON objects")
+	f.BoolVar(&ec.flags.entries, "entries", false, "write key, value and content type, also in a table")
+	f.StringVar(&ec.flags.File.KeyColumn, "key-column", "", "give a table of rows a first column of this `NAME` with their keys")
+	f.BoolVar(&ec.flags.ByKey, "by-key", false, "in the order of the keys")
+	f.BoolVar(&ec.flags.File.Exact, "exact", false, "leave cells as they are that a spreadsheet would run as formulas")
+	f.BoolVar(&ec.flags.File.CRLF, "crlf", false, "end lines as Windows does")
+	f.BoolVar(&ec.flags.File.BOM, "bom", false, "begin with a byte-order mark, by which Excel knows UTF-8")
+	return run.withClientOrArchive(cmd, ec.run)
+}
+
+func (ec *exportCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	if ec.flags.Range.Prefix, err = prefixOf(ec.flags.Range.Prefix, args); err != nil {
+		return err
+	}
+	if ec.flags.Range.Filter, err = ec.env.parseFilter(&ec.flags.conditions); err != nil {
+		return err
+	}
+	if ec.flags.Range.AsOfSeq, err = optionalSeq("--as-of-seq", ec.flags.asOf); err != nil {
+		return err
+	}
+	if err := ec.flags.chooseFile(ec.out.json); err != nil {
+		return err
+	}
+	return ec.writeExport(ctx, c)
 }
 
 // chooseFile sets format and shape, and refuses flags that would have no effect.
@@ -90,26 +100,26 @@ func (o *exportFlags) chooseFile(json bool) error {
 	return nil
 }
 
-func (a *app) exportTo(ctx context.Context, c *client.Client, o *exportFlags) (err error) {
-	end := a.observe(&o.Observer)
+func (ec *exportCmd) writeExport(ctx context.Context, c *client.Client) (err error) {
+	end := ec.out.observeBulk(&ec.flags.Observer)
 	defer end()
 	var n int64
 	switch {
-	case o.dir != "":
-		n, err = bulk.ExportFolder(ctx, c, o.dir, o.ExportOptions)
-	case o.output != "-":
-		n, err = bulk.ExportFile(ctx, c, o.output, o.ExportOptions)
+	case ec.flags.dir != "":
+		n, err = bulk.ExportFolder(ctx, c, ec.flags.dir, ec.flags.ExportOptions)
+	case ec.flags.output != "-":
+		n, err = bulk.ExportFile(ctx, c, ec.flags.output, ec.flags.ExportOptions)
 	default:
-		if a.isTerminal(a.stdout) {
-			o.Progress = nil // a bar would be drawn among the records
+		if ec.env.isTerminal(ec.out.stdout) {
+			ec.flags.Progress = nil // a bar would be drawn among the records
 		}
-		_, err = bulk.Export(ctx, c, a.stdout, o.ExportOptions)
+		_, err = bulk.Export(ctx, c, ec.out.stdout, ec.flags.ExportOptions)
 		return err
 	}
-	if end(); err == nil && a.json {
-		_, err = fmt.Fprintf(a.stdout, "{\"records\":%d}\n", n)
+	if end(); err == nil && ec.out.json {
+		_, err = fmt.Fprintf(ec.out.stdout, "{\"records\":%d}\n", n)
 	} else if err == nil {
-		_, err = fmt.Fprintf(a.stdout, "%s written to %s\n", humanize.Count(int(n), "record", "records"), cmp.Or(o.dir, o.output))
+		_, err = fmt.Fprintf(ec.out.stdout, "%s written to %s\n", humanize.Count(int(n), "record", "records"), cmp.Or(ec.flags.dir, ec.flags.output))
 	}
 	return err
 }

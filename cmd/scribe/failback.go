@@ -21,7 +21,8 @@ const tailTimeout = 30 * time.Minute
 
 // formerSide is how a command reaches the members that a fail-over has left behind.
 type formerSide struct {
-	*app
+	env       *environment
+	conn      *connector
 	formerKey string // the file of an admin's key that they know
 }
 
@@ -31,7 +32,7 @@ func (f *formerSide) addFlags(cmd *cobra.Command) {
 
 // dial is a failback.Dial. An address gets the scheme of the endpoints.
 func (f *formerSide) dial(addr string, former bool) (*client.Client, error) {
-	r, err := f.reach()
+	r, err := f.conn.resolveTarget()
 	if err != nil {
 		return nil, err
 	}
@@ -53,11 +54,21 @@ func (f *formerSide) dial(addr string, former bool) (*client.Client, error) {
 
 func isURL(text string) bool { return isPlain(text) || strings.HasPrefix(text, "https://") }
 
-func (a *app) regionFailback() *cobra.Command {
-	side := &formerSide{app: a}
-	var without []string
-	var yes bool
-	var timeout time.Duration
+// regionFailbackCmd implements scribe region failback.
+type regionFailbackCmd struct {
+	env    *environment
+	prompt *prompter
+	out    *printer
+
+	fenced  formerSide
+	without []string
+	yes     bool
+	timeout time.Duration
+}
+
+func newRegionFailbackCommand(run *runner, env *environment, conn *connector, prompt *prompter, out *printer) *cobra.Command {
+	rc := &regionFailbackCmd{env: env, prompt: prompt, out: out}
+	rc.fenced = formerSide{env: env, conn: conn}
 	cmd := &cobra.Command{
 		Use:   "failback",
 		Short: "Bring a lost region back, and give it its votes again",
@@ -69,47 +80,49 @@ It appends none of the writes that only the lost region had: scribe reconcile do
   scribe region failback --without 3`,
 		Args: cobra.NoArgs,
 	}
-	side.addFlags(cmd)
-	cmd.Flags().StringSliceVar(&without, "without", nil, "the `IDS` of lost members that do not return, separated by commas")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	cmd.Flags().DurationVar(&timeout, "timeout", time.Hour, "how long to wait for the members to catch up")
-	return a.command(cmd, func(ctx context.Context, c *client.Client, _ []string) (err error) {
-		ids := make([]uint64, len(without))
-		for i, text := range without {
-			if ids[i], err = parseNodeID(text); err != nil {
-				return err
-			}
-		}
-		survey, err := failback.Look(ctx, c, side.dial)
-		if err != nil {
+	rc.fenced.addFlags(cmd)
+	cmd.Flags().StringSliceVar(&rc.without, "without", nil, "the `IDS` of lost members that do not return, separated by commas")
+	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask")
+	cmd.Flags().DurationVar(&rc.timeout, "timeout", time.Hour, "how long to wait for the members to catch up")
+	return run.withClient(cmd, rc.run)
+}
+
+func (rc *regionFailbackCmd) run(ctx context.Context, c *client.Client, _ []string) (err error) {
+	ids := make([]uint64, len(rc.without))
+	for i, text := range rc.without {
+		if ids[i], err = parseNodeID(text); err != nil {
 			return err
 		}
-		if survey.Failover == nil {
-			return a.told(failback.Plan{}, "No member that answers knows of a fail-over, so there is nothing to fail back.")
+	}
+	survey, err := failback.Look(ctx, c, rc.fenced.dial)
+	if err != nil {
+		return err
+	}
+	if survey.Failover == nil {
+		return rc.out.printResult(failback.Plan{}, "No member that answers knows of a fail-over, so there is nothing to fail back.")
+	}
+	for _, id := range ids {
+		if !slices.ContainsFunc(survey.Failover.Lost, func(m identity.RegionMember) bool { return m.NodeID == id }) {
+			return fmt.Errorf("--without names node %d, which the fail-over has not left behind", id)
 		}
-		for _, id := range ids {
-			if !slices.ContainsFunc(survey.Failover.Lost, func(m identity.RegionMember) bool { return m.NodeID == id }) {
-				return fmt.Errorf("--without names node %d, which the fail-over has not left behind", id)
-			}
-		}
-		plan, err := survey.Plan(survey.AskLost(ctx, ids))
-		if err != nil {
-			return err
-		}
-		if plan.Nothing() {
-			return a.told(plan, "The members have returned, and have their votes. There is nothing to do.")
-		}
-		if err := a.agree(yes, failbackText(plan)); err != nil {
-			return err
-		}
-		ctx, cancel := context.WithTimeoutCause(ctx, timeout, errors.New("--timeout has passed"))
-		defer cancel()
-		if err := survey.Do(ctx, plan, func(line string) { fmt.Fprintln(a.stderr, humanize.Line(line)) }); err != nil {
-			return fmt.Errorf("%w; repeat the command to go on", err)
-		}
-		return a.told(plan, "The fail-back is done. scribe reconcile shows the writes that only the lost region had.\n"+
-			"The folder %s/ in the data directory of each member that has returned can be removed.", identity.FormerDir)
-	})
+	}
+	plan, err := survey.Plan(survey.AskLost(ctx, ids))
+	if err != nil {
+		return err
+	}
+	if plan.Nothing() {
+		return rc.out.printResult(plan, "The members have returned, and have their votes. There is nothing to do.")
+	}
+	if err := rc.prompt.confirmChange(rc.yes, failbackText(plan)); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, rc.timeout, errors.New("--timeout has passed"))
+	defer cancel()
+	if err := survey.Do(ctx, plan, func(line string) { fmt.Fprintln(rc.env.stderr, humanize.Line(line)) }); err != nil {
+		return fmt.Errorf("%w; repeat the command to go on", err)
+	}
+	return rc.out.printResult(plan, "The fail-back is done. scribe reconcile shows the writes that only the lost region had.\n"+
+		"The folder %s/ in the data directory of each member that has returned can be removed.", identity.FormerDir)
 }
 
 func failbackText(p *failback.Plan) string {

@@ -28,19 +28,19 @@ func (f *filterFlags) addAll(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.to, "to-time", "", "only what was written before this `TIME`")
 }
 
-func (a *app) filter(f *filterFlags) (out *client.Filter, err error) {
+func (env *environment) parseFilter(f *filterFlags) (out *client.Filter, err error) {
 	out = &client.Filter{Op: client.Op(f.op), Where: f.where}
-	if out.From, err = a.moment("--from-time", f.from); err != nil {
+	if out.From, err = env.parseTimeFlag("--from-time", f.from); err != nil {
 		return nil, err
 	}
-	out.To, err = a.moment("--to-time", f.to)
+	out.To, err = env.parseTimeFlag("--to-time", f.to)
 	return out, err
 }
 
 const timeForms = "2026-11-22, '2026-11-22 10:00' or 2026-11-22T10:00:00Z"
 
 // moment reads the time of a flag; the zero one for none. One without a zone is this machine's, and the user is told so.
-func (a *app) moment(flag, text string) (time.Time, error) {
+func (env *environment) parseTimeFlag(flag, text string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
@@ -49,7 +49,7 @@ func (a *app) moment(flag, text string) (time.Time, error) {
 		return t, &usageError{fmt.Sprintf("%s takes a time such as %s, not %q", flag, timeForms, text)}
 	}
 	if local {
-		fmt.Fprintf(a.stderr, "scribe: %s is taken as %s, in this machine's time zone (%s)\n", flag, t.Format(time.RFC3339Nano), t.Format("MST"))
+		fmt.Fprintf(env.stderr, "scribe: %s is taken as %s, in this machine's time zone (%s)\n", flag, t.Format(time.RFC3339Nano), t.Format("MST"))
 	}
 	return t, nil
 }

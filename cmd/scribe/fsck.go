@@ -10,9 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
-	"time"
 
-	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/internal/admin/fsck"
@@ -31,7 +29,17 @@ type statusError struct {
 
 func (e *statusError) Error() string { return e.text }
 
-func (a *app) fsck() *cobra.Command {
+// fsckCmd implements scribe fsck.
+type fsckCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+
+	bucket string
+}
+
+func newFsckCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	fc := &fsckCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "fsck DATA_DIR | --bucket URL",
 		Short: "Check a data directory or an archive for damage, offline",
@@ -61,22 +69,24 @@ Exit status: 0 clean, 5 damage, 1 something could not be read, 2 a mistake on th
 			return nil, cobra.ShellCompDirectiveFilterDirs
 		},
 	}
-	bucket := cmd.Flags().String("bucket", "", "check the archive at this `URL`: s3://bucket/prefix, dir:/path or a folder")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if (*bucket == "") != (len(args) == 1) {
-			return &usageError{"give a data directory, or --bucket with the URL of an archive"}
-		}
-		if *bucket != "" {
-			return a.fsckBucket(cmd.Context(), *bucket)
-		}
-		a.began = true
-		return a.runFsck(cmd.Context(), filepath.ToSlash(filepath.Clean(args[0])))
-	}
+	cmd.Flags().StringVar(&fc.bucket, "bucket", "", "check the archive at this `URL`: s3://bucket/prefix, dir:/path or a folder")
+	cmd.RunE = fc.run
 	return cmd
 }
 
-func (a *app) runFsck(ctx context.Context, dir string) error {
-	held, err := a.lock(path.Join(dir, identity.LockName))
+func (fc *fsckCmd) run(cmd *cobra.Command, args []string) error {
+	if (fc.bucket == "") != (len(args) == 1) {
+		return &usageError{"give a data directory, or --bucket with the URL of an archive"}
+	}
+	if fc.bucket != "" {
+		return fc.checkBucket(cmd.Context(), fc.bucket)
+	}
+	fc.exit.started = true
+	return fc.checkDirectory(cmd.Context(), filepath.ToSlash(filepath.Clean(args[0])))
+}
+
+func (fc *fsckCmd) checkDirectory(ctx context.Context, dir string) error {
+	held, err := fc.env.lock(path.Join(dir, identity.LockName))
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
 		return fmt.Errorf("%w: a node uses this directory; stop it, or check a snapshot of the directory", err)
@@ -85,26 +95,26 @@ func (a *app) runFsck(ctx context.Context, dir string) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	if err := inspect.NotArchive(a.fs, "fsck", dir); err != nil {
+	if err := inspect.NotArchive(fc.env.fs, "fsck", dir); err != nil {
 		return err
 	}
-	progress, done := a.progress("checking")
-	report, err := fsck.Check(ctx, fsck.Options{FS: a.fs, Dir: dir, Progress: progress})
+	progress, done := fc.out.startProgress("checking")
+	report, err := fsck.Check(ctx, fsck.Options{FS: fc.env.fs, Dir: dir, Progress: progress})
 	done()
 	if err != nil {
 		return err
 	}
-	return a.reportFsck(report, dir)
+	return fc.reportResult(report, dir)
 }
 
 // fsckBucket checks the archive that a URL names.
-func (a *app) fsckBucket(ctx context.Context, url string) error {
-	a.began, a.offline = true, true
-	store, err := a.openBucket(url)
+func (fc *fsckCmd) checkBucket(ctx context.Context, url string) error {
+	fc.exit.started, fc.exit.offline = true, true
+	store, err := fc.env.openBucket(url)
 	if err != nil {
 		return err
 	}
-	progress, done := a.progress("checking")
+	progress, done := fc.out.startProgress("checking")
 	report, err := fsck.CheckBucket(ctx, fsck.BucketOptions{Store: store, Progress: progress})
 	done()
 	if err = errors.Join(err, objopen.Close(store)); errors.Is(err, fsck.ErrNoArchive) {
@@ -113,17 +123,17 @@ func (a *app) fsckBucket(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
-	return a.reportFsck(report, store.Name())
+	return fc.reportResult(report, store.Name())
 }
 
 // reportFsck prints what a check came to. Its error is the command's status.
-func (a *app) reportFsck(report *fsck.Report, what string) (err error) {
-	if a.json {
-		encode := json.NewEncoder(a.stdout)
+func (fc *fsckCmd) reportResult(report *fsck.Report, what string) (err error) {
+	if fc.out.json {
+		encode := json.NewEncoder(fc.out.stdout)
 		encode.SetEscapeHTML(false)
 		err = encode.Encode(report)
 	} else {
-		err = printReport(a.stdout, report)
+		err = printReport(fc.out.stdout, report)
 	}
 	switch {
 	case err != nil:
@@ -134,32 +144,6 @@ func (a *app) reportFsck(report *fsck.Report, what string) (err error) {
 		return fmt.Errorf("%s in %s could not be read", humanize.Count(report.Unread, "thing", "things"), what)
 	}
 	return nil
-}
-
-// progress returns what moves a progress bar and what takes it away. Both do nothing unless a person watches.
-func (a *app) progress(what string) (move func(done, total int64), end func()) {
-	return a.progressWith(what, progressbar.OptionShowBytes(true))
-}
-
-// progressWith is progress that counts in another way.
-func (a *app) progressWith(what string, count ...progressbar.Option) (move func(done, total int64), end func()) {
-	if a.json || !a.isTerminal(a.stderr) {
-		return nil, func() {}
-	}
-	var bar *progressbar.ProgressBar
-	move = func(done, total int64) {
-		if bar == nil {
-			bar = progressbar.NewOptions64(total, append(count, progressbar.OptionSetWriter(a.stderr),
-				progressbar.OptionSetDescription(what), progressbar.OptionThrottle(100*time.Millisecond),
-				progressbar.OptionClearOnFinish(), progressbar.OptionSetPredictTime(true))...)
-		}
-		_ = bar.Set64(done) // a bar that cannot be drawn is no reason to stop
-	}
-	return move, func() {
-		if bar != nil {
-			_ = bar.Finish()
-		}
-	}
 }
 
 // printArchive prints what a bucket holds.

@@ -15,10 +15,23 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-func (a *app) get() *cobra.Command {
-	var output, seq, asOfSeq, asOfTime string
-	var fresh client.Consistency
-	var trust verifying
+// getCmd implements scribe get.
+type getCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+
+	cmd      *cobra.Command
+	output   string
+	seq      string
+	asOfSeq  string
+	asOfTime string
+	fresh    client.Consistency
+	trust    verifying
+}
+
+func newGetCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	gc := &getCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Write a key's value to standard output",
@@ -35,46 +48,49 @@ no newer version was written longer ago than that. Only a ledger with regions si
   scribe get greeting --bucket s3://archive/ledger`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "", "write to `FILE`")
-	cmd.Flags().StringVar(&seq, "seq", "", "exactly the version with this seq")
-	cmd.Flags().StringVar(&asOfSeq, "as-of-seq", "", "the newest version at or before this seq")
-	cmd.Flags().StringVar(&asOfTime, "as-of-time", "", "the newest version at or before this `TIME`: "+timeForms)
-	cmd.Flags().BoolVar(&fresh.Stale, "stale", false, "read the answering node's state, even if it lags behind")
-	cmd.Flags().DurationVar(&fresh.MaxStaleness, "max-staleness", 0, "like --stale, but the state may be at most so old")
-	cmd.Flags().StringArrayVar(&trust.keys, "key", nil, "check the answer by the ledger's `VERIFIER_OR_FILE`, as scribe verify does")
+	gc.cmd = cmd
+	cmd.Flags().StringVarP(&gc.output, "output", "o", "", "write to `FILE`")
+	cmd.Flags().StringVar(&gc.seq, "seq", "", "exactly the version with this seq")
+	cmd.Flags().StringVar(&gc.asOfSeq, "as-of-seq", "", "the newest version at or before this seq")
+	cmd.Flags().StringVar(&gc.asOfTime, "as-of-time", "", "the newest version at or before this `TIME`: "+timeForms)
+	cmd.Flags().BoolVar(&gc.fresh.Stale, "stale", false, "read the answering node's state, even if it lags behind")
+	cmd.Flags().DurationVar(&gc.fresh.MaxStaleness, "max-staleness", 0, "like --stale, but the state may be at most so old")
+	cmd.Flags().StringArrayVar(&gc.trust.keys, "key", nil, "check the answer by the ledger's `VERIFIER_OR_FILE`, as scribe verify does")
 	cmd.MarkFlagsMutuallyExclusive("seq", "as-of-seq", "as-of-time")
-	return a.reading(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		version, err := a.selector(seq, asOfSeq, asOfTime)
-		if err != nil {
-			return err
+	return run.withClientOrArchive(cmd, gc.run)
+}
+
+func (gc *getCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	version, err := gc.env.parseSelector(gc.seq, gc.asOfSeq, gc.asOfTime)
+	if err != nil {
+		return err
+	}
+	if gc.cmd.Flags().Changed("max-staleness") {
+		if gc.fresh.MaxStaleness <= 0 {
+			return &usageError{"--max-staleness takes a duration above 0, such as 5s; without it the read is linearizable"}
 		}
-		if cmd.Flags().Changed("max-staleness") {
-			if fresh.MaxStaleness <= 0 {
-				return &usageError{"--max-staleness takes a duration above 0, such as 5s; without it the read is linearizable"}
-			}
-			fresh.Stale = true
-			c.RequireSignedTime()
-		}
-		if _, err := a.bind(c, &trust); err != nil {
-			return err
-		}
-		v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: fresh})
-		if err != nil {
-			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
-		}
-		if a.json {
-			return a.printVersion(args[0], v, output)
-		}
-		if output == "" {
-			_, err = a.stdout.Write(v.Data)
-			return err
-		}
-		return writeOutput(output, v.Data)
-	})
+		gc.fresh.Stale = true
+		c.RequireSignedTime()
+	}
+	if _, err := configureTrust(gc.env, gc.exit, c, &gc.trust); err != nil {
+		return err
+	}
+	v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: gc.fresh})
+	if err != nil {
+		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
+	}
+	if gc.out.json {
+		return gc.printVersion(args[0], v, gc.output)
+	}
+	if gc.output == "" {
+		_, err = gc.out.stdout.Write(v.Data)
+		return err
+	}
+	return writeOutput(gc.output, v.Data)
 }
 
 // printVersion prints a version as JSON. Its value goes to the file output instead, if one is named.
-func (a *app) printVersion(key string, v *client.Value, output string) error {
+func (gc *getCmd) printVersion(key string, v *client.Value, output string) error {
 	doc := struct {
 		Seq  uint64 `json:"seq"`
 		Time string `json:"time"`
@@ -95,10 +111,10 @@ func (a *app) printVersion(key string, v *client.Value, output string) error {
 	default:
 		doc.ValueB64 = v.Data
 	}
-	return a.told(doc, "")
+	return gc.out.printResult(doc, "")
 }
 
-func (a *app) selector(seq, asOfSeq, asOfTime string) (client.Selector, error) {
+func (env *environment) parseSelector(seq, asOfSeq, asOfTime string) (client.Selector, error) {
 	if seq != "" {
 		n, err := parseSeq("--seq", seq)
 		return client.AtSeq(n), err
@@ -110,7 +126,7 @@ func (a *app) selector(seq, asOfSeq, asOfTime string) (client.Selector, error) {
 	if asOfTime == "" {
 		return client.Selector{}, nil
 	}
-	t, err := a.moment("--as-of-time", asOfTime)
+	t, err := env.parseTimeFlag("--as-of-time", asOfTime)
 	return client.AsOfTime(t), err
 }
 

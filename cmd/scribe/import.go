@@ -17,8 +17,16 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-func (a *app) importFiles() *cobra.Command {
-	var o bulk.ImportOptions
+// importCmd implements scribe import.
+type importCmd struct {
+	env *environment
+	out *printer
+
+	opts bulk.ImportOptions
+}
+
+func newImportCommand(run *runner, env *environment, out *printer) *cobra.Command {
+	ic := &importCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "import FILE...",
 		Short: "Bring in CSV, TSV, NDJSON, JSON or folders",
@@ -33,49 +41,51 @@ after an interruption, and doubles nothing.`,
 	}
 	f := cmd.Flags()
 	f.Func("key", "`TEMPLATE` of the keys: {id} is a column or field, {#} the row's number, {#file} the file's name", func(text string) (err error) {
-		o.File.Key, err = bulk.ParseTemplate(text)
+		ic.opts.File.Key, err = bulk.ParseTemplate(text)
 		return err
 	})
-	f.StringVar(&o.Prefix, "prefix", "", "put this before every key")
-	f.StringVar((*string)(&o.Duplicates), "duplicates", "", "`WHICH` of several records with one key counts: first or last (default: stop)")
-	f.BoolVar(&o.KeepExisting, "keep-existing", false, "leave keys alone that have another value")
-	f.BoolVar(&o.DryRun, "dry-run", false, "check and count, and write nothing")
+	f.StringVar(&ic.opts.Prefix, "prefix", "", "put this before every key")
+	f.StringVar((*string)(&ic.opts.Duplicates), "duplicates", "", "`WHICH` of several records with one key counts: first or last (default: stop)")
+	f.BoolVar(&ic.opts.KeepExisting, "keep-existing", false, "leave keys alone that have another value")
+	f.BoolVar(&ic.opts.DryRun, "dry-run", false, "check and count, and write nothing")
 	f.Func("encoding", "`NAME` of the encoding, such as windows-1252 (default: by the byte-order mark, else UTF-8)", func(name string) error {
-		o.File.Encoding = name
+		ic.opts.File.Encoding = name
 		_, err := bulk.EncodingNamed(name)
 		return err
 	})
-	formatFlags(cmd, &o.File.Format, &o.File.Separator)
-	f.IntVar(&o.File.HeaderLine, "header-line", 0, "the `LINE` of a table's header (default: the first with the columns of --key)")
-	f.IntVar(&o.File.LastLine, "last-line", 0, "leave out a table's rows below this `LINE`")
-	f.StringSliceVar(&o.File.Columns, "columns", nil, "`NAMES` for a table without a header, or in place of those on --header-line")
-	f.BoolVar(&o.File.Pad, "pad", false, "fill short rows with empty cells")
-	f.BoolVar(&o.File.NoQuotes, "no-quotes", false, "take quotes in a table as plain text")
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		switch {
-		case o.Duplicates != "" && o.Duplicates != bulk.First && o.Duplicates != bulk.Last:
-			return &usageError{fmt.Sprintf("--duplicates is first or last, not %q", o.Duplicates)}
-		case o.File.HeaderLine < 0 || o.File.LastLine < 0:
-			return &usageError{"lines count from 1"}
-		}
-		o.Stdin = a.stdin
-		end := a.observe(&o.Observer)
-		result, err := bulk.Import(ctx, c, args, o)
-		if end(); err != nil {
-			return err
-		}
-		return a.reportImport(result, o.DryRun)
-	})
+	formatFlags(cmd, &ic.opts.File.Format, &ic.opts.File.Separator)
+	f.IntVar(&ic.opts.File.HeaderLine, "header-line", 0, "the `LINE` of a table's header (default: the first with the columns of --key)")
+	f.IntVar(&ic.opts.File.LastLine, "last-line", 0, "leave out a table's rows below this `LINE`")
+	f.StringSliceVar(&ic.opts.File.Columns, "columns", nil, "`NAMES` for a table without a header, or in place of those on --header-line")
+	f.BoolVar(&ic.opts.File.Pad, "pad", false, "fill short rows with empty cells")
+	f.BoolVar(&ic.opts.File.NoQuotes, "no-quotes", false, "take quotes in a table as plain text")
+	return run.withClient(cmd, ic.run)
 }
 
-func (a *app) reportImport(r bulk.Result, dry bool) error {
-	if a.json {
-		return json.NewEncoder(a.stdout).Encode(struct {
+func (ic *importCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	switch {
+	case ic.opts.Duplicates != "" && ic.opts.Duplicates != bulk.First && ic.opts.Duplicates != bulk.Last:
+		return &usageError{fmt.Sprintf("--duplicates is first or last, not %q", ic.opts.Duplicates)}
+	case ic.opts.File.HeaderLine < 0 || ic.opts.File.LastLine < 0:
+		return &usageError{"lines count from 1"}
+	}
+	ic.opts.Stdin = ic.env.stdin
+	end := ic.out.observeBulk(&ic.opts.Observer)
+	result, err := bulk.Import(ctx, c, args, ic.opts)
+	if end(); err != nil {
+		return err
+	}
+	return ic.printSummary(result, ic.opts.DryRun)
+}
+
+func (ic *importCmd) printSummary(r bulk.Result, dry bool) error {
+	if ic.out.json {
+		return json.NewEncoder(ic.out.stdout).Encode(struct {
 			bulk.Result
 			DryRun bool `json:"dry_run"`
 		}{r, dry})
 	}
-	p := humanize.Printer{W: a.stdout}
+	p := humanize.Printer{W: ic.out.stdout}
 	p.Printf("%s: %d added, %d updated, %d unchanged", humanize.Count(int(r.Records), "record", "records"), r.Added, r.Updated, r.Unchanged)
 	if r.Deleted > 0 {
 		p.Printf(", %d deleted", r.Deleted)
@@ -125,7 +135,7 @@ func formatFlags(cmd *cobra.Command, format *bulk.Format, separator *byte) {
 }
 
 // observe sends notes to standard error, with a bar for each stage on a terminal. It returns what takes the last bar away.
-func (a *app) observe(o *bulk.Observer) (end func()) {
+func (pr *printer) observeBulk(o *bulk.Observer) (end func()) {
 	var move func(done, total int64)
 	current, finish := "", func() {}
 	end = func() {
@@ -134,13 +144,13 @@ func (a *app) observe(o *bulk.Observer) (end func()) {
 	}
 	o.Note = func(text string) {
 		end()
-		fmt.Fprintf(a.stderr, "scribe: %s\n", humanize.Line(text))
+		fmt.Fprintf(pr.stderr, "scribe: %s\n", humanize.Line(text))
 	}
 	o.Progress = func(stage string, done, total int64) {
 		if stage != current {
 			end()
 			current = stage
-			move, finish = a.progressWith(stage, progressbar.OptionShowCount(), progressbar.OptionSetSpinnerChangeInterval(0))
+			move, finish = pr.startProgressWith(stage, progressbar.OptionShowCount(), progressbar.OptionSetSpinnerChangeInterval(0))
 		}
 		if move != nil {
 			move(done, total)

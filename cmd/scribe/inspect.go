@@ -12,8 +12,18 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 )
 
-func (a *app) inspect() *cobra.Command {
-	var in inspect.Options
+// inspectCmd implements scribe inspect.
+type inspectCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+
+	opts   inspect.Options
+	bucket string
+}
+
+func newInspectCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	ic := &inspectCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "inspect PATH… | --bucket URL [SEGMENT…]",
 		Short: "Show what files of a node or an archive hold, offline",
@@ -37,36 +47,38 @@ block. Exit status: 0, 1 when something was damaged or could not be read, 2 for 
   scribe inspect --bucket ./scribe-data/cold 0000000000000000-00000000000003e7 --blocks --json`,
 		Args: cobra.ArbitraryArgs,
 	}
-	cmd.Flags().BoolVar(&in.Records, "records", false, "list the records of the log")
-	cmd.Flags().BoolVar(&in.Entries, "entries", false, "list the entries of segments, in key order")
-	cmd.Flags().BoolVar(&in.Blocks, "blocks", false, "list the data blocks of segments")
-	cmd.Flags().Uint64Var(&in.Limit, "limit", 0, "list this many at most of each path; 0 is all")
-	cmd.Flags().StringVar(&in.Key, "key", "", "list only what is about this key; implies --entries and --records")
-	url := cmd.Flags().String("bucket", "", "show the archive at this `URL`: s3://bucket/prefix, dir:/path or a folder")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		switch {
-		case *url == "" && len(args) == 0:
-			return &usageError{"give a path, or --bucket with the URL of an archive"}
-		case *url != "" && in.Records:
-			return &usageError{"an archive has no log, and so no --records"}
-		}
-		a.began = true
-		in.ByKey = cmd.Flags().Changed("key")
-		in.FS, in.Lock, in.Out, in.JSON = a.fs, a.lock, a.stdout, a.json
-		damages, err := a.runInspect(cmd.Context(), *url, args, in)
-		if err == nil && damages > 0 {
-			return fmt.Errorf("%s; scribe fsck tells what is lost and what to do", humanize.Count(damages, "damage", "damages"))
-		}
-		return err
-	}
+	cmd.Flags().BoolVar(&ic.opts.Records, "records", false, "list the records of the log")
+	cmd.Flags().BoolVar(&ic.opts.Entries, "entries", false, "list the entries of segments, in key order")
+	cmd.Flags().BoolVar(&ic.opts.Blocks, "blocks", false, "list the data blocks of segments")
+	cmd.Flags().Uint64Var(&ic.opts.Limit, "limit", 0, "list this many at most of each path; 0 is all")
+	cmd.Flags().StringVar(&ic.opts.Key, "key", "", "list only what is about this key; implies --entries and --records")
+	cmd.Flags().StringVar(&ic.bucket, "bucket", "", "show the archive at this `URL`: s3://bucket/prefix, dir:/path or a folder")
+	cmd.RunE = ic.run
 	return cmd
 }
 
-func (a *app) runInspect(ctx context.Context, url string, names []string, o inspect.Options) (damages int, err error) {
+func (ic *inspectCmd) run(cmd *cobra.Command, args []string) error {
+	switch {
+	case ic.bucket == "" && len(args) == 0:
+		return &usageError{"give a path, or --bucket with the URL of an archive"}
+	case ic.bucket != "" && ic.opts.Records:
+		return &usageError{"an archive has no log, and so no --records"}
+	}
+	ic.exit.started = true
+	ic.opts.ByKey = cmd.Flags().Changed("key")
+	ic.opts.FS, ic.opts.Lock, ic.opts.Out, ic.opts.JSON = ic.env.fs, ic.env.lock, ic.out.stdout, ic.out.json
+	damages, err := ic.inspectSource(cmd.Context(), ic.bucket, args, ic.opts)
+	if err == nil && damages > 0 {
+		return fmt.Errorf("%s; scribe fsck tells what is lost and what to do", humanize.Count(damages, "damage", "damages"))
+	}
+	return err
+}
+
+func (ic *inspectCmd) inspectSource(ctx context.Context, url string, names []string, o inspect.Options) (damages int, err error) {
 	if url == "" {
 		return inspect.Paths(ctx, names, o)
 	}
-	store, err := a.openBucket(url)
+	store, err := ic.env.openBucket(url)
 	if err != nil {
 		return 0, err
 	}

@@ -7,8 +7,6 @@ import (
 	"io"
 	"os"
 	"time"
-
-	"golang.org/x/term"
 )
 
 // How long a command has to end by itself after a signal. It gets a moment after a second one too, as timeout(1) sends two at once.
@@ -61,20 +59,4 @@ func await[T any](interrupted <-chan struct{}, read func() (T, error)) (T, error
 	case <-interrupted:
 		return none, errInterrupted
 	}
-}
-
-// readHidden reads a line from the terminal without an echo. The echo is back after an interrupt, too.
-func (a *app) readHidden() ([]byte, error) {
-	fd := int(os.Stdin.Fd())
-	before, err := term.GetState(fd)
-	if err != nil {
-		return nil, err
-	}
-	line, err := await(a.interrupted, func() ([]byte, error) { return term.ReadPassword(fd) })
-	return line, errors.Join(err, term.Restore(fd, before))
-}
-
-// awaitText is readText for a name that may be a pipe's.
-func (a *app) awaitText(name string, limit int) (string, error) {
-	return await(a.interrupted, func() (string, error) { return readText(name, limit) })
 }

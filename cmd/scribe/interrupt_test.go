@@ -24,8 +24,8 @@ func TestWaitsForInputEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		var errs strings.Builder
-		a := &app{stdin: namedPipe(pipe), stdout: io.Discard, stderr: &errs, fs: c.fs,
-			getenv: func(name string) string { return c.env[name] }, isTerminal: func(any) bool { return false }}
+		a := newApp(&environment{stdin: namedPipe(pipe), stderr: &errs, fs: c.fs,
+			getenv: func(name string) string { return c.env[name] }, isTerminal: func(any) bool { return false }}, io.Discard, "")
 		ctx, interrupt := context.WithCancel(t.Context())
 		go func() {
 			if w, err := os.OpenFile(pipe, os.O_WRONLY, 0); err == nil {

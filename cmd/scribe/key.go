@@ -15,7 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-func (a *app) key() *cobra.Command {
+func newKeyCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "key",
 		Short: "Make, list, rotate and revoke the keys of the ledger",
@@ -33,11 +33,19 @@ A command shows its key by --key-from FILE, $` + keyFromEnv + `, $` + keyEnv + `
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.keyNew(), a.keyAdd(), a.keyList(), a.keyRotate(), a.keyRevoke())
+	cmd.AddCommand(newKeyNewCommand(env, out, exit), newKeyAddCommand(run, env, out), newKeyListCommand(run, out), newKeyRotateCommand(run, env, out), newKeyRevokeCommand(run, out))
 	return cmd
 }
 
-func (a *app) keyNew() *cobra.Command {
+// keyNewCmd implements scribe key new.
+type keyNewCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+}
+
+func newKeyNewCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	kc := &keyNewCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "new FILE",
 		Short: "Write a key to a file, for nodes that protect their ledger with it",
@@ -47,25 +55,35 @@ access.admin_key_file of the nodes, or --admin-key-file, and it becomes the firs
   scribe-node --admin-key-file admin.key`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		a.began = true
-		if err := isFree(args[0]); err != nil {
-			return err
-		}
-		if err := a.keep(args[0], client.DrawSecret()); err != nil {
-			return err
-		}
-		return a.told(struct {
-			File string `json:"key_file"`
-		}{args[0]}, "the key is in %s", humanize.Key(args[0]))
-	}
+	cmd.RunE = kc.run
 	return cmd
 }
 
-func (a *app) keyAdd() *cobra.Command {
-	var k client.NewAccessKey
-	var expires string
-	var to destination
+func (kc *keyNewCmd) run(_ *cobra.Command, args []string) error {
+	kc.exit.started = true
+	if err := isFree(args[0]); err != nil {
+		return err
+	}
+	if err := kc.env.writeSecret(args[0], client.DrawSecret()); err != nil {
+		return err
+	}
+	return kc.out.printResult(struct {
+		File string `json:"key_file"`
+	}{args[0]}, "the key is in %s", humanize.Key(args[0]))
+}
+
+// keyAddCmd implements scribe key add.
+type keyAddCmd struct {
+	env *environment
+	out *printer
+
+	key     client.NewAccessKey
+	expires string
+	to      destination
+}
+
+func newKeyAddCommand(run *runner, env *environment, out *printer) *cobra.Command {
+	kc := &keyAddCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "add NAME",
 		Short: "Make a key, and print it once",
@@ -78,39 +96,50 @@ The first key of a ledger protects it, for good. It has the role admin, no prefi
   scribe key add reports --role reader --certificate`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVar(&k.Role, "role", "", "what it is for: reader, writer, auditor, operator or admin")
-	cmd.Flags().StringArrayVar(&k.Prefixes, "prefix", nil, "only what lies below this `PREFIX`; may be repeated (default the whole ledger)")
-	cmd.Flags().StringVar(&expires, "expires", "", "when it ends: after `TIME`, such as 90d or 12h, or on a day, such as 2027-01-31 (default never)")
-	cmd.Flags().BoolVar(&k.Certificate, "certificate", false, "there is no key to show: a client certificate with the common name NAME stands for it")
-	cmd.Flags().StringVar(&k.ReservedPrefix, "reserved-prefix", "",
+	cmd.Flags().StringVar(&kc.key.Role, "role", "", "what it is for: reader, writer, auditor, operator or admin")
+	cmd.Flags().StringArrayVar(&kc.key.Prefixes, "prefix", nil, "only what lies below this `PREFIX`; may be repeated (default the whole ledger)")
+	cmd.Flags().StringVar(&kc.expires, "expires", "", "when it ends: after `TIME`, such as 90d or 12h, or on a day, such as 2027-01-31 (default never)")
+	cmd.Flags().BoolVar(&kc.key.Certificate, "certificate", false, "there is no key to show: a client certificate with the common name NAME stands for it")
+	cmd.Flags().StringVar(&kc.key.ReservedPrefix, "reserved-prefix", "",
 		"of the first key: the `PREFIX` below which only the ledger itself writes, its keys and audit trail (default "+access.DefaultPrefix+")")
-	to.flag(cmd)
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
-		k.Name = args[0]
-		if k.Role == "" {
-			return &usageError{"add needs --role: reader, writer, auditor, operator or admin"}
-		}
-		if k.Expires, err = endOf(expires, time.Now()); err != nil {
+	kc.to.flag(cmd)
+	return run.withClient(cmd, kc.run)
+}
+
+func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	kc.key.Name = args[0]
+	if kc.key.Role == "" {
+		return &usageError{"add needs --role: reader, writer, auditor, operator or admin"}
+	}
+	if kc.key.Expires, err = endOf(kc.expires, time.Now()); err != nil {
+		return err
+	}
+	if kc.key.Certificate {
+		made, err := c.AddKey(ctx, kc.key)
+		if err != nil {
 			return err
 		}
-		if k.Certificate {
-			made, err := c.AddKey(ctx, k)
-			if err != nil {
-				return err
-			}
-			return a.told(made, "%s: certificates with this common name are let in as %s", made.Name, rights(made))
-		}
-		return a.handOut(to, func(secret string) (client.AccessKey, string, error) {
-			k.Secret = secret
-			made, err := c.AddKey(ctx, k)
-			return made, rights(made), err
-		})
+		return kc.out.printResult(made, "%s: certificates with this common name are let in as %s", made.Name, rights(made))
+	}
+	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
+		kc.key.Secret = secret
+		made, err := c.AddKey(ctx, kc.key)
+		return made, rights(made), err
 	})
 }
 
-func (a *app) keyRotate() *cobra.Command {
-	var overlap string
-	to := destination{replaces: true}
+// keyRotateCmd implements scribe key rotate.
+type keyRotateCmd struct {
+	env *environment
+	out *printer
+
+	overlap string
+	to      destination
+}
+
+func newKeyRotateCommand(run *runner, env *environment, out *printer) *cobra.Command {
+	kc := &keyRotateCmd{env: env, out: out}
+	kc.to.replaces = true
 	cmd := &cobra.Command{
 		Use:   "rotate NAME",
 		Short: "Give a key a new secret, and print it once",
@@ -120,17 +149,19 @@ the new one.`,
   scribe key rotate orders --overlap 0s --to orders.key`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVar(&overlap, "overlap", "24h", overlapUsage)
-	to.flag(cmd)
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		wait, err := parseOverlap(overlap)
-		if err != nil {
-			return err
-		}
-		return a.handOut(to, func(secret string) (client.AccessKey, string, error) {
-			r, err := c.RotateKey(ctx, args[0], secret, wait)
-			return r.AccessKey, rights(r.AccessKey) + "; the one before ends " + when(r.PreviousExpires, "now"), err
-		})
+	cmd.Flags().StringVar(&kc.overlap, "overlap", "24h", overlapUsage)
+	kc.to.flag(cmd)
+	return run.withClient(cmd, kc.run)
+}
+
+func (kc *keyRotateCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	wait, err := parseOverlap(kc.overlap)
+	if err != nil {
+		return err
+	}
+	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
+		r, err := c.RotateKey(ctx, args[0], secret, wait)
+		return r.AccessKey, rights(r.AccessKey) + "; the one before ends " + when(r.PreviousExpires, "now"), err
 	})
 }
 
@@ -144,7 +175,13 @@ func parseOverlap(text string) (time.Duration, error) {
 	return overlap, nil
 }
 
-func (a *app) keyRevoke() *cobra.Command {
+// keyRevokeCmd implements scribe key revoke.
+type keyRevokeCmd struct {
+	out *printer
+}
+
+func newKeyRevokeCommand(run *runner, out *printer) *cobra.Command {
+	kc := &keyRevokeCmd{out: out}
 	cmd := &cobra.Command{
 		Use:     "revoke NAME",
 		Short:   "End a key at once",
@@ -152,17 +189,25 @@ func (a *app) keyRevoke() *cobra.Command {
 		Example: `  scribe key revoke orders`,
 		Args:    cobra.ExactArgs(1),
 	}
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		if err := c.RevokeKey(ctx, args[0]); err != nil {
-			return err
-		}
-		return a.told(struct {
-			Revoked string `json:"revoked"`
-		}{args[0]}, "%s: revoked", humanize.Key(args[0]))
-	})
+	return run.withClient(cmd, kc.run)
 }
 
-func (a *app) keyList() *cobra.Command {
+func (kc *keyRevokeCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	if err := c.RevokeKey(ctx, args[0]); err != nil {
+		return err
+	}
+	return kc.out.printResult(struct {
+		Revoked string `json:"revoked"`
+	}{args[0]}, "%s: revoked", humanize.Key(args[0]))
+}
+
+// keyListCmd implements scribe key list.
+type keyListCmd struct {
+	out *printer
+}
+
+func newKeyListCommand(run *runner, out *printer) *cobra.Command {
+	kc := &keyListCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the keys of the ledger",
@@ -171,26 +216,28 @@ func (a *app) keyList() *cobra.Command {
   scribe key list --json`,
 		Args: cobra.NoArgs,
 	}
-	return a.command(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
-		keys, err := c.Keys(ctx)
-		if err != nil {
-			return err
-		}
-		if a.json {
-			return a.told(struct {
-				Keys []client.AccessKey `json:"keys"`
-			}{append([]client.AccessKey{}, keys...)}, "")
-		}
-		if len(keys) == 0 {
-			return a.told(nil, "no keys: the ledger is open to everyone who reaches it")
-		}
-		w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(w, "NAME\tROLE\tPREFIXES\tEXPIRES\tCERTIFICATE")
-		for _, k := range keys {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", humanize.Key(k.Name), humanize.Key(k.Role), prefixes(k), when(k.Expires, "never"), yesNo(k.Certificate))
-		}
-		return w.Flush()
-	})
+	return run.withClient(cmd, kc.run)
+}
+
+func (kc *keyListCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	keys, err := c.Keys(ctx)
+	if err != nil {
+		return err
+	}
+	if kc.out.json {
+		return kc.out.printResult(struct {
+			Keys []client.AccessKey `json:"keys"`
+		}{append([]client.AccessKey{}, keys...)}, "")
+	}
+	if len(keys) == 0 {
+		return kc.out.printResult(nil, "no keys: the ledger is open to everyone who reaches it")
+	}
+	w := tabwriter.NewWriter(kc.out.stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "NAME\tROLE\tPREFIXES\tEXPIRES\tCERTIFICATE")
+	for _, k := range keys {
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", humanize.Key(k.Name), humanize.Key(k.Role), prefixes(k), when(k.Expires, "never"), yesNo(k.Certificate))
+	}
+	return w.Flush()
 }
 
 // prefixes are those of a key, on one line.

@@ -215,9 +215,9 @@ func TestKeyMistakes(t *testing.T) {
 // here in either case.
 func TestKeyInClear(t *testing.T) {
 	for _, asked := range []bool{false, true} {
-		a := &app{endpoint: "http://ledger.example.com", keyInClear: asked,
-			getenv: func(name string) string { return map[string]string{keyEnv: client.DrawSecret()}[name] }}
-		_, err := a.client(client.Options{})
+		env := &environment{getenv: func(name string) string { return map[string]string{keyEnv: client.DrawSecret()}[name] }}
+		conn := &connector{env: env, contexts: &contextStore{env: env}, endpoint: "http://ledger.example.com", keyInClear: asked}
+		_, err := conn.newClient(client.Options{})
 		if asked != (err == nil) || err != nil && !strings.Contains(err.Error(), "--key-in-clear") {
 			t.Errorf("asked for: %v: %v", asked, err)
 		}

@@ -15,9 +15,16 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-func (a *app) history() *cobra.Command {
-	var o client.HistoryOptions
-	var before string
+// historyCmd implements scribe history.
+type historyCmd struct {
+	out *printer
+
+	opts   client.HistoryOptions
+	before string
+}
+
+func newHistoryCommand(run *runner, out *printer) *cobra.Command {
+	hc := &historyCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "history KEY",
 		Short: "List the versions of a key, newest first",
@@ -28,25 +35,35 @@ func (a *app) history() *cobra.Command {
   scribe history greeting --bucket s3://archive/ledger`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().Uint64Var(&o.Limit, "limit", 0, "list this many at most; 0 is all")
-	cmd.Flags().StringVar(&before, "before", "", "only versions with a seq below this")
-	cmd.Flags().BoolVar(&o.Values, "values", false, "with --json: with their values")
-	return a.reading(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
-		if o.Before, err = optionalSeq("--before", before); err != nil {
-			return err
-		}
-		o.Values = o.Values && a.json
-		if err := a.list(c.History(ctx, args[0], o)); err != nil {
-			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
-		}
-		return nil
-	})
+	cmd.Flags().Uint64Var(&hc.opts.Limit, "limit", 0, "list this many at most; 0 is all")
+	cmd.Flags().StringVar(&hc.before, "before", "", "only versions with a seq below this")
+	cmd.Flags().BoolVar(&hc.opts.Values, "values", false, "with --json: with their values")
+	return run.withClientOrArchive(cmd, hc.run)
 }
 
-func (a *app) scan() *cobra.Command {
-	var o client.RangeOptions
-	var asOf string
-	var conditions filterFlags
+func (hc *historyCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	if hc.opts.Before, err = optionalSeq("--before", hc.before); err != nil {
+		return err
+	}
+	hc.opts.Values = hc.opts.Values && hc.out.json
+	if err := hc.out.printEntries(c.History(ctx, args[0], hc.opts)); err != nil {
+		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
+	}
+	return nil
+}
+
+// rangeCmd implements scribe range.
+type rangeCmd struct {
+	env *environment
+	out *printer
+
+	opts       client.RangeOptions
+	asOf       string
+	conditions filterFlags
+}
+
+func newRangeCommand(run *runner, env *environment, out *printer) *cobra.Command {
+	rc := &rangeCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:     "range [PREFIX]",
 		Aliases: []string{"ls"},
@@ -60,32 +77,42 @@ END. All of it is as of one moment, however long it takes.`,
   scribe range --prefix logs/ --bucket ./scribe-data/cold`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	cmd.Flags().StringVar(&o.Prefix, "prefix", "", "only keys that begin with this")
-	cmd.Flags().StringVar(&o.Start, "start", "", "first key")
-	cmd.Flags().StringVar(&o.End, "end", "", "end before this key")
-	cmd.Flags().Uint64Var(&o.Limit, "limit", 0, "list this many at most; 0 is all")
-	cmd.Flags().BoolVar(&o.Reverse, "reverse", false, "from the last key to the first")
-	cmd.Flags().BoolVar(&o.KeysOnly, "keys-only", false, "with --json: leave the values out")
-	cmd.Flags().StringVar(&asOf, "as-of-seq", "", "as it was after the entry with this seq")
-	conditions.addAll(cmd)
-	return a.reading(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
-		if o.Prefix, err = prefixOf(o.Prefix, args); err != nil {
-			return err
-		}
-		if o.Filter, err = a.filter(&conditions); err != nil {
-			return err
-		}
-		if o.AsOfSeq, err = optionalSeq("--as-of-seq", asOf); err != nil {
-			return err
-		}
-		o.KeysOnly = o.KeysOnly || !a.json
-		return a.list(c.Range(ctx, o))
-	})
+	cmd.Flags().StringVar(&rc.opts.Prefix, "prefix", "", "only keys that begin with this")
+	cmd.Flags().StringVar(&rc.opts.Start, "start", "", "first key")
+	cmd.Flags().StringVar(&rc.opts.End, "end", "", "end before this key")
+	cmd.Flags().Uint64Var(&rc.opts.Limit, "limit", 0, "list this many at most; 0 is all")
+	cmd.Flags().BoolVar(&rc.opts.Reverse, "reverse", false, "from the last key to the first")
+	cmd.Flags().BoolVar(&rc.opts.KeysOnly, "keys-only", false, "with --json: leave the values out")
+	cmd.Flags().StringVar(&rc.asOf, "as-of-seq", "", "as it was after the entry with this seq")
+	rc.conditions.addAll(cmd)
+	return run.withClientOrArchive(cmd, rc.run)
 }
 
-func (a *app) entries() *cobra.Command {
-	var o client.EntriesOptions
-	var conditions filterFlags
+func (rc *rangeCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	if rc.opts.Prefix, err = prefixOf(rc.opts.Prefix, args); err != nil {
+		return err
+	}
+	if rc.opts.Filter, err = rc.env.parseFilter(&rc.conditions); err != nil {
+		return err
+	}
+	if rc.opts.AsOfSeq, err = optionalSeq("--as-of-seq", rc.asOf); err != nil {
+		return err
+	}
+	rc.opts.KeysOnly = rc.opts.KeysOnly || !rc.out.json
+	return rc.out.printEntries(c.Range(ctx, rc.opts))
+}
+
+// entriesCmd implements scribe entries.
+type entriesCmd struct {
+	env *environment
+	out *printer
+
+	opts       client.EntriesOptions
+	conditions filterFlags
+}
+
+func newEntriesCommand(run *runner, env *environment, out *printer) *cobra.Command {
+	ec := &entriesCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "entries",
 		Short: "List the ledger in seq order",
@@ -96,29 +123,31 @@ func (a *app) entries() *cobra.Command {
   scribe entries --bucket s3://archive/ledger --keys-only --json`,
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().Uint64Var(&o.From, "from", 0, "first seq")
-	cmd.Flags().Uint64Var(&o.Limit, "limit", 0, "list this many at most; 0 is all")
-	cmd.Flags().BoolVar(&o.KeysOnly, "keys-only", false, "with --json: leave the values out")
-	cmd.Flags().StringVar(&o.Prefix, "prefix", "", "only keys that begin with this")
-	conditions.addAll(cmd)
-	return a.reading(cmd, func(ctx context.Context, c *client.Client, _ []string) (err error) {
-		if o.Filter, err = a.filter(&conditions); err != nil {
-			return err
-		}
-		o.KeysOnly = o.KeysOnly || !a.json
-		return a.list(c.Entries(ctx, o))
-	})
+	cmd.Flags().Uint64Var(&ec.opts.From, "from", 0, "first seq")
+	cmd.Flags().Uint64Var(&ec.opts.Limit, "limit", 0, "list this many at most; 0 is all")
+	cmd.Flags().BoolVar(&ec.opts.KeysOnly, "keys-only", false, "with --json: leave the values out")
+	cmd.Flags().StringVar(&ec.opts.Prefix, "prefix", "", "only keys that begin with this")
+	ec.conditions.addAll(cmd)
+	return run.withClientOrArchive(cmd, ec.run)
+}
+
+func (ec *entriesCmd) run(ctx context.Context, c *client.Client, _ []string) (err error) {
+	if ec.opts.Filter, err = ec.env.parseFilter(&ec.conditions); err != nil {
+		return err
+	}
+	ec.opts.KeysOnly = ec.opts.KeysOnly || !ec.out.json
+	return ec.out.printEntries(c.Entries(ctx, ec.opts))
 }
 
 // list prints entries as they come, as a table or as one JSON object a line. The table has a header on a terminal only.
-func (a *app) list(entries iter.Seq2[*client.Entry, error]) error {
-	out := bufio.NewWriter(a.stdout)
-	return cmp.Or(a.listTo(out, entries, 0), out.Flush())
+func (pr *printer) printEntries(entries iter.Seq2[*client.Entry, error]) error {
+	out := bufio.NewWriter(pr.stdout)
+	return cmp.Or(pr.printEntriesTo(out, entries, 0), out.Flush())
 }
 
 // listTo is list without a buffer, of at most so many entries; 0 is all.
-func (a *app) listTo(out io.Writer, entries iter.Seq2[*client.Entry, error], limit uint64) error {
-	header := !a.json && a.isTerminal(a.stdout)
+func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry, error], limit uint64) error {
+	header := !pr.json && pr.isTerminal(pr.stdout)
 	encode := json.NewEncoder(out)
 	encode.SetEscapeHTML(false)
 	listed := uint64(0)
@@ -130,7 +159,7 @@ func (a *app) listTo(out io.Writer, entries iter.Seq2[*client.Entry, error], lim
 			fmt.Fprintf(out, "%10s  %-27s  %-7s  %12s  %s\n", "SEQ", "TIME", "OP", "BYTES", "KEY")
 			header = false
 		}
-		if a.json {
+		if pr.json {
 			err = encode.Encode(e)
 		} else {
 			_, err = fmt.Fprintf(out, "%10d  %s  %-7s  %12d  %s\n",

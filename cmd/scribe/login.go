@@ -62,8 +62,8 @@ func (l *login) config() (*tls.Config, error) {
 }
 
 // readLogin gives the zero login when there is none.
-func (a *app) readLogin() (login, error) {
-	return readLoginFile(a.loginFile, "scribe login again, or scribe logout")
+func (cs *contextStore) readLogin() (login, error) {
+	return readLoginFile(cs.loginFile, "scribe login again, or scribe logout")
 }
 
 func readLoginFile(name, remedy string) (login, error) {
@@ -96,7 +96,7 @@ func readLoginFile(name, remedy string) (login, error) {
 	return l, nil
 }
 
-func (a *app) login() *cobra.Command {
+func newLoginCommand(contexts *contextStore, flow *loginFlow) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "login [URL[,URL...]]",
 		Short: "Keep a ledger's address, certificates and key for later commands",
@@ -113,41 +113,50 @@ nodes that you use.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.askAndLogIn(cmd.Context(), login{file: a.loginFile}, args)
+		return flow.askAndLogIn(cmd.Context(), login{file: contexts.loginFile}, args)
 	}
 	return cmd
 }
 
+// loginFlow checks and saves a login. It is shared by scribe login and scribe context add.
+type loginFlow struct {
+	contexts *contextStore
+	conn     *connector
+	prompt   *prompter
+	out      *printer
+	exit     *exitPolicy
+}
+
 // askAndLogIn fills l from flags, variables, the URLs in args and the terminal, and keeps it in its file.
-func (a *app) askAndLogIn(ctx context.Context, l login, args []string) error {
-	if a.contextName != "" {
+func (lf *loginFlow) askAndLogIn(ctx context.Context, l login, args []string) error {
+	if lf.contexts.contextName != "" {
 		return &usageError{"--context names a ledger that is kept already; scribe context use makes it the login"}
 	}
 	if len(args) > 0 {
-		if a.endpoint != "" {
+		if lf.conn.endpoint != "" {
 			return &usageError{"the URL stands there twice, as argument and as --endpoint"}
 		}
-		a.endpoint = args[0]
+		lf.conn.endpoint = args[0]
 	}
-	r, err := a.named()
+	r, err := lf.conn.explicitTarget()
 	if err != nil {
 		return err
 	}
-	a.began = true
+	lf.exit.started = true
 	r.addSchemes(login{})
 	if len(r.endpoints) == 0 {
 		r.endpoints = []string{client.DefaultEndpoint}
 	}
 	if r.key == "" {
-		if r.key, err = a.askSecret("Key, or nothing for an open ledger: "); err != nil {
+		if r.key, err = lf.prompt.promptSecret("Key, or nothing for an open ledger: "); err != nil {
 			return err
 		}
 	}
-	return a.logIn(ctx, l, r)
+	return lf.logIn(ctx, l, r)
 }
 
-func (a *app) logIn(ctx context.Context, l login, r *reach) error {
-	if a.loginFile == "" {
+func (lf *loginFlow) logIn(ctx context.Context, l login, r *reach) error {
+	if lf.contexts.loginFile == "" {
 		return errNoHome
 	}
 	o, err := r.options(impatient())
@@ -182,52 +191,64 @@ func (a *app) logIn(ctx context.Context, l login, r *reach) error {
 		}
 		*f.to = string(b)
 	}
-	if err = a.writeLogin(l, l.file); err == nil && a.contextInUse(l.Name) {
-		err = a.writeLogin(l, a.loginFile)
+	if err = lf.contexts.writeLogin(l, l.file); err == nil && lf.contexts.isInUse(l.Name) {
+		err = lf.contexts.writeLogin(l, lf.contexts.loginFile)
 	}
 	if err != nil {
 		return err
 	}
-	return a.told(struct {
+	return lf.out.printResult(struct {
 		Endpoints []string `json:"endpoints"`
 		File      string   `json:"file"`
 	}{l.Endpoints, l.file}, "%s: kept in %s", strings.Join(l.Endpoints, ", "), l.file)
 }
 
-func (a *app) writeLogin(l login, file string) error {
+func (cs *contextStore) writeLogin(l login, file string) error {
 	text, err := json.MarshalIndent(l, "", "  ")
 	if err != nil {
 		return err
 	}
-	if err := a.fs.MkdirAll(filepath.Dir(file)); err != nil {
+	if err := cs.env.fs.MkdirAll(filepath.Dir(file)); err != nil {
 		return err
 	}
-	return writeFile(a.fs, file, append(text, '\n'))
+	return writeFile(cs.env.fs, file, append(text, '\n'))
 }
 
-func (a *app) logout() *cobra.Command {
-	return &cobra.Command{
+// logoutCmd implements scribe logout.
+type logoutCmd struct {
+	env      *environment
+	contexts *contextStore
+	out      *printer
+	exit     *exitPolicy
+}
+
+func newLogoutCommand(env *environment, contexts *contextStore, out *printer, exit *exitPolicy) *cobra.Command {
+	lc := &logoutCmd{env: env, contexts: contexts, out: out, exit: exit}
+	cmd := &cobra.Command{
 		Use:     "logout",
 		Short:   "Forget what scribe login has kept",
 		Long:    `Logout removes what scribe login has kept on this machine. The key goes on to open the ledger: scribe key revoke ends it.`,
 		Example: `  scribe logout`,
 		Args:    cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			a.began = true
-			done := "there was no login"
-			if a.loginFile != "" {
-				switch err := a.fs.Remove(a.loginFile); {
-				case err == nil:
-					done = "forgotten"
-				case !errors.Is(err, fs.ErrNotExist):
-					return err
-				}
-			}
-			return a.told(struct {
-				Done string `json:"done"`
-			}{done}, "%s", done)
-		},
 	}
+	cmd.RunE = lc.run
+	return cmd
+}
+
+func (lc *logoutCmd) run(*cobra.Command, []string) error {
+	lc.exit.started = true
+	done := "there was no login"
+	if lc.contexts.loginFile != "" {
+		switch err := lc.env.fs.Remove(lc.contexts.loginFile); {
+		case err == nil:
+			done = "forgotten"
+		case !errors.Is(err, fs.ErrNotExist):
+			return err
+		}
+	}
+	return lc.out.printResult(struct {
+		Done string `json:"done"`
+	}{done}, "%s", done)
 }
 
 // ownerOnly says that nobody but its owner can read or change a file.

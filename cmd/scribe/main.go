@@ -21,9 +21,8 @@ import (
 func main() {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	a := &app{
+	env := &environment{
 		stdin:      os.Stdin,
-		stdout:     os.Stdout,
 		stderr:     os.Stderr,
 		getenv:     os.Getenv,
 		environ:    os.Environ(),
@@ -31,9 +30,11 @@ func main() {
 		fs:         vfs.NewOS(),
 		lock:       vfs.NewOS().LockShared,
 	}
-	a.readSecret = a.readHidden
+	env.readSecret = env.readHidden
+	var loginFile string
 	if dir, err := os.UserConfigDir(); err == nil {
-		a.loginFile = filepath.Join(dir, "scribe", "login.json")
+		loginFile = filepath.Join(dir, "scribe", "login.json")
 	}
+	a := newApp(env, os.Stdout, loginFile)
 	os.Exit(supervise(signals, os.Stderr, func(ctx context.Context) int { return a.run(ctx, os.Args[1:]) }))
 }

@@ -380,8 +380,8 @@ func TestProgressBar(t *testing.T) {
 	mem, _ := offline(t)
 	for _, terminal := range []bool{false, true} {
 		var out, errs bytes.Buffer
-		a := &app{stdin: strings.NewReader(""), stdout: &out, stderr: &errs, fs: mem, lock: vfs.NewOS().LockShared,
-			getenv: func(string) string { return "" }, isTerminal: func(f any) bool { return terminal && f == any(&errs) }}
+		a := newApp(&environment{stdin: strings.NewReader(""), stderr: &errs, fs: mem, lock: vfs.NewOS().LockShared,
+			getenv: func(string) string { return "" }, isTerminal: func(f any) bool { return terminal && f == any(&errs) }}, &out, "")
 		if code := a.run(context.Background(), []string{"fsck", "data"}); code != exitOK || !strings.Contains(out.String(), "clean") {
 			t.Fatalf("exit %d, %s", code, errs.String())
 		}
@@ -401,8 +401,8 @@ func TestOfflineHelp(t *testing.T) {
 	}
 	for args, want := range map[string]string{"fs": "fsck", "ins": "inspect"} {
 		var out, errs bytes.Buffer
-		a := &app{stdin: strings.NewReader(""), stdout: &out, stderr: &errs, getenv: func(string) string { return "" },
-			isTerminal: func(any) bool { return false }}
+		a := newApp(&environment{stdin: strings.NewReader(""), stderr: &errs, getenv: func(string) string { return "" },
+			isTerminal: func(any) bool { return false }}, &out, "")
 		if code := a.run(context.Background(), []string{"__complete", args}); code != exitOK || !strings.Contains(out.String(), want) {
 			t.Errorf("%s: exit %d, %s", args, code, out.String())
 		}

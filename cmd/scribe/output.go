@@ -3,13 +3,50 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"io"
+	"time"
+
+	"github.com/schollz/progressbar/v3"
 )
 
+// printer writes results to standard output, as text or JSON, and progress to standard error.
+type printer struct {
+	stdout, stderr io.Writer
+	isTerminal     func(any) bool
+	json           bool // set by --json
+}
+
 // told prints what a command has done: as JSON, or as a line for people.
-func (a *app) told(doc any, format string, args ...any) error {
-	if a.json {
-		return json.NewEncoder(a.stdout).Encode(doc)
+func (pr *printer) printResult(doc any, format string, args ...any) error {
+	if pr.json {
+		return json.NewEncoder(pr.stdout).Encode(doc)
 	}
-	_, err := fmt.Fprintf(a.stdout, format+"\n", args...)
+	_, err := fmt.Fprintf(pr.stdout, format+"\n", args...)
 	return err
+}
+
+// progress returns what moves a progress bar and what takes it away. Both do nothing unless a person watches.
+func (pr *printer) startProgress(what string) (move func(done, total int64), end func()) {
+	return pr.startProgressWith(what, progressbar.OptionShowBytes(true))
+}
+
+// progressWith is progress that counts in another way.
+func (pr *printer) startProgressWith(what string, count ...progressbar.Option) (move func(done, total int64), end func()) {
+	if pr.json || !pr.isTerminal(pr.stderr) {
+		return nil, func() {}
+	}
+	var bar *progressbar.ProgressBar
+	move = func(done, total int64) {
+		if bar == nil {
+			bar = progressbar.NewOptions64(total, append(count, progressbar.OptionSetWriter(pr.stderr),
+				progressbar.OptionSetDescription(what), progressbar.OptionThrottle(100*time.Millisecond),
+				progressbar.OptionClearOnFinish(), progressbar.OptionSetPredictTime(true))...)
+		}
+		_ = bar.Set64(done) // a bar that cannot be drawn is no reason to stop
+	}
+	return move, func() {
+		if bar != nil {
+			_ = bar.Finish()
+		}
+	}
 }

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strconv"
 	"strings"
 
@@ -19,9 +17,19 @@ import (
 // maxValueBytes bounds what is read into memory for a put: no ledger takes more.
 const maxValueBytes = 64 << 20
 
-func (a *app) put() *cobra.Command {
-	var o client.PutOptions
-	var ifMatch, ifNoneMatch string
+// putCmd implements scribe put.
+type putCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+
+	opts        client.PutOptions
+	ifMatch     string
+	ifNoneMatch string
+}
+
+func newPutCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	pc := &putCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "put KEY [VALUE | - | @FILE]",
 		Short: "Append a version of a key",
@@ -38,30 +46,42 @@ with @, or is a single -, goes through standard input. One that looks like a fla
   scribe put config/b first --if-none-match '*'`,
 		Args: cobra.RangeArgs(1, 2),
 	}
-	cmd.Flags().StringVar(&o.ContentType, "content-type", "", "stored with the value")
-	cmd.Flags().StringVar(&o.IdempotencyKey, "idempotency-key", "", "to repeat a write whose outcome is unknown")
-	addConditions(cmd, &ifMatch, &ifNoneMatch)
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
-		a.writes = true
-		if o.If, err = condition(ifMatch, ifNoneMatch); err != nil {
-			return err
-		}
-		value, err := a.value(args[1:])
-		if err != nil {
-			return err
-		}
-		r, err := c.Put(ctx, args[0], value, o)
-		if err != nil {
-			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
-		}
-		return a.receipt(args[0], r)
-	})
+	cmd.Flags().StringVar(&pc.opts.ContentType, "content-type", "", "stored with the value")
+	cmd.Flags().StringVar(&pc.opts.IdempotencyKey, "idempotency-key", "", "to repeat a write whose outcome is unknown")
+	addConditions(cmd, &pc.ifMatch, &pc.ifNoneMatch)
+	return run.withClient(cmd, pc.run)
 }
 
-func (a *app) del() *cobra.Command {
-	var o client.DeleteOptions
-	var ifMatch, prefix string
-	var yes bool
+func (pc *putCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	pc.exit.writes = true
+	if pc.opts.If, err = condition(pc.ifMatch, pc.ifNoneMatch); err != nil {
+		return err
+	}
+	value, err := pc.env.awaitValue(args[1:])
+	if err != nil {
+		return err
+	}
+	r, err := c.Put(ctx, args[0], value, pc.opts)
+	if err != nil {
+		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
+	}
+	return pc.out.printReceipt(args[0], r)
+}
+
+// deleteCmd implements scribe del.
+type deleteCmd struct {
+	prompt *prompter
+	out    *printer
+	exit   *exitPolicy
+
+	opts    client.DeleteOptions
+	ifMatch string
+	prefix  string
+	yes     bool
+}
+
+func newDeleteCommand(run *runner, prompt *prompter, out *printer, exit *exitPolicy) *cobra.Command {
+	dc := &deleteCmd{prompt: prompt, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:     "del KEY | --prefix PREFIX",
 		Aliases: []string{"delete"},
@@ -78,30 +98,32 @@ count stay. A run that has stopped halfway can be repeated.`,
 			if !cmd.Flags().Changed("prefix") {
 				return cobra.ExactArgs(1)(cmd, args)
 			}
-			if len(args) > 0 || ifMatch != "" || o.IdempotencyKey != "" {
+			if len(args) > 0 || dc.ifMatch != "" || dc.opts.IdempotencyKey != "" {
 				return errors.New("--prefix takes no KEY, --if-match or --idempotency-key beside it")
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&o.IdempotencyKey, "idempotency-key", "", "to repeat a write whose outcome is unknown")
-	cmd.Flags().StringVar(&prefix, "prefix", "", "delete all keys that begin with this")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "with --prefix: do not ask")
-	cmd.Flags().StringVar(&ifMatch, "if-match", "", "only when the newest version is the one with this `SEQ`")
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
-		if len(args) == 0 {
-			return a.deletePrefix(ctx, c, prefix, yes)
-		}
-		a.writes = true
-		if o.If, err = condition(ifMatch, ""); err != nil {
-			return err
-		}
-		r, err := c.Delete(ctx, args[0], o)
-		if err != nil {
-			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
-		}
-		return a.receipt(args[0], r)
-	})
+	cmd.Flags().StringVar(&dc.opts.IdempotencyKey, "idempotency-key", "", "to repeat a write whose outcome is unknown")
+	cmd.Flags().StringVar(&dc.prefix, "prefix", "", "delete all keys that begin with this")
+	cmd.Flags().BoolVarP(&dc.yes, "yes", "y", false, "with --prefix: do not ask")
+	cmd.Flags().StringVar(&dc.ifMatch, "if-match", "", "only when the newest version is the one with this `SEQ`")
+	return run.withClient(cmd, dc.run)
+}
+
+func (dc *deleteCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	if len(args) == 0 {
+		return dc.deletePrefix(ctx, c)
+	}
+	dc.exit.writes = true
+	if dc.opts.If, err = condition(dc.ifMatch, ""); err != nil {
+		return err
+	}
+	r, err := c.Delete(ctx, args[0], dc.opts)
+	if err != nil {
+		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
+	}
+	return dc.out.printReceipt(args[0], r)
 }
 
 func addConditions(cmd *cobra.Command, ifMatch, ifNoneMatch *string) {
@@ -126,47 +148,14 @@ func condition(ifMatch, ifNoneMatch string) (client.Condition, error) {
 	return client.IfSeq(seq), nil
 }
 
-// value is the value that the arguments after the key stand for.
-func (a *app) value(args []string) ([]byte, error) {
-	return await(a.interrupted, func() ([]byte, error) { return a.readValue(args) })
-}
-
-func (a *app) readValue(args []string) ([]byte, error) {
-	switch {
-	case len(args) == 0 && a.isTerminal(a.stdin):
-		return nil, &usageError{"put needs a value: VALUE, @FILE, or - for standard input"}
-	case len(args) == 0 || args[0] == "-":
-		return readAll(a.stdin, "standard input")
-	case strings.HasPrefix(args[0], "@"):
-		f, err := os.Open(args[0][1:])
-		if err != nil {
-			return nil, err
-		}
-		defer f.Close()
-		return readAll(f, f.Name())
-	}
-	return []byte(args[0]), nil
-}
-
-func readAll(r io.Reader, name string) ([]byte, error) {
-	value, err := io.ReadAll(io.LimitReader(r, maxValueBytes+1))
-	if err != nil {
-		return nil, fmt.Errorf("reading %s: %w", name, err)
-	}
-	if len(value) > maxValueBytes {
-		return nil, errors.New(name + " has more than 64 MiB, the most that a value or a batch can have")
-	}
-	return value, nil
-}
-
 // receipt prints what a write appended.
-func (a *app) receipt(key string, r client.Receipt) error {
-	if !a.json {
-		_, err := fmt.Fprintf(a.stdout, "entry %d  %s  %s  leaf %s\n",
+func (pr *printer) printReceipt(key string, r client.Receipt) error {
+	if !pr.json {
+		_, err := fmt.Fprintf(pr.stdout, "entry %d  %s  %s  leaf %s\n",
 			r.Seq, r.Time.Format(humanize.TimeLayout), humanize.Key(key), r.LeafHash)
 		return err
 	}
-	return json.NewEncoder(a.stdout).Encode(struct {
+	return json.NewEncoder(pr.stdout).Encode(struct {
 		Seq      uint64 `json:"seq"`
 		Time     string `json:"time"`
 		LeafHash string `json:"leaf_hash"`

@@ -3,13 +3,16 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
@@ -18,6 +21,21 @@ const (
 	keyEnv     = "SCRIBE_KEY"
 	keyFromEnv = "SCRIBE_KEY_FROM"
 )
+
+// connector builds the client from the global flags, the environment and the saved login.
+type connector struct {
+	env      *environment
+	contexts *contextStore
+
+	// Values of the global flags.
+	endpoint      string
+	preferRegions string
+	tls           certs.Files
+	keyFrom       string
+	keyInClear    bool
+
+	resolved *reach // cached by resolveTarget
+}
 
 // reach is how this run gets to the ledger: by what flags say, then variables, then scribe login.
 type reach struct {
@@ -29,15 +47,15 @@ type reach struct {
 }
 
 // reach finds out once how the ledger is reached.
-func (a *app) reach() (*reach, error) {
-	if a.reached != nil {
-		return a.reached, nil
+func (cn *connector) resolveTarget() (*reach, error) {
+	if cn.resolved != nil {
+		return cn.resolved, nil
 	}
-	r, err := a.named()
+	r, err := cn.explicitTarget()
 	if err != nil {
 		return nil, err
 	}
-	kept, err := a.chosenLogin(r)
+	kept, err := cn.selectLogin(r)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +71,7 @@ func (a *app) reach() (*reach, error) {
 	if len(r.endpoints) == 0 && r.files != (certs.Files{}) {
 		r.endpoints = []string{strings.Replace(client.DefaultEndpoint, "http:", "https:", 1)}
 	}
-	a.reached = r
+	cn.resolved = r
 	return r, nil
 }
 
@@ -74,30 +92,30 @@ func (r *reach) addSchemes(kept login) {
 }
 
 // reachEnv reads a variable that says how a ledger is reached. --context comes before all of them: they may be another ledger's.
-func (a *app) reachEnv(name string) string {
-	if a.contextName != "" {
+func (cn *connector) connectionEnv(name string) string {
+	if cn.contexts.contextName != "" {
 		return ""
 	}
-	return a.getenv(name)
+	return cn.env.getenv(name)
 }
 
 // named is what flags and variables say.
-func (a *app) named() (*reach, error) {
-	r := &reach{inClear: a.keyInClear, files: certs.Files{CA: cmp.Or(a.tls.CA, a.reachEnv(caFileEnv)),
-		Cert: cmp.Or(a.tls.Cert, a.reachEnv(certFileEnv)), Key: cmp.Or(a.tls.Key, a.reachEnv(keyFileEnv))}}
-	if text := cmp.Or(a.endpoint, a.reachEnv(endpointEnv)); text != "" {
+func (cn *connector) explicitTarget() (*reach, error) {
+	r := &reach{inClear: cn.keyInClear, files: certs.Files{CA: cmp.Or(cn.tls.CA, cn.connectionEnv(caFileEnv)),
+		Cert: cmp.Or(cn.tls.Cert, cn.connectionEnv(certFileEnv)), Key: cmp.Or(cn.tls.Key, cn.connectionEnv(keyFileEnv))}}
+	if text := cmp.Or(cn.endpoint, cn.connectionEnv(endpointEnv)); text != "" {
 		r.endpoints = strings.Split(text, ",")
 	}
 	var err error
-	r.key, err = a.namedKey()
+	r.key, err = cn.explicitKey()
 	return r, err
 }
 
 // namedKey is the key that a flag or a variable gives.
-func (a *app) namedKey() (string, error) {
-	from, key := a.keyFrom, a.reachEnv(keyEnv)
+func (cn *connector) explicitKey() (string, error) {
+	from, key := cn.keyFrom, cn.connectionEnv(keyEnv)
 	if from == "" {
-		from = a.reachEnv(keyFromEnv)
+		from = cn.connectionEnv(keyFromEnv)
 		if from != "" && key != "" {
 			return "", &usageError{keyEnv + " and " + keyFromEnv + " are both set: set only one of them"}
 		}
@@ -109,16 +127,16 @@ func (a *app) namedKey() (string, error) {
 		}
 		return key, nil
 	case "-":
-		b, err := await(a.interrupted, func() ([]byte, error) { return io.ReadAll(io.LimitReader(a.stdin, 4096)) })
-		if err == nil && !a.isTerminal(a.stdin) {
-			a.stdin = spentInput{}
+		b, err := await(cn.env.interrupted, func() ([]byte, error) { return io.ReadAll(io.LimitReader(cn.env.stdin, 4096)) })
+		if err == nil && !cn.env.isTerminal(cn.env.stdin) {
+			cn.env.stdin = spentInput{}
 		}
 		if err == nil && strings.TrimSpace(string(b)) == "" {
 			err = errors.New("there is no key on standard input")
 		}
 		return string(b), err
 	}
-	return await(a.interrupted, func() (string, error) { return client.ReadKey(from) })
+	return await(cn.env.interrupted, func() (string, error) { return client.ReadKey(from) })
 }
 
 // spentInput is standard input once the key has been read from it. Its end would pass for an empty value.
@@ -160,3 +178,47 @@ func (r *reach) options(o client.Options) (client.Options, error) {
 }
 
 func isPlain(endpoint string) bool { return strings.HasPrefix(strings.TrimSpace(endpoint), "http://") }
+
+// client makes a client of the ledger.
+func (cn *connector) newClient(o client.Options) (*client.Client, error) {
+	r, err := cn.resolveTarget()
+	if err != nil {
+		return nil, err
+	}
+	if o, err = r.options(o); err != nil {
+		return nil, err
+	}
+	o.Measure = true
+	o.Regions = strings.Fields(strings.ReplaceAll(cmp.Or(cn.preferRegions, cn.connectionEnv(preferEnv)), ",", " "))
+	var warned sync.Once
+	o.Ignored = func(names string) {
+		warned.Do(func() {
+			fmt.Fprintf(cn.env.stderr, "scribe: warning: the server does not know %s, and has ignored it\n", humanize.Line(names))
+		})
+	}
+	c, err := client.New(r.endpoints, o)
+	if errors.Is(err, client.ErrKeyInClear) {
+		return nil, &usageError{err.Error() + "; use https://, or --key-in-clear"}
+	}
+	if err != nil {
+		return nil, &usageError{err.Error()}
+	}
+	return c, nil
+}
+
+// chosenLogin is the context that a flag or the variable names, else the login. Endpoints of another ledger contradict a context,
+// unless a flag names them and only the variable names the context.
+func (cn *connector) selectLogin(r *reach) (login, error) {
+	name := cmp.Or(cn.contexts.contextName, cn.env.getenv(contextEnv))
+	if name == "" {
+		l, err := cn.contexts.readLogin()
+		r.addSchemes(l)
+		return l, err
+	}
+	l, err := cn.contexts.readContext(name)
+	r.addSchemes(l)
+	if err == nil && !l.isFor(r.endpoints) && (cn.contexts.contextName != "" || cn.endpoint == "") {
+		err = &usageError{"--endpoint or " + endpointEnv + " names a node that the context " + name + " does not have: give one of the two"}
+	}
+	return l, err
+}

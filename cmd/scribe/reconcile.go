@@ -19,14 +19,16 @@ import (
 // reconciling is one run of scribe reconcile.
 type reconciling struct {
 	formerSide
+	prompt          *prompter
+	out             *printer
 	from            []string
 	choice          reconcile.Choice
 	limit           uint
 	yes, incomplete bool
 }
 
-func (a *app) reconcile() *cobra.Command {
-	r := &reconciling{formerSide: formerSide{app: a}}
+func newReconcileCommand(run *runner, env *environment, conn *connector, prompt *prompter, out *printer) *cobra.Command {
+	r := &reconciling{prompt: prompt, out: out, formerSide: formerSide{env: env, conn: conn}}
 	cmd := &cobra.Command{
 		Use:   "reconcile",
 		Short: "Show the writes that only a lost region had, and append those that are chosen",
@@ -52,7 +54,7 @@ repeated. Changes of access keys are reported and never appended. It takes an ad
 	flags.UintVar(&r.limit, "limit", 50, "show at most `N` writes of each state; 0, and --json, show all")
 	flags.BoolVar(&r.incomplete, "incomplete", false, "append although too few members were read to have every acknowledged write")
 	flags.BoolVar(&r.yes, "yes", false, "do not ask")
-	return a.command(cmd, r.run)
+	return run.withClient(cmd, r.run)
 }
 
 func (r *reconciling) run(ctx context.Context, c *client.Client, _ []string) error {
@@ -68,7 +70,7 @@ func (r *reconciling) run(ctx context.Context, c *client.Client, _ []string) err
 		if r.choice != "" {
 			return errors.New(text)
 		}
-		return r.told(struct{}{}, "There is no tail: %s.", text)
+		return r.out.printResult(struct{}{}, "There is no tail: %s.", text)
 	}
 	t, err := r.open(ctx, survey)
 	if err != nil {
@@ -79,7 +81,7 @@ func (r *reconciling) run(ctx context.Context, c *client.Client, _ []string) err
 		if err := r.report(ctx, survey.Client(), t, ""); err != nil || r.choice == "" {
 			return err
 		}
-		if err := r.confirm(fmt.Sprintf("Append %s?", r.choice)); err != nil {
+		if err := r.prompt.confirm(fmt.Sprintf("Append %s?", r.choice)); err != nil {
 			return err
 		}
 	}
@@ -129,5 +131,5 @@ func (r *reconciling) open(ctx context.Context, survey *failback.Survey) (*recon
 }
 
 func (r *reconciling) warn(format string, args ...any) {
-	fmt.Fprintf(r.stderr, "scribe: WARNING: %s\n", humanize.Line(fmt.Sprintf(format, args...)))
+	fmt.Fprintf(r.env.stderr, "scribe: WARNING: %s\n", humanize.Line(fmt.Sprintf(format, args...)))
 }

@@ -24,14 +24,14 @@ const (
 
 // report shows a tail, and with a choice appends meanwhile.
 func (r *reconciling) report(ctx context.Context, c *client.Client, t *reconcile.Tail, choice reconcile.Choice) (err error) {
-	table, seen, rows := tabwriter.NewWriter(r.stdout, 0, 0, 2, ' ', 0), map[reconcile.State]uint{}, 0
+	table, seen, rows := tabwriter.NewWriter(r.out.stdout, 0, 0, 2, ' ', 0), map[reconcile.State]uint{}, 0
 	visit := func(row *reconcile.Row) error {
 		if row.State == reconcile.KeyChange {
 			r.warn("the lost region changed a key, and that does NOT hold here: %s %s at %s; repeat it with scribe key or scribe signing",
 				row.Op, humanize.Key(row.Key()), row.Time.Format(time.RFC3339))
 		}
-		if r.json {
-			return json.NewEncoder(r.stdout).Encode(rowJSON(row))
+		if r.out.json {
+			return json.NewEncoder(r.out.stdout).Encode(rowJSON(row))
 		}
 		if seen[row.State]++; choice != "" || r.limit > 0 && seen[row.State] > r.limit {
 			return nil
@@ -140,6 +140,6 @@ func (r *reconciling) summary(ctx context.Context, t *reconcile.Tail, counts rec
 	case r.choice == "" && len(counts) > 0:
 		text += "\nNothing was changed. Choose with --append all, unchanged or none."
 	}
-	return r.told(map[string]any{"former_cluster": t.ClusterID, "node_id": t.NodeID, "from": t.Common, "tree_size": t.Size, "counts": counts,
+	return r.out.printResult(map[string]any{"former_cluster": t.ClusterID, "node_id": t.NodeID, "from": t.Common, "tree_size": t.Size, "counts": counts,
 		"decision": decided}, "%s", text)
 }

@@ -16,7 +16,20 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-func (a *app) recover() *cobra.Command {
+// recoverCmd implements scribe recover.
+type recoverCmd struct {
+	env    *environment
+	prompt *prompter
+	out    *printer
+	exit   *exitPolicy
+
+	members  string
+	fromCopy bool
+	yes      bool
+}
+
+func newRecoverCommand(env *environment, prompt *prompter, out *printer, exit *exitPolicy) *cobra.Command {
+	rc := &recoverCmd{env: env, prompt: prompt, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "recover DATA_DIR",
 		Short: "Make a cluster out of what is left of one, offline",
@@ -44,27 +57,29 @@ it is cut short, run it again, or start the node. Run it as the user that the no
 			return nil, cobra.ShellCompDirectiveFilterDirs
 		},
 	}
-	list := cmd.Flags().String("members", "", "the members stay, at these raft addresses: `ID=HOST:PORT,...`")
-	fromCopy := cmd.Flags().Bool("from-copy", false, "the directory of the only member was put back from a copy")
-	yes := cmd.Flags().Bool("yes", false, "do not ask")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		opts := recovery.Options{FS: a.fs, Dir: filepath.ToSlash(filepath.Clean(args[0])), FromCopy: *fromCopy}
-		if cmd.Flags().Changed("members") {
-			peers, err := config.ParsePeers(*list)
-			if err != nil {
-				return &usageError{"--members " + err.Error()}
-			}
-			for _, p := range peers {
-				opts.Members = append(opts.Members, bootstrap.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
-			}
-		}
-		a.began = true
-		return cmp.Or(a.runRecover(opts, *yes), vfs.KeepOwner(opts.Dir))
-	}
+	cmd.Flags().StringVar(&rc.members, "members", "", "the members stay, at these raft addresses: `ID=HOST:PORT,...`")
+	cmd.Flags().BoolVar(&rc.fromCopy, "from-copy", false, "the directory of the only member was put back from a copy")
+	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask")
+	cmd.RunE = rc.run
 	return cmd
 }
 
-func (a *app) runRecover(opts recovery.Options, yes bool) (err error) {
+func (rc *recoverCmd) run(cmd *cobra.Command, args []string) error {
+	opts := recovery.Options{FS: rc.env.fs, Dir: filepath.ToSlash(filepath.Clean(args[0])), FromCopy: rc.fromCopy}
+	if cmd.Flags().Changed("members") {
+		peers, err := config.ParsePeers(rc.members)
+		if err != nil {
+			return &usageError{"--members " + err.Error()}
+		}
+		for _, p := range peers {
+			opts.Members = append(opts.Members, bootstrap.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
+		}
+	}
+	rc.exit.started = true
+	return cmp.Or(rc.recoverDirectory(opts, rc.yes), vfs.KeepOwner(opts.Dir))
+}
+
+func (rc *recoverCmd) recoverDirectory(opts recovery.Options, yes bool) (err error) {
 	r, err := recovery.Prepare(opts)
 	if errors.Is(err, vfs.ErrLocked) {
 		return fmt.Errorf("%w: a node uses this directory; stop it first", err)
@@ -73,12 +88,12 @@ func (a *app) runRecover(opts recovery.Options, yes bool) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	out := recoveryOutput{Printer: &humanize.Printer{W: a.stdout}, json: a.json, dir: opts.Dir}
+	out := recoveryOutput{Printer: &humanize.Printer{W: rc.out.stdout}, json: rc.out.json, dir: opts.Dir}
 	if err := out.plan(r.Survivor, r.Plan); err != nil || r.Plan.Nothing && !r.Survivor.Identity.Unfinished() {
 		return err
 	}
 	if !yes {
-		if err := a.confirm("Recover it?"); err != nil {
+		if err := rc.prompt.confirm("Recover it?"); err != nil {
 			return err
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-func (a *app) region() *cobra.Command {
-	cmd := a.regionStatus()
-	cmd.AddCommand(a.regionFailover(), a.regionFailback(), a.regionTail())
+func newRegionCommand(run *runner, env *environment, conn *connector, prompt *prompter, out *printer) *cobra.Command {
+	cmd := newRegionStatusCommand(run, out)
+	cmd.AddCommand(newRegionFailoverCommand(run, prompt, out), newRegionFailbackCommand(run, env, conn, prompt, out), newRegionTailCommand(run, env, conn, out))
 	return cmd
 }
 

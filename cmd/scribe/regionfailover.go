@@ -22,7 +22,18 @@ const (
 	failoverPause    = 100 * time.Millisecond
 )
 
-func (a *app) regionFailover() *cobra.Command {
+// regionFailoverCmd implements scribe region failover.
+type regionFailoverCmd struct {
+	prompt *prompter
+	out    *printer
+
+	request client.FailoverRequest
+	yes     bool
+	dryRun  bool
+}
+
+func newRegionFailoverCommand(run *runner, prompt *prompter, out *printer) *cobra.Command {
+	rc := &regionFailoverCmd{prompt: prompt, out: out}
 	cmd := &cobra.Command{
 		Use:   "failover",
 		Short: "Make the surviving replicas the ledger, when the region of the voters is lost",
@@ -33,41 +44,42 @@ Give it the endpoint of a survivor. If it is cut short, repeat it.`,
   scribe region failover --to us --yes`,
 		Args: cobra.NoArgs,
 	}
-	var r client.FailoverRequest
-	cmd.Flags().StringVar(&r.Region, "to", "", "region whose members are to vote (default: that of the node which is asked)")
-	cmd.Flags().BoolVar(&r.Force, "force", false, "go on although a leader is heard, or too few members answer")
-	cmd.Flags().BoolVar(&r.Abort, "abort", false, "release the members of a fail-over that was cut short before it was decided")
-	yes := cmd.Flags().Bool("yes", false, "do not ask")
-	dry := cmd.Flags().Bool("dry-run", false, "show the plan, and change nothing")
-	return a.commandWith(cmd, client.Options{Rounds: 1}, func(ctx context.Context, c *client.Client, _ []string) error {
-		plan, err := repeatFailover(ctx, c, r)
-		switch {
-		case err != nil:
-			return err
-		case *dry || plan.State == "done" || plan.State == "aborted":
-			return a.showFailover(plan)
-		case plan.State == "planned":
-			if err := a.agreeToFailover(plan, *yes, r.Abort); err != nil {
-				return err
-			}
-		}
-		// Only what the operator was shown is forced.
-		r.Confirm, r.Region, r.Cluster, r.Force = true, plan.Region, plan.Cluster, r.Force && (*yes || len(plan.Warnings) > 0)
-		for _, m := range plan.Survivors {
-			r.Survivors = append(r.Survivors, m.NodeID)
-		}
-		done, err := repeatFailover(ctx, c, r)
-		if err != nil {
+	cmd.Flags().StringVar(&rc.request.Region, "to", "", "region whose members are to vote (default: that of the node which is asked)")
+	cmd.Flags().BoolVar(&rc.request.Force, "force", false, "go on although a leader is heard, or too few members answer")
+	cmd.Flags().BoolVar(&rc.request.Abort, "abort", false, "release the members of a fail-over that was cut short before it was decided")
+	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&rc.dryRun, "dry-run", false, "show the plan, and change nothing")
+	return run.withClientOptions(cmd, client.Options{Rounds: 1}, rc.run)
+}
+
+func (rc *regionFailoverCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	plan, err := repeatFailover(ctx, c, rc.request)
+	switch {
+	case err != nil:
+		return err
+	case rc.dryRun || plan.State == "done" || plan.State == "aborted":
+		return rc.printPlan(plan)
+	case plan.State == "planned":
+		if err := rc.confirmPlan(plan, rc.yes, rc.request.Abort); err != nil {
 			return err
 		}
-		if !a.json {
-			return a.showFailover(done)
-		}
-		return json.NewEncoder(a.stdout).Encode(struct {
-			client.FailoverPlan
-			Plan client.FailoverPlan `json:"plan"`
-		}{done, plan})
-	})
+	}
+	// Only what the operator was shown is forced.
+	rc.request.Confirm, rc.request.Region, rc.request.Cluster, rc.request.Force = true, plan.Region, plan.Cluster, rc.request.Force && (rc.yes || len(plan.Warnings) > 0)
+	for _, m := range plan.Survivors {
+		rc.request.Survivors = append(rc.request.Survivors, m.NodeID)
+	}
+	done, err := repeatFailover(ctx, c, rc.request)
+	if err != nil {
+		return err
+	}
+	if !rc.out.json {
+		return rc.printPlan(done)
+	}
+	return json.NewEncoder(rc.out.stdout).Encode(struct {
+		client.FailoverPlan
+		Plan client.FailoverPlan `json:"plan"`
+	}{done, plan})
 }
 
 // repeatFailover asks until there is a plan or, for a confirmed request, until the new cluster serves.
@@ -94,38 +106,38 @@ func repeatFailover(ctx context.Context, c *client.Client, r client.FailoverRequ
 	}
 }
 
-func (a *app) agreeToFailover(plan client.FailoverPlan, yes, abort bool) error {
+func (rc *regionFailoverCmd) confirmPlan(plan client.FailoverPlan, yes, abort bool) error {
 	if abort {
 		return nil
 	}
-	if !a.json || !yes {
-		if err := a.showFailover(plan); err != nil {
+	if !rc.out.json || !yes {
+		if err := rc.printPlan(plan); err != nil {
 			return err
 		}
 	}
-	return a.agree(yes, "makes the survivors the ledger, and fences all other members")
+	return rc.prompt.confirmChange(yes, "makes the survivors the ledger, and fences all other members")
 }
 
-func (a *app) showFailover(p client.FailoverPlan) (err error) {
+func (rc *regionFailoverCmd) printPlan(p client.FailoverPlan) (err error) {
 	switch {
-	case a.json:
-		err = json.NewEncoder(a.stdout).Encode(p)
+	case rc.out.json:
+		err = json.NewEncoder(rc.out.stdout).Encode(p)
 	case p.State == "aborted":
-		_, err = fmt.Fprintln(a.stdout, "No member that has answered is promised to a fail-over any more.")
+		_, err = fmt.Fprintln(rc.out.stdout, "No member that has answered is promised to a fail-over any more.")
 	case len(p.Survivors) == 0:
-		_, err = fmt.Fprintln(a.stdout, "No fail-over is decided, so --abort can release the members.")
+		_, err = fmt.Fprintln(rc.out.stdout, "No fail-over is decided, so --abort can release the members.")
 	case p.State == "planned":
-		err = a.failoverTable(p)
+		err = rc.printTable(p)
 	default:
-		_, err = fmt.Fprintf(a.stdout, "The fail-over to region %s is %s: cluster %s goes on after %d entries, with the root %s.\n"+
+		_, err = fmt.Fprintf(rc.out.stdout, "The fail-over to region %s is %s: cluster %s goes on after %d entries, with the root %s.\n"+
 			"Fenced once they learn of it: %s.\nWhen they are back: scribe region failback, and scribe reconcile for what only they have.\n",
 			humanize.Line(p.Region), humanize.Line(p.State), humanize.Line(p.NewCluster), p.TreeSize, humanize.Line(p.Root), lostNames(p.Lost))
 	}
 	return err
 }
 
-func (a *app) failoverTable(p client.FailoverPlan) error {
-	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+func (rc *regionFailoverCmd) printTable(p client.FailoverPlan) error {
+	w := tabwriter.NewWriter(rc.out.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tREGION\tBECOMES\tENTRIES\tNEWEST\tSIGNED\tCHECKPOINT SEEN\tLEADER HEARD\tBEHIND")
 	var head client.SurvivorProgress
 	for _, m := range p.Survivors {

@@ -13,7 +13,13 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-func (a *app) regionStatus() *cobra.Command {
+// regionStatusCmd implements scribe region.
+type regionStatusCmd struct {
+	out *printer
+}
+
+func newRegionStatusCommand(run *runner, out *printer) *cobra.Command {
+	rc := &regionStatusCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "region",
 		Short: "Tell how far each region is behind, and how its line is",
@@ -24,38 +30,40 @@ one. ROUND TRIP and BROKEN, the connections that have ended, are of the lines fr
   scribe region --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	return a.commandWith(cmd, impatient(), func(ctx context.Context, c *client.Client, _ []string) error {
-		s, err := c.Status(ctx)
-		switch {
-		case err != nil:
-			return err
-		case a.json:
-			return a.regionJSON(s)
-		case s.Status == "failed" || s.ClusterID == "" || len(s.Members) == 0:
-			return fmt.Errorf("the node that was asked can tell of no regions; its state is %s", stateOf(s))
-		case s.Regions != nil:
-			return a.regionTable(s)
-		}
-		fmt.Fprintln(a.stdout, "No member is known to stand in a region; node.region names one.")
-		if s.Upgrade != nil && s.Upgrade.State != "done" {
-			fmt.Fprintln(a.stdout, upgradeSummary(s))
-		}
-		return nil
-	})
+	return run.withClientOptions(cmd, impatient(), rc.run)
 }
 
-func (a *app) regionJSON(s *client.Status) error {
+func (rc *regionStatusCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	s, err := c.Status(ctx)
+	switch {
+	case err != nil:
+		return err
+	case rc.out.json:
+		return rc.printJSON(s)
+	case s.Status == "failed" || s.ClusterID == "" || len(s.Members) == 0:
+		return fmt.Errorf("the node that was asked can tell of no regions; its state is %s", stateOf(s))
+	case s.Regions != nil:
+		return rc.printTable(s)
+	}
+	fmt.Fprintln(rc.out.stdout, "No member is known to stand in a region; node.region names one.")
+	if s.Upgrade != nil && s.Upgrade.State != "done" {
+		fmt.Fprintln(rc.out.stdout, upgradeSummary(s))
+	}
+	return nil
+}
+
+func (rc *regionStatusCmd) printJSON(s *client.Status) error {
 	if s.Regions == nil {
 		s.Regions = &client.Regions{List: []client.Region{}}
 	}
-	return json.NewEncoder(a.stdout).Encode(struct {
+	return json.NewEncoder(rc.out.stdout).Encode(struct {
 		NodeID uint64 `json:"node_id"`
 		Leader uint64 `json:"leader"`
 		*client.Regions
 	}{s.NodeID, s.Leader, s.Regions})
 }
 
-func (a *app) regionTable(s *client.Status) error {
+func (rc *regionStatusCmd) printTable(s *client.Status) error {
 	head := "no leader, so no lag is known"
 	if s.Leader != 0 {
 		head = fmt.Sprint("leader ", s.Leader)
@@ -63,8 +71,8 @@ func (a *app) regionTable(s *client.Status) error {
 	if len(s.Regions.Preferred) > 0 {
 		head += "; preferred: " + humanize.Line(strings.Join(s.Regions.Preferred, ", "))
 	}
-	fmt.Fprintf(a.stdout, "as node %d sees it: %s\n\n", s.NodeID, head)
-	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(rc.out.stdout, "as node %d sees it: %s\n\n", s.NodeID, head)
+	w := tabwriter.NewWriter(rc.out.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "REGION\tVOTES\tHEARD\tENTRIES\tBYTES\tLAG\tCHECKPOINT\tROUND TRIP\tBROKEN\tSTATE")
 	for _, r := range s.Regions.List {
 		seen := "-"
@@ -75,7 +83,7 @@ func (a *app) regionTable(s *client.Status) error {
 			linkCells(r.Link), regionState(r))
 	}
 	err := w.Flush()
-	a.regionNotes(s.Regions)
+	rc.out.printRegionNotes(s.Regions)
 	return err
 }
 
@@ -113,15 +121,15 @@ func regionState(r client.Region) string {
 }
 
 // regionNotes prints below a table what follows from the layout of the regions, if there are any.
-func (a *app) regionNotes(r *client.Regions) {
+func (pr *printer) printRegionNotes(r *client.Regions) {
 	if r == nil || len(r.Notices) == 0 && r.HeldSeconds == 0 {
 		return
 	}
-	fmt.Fprintln(a.stdout)
+	fmt.Fprintln(pr.stdout)
 	for _, n := range r.Notices {
-		fmt.Fprintf(a.stdout, "Note: %s.\n", humanize.Line(n.Text))
+		fmt.Fprintf(pr.stdout, "Note: %s.\n", humanize.Line(n.Text))
 	}
 	if r.HeldSeconds > 0 {
-		fmt.Fprintf(a.stdout, "Note: an operator has chosen this leader; regions.preferred applies again in %s.\n", humanize.Seconds(r.HeldSeconds))
+		fmt.Fprintf(pr.stdout, "Note: an operator has chosen this leader; regions.preferred applies again in %s.\n", humanize.Seconds(r.HeldSeconds))
 	}
 }

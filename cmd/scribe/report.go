@@ -12,32 +12,32 @@ import (
 
 // report prints what was checked. Of a proof that failed it prints the steps before; the error is the caller's to
 // print.
-func (a *app) report(key string, e *client.Evidence, ok bool) error {
+func (vc *verifyCmd) printEvidence(key string, e *client.Evidence, ok bool) error {
 	if e == nil {
 		return nil
 	}
-	if a.json {
-		return a.reportJSON(key, e, ok)
+	if vc.out.json {
+		return vc.printEvidenceJSON(key, e, ok)
 	}
 	for _, s := range e.Steps {
-		fmt.Fprintf(a.stdout, "ok    %-10s  %s\n", s.Name, s.Detail)
+		fmt.Fprintf(vc.out.stdout, "ok    %-10s  %s\n", s.Name, s.Detail)
 	}
 	if !ok {
-		_, err := fmt.Fprintln(a.stdout, "FAIL")
+		_, err := fmt.Fprintln(vc.out.stdout, "FAIL")
 		return err
 	}
-	_, err := fmt.Fprintf(a.stdout, "%s: entry %d of %s is in the ledger of %d entries, root %s\n",
-		a.verdict(e.Pinned || e.Signed), e.Record.Seq, humanize.Key(key), e.Checkpoint.Size, e.Checkpoint.Root)
+	_, err := fmt.Fprintf(vc.out.stdout, "%s: entry %d of %s is in the ledger of %d entries, root %s\n",
+		vc.verdict(e.Pinned || e.Signed), e.Record.Seq, humanize.Key(key), e.Checkpoint.Size, e.Checkpoint.Root)
 	return err
 }
 
 // verdict tells a root that was checked against a signature or an earlier one from a root that only the server, or the archive, vouches
 // for.
-func (a *app) verdict(bound bool) string {
+func (vc *verifyCmd) verdict(bound bool) string {
 	switch {
 	case bound:
 		return "verified"
-	case a.offline:
+	case vc.exit.offline:
 		return "verified against the archive's own checkpoint"
 	}
 	return "verified against the server's own root"
@@ -67,12 +67,12 @@ func writtenJSON(r *tlog.Record) *jsonWritten {
 		r.ValueHash.String()}
 }
 
-func (a *app) reportJSON(key string, e *client.Evidence, ok bool) error {
+func (vc *verifyCmd) printEvidenceJSON(key string, e *client.Evidence, ok bool) error {
 	steps := make([]jsonStep, len(e.Steps))
 	for i, s := range e.Steps {
 		steps[i] = jsonStep(s)
 	}
-	return json.NewEncoder(a.stdout).Encode(struct {
+	return json.NewEncoder(vc.out.stdout).Encode(struct {
 		humanize.JSONKey
 		Verified     bool         `json:"verified"`
 		Seq          uint64       `json:"seq"`

@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-func (a *app) signing() *cobra.Command {
+func newSigningCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "signing",
 		Short: "Make and replace the key that signs the ledger's checkpoints",
@@ -23,11 +23,19 @@ scribe checkpoint --key shows its public part. The keys that let people in are t
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.signingKeygen(), a.signingRotate())
+	cmd.AddCommand(newSigningKeygenCommand(env, out, exit), newSigningRotateCommand(run, env, out))
 	return cmd
 }
 
-func (a *app) signingKeygen() *cobra.Command {
+// signingKeygenCmd implements scribe signing keygen.
+type signingKeygenCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+}
+
+func newSigningKeygenCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	sc := &signingKeygenCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "keygen ORIGIN FILE",
 		Short: "Write a private key to a file, and print the public one",
@@ -39,29 +47,40 @@ No ledger is asked. A new one takes the key, and its origin, from --signing-key-
   scribe-node --signing-key-file signing.key`,
 		Args: cobra.ExactArgs(2),
 	}
-	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		key, err := sign.NewKey(args[0], rand.Reader)
-		if err != nil {
-			return err
-		}
-		a.began = true
-		if err := isFree(args[1]); err != nil {
-			return err
-		}
-		if err := a.keep(args[1], key.Secret()); err != nil {
-			return err
-		}
-		return a.told(struct {
-			Key  string `json:"key"`
-			File string `json:"key_file"`
-		}{key.Verifier(), args[1]}, "%s", key.Verifier())
-	}
+	cmd.RunE = sc.run
 	return cmd
 }
 
-func (a *app) signingRotate() *cobra.Command {
-	var r client.SigningRotation
-	var overlap, to string
+func (sc *signingKeygenCmd) run(_ *cobra.Command, args []string) error {
+	key, err := sign.NewKey(args[0], rand.Reader)
+	if err != nil {
+		return err
+	}
+	sc.exit.started = true
+	if err := isFree(args[1]); err != nil {
+		return err
+	}
+	if err := sc.env.writeSecret(args[1], key.Secret()); err != nil {
+		return err
+	}
+	return sc.out.printResult(struct {
+		Key  string `json:"key"`
+		File string `json:"key_file"`
+	}{key.Verifier(), args[1]}, "%s", key.Verifier())
+}
+
+// signingRotateCmd implements scribe signing rotate.
+type signingRotateCmd struct {
+	env *environment
+	out *printer
+
+	request client.SigningRotation
+	overlap string
+	to      string
+}
+
+func newSigningRotateCommand(run *runner, env *environment, out *printer) *cobra.Command {
+	sc := &signingRotateCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "rotate",
 		Short: "Give the ledger a new key, and print its public part",
@@ -76,32 +95,34 @@ After a leak, use --overlap 0s and give clients the new key yourself: whoever ha
   scribe signing rotate --overlap 0s`,
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().StringVar(&overlap, "overlap", "24h", overlapUsage)
-	cmd.Flags().StringVar(&to, "to", "", "the new public key, a `VERIFIER_OR_FILE`, whose private part the node has")
-	cmd.Flags().BoolVar(&r.Lost, "lost", false, "all copies of the old private key are lost")
+	cmd.Flags().StringVar(&sc.overlap, "overlap", "24h", overlapUsage)
+	cmd.Flags().StringVar(&sc.to, "to", "", "the new public key, a `VERIFIER_OR_FILE`, whose private part the node has")
+	cmd.Flags().BoolVar(&sc.request.Lost, "lost", false, "all copies of the old private key are lost")
 	cmd.MarkFlagsMutuallyExclusive("overlap", "lost")
-	return a.command(cmd, func(ctx context.Context, c *client.Client, _ []string) (err error) {
-		if r.Overlap, err = parseOverlap(overlap); err != nil {
-			return err
-		}
-		if to != "" {
-			keys, err := a.verifiersIn("--to", to)
-			if err != nil {
-				return err
-			}
-			if len(keys) != 1 {
-				return &usageError{fmt.Sprintf("--to takes one public key, not %d", len(keys))}
-			}
-			r.Key = keys[0]
-		}
-		made, err := c.RotateSigningKey(ctx, r)
-		if errors.As(err, new(*client.OutcomeUnknownError)) {
-			return fmt.Errorf("%w; scribe checkpoint --key shows whether the key has changed", err)
-		}
+	return run.withClient(cmd, sc.run)
+}
+
+func (sc *signingRotateCmd) run(ctx context.Context, c *client.Client, _ []string) (err error) {
+	if sc.request.Overlap, err = parseOverlap(sc.overlap); err != nil {
+		return err
+	}
+	if sc.to != "" {
+		keys, err := sc.env.loadVerifiers("--to", sc.to)
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(a.stderr, "entry %d states the new key; the one before ends %s\n", made.Seq, when(made.PreviousExpires, "now"))
-		return a.told(made, "%s", made.Key)
-	})
+		if len(keys) != 1 {
+			return &usageError{fmt.Sprintf("--to takes one public key, not %d", len(keys))}
+		}
+		sc.request.Key = keys[0]
+	}
+	made, err := c.RotateSigningKey(ctx, sc.request)
+	if errors.As(err, new(*client.OutcomeUnknownError)) {
+		return fmt.Errorf("%w; scribe checkpoint --key shows whether the key has changed", err)
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(sc.env.stderr, "entry %d states the new key; the one before ends %s\n", made.Seq, when(made.PreviousExpires, "now"))
+	return sc.out.printResult(made, "%s", made.Key)
 }

@@ -26,7 +26,14 @@ const memberTimeout = 2 * time.Second
 // impatient is for what every node answers from memory: one that does not is passed over, be it there or not.
 func impatient() client.Options { return client.Options{Rounds: 2, AttemptTimeout: memberTimeout} }
 
-func (a *app) status() *cobra.Command {
+// statusCmd implements scribe status.
+type statusCmd struct {
+	conn *connector
+	out  *printer
+}
+
+func newStatusCommand(run *runner, conn *connector, out *printer) *cobra.Command {
+	sc := &statusCmd{conn: conn, out: out}
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Tell how the cluster and its members are",
@@ -37,25 +44,27 @@ word; STATE and APPLIED are each member's own.`,
   scribe status --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	return a.commandWith(cmd, impatient(), func(ctx context.Context, c *client.Client, _ []string) error {
-		view, err := a.viewCluster(ctx, c)
-		if err != nil {
-			return err
-		}
-		if a.json {
-			return a.statusJSON(view)
-		}
-		return a.statusTable(view)
-	})
+	return run.withClientOptions(cmd, impatient(), sc.run)
+}
+
+func (sc *statusCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	view, err := sc.conn.queryCluster(ctx, c)
+	if err != nil {
+		return err
+	}
+	if sc.out.json {
+		return sc.printJSON(view)
+	}
+	return sc.printTable(view)
 }
 
 // viewCluster asks a node for the members, and then each of them.
-func (a *app) viewCluster(ctx context.Context, c *client.Client) (clusterView, error) {
+func (cn *connector) queryCluster(ctx context.Context, c *client.Client) (clusterView, error) {
 	first, err := c.Status(ctx)
 	if err != nil {
 		return clusterView{}, err
 	}
-	r, err := a.reach()
+	r, err := cn.resolveTarget()
 	if err != nil {
 		return clusterView{}, err
 	}
@@ -142,19 +151,19 @@ func askMembers(ctx context.Context, first *client.Status, places []string, o cl
 	return view
 }
 
-func (a *app) statusTable(v clusterView) error {
+func (sc *statusCmd) printTable(v clusterView) error {
 	l := v.leader
 	leader := "no leader"
 	if l.Leader != 0 {
 		leader = fmt.Sprintf("leader %d", l.Leader)
 	}
-	fmt.Fprintf(a.stdout, "cluster %s  %s, term %d\n", humanize.Address(l.ClusterID), leader, l.Term)
-	fmt.Fprintf(a.stdout, "ledger  %d entries, root %s\n", l.TreeSize, l.Root)
-	fmt.Fprintf(a.stdout, "log     %d to %d, committed %d\n\n", l.FirstIndex, l.LastIndex, l.CommitIndex)
+	fmt.Fprintf(sc.out.stdout, "cluster %s  %s, term %d\n", humanize.Address(l.ClusterID), leader, l.Term)
+	fmt.Fprintf(sc.out.stdout, "ledger  %d entries, root %s\n", l.TreeSize, l.Root)
+	fmt.Fprintf(sc.out.stdout, "log     %d to %d, committed %d\n\n", l.FirstIndex, l.LastIndex, l.CommitIndex)
 	if len(l.Members) == 0 {
-		return a.statusLoners(v)
+		return sc.printStandaloneNodes(v)
 	}
-	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+	w := tabwriter.NewWriter(sc.out.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\t"+regionCell(l.Members, "REGION")+"ROLE\tHEALTHY\tMATCH\tLAG\tAPPLIED\tHTTP\tRAFT\tSTATE")
 	for _, m := range l.Members {
 		applied, state := "-", humanize.Key(cmp.Or(v.why[m.HTTPAddr], "no answer"))
@@ -172,21 +181,21 @@ func (a *app) statusTable(v clusterView) error {
 		return err
 	}
 	if _, known := v.own[l.Leader]; !known && l.Leader != 0 {
-		fmt.Fprintf(a.stdout, "\nThe leader did not answer: this is what node %d knows.\n", l.NodeID)
+		fmt.Fprintf(sc.out.stdout, "\nThe leader did not answer: this is what node %d knows.\n", l.NodeID)
 	}
 	s := v.informed()
-	a.memberNotes(s.Members)
-	a.regionNotes(s.Regions)
+	sc.out.printMemberNotes(s.Members)
+	sc.out.printRegionNotes(s.Regions)
 	if s.Upgrade != nil && s.Upgrade.State != "done" {
-		fmt.Fprintf(a.stdout, "\n%s\n", upgradeSummary(s))
+		fmt.Fprintf(sc.out.stdout, "\n%s\n", upgradeSummary(s))
 	}
 	return nil
 }
 
 // statusLoners prints what nodes say that know of no members: founders that wait for each other, a node that joins, and a
 // reader of an archive.
-func (a *app) statusLoners(v clusterView) error {
-	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+func (sc *statusCmd) printStandaloneNodes(v clusterView) error {
+	w := tabwriter.NewWriter(sc.out.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tSTATE")
 	for _, id := range slices.Sorted(maps.Keys(v.own)) {
 		fmt.Fprintf(w, "%d\t%s\t%s\n", id, humanize.Address(v.own[id].Role), stateOf(v.own[id]))
@@ -214,7 +223,7 @@ func stateOf(s *client.Status) string {
 }
 
 // statusJSON prints the leader's answer, or the first, with what each member said of itself.
-func (a *app) statusJSON(v clusterView) error {
+func (sc *statusCmd) printJSON(v clusterView) error {
 	type member struct {
 		client.Member
 		Answered bool   `json:"answered"`
@@ -230,7 +239,7 @@ func (a *app) statusJSON(v clusterView) error {
 		}
 		members = append(members, out)
 	}
-	return json.NewEncoder(a.stdout).Encode(struct {
+	return json.NewEncoder(sc.out.stdout).Encode(struct {
 		*client.Status
 		Root    string   `json:"root"`
 		Members []member `json:"members"`

@@ -18,7 +18,7 @@ import (
 // on; empty where none is asked.
 func (f *formerSide) openSource(ctx context.Context, name, present string) (*recovery.StoredLedger, error) {
 	if !isURL(name) {
-		return recovery.OpenStoredLedger(f.fs, filepath.ToSlash(name), present)
+		return recovery.OpenStoredLedger(f.env.fs, filepath.ToSlash(name), present)
 	}
 	contact, err := failback.Ask(ctx, f.dial, name)
 	if err != nil {
@@ -31,9 +31,19 @@ func (f *formerSide) openSource(ctx context.Context, name, present string) (*rec
 	return &recovery.StoredLedger{Source: contact.Source(left.Former), From: &left.Size, Close: func() error { return nil }}, nil
 }
 
-func (a *app) regionTail() *cobra.Command {
-	side := &formerSide{app: a}
-	var from uint64
+// regionTailCmd implements scribe region tail.
+type regionTailCmd struct {
+	env *environment
+	out *printer
+
+	cmd    *cobra.Command
+	fenced formerSide
+	from   uint64
+}
+
+func newRegionTailCommand(run *runner, env *environment, conn *connector, out *printer) *cobra.Command {
+	rc := &regionTailCmd{env: env, out: out}
+	rc.fenced = formerSide{env: env, conn: conn}
 	cmd := &cobra.Command{
 		Use:   "tail DIR|URL FILE",
 		Short: "Export the writes that only a lost member has",
@@ -44,32 +54,35 @@ A member that has not learnt of the fail-over needs --from-seq: the size that th
   scribe region tail http://10.0.0.1:8001 node-1.tail`,
 		Args: cobra.ExactArgs(2),
 	}
-	side.addFlags(cmd)
-	cmd.Flags().Uint64Var(&from, "from-seq", 0, "the first `SEQ` (default: where the fail-over went on)")
-	return a.command(cmd, func(ctx context.Context, _ *client.Client, args []string) error {
-		if _, err := a.fs.Stat(args[1]); err == nil {
-			return fmt.Errorf("%s exists; name a new file", args[1])
+	rc.cmd = cmd
+	rc.fenced.addFlags(cmd)
+	cmd.Flags().Uint64Var(&rc.from, "from-seq", 0, "the first `SEQ` (default: where the fail-over went on)")
+	return run.withClient(cmd, rc.run)
+}
+
+func (rc *regionTailCmd) run(ctx context.Context, _ *client.Client, args []string) error {
+	if _, err := rc.env.fs.Stat(args[1]); err == nil {
+		return fmt.Errorf("%s exists; name a new file", args[1])
+	}
+	stored, err := rc.fenced.openSource(ctx, args[0], "")
+	if err != nil {
+		return fmt.Errorf("%s: %w", args[0], err)
+	}
+	defer stored.Close()
+	if !rc.cmd.Flags().Changed("from-seq") {
+		if stored.From == nil {
+			return errors.New("the member is not fenced; give the size that the ledger had then, or a smaller one, by --from-seq")
 		}
-		stored, err := side.openSource(ctx, args[0], "")
-		if err != nil {
-			return fmt.Errorf("%s: %w", args[0], err)
-		}
-		defer stored.Close()
-		if !cmd.Flags().Changed("from-seq") {
-			if stored.From == nil {
-				return errors.New("the member is not fenced; give the size that the ledger had then, or a smaller one, by --from-seq")
-			}
-			from = *stored.From
-		}
-		r, err := stored.Source(ctx, from)
-		if err != nil {
-			return err
-		}
-		defer r.Close()
-		h, err := recovery.SaveTail(a.fs, filepath.ToSlash(args[1]), r)
-		if err != nil {
-			return err
-		}
-		return a.told(h, "%s has %s of node %d, from seq %d on", args[1], humanize.Count(int(h.Size-h.From), "entry", "entries"), h.NodeID, h.From)
-	})
+		rc.from = *stored.From
+	}
+	r, err := stored.Source(ctx, rc.from)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	h, err := recovery.SaveTail(rc.env.fs, filepath.ToSlash(args[1]), r)
+	if err != nil {
+		return err
+	}
+	return rc.out.printResult(h, "%s has %s of node %d, from seq %d on", args[1], humanize.Count(int(h.Size-h.From), "entry", "entries"), h.NodeID, h.From)
 }

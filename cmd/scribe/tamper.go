@@ -17,9 +17,19 @@ import (
 	"github.com/scribe-ledger/scribe/tier/archive"
 )
 
-func (a *app) tamperDemo() *cobra.Command {
-	var bucket string
-	var keep bool
+// tamperDemoCmd implements scribe tamper-demo.
+type tamperDemoCmd struct {
+	env  *environment
+	conn *connector
+	out  *printer
+	exit *exitPolicy
+
+	bucket string
+	keep   bool
+}
+
+func newTamperDemoCommand(env *environment, conn *connector, out *printer, exit *exitPolicy) *cobra.Command {
+	tc := &tamperDemoCmd{env: env, conn: conn, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "tamper-demo [KEY]",
 		Short: "Copy a ledger, change one byte in the copy, and watch the audit find it",
@@ -34,34 +44,39 @@ The ledger itself is only read.`,
   scribe tamper-demo --bucket ./scribe-data/cold --keep`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	cmd.Flags().StringVar(&bucket, "bucket", "", "copy the ledger's archive at this `URL`: s3://bucket/prefix, dir:/path or a folder")
-	cmd.Flags().BoolVar(&keep, "keep", false, "leave the copy where it is, to look into it")
-	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		if bucket != "" && cmd.Flags().Changed("endpoint") {
-			return &usageError{"--bucket reads without a server, and --endpoint names one: give one of them"}
-		}
-		dir, err := os.MkdirTemp("", "scribe-tamper-")
-		if err != nil {
-			return err
-		}
-		if !keep {
-			defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-		}
-		d := &tampering{a: a, dir: filepath.ToSlash(dir), out: &humanize.Printer{W: a.stdout}}
-		if len(args) > 0 {
-			d.key = []byte(args[0])
-		}
-		return d.run(cmd.Context(), bucket)
-	}
+	cmd.Flags().StringVar(&tc.bucket, "bucket", "", "copy the ledger's archive at this `URL`: s3://bucket/prefix, dir:/path or a folder")
+	cmd.Flags().BoolVar(&tc.keep, "keep", false, "leave the copy where it is, to look into it")
+	cmd.RunE = tc.run
 	return cmd
+}
+
+func (tc *tamperDemoCmd) run(cmd *cobra.Command, args []string) (err error) {
+	if tc.bucket != "" && cmd.Flags().Changed("endpoint") {
+		return &usageError{"--bucket reads without a server, and --endpoint names one: give one of them"}
+	}
+	dir, err := os.MkdirTemp("", "scribe-tamper-")
+	if err != nil {
+		return err
+	}
+	if !tc.keep {
+		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	}
+	d := &tampering{env: tc.env, conn: tc.conn, out: tc.out, exit: tc.exit, dir: filepath.ToSlash(dir), text: &humanize.Printer{W: tc.out.stdout}}
+	if len(args) > 0 {
+		d.key = []byte(args[0])
+	}
+	return d.run(cmd.Context(), tc.bucket)
 }
 
 // tampering is one run of the demonstration.
 type tampering struct {
-	a    *app
+	env  *environment
+	conn *connector
+	out  *printer
+	exit *exitPolicy
 	dir  string // of the copy
 	key  []byte // nil: any
-	out  *humanize.Printer
+	text *humanize.Printer
 	keys []string // of the ledger
 
 	copied auditSource
@@ -84,7 +99,7 @@ func (d *tampering) run(ctx context.Context, bucket string) error {
 		return err
 	}
 	if !r.Clean() {
-		return errors.Join(d.a.reportAudit(d.copied.name(), "", "", r), &statusError{exitDamage, "the ledger does not hold as it is; see scribe audit"})
+		return errors.Join(d.out.printAuditReport(d.copied.name(), "", "", r), &statusError{exitDamage, "the ledger does not hold as it is; see scribe audit"})
 	}
 	d.say("audited", "the copy: all %d entries are the ones that %s has signed", r.Checkpoint.Size, humanize.Key(r.Checkpoint.Origin))
 	f, file, err := d.forge()
@@ -103,10 +118,10 @@ func (d *tampering) run(ctx context.Context, bucket string) error {
 		return err
 	}
 	d.say("audited", "the copy again\n")
-	if d.out.Err != nil {
-		return d.out.Err
+	if d.text.Err != nil {
+		return d.text.Err
 	}
-	if err := d.a.reportAudit(d.copied.name(), "", "", r); err != nil {
+	if err := d.out.printAuditReport(d.copied.name(), "", "", r); err != nil {
 		return err
 	}
 	for i := range r.Findings {
@@ -118,25 +133,25 @@ func (d *tampering) run(ctx context.Context, bucket string) error {
 }
 
 func (d *tampering) say(what, format string, args ...any) {
-	if !d.a.json {
-		d.out.Printf("%-13s  %s\n", what, fmt.Sprintf(format, args...))
+	if !d.out.json {
+		d.text.Printf("%-13s  %s\n", what, fmt.Sprintf(format, args...))
 	}
 }
 
 // copyLedger asks a server for all entries.
 func (d *tampering) copyLedger(ctx context.Context) error {
-	from, err := d.a.openAudited(&auditing{})
+	from, err := openAuditSource(d.env, d.conn, d.exit, &auditing{})
 	if err != nil {
 		return err
 	}
-	d.a.began = true
+	d.exit.started = true
 	defer from.close()
 	if d.keys, err = from.keys(ctx); err != nil {
 		return err
 	}
 	server := from.(*auditedServer)
 	server.awaitSigned(ctx)
-	if err := audit.Export(ctx, server, d.keys, d.a.fs, d.dir); errors.Is(err, audit.ErrTooLarge) {
+	if err := audit.Export(ctx, server, d.keys, d.env.fs, d.dir); errors.Is(err, audit.ErrTooLarge) {
 		return fmt.Errorf("%w; use its archive: --bucket URL", err)
 	} else if errors.Is(err, audit.ErrNothingToForge) {
 		return errNoText
@@ -144,19 +159,19 @@ func (d *tampering) copyLedger(ctx context.Context) error {
 		return err
 	}
 	d.say("copied", "%s to %s, and only read it", from.name(), d.dir)
-	d.copied = &auditedDirectory{a: d.a, dir: d.dir}
+	d.copied = &auditedDirectory{env: d.env, dir: d.dir}
 	d.files, err = filepath.Glob(filepath.Join(d.dir, "segments", "*.seg"))
 	return err
 }
 
 // copyArchive copies what is published.
 func (d *tampering) copyArchive(ctx context.Context, url string) error {
-	from, err := d.a.openBucket(url)
+	from, err := d.env.openBucket(url)
 	if err != nil {
 		return err
 	}
-	d.a.began, d.a.offline = true, true
-	to, err := d.a.openCopy(d.dir)
+	d.exit.started, d.exit.offline = true, true
+	to, err := d.env.openOrCreateBucket(d.dir)
 	if err == nil {
 		_, err = archive.Copy(ctx, from, to, archive.CopyOptions{Scratch: newScratch})
 	}
@@ -174,9 +189,9 @@ func (d *tampering) copyArchive(ctx context.Context, url string) error {
 }
 
 func (d *tampering) audit(ctx context.Context) (*audit.Report, error) {
-	a := audit.New(nil, audit.Options{Keys: d.keys, Scratch: auditScratch})
-	r, err := auditOnce(ctx, d.copied, a)
-	return r, errors.Join(err, a.Close())
+	auditor := audit.New(nil, audit.Options{Keys: d.keys, Scratch: auditScratch})
+	r, err := auditOnce(ctx, d.copied, auditor)
+	return r, errors.Join(err, auditor.Close())
 }
 
 // maxTampered bounds the files that are looked into: they are read whole.

@@ -16,7 +16,7 @@ import (
 // patient is for what takes as long as there is to upload, or to read.
 func patient() client.Options { return client.Options{Rounds: 1, AttemptTimeout: 24 * time.Hour} }
 
-func (a *app) tier() *cobra.Command {
+func newTierCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "tier",
 		Short: "Upload what is sealed to the object store, or see how that is",
@@ -29,14 +29,14 @@ tier.policy.interval, for segments as old as tier.policy.min_age. Entries that a
   scribe tier evict --endpoint http://10.0.0.2:8001`,
 		Args: cobra.NoArgs,
 	}
-	a.commandWith(cmd, patient(), func(ctx context.Context, c *client.Client, _ []string) error {
-		return a.tierRound(ctx, c, false)
+	run.withClientOptions(cmd, patient(), func(ctx context.Context, c *client.Client, _ []string) error {
+		return runTiering(ctx, out, c, false)
 	})
-	cmd.AddCommand(a.tierStatus(), a.tierEvict(), a.tierCopy())
+	cmd.AddCommand(newTierStatusCommand(run, out), newTierEvictCommand(run, out), newTierCopyCommand(env, out, exit))
 	return cmd
 }
 
-func (a *app) tierEvict() *cobra.Command {
+func newTierEvictCommand(run *runner, out *printer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "evict",
 		Short: "Give up every local file whose object is verified",
@@ -46,20 +46,20 @@ object in the store and is not pinned. What is read of them comes from the store
   scribe tier evict --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	return a.commandWith(cmd, patient(), func(ctx context.Context, c *client.Client, _ []string) error {
-		return a.tierRound(ctx, c, true)
+	return run.withClientOptions(cmd, patient(), func(ctx context.Context, c *client.Client, _ []string) error {
+		return runTiering(ctx, out, c, true)
 	})
 }
 
-func (a *app) tierRound(ctx context.Context, c *client.Client, evict bool) error {
+func runTiering(ctx context.Context, out *printer, c *client.Client, evict bool) error {
 	r, err := c.Tier(ctx, evict)
 	if err != nil {
 		return err
 	}
-	if a.json {
-		return json.NewEncoder(a.stdout).Encode(r)
+	if out.json {
+		return json.NewEncoder(out.stdout).Encode(r)
 	}
-	p := &humanize.Printer{W: a.stdout}
+	p := &humanize.Printer{W: out.stdout}
 	p.Printf("uploaded  %s, %s\n", humanize.Count(len(r.Uploaded), "segment", "segments"), humanize.Size(r.UploadedBytes))
 	p.Printf("evicted   %s, %s\n", humanize.Count(len(r.Evicted), "segment", "segments"), humanize.Size(r.EvictedBytes))
 	p.Printf("waiting   %s\n", humanize.Count(r.Waiting, "segment", "segments"))
@@ -67,7 +67,13 @@ func (a *app) tierRound(ctx context.Context, c *client.Client, evict bool) error
 	return p.Err
 }
 
-func (a *app) tierStatus() *cobra.Command {
+// tierStatusCmd implements scribe tier status.
+type tierStatusCmd struct {
+	out *printer
+}
+
+func newTierStatusCommand(run *runner, out *printer) *cobra.Command {
+	tc := &tierStatusCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Tell how the cold tier of a node is",
@@ -77,36 +83,38 @@ uploaded or evicted at the moment. What waits is due and has no verified object 
   scribe tier status --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	return a.commandWith(cmd, impatient(), func(ctx context.Context, c *client.Client, _ []string) error {
-		s, err := c.TierStatus(ctx)
-		if err != nil {
-			return err
-		}
-		if a.json {
-			return json.NewEncoder(a.stdout).Encode(s)
-		}
-		p := &humanize.Printer{W: a.stdout}
-		p.Printf("store     %s\n", humanize.Line(s.Store))
-		if s.Report != "" {
-			p.Printf("report    %s\n", humanize.Line(s.Report))
-		}
-		if s.Problem != "" {
-			p.Printf("problem   %s\n", humanize.Line(s.Problem))
-		}
-		p.Printf("local     %s, %s\n", humanize.Count(s.LocalSegments, "segment", "segments"), humanize.Size(s.LocalBytes))
-		p.Printf("cold      %s, %s\n", humanize.Count(s.ColdSegments, "segment", "segments"), humanize.Size(s.ColdBytes))
-		waiting := humanize.Count(s.Waiting, "segment", "segments")
-		if s.Waiting > 0 {
-			waiting += fmt.Sprintf(", %s, the oldest for %v", humanize.Size(s.WaitingBytes), s.WaitingAge().Round(time.Second))
-		}
-		p.Printf("waiting   %s\n", waiting)
-		at := ""
-		if s.Published > 0 && s.PublishedAt != "" {
-			at = ", at " + humanize.Line(s.PublishedAt)
-		}
-		p.Printf("archive   %s%s\n", published(s.Published), at)
-		return p.Err
-	})
+	return run.withClientOptions(cmd, impatient(), tc.run)
+}
+
+func (tc *tierStatusCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	s, err := c.TierStatus(ctx)
+	if err != nil {
+		return err
+	}
+	if tc.out.json {
+		return json.NewEncoder(tc.out.stdout).Encode(s)
+	}
+	p := &humanize.Printer{W: tc.out.stdout}
+	p.Printf("store     %s\n", humanize.Line(s.Store))
+	if s.Report != "" {
+		p.Printf("report    %s\n", humanize.Line(s.Report))
+	}
+	if s.Problem != "" {
+		p.Printf("problem   %s\n", humanize.Line(s.Problem))
+	}
+	p.Printf("local     %s, %s\n", humanize.Count(s.LocalSegments, "segment", "segments"), humanize.Size(s.LocalBytes))
+	p.Printf("cold      %s, %s\n", humanize.Count(s.ColdSegments, "segment", "segments"), humanize.Size(s.ColdBytes))
+	waiting := humanize.Count(s.Waiting, "segment", "segments")
+	if s.Waiting > 0 {
+		waiting += fmt.Sprintf(", %s, the oldest for %v", humanize.Size(s.WaitingBytes), s.WaitingAge().Round(time.Second))
+	}
+	p.Printf("waiting   %s\n", waiting)
+	at := ""
+	if s.Published > 0 && s.PublishedAt != "" {
+		at = ", at " + humanize.Line(s.PublishedAt)
+	}
+	p.Printf("archive   %s%s\n", published(s.Published), at)
+	return p.Err
 }
 
 // published is how far the archive in the store goes.
@@ -117,7 +125,13 @@ func published(size uint64) string {
 	return fmt.Sprintf("entries 0 to %d", size-1)
 }
 
-func (a *app) scrub() *cobra.Command {
+// scrubCmd implements scribe scrub.
+type scrubCmd struct {
+	out *printer
+}
+
+func newScrubCommand(run *runner, out *printer) *cobra.Command {
+	sc := &scrubCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "scrub",
 		Short: "Read all segments again and check them",
@@ -128,41 +142,43 @@ tier.scrub_bytes_per_second. Exit status: 5 when damage was found that could not
   scribe scrub --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	return a.commandWith(cmd, patient(), func(ctx context.Context, c *client.Client, _ []string) error {
-		r, err := c.Scrub(ctx)
-		if err != nil {
-			return err
-		}
-		if err := a.printScrub(r); err != nil {
-			return err
-		}
-		bad := 0
-		for _, f := range r.Findings {
-			if !f.Repaired {
-				bad++
-			}
-		}
-		if bad > 0 {
-			return &statusError{exitDamage, humanize.Count(bad, "copy is", "copies are") + " damaged and not repaired"}
-		}
-		return nil
-	})
+	return run.withClientOptions(cmd, patient(), sc.run)
 }
 
-func (a *app) printScrub(r client.ScrubResult) error {
-	if a.json {
-		return json.NewEncoder(a.stdout).Encode(r)
+func (sc *scrubCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	r, err := c.Scrub(ctx)
+	if err != nil {
+		return err
 	}
-	fmt.Fprintf(a.stdout, "%s and %s read, %s: %s\n", humanize.Count(r.Segments, "file", "files"),
+	if err := sc.printFindings(r); err != nil {
+		return err
+	}
+	bad := 0
+	for _, f := range r.Findings {
+		if !f.Repaired {
+			bad++
+		}
+	}
+	if bad > 0 {
+		return &statusError{exitDamage, humanize.Count(bad, "copy is", "copies are") + " damaged and not repaired"}
+	}
+	return nil
+}
+
+func (sc *scrubCmd) printFindings(r client.ScrubResult) error {
+	if sc.out.json {
+		return json.NewEncoder(sc.out.stdout).Encode(r)
+	}
+	fmt.Fprintf(sc.out.stdout, "%s and %s read, %s: %s\n", humanize.Count(r.Segments, "file", "files"),
 		humanize.Count(r.Objects, "object", "objects"), humanize.Size(r.Bytes), humanize.Count(len(r.Findings), "finding", "findings"))
 	if r.SkippedObjects > 0 {
-		fmt.Fprintf(a.stdout, "%s NOT checked: only the leader reads objects, while it has the use of the store; "+
+		fmt.Fprintf(sc.out.stdout, "%s NOT checked: only the leader reads objects, while it has the use of the store; "+
 			"run scribe scrub with its --endpoint (scribe status)\n", humanize.Count(r.SkippedObjects, "object was", "objects were"))
 	}
 	if len(r.Findings) == 0 {
 		return nil
 	}
-	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+	w := tabwriter.NewWriter(sc.out.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "SEGMENT\tFILE\tOFFSET\tREASON\tREPAIRED")
 	for _, f := range r.Findings {
 		repaired := "no"

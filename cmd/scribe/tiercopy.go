@@ -10,14 +10,23 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-func (a *app) tierCopy() *cobra.Command {
+// tierCopyCmd implements scribe tier copy.
+type tierCopyCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+
+	segmentsOnly bool
+}
+
+func newTierCopyCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	tc := &tierCopyCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "copy FROM TO",
 		Short: "Copy an archive to another object store, or from a folder to a bucket and back",
@@ -38,32 +47,25 @@ else the AWS SDK's usual chain. Exit status: 5 when an object is damaged; the ot
   scribe tier copy s3://my-ledger/prod dir:/mnt/archive --json`,
 		Args: cobra.ExactArgs(2),
 	}
-	segments := cmd.Flags().Bool("segments-only", false, "leave out what is published: for a cluster that publishes anew at TO")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		from, err := a.openBucket(args[0])
-		if err != nil {
-			return err
-		}
-		to, err := a.openCopy(args[1])
-		if err == nil && from.Name() == to.Name() {
-			err = &usageError{"FROM and TO are the same store"}
-		}
-		if err == nil {
-			a.began = true
-			err = a.copyArchive(cmd.Context(), from, to, archive.CopyOptions{Scratch: newScratch, SegmentsOnly: *segments})
-		}
-		return errors.Join(err, objopen.Close(from), objopen.Close(to))
-	}
+	cmd.Flags().BoolVar(&tc.segmentsOnly, "segments-only", false, "leave out what is published: for a cluster that publishes anew at TO")
+	cmd.RunE = tc.run
 	return cmd
 }
 
-// openCopy opens a store that may have to be made.
-func (a *app) openCopy(url string) (objstore.Store, error) {
-	c, err := config.Load([]string{"--read-only", "--bucket", url}, a.environ, os.ReadFile)
+func (tc *tierCopyCmd) run(cmd *cobra.Command, args []string) error {
+	from, err := tc.env.openBucket(args[0])
 	if err != nil {
-		return nil, &usageError{err.Error()}
+		return err
 	}
-	return objopen.Store(c.Tier, objopen.Options{})
+	to, err := tc.env.openOrCreateBucket(args[1])
+	if err == nil && from.Name() == to.Name() {
+		err = &usageError{"FROM and TO are the same store"}
+	}
+	if err == nil {
+		tc.exit.started = true
+		err = tc.copyArchive(cmd.Context(), from, to, archive.CopyOptions{Scratch: newScratch, SegmentsOnly: tc.segmentsOnly})
+	}
+	return errors.Join(err, objopen.Close(from), objopen.Close(to))
 }
 
 // copyJSON is what a copy came to.
@@ -84,9 +86,9 @@ type copyFailure struct {
 	Error  string `json:"error"`
 }
 
-func (a *app) copyArchive(ctx context.Context, from, to objstore.Store, opts archive.CopyOptions) error {
+func (tc *tierCopyCmd) copyArchive(ctx context.Context, from, to objstore.Store, opts archive.CopyOptions) error {
 	var done func()
-	opts.Progress, done = a.progress("copying")
+	opts.Progress, done = tc.out.startProgress("copying")
 	sum, err := archive.Copy(ctx, from, to, opts)
 	done()
 	if errors.Is(err, context.Canceled) {
@@ -102,7 +104,7 @@ func (a *app) copyArchive(ctx context.Context, from, to objstore.Store, opts arc
 		out.Failed = append(out.Failed, copyFailure{f.Object, oneLine(f.Err.Error())})
 		damaged = damaged || errors.As(f.Err, new(*vfs.CorruptError))
 	}
-	if err := a.printCopy(&out); err != nil || len(out.Failed) == 0 {
+	if err := tc.printSummary(&out); err != nil || len(out.Failed) == 0 {
 		return err
 	}
 	text := fmt.Sprintf("%s could not be copied, and %s names no new publication; when that is mended, copy again",
@@ -113,13 +115,13 @@ func (a *app) copyArchive(ctx context.Context, from, to objstore.Store, opts arc
 	return errors.New(text)
 }
 
-func (a *app) printCopy(out *copyJSON) error {
-	if a.json {
-		encode := json.NewEncoder(a.stdout)
+func (tc *tierCopyCmd) printSummary(out *copyJSON) error {
+	if tc.out.json {
+		encode := json.NewEncoder(tc.out.stdout)
 		encode.SetEscapeHTML(false)
 		return encode.Encode(out)
 	}
-	p := &humanize.Printer{W: a.stdout}
+	p := &humanize.Printer{W: tc.out.stdout}
 	for _, f := range out.Failed {
 		p.Printf("failed    %s: %s\n", humanize.Key(f.Object), humanize.Line(f.Error))
 	}

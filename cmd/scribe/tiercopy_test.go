@@ -39,12 +39,12 @@ func TestTierCopyCutShort(t *testing.T) {
 	s := newShelf(t)
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
-	a := &app{json: true}
-	to, err := a.openCopy(t.TempDir())
+	tc := &tierCopyCmd{env: &environment{}, out: &printer{json: true}}
+	to, err := tc.env.openOrCreateBucket(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := a.copyArchive(ctx, s.store, to, archive.CopyOptions{Scratch: newScratch}); err == nil || !strings.Contains(err.Error(), "it goes on") {
+	if err := tc.copyArchive(ctx, s.store, to, archive.CopyOptions{Scratch: newScratch}); err == nil || !strings.Contains(err.Error(), "it goes on") {
 		t.Error(err)
 	}
 }

@@ -16,7 +16,14 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-func (a *app) upgrade() *cobra.Command {
+// upgradeCmd implements scribe upgrade.
+type upgradeCmd struct {
+	conn *connector
+	out  *printer
+}
+
+func newUpgradeCommand(run *runner, conn *connector, out *printer) *cobra.Command {
+	uc := &upgradeCmd{conn: conn, out: out}
 	cmd := &cobra.Command{
 		Use:   "upgrade",
 		Short: "Tell how far an upgrade of the cluster is",
@@ -26,28 +33,36 @@ Members are upgraded one after the other, and each can go back until scribe upgr
   scribe upgrade --json`,
 		Args: cobra.NoArgs,
 	}
-	cmd.AddCommand(a.upgradeConfirm())
-	return a.commandWith(cmd, impatient(), func(ctx context.Context, c *client.Client, _ []string) error {
-		view, err := a.viewCluster(ctx, c)
-		if err != nil {
-			return err
-		}
-		s := view.informed()
-		switch {
-		case s.ClusterID == "" || len(s.Members) == 0:
-			return errors.New("the node that was asked knows of no members; see scribe status")
-		case a.json:
-			return json.NewEncoder(a.stdout).Encode(struct {
-				Level uint16 `json:"level"`
-				*client.Upgrade
-				Members []client.Member `json:"members"`
-			}{s.Level, s.Upgrade, s.Members})
-		}
-		return a.upgradeTable(s)
-	})
+	cmd.AddCommand(newUpgradeConfirmCommand(run, out))
+	return run.withClientOptions(cmd, impatient(), uc.run)
 }
 
-func (a *app) upgradeConfirm() *cobra.Command {
+func (uc *upgradeCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	view, err := uc.conn.queryCluster(ctx, c)
+	if err != nil {
+		return err
+	}
+	s := view.informed()
+	switch {
+	case s.ClusterID == "" || len(s.Members) == 0:
+		return errors.New("the node that was asked knows of no members; see scribe status")
+	case uc.out.json:
+		return json.NewEncoder(uc.out.stdout).Encode(struct {
+			Level uint16 `json:"level"`
+			*client.Upgrade
+			Members []client.Member `json:"members"`
+		}{s.Level, s.Upgrade, s.Members})
+	}
+	return uc.printTable(s)
+}
+
+// upgradeConfirmCmd implements scribe upgrade confirm.
+type upgradeConfirmCmd struct {
+	out *printer
+}
+
+func newUpgradeConfirmCommand(run *runner, out *printer) *cobra.Command {
+	uc := &upgradeConfirmCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "confirm",
 		Short: "End an upgrade: use the new features, and give up the way back",
@@ -56,14 +71,16 @@ Every member must run the new version and be up. It succeeds, too, when there is
 		Example: `  scribe upgrade confirm`,
 		Args:    cobra.NoArgs,
 	}
-	return a.command(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
-		out, err := c.ConfirmUpgrade(ctx)
-		var answer *client.Error
-		if errors.As(err, &answer) && (answer.Status == http.StatusNotFound || answer.Status == http.StatusMethodNotAllowed) {
-			return errors.New("the upgrade is not confirmed: the node that was asked runs an older version; upgrade it first")
-		}
-		return a.changed("the upgrade is confirmed", out, err)
-	})
+	return run.withClient(cmd, uc.run)
+}
+
+func (uc *upgradeConfirmCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	out, err := c.ConfirmUpgrade(ctx)
+	var answer *client.Error
+	if errors.As(err, &answer) && (answer.Status == http.StatusNotFound || answer.Status == http.StatusMethodNotAllowed) {
+		return errors.New("the upgrade is not confirmed: the node that was asked runs an older version; upgrade it first")
+	}
+	return uc.out.printMembershipChange("the upgrade is confirmed", out, err)
 }
 
 // informed is the answer that tells of upgrades and of who is heard: the leader's, unless its version is too old for that.
@@ -76,9 +93,9 @@ func (v clusterView) informed() *client.Status {
 	return v.leader
 }
 
-func (a *app) upgradeTable(s *client.Status) error {
-	fmt.Fprintf(a.stdout, "%s\n\n", upgradeSummary(s))
-	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+func (uc *upgradeCmd) printTable(s *client.Status) error {
+	fmt.Fprintf(uc.out.stdout, "%s\n\n", upgradeSummary(s))
+	w := tabwriter.NewWriter(uc.out.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tLEVEL\tHEARD\tVERSION")
 	for _, m := range s.Members {
 		level := "-"

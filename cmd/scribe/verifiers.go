@@ -16,16 +16,16 @@ const maxKeyFileBytes = 64 << 10
 
 // trust returns the keys that --key and --policy name, each --key a verifier key or a file with some; and the policy, nil for none. Then
 // what does not hold has an exit status of its own.
-func (a *app) trust(given []string, policyFile string) (keys []string, policy *witness.Policy, err error) {
+func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile string) (keys []string, policy *witness.Policy, err error) {
 	for _, text := range given {
-		some, err := a.verifiersIn("--key", text)
+		some, err := env.loadVerifiers("--key", text)
 		if err != nil {
 			return nil, nil, err
 		}
 		keys = append(keys, some...)
 	}
 	if policyFile != "" {
-		text, err := a.awaitText(policyFile, witness.MaxPolicyBytes)
+		text, err := env.awaitText(policyFile, witness.MaxPolicyBytes)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -41,19 +41,19 @@ func (a *app) trust(given []string, policyFile string) (keys []string, policy *w
 	}
 	slices.Sort(keys)
 	keys = slices.Compact(keys) // --key and the policy may name the same one
-	a.trusts = len(keys) > 0
+	exit.hasTrustedKey = len(keys) > 0
 	return keys, policy, nil
 }
 
 // verifiersIn returns the keys that a flag's value holds, or those in the file that it names.
-func (a *app) verifiersIn(flag, name string) ([]string, error) {
+func (env *environment) loadVerifiers(flag, name string) ([]string, error) {
 	if keys, err := client.ParseVerifiers(name); err == nil {
 		return keys, nil
 	}
 	if strings.Contains(name, privateKeyMark) { // and is shown to nobody
 		return nil, &usageError{flag + " takes the ledger's public key, and this is a private one"}
 	}
-	text, err := a.awaitText(name, maxKeyFileBytes)
+	text, err := env.awaitText(name, maxKeyFileBytes)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, &usageError{fmt.Sprintf("%s takes a verifier key, as scribe checkpoint --key prints it, or a file with it: %v", flag, err)}
 	}

@@ -22,8 +22,18 @@ type verifying struct {
 	o                     client.VerifyOptions
 }
 
-func (a *app) verify() *cobra.Command {
-	var v verifying
+// verifyCmd implements scribe verify.
+type verifyCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+
+	cmd   *cobra.Command
+	flags verifying
+}
+
+func newVerifyCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	vc := &verifyCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "verify KEY | --prefix PREFIX | --proof FILE",
 		Short: "Check that a version is in the ledger, with the client's own code",
@@ -65,71 +75,74 @@ Exit status with --key, --policy or --proof: 5 when something does not hold, 1 w
 			if ofRange(cmd) {
 				return cobra.ExactArgs(0)(cmd, args)
 			}
-			if v.file != "" {
+			if vc.flags.file != "" {
 				return cobra.MaximumNArgs(1)(cmd, args)
 			}
 			return cobra.ExactArgs(1)(cmd, args)
 		},
 	}
+	vc.cmd = cmd
 	f := cmd.Flags()
-	f.StringVar(&v.seq, "seq", "", "the version with this seq, not the newest")
-	f.StringArrayVar(&v.keys, "key", nil, "the ledger's `VERIFIER_OR_FILE`: a verifier key, or a file with some; can be repeated")
-	f.StringVar(&v.policy, "policy", "", "the `FILE` that says which witnesses must have cosigned")
-	f.StringVar(&v.state, "state", "", "keep the newest checkpoint seen in `FILE`")
-	f.StringVar(&v.value, "value", "", "the value it must have, not read from the server: `VALUE`, - or @FILE")
-	f.BoolVar(&v.o.NoValue, "no-value", false, "do not read the value to check its hash")
-	f.StringVar(&v.save, "save", "", "write a portable proof to `FILE`, best named .tlog-proof")
-	f.StringVar(&v.saveValue, "save-value", "", "write the value that was checked to `FILE`")
-	f.StringVar(&v.file, "proof", "", "check the portable proof in `FILE`, with no server")
+	f.StringVar(&vc.flags.seq, "seq", "", "the version with this seq, not the newest")
+	f.StringArrayVar(&vc.flags.keys, "key", nil, "the ledger's `VERIFIER_OR_FILE`: a verifier key, or a file with some; can be repeated")
+	f.StringVar(&vc.flags.policy, "policy", "", "the `FILE` that says which witnesses must have cosigned")
+	f.StringVar(&vc.flags.state, "state", "", "keep the newest checkpoint seen in `FILE`")
+	f.StringVar(&vc.flags.value, "value", "", "the value it must have, not read from the server: `VALUE`, - or @FILE")
+	f.BoolVar(&vc.flags.o.NoValue, "no-value", false, "do not read the value to check its hash")
+	f.StringVar(&vc.flags.save, "save", "", "write a portable proof to `FILE`, best named .tlog-proof")
+	f.StringVar(&vc.flags.saveValue, "save-value", "", "write the value that was checked to `FILE`")
+	f.StringVar(&vc.flags.file, "proof", "", "check the portable proof in `FILE`, with no server")
 	cmd.MarkFlagsMutuallyExclusive("value", "no-value")
 	cmd.MarkFlagsMutuallyExclusive("save-value", "no-value")
-	a.reading(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		v.o.HasValue = cmd.Flags().Changed("value")
-		if ofRange(cmd) {
-			return a.verifyRange(ctx, c, &v)
-		}
-		return a.verifyKey(ctx, c, args[0], &v)
-	})
-	v.newestFlags(cmd)
+	run.withClientOrArchive(cmd, vc.run)
+	vc.flags.newestFlags(cmd)
 	for _, flag := range []string{"seq", "state", "no-value", "save", "save-value", "bucket"} {
 		cmd.MarkFlagsMutuallyExclusive("proof", flag)
 	}
 	online := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if v.file == "" {
+		if vc.flags.file == "" {
 			return online(cmd, args)
 		}
-		a.began = true
-		v.o.HasValue = cmd.Flags().Changed("value")
-		return a.verifyFile(args, &v)
+		exit.started = true
+		vc.flags.o.HasValue = cmd.Flags().Changed("value")
+		return vc.verifyFile(args)
 	}
 	return cmd
 }
 
-func (a *app) verifyKey(ctx context.Context, c *client.Client, key string, v *verifying) (err error) {
-	if v.o.Seq, err = optionalSeq("--seq", v.seq); err != nil {
+func (vc *verifyCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	vc.flags.o.HasValue = vc.cmd.Flags().Changed("value")
+	if ofRange(vc.cmd) {
+		return vc.verifyRange(ctx, c)
+	}
+	return vc.verifyKey(ctx, c, args[0])
+}
+
+func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string) (err error) {
+	if vc.flags.o.Seq, err = optionalSeq("--seq", vc.flags.seq); err != nil {
 		return err
 	}
-	if v.o.HasValue {
-		if v.o.Value, err = a.value([]string{v.value}); err != nil {
+	if vc.flags.o.HasValue {
+		if vc.flags.o.Value, err = vc.env.awaitValue([]string{vc.flags.value}); err != nil {
 			return err
 		}
 	}
-	known, err := a.bind(c, v)
+	known, err := configureTrust(vc.env, vc.exit, c, &vc.flags)
 	if err != nil {
 		return err
 	}
-	if v.latest {
-		return a.verifyLatest(ctx, c, key, v, known)
+	if vc.flags.latest {
+		return vc.verifyLatest(ctx, c, key, known)
 	}
-	e, err := c.Verify(ctx, key, v.o)
-	if err == nil && v.state != "" {
-		err = keepState(ctx, a.fs, v.state, c, known)
+	e, err := c.Verify(ctx, key, vc.flags.o)
+	if err == nil && vc.flags.state != "" {
+		err = keepState(ctx, vc.env.fs, vc.flags.state, c, known)
 	}
 	if err == nil {
-		err = v.keep(e)
+		err = vc.flags.keep(e)
 	}
-	printed := a.report(key, e, err == nil)
+	printed := vc.printEvidence(key, e, err == nil)
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(key), err)
 	}
@@ -137,8 +150,8 @@ func (a *app) verifyKey(ctx context.Context, c *client.Client, key string, v *ve
 }
 
 // bind gives the client what it is to check against: keys, policy, and the checkpoint of the state file, which it returns.
-func (a *app) bind(c *client.Client, v *verifying) (known tlog.Checkpoint, err error) {
-	keys, policy, err := a.trust(v.keys, v.policy)
+func configureTrust(env *environment, exit *exitPolicy, c *client.Client, v *verifying) (known tlog.Checkpoint, err error) {
+	keys, policy, err := loadTrust(env, exit, v.keys, v.policy)
 	if err != nil {
 		return known, err
 	}
@@ -149,7 +162,7 @@ func (a *app) bind(c *client.Client, v *verifying) (known tlog.Checkpoint, err e
 		c.SetPolicy(policy)
 	}
 	if v.state != "" {
-		known, err = readState(a.fs, v.state)
+		known, err = readState(env.fs, v.state)
 		c.SetPin(known)
 	}
 	return known, err
@@ -176,15 +189,15 @@ func (v *verifying) keep(e *client.Evidence) error {
 }
 
 // verifyFile checks a portable proof without a server.
-func (a *app) verifyFile(args []string, v *verifying) error {
-	keys, policy, err := a.trust(v.keys, v.policy)
+func (vc *verifyCmd) verifyFile(args []string) error {
+	keys, policy, err := loadTrust(vc.env, vc.exit, vc.flags.keys, vc.flags.policy)
 	if err != nil {
 		return err
 	}
 	if len(keys) == 0 {
 		return &usageError{"--proof needs --key: a proof shows what the ledger with that key has signed"}
 	}
-	text, err := a.awaitText(v.file, tlog.MaxProofBytes)
+	text, err := vc.env.awaitText(vc.flags.file, tlog.MaxProofBytes)
 	if err != nil {
 		return err
 	}
@@ -195,15 +208,15 @@ func (a *app) verifyFile(args []string, v *verifying) error {
 	if err == nil && len(args) > 0 && string(e.Record.Key) != args[0] {
 		err = &client.ProofError{Step: "record", Err: fmt.Errorf("it is of the key %s, not %s", humanize.Key(string(e.Record.Key)), humanize.Key(args[0]))}
 	}
-	if err == nil && v.o.HasValue {
+	if err == nil && vc.flags.o.HasValue {
 		var value []byte
-		if value, err = a.value([]string{v.value}); err == nil {
+		if value, err = vc.env.awaitValue([]string{vc.flags.value}); err == nil {
 			err = e.CheckValue(value)
 		}
 	}
-	printed := a.report(string(e.Record.Key), e, err == nil)
+	printed := vc.printEvidence(string(e.Record.Key), e, err == nil)
 	if err != nil {
-		return fmt.Errorf("%s: %w", v.file, err)
+		return fmt.Errorf("%s: %w", vc.flags.file, err)
 	}
 	return printed
 }

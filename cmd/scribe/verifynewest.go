@@ -46,20 +46,20 @@ type jsonExtent struct {
 	Signed   bool   `json:"signed"`
 }
 
-func (a *app) extentOf(asOf uint64, under, known tlog.Checkpoint) jsonExtent {
-	return jsonExtent{true, asOf, under.Size, under.Root.String(), known.Origin != "", a.trusts}
+func (vc *verifyCmd) extentOf(asOf uint64, under, known tlog.Checkpoint) jsonExtent {
+	return jsonExtent{true, asOf, under.Size, under.Root.String(), known.Origin != "", vc.exit.hasTrustedKey}
 }
 
 // conclude prints the last line: a finding with its extent, or doc as JSON.
-func (a *app) conclude(finding string, x jsonExtent, doc any) error {
-	if a.json {
-		return json.NewEncoder(a.stdout).Encode(doc)
+func (vc *verifyCmd) printConclusion(finding string, x jsonExtent, doc any) error {
+	if vc.out.json {
+		return json.NewEncoder(vc.out.stdout).Encode(doc)
 	}
 	where := fmt.Sprintf("in the ledger of %d entries", x.TreeSize)
 	if x.AsOf < x.TreeSize {
 		where = fmt.Sprintf("among the first %d of the ledger's %d entries", x.AsOf, x.TreeSize)
 	}
-	_, err := fmt.Fprintf(a.stdout, "%s: %s %s, root %s\n", a.verdict(x.Pinned || x.Signed), finding, where, x.Root)
+	_, err := fmt.Fprintf(vc.out.stdout, "%s: %s %s, root %s\n", vc.verdict(x.Pinned || x.Signed), finding, where, x.Root)
 	return err
 }
 
@@ -70,26 +70,26 @@ type jsonVersion struct {
 	Written *jsonWritten `json:"written,omitempty"`
 }
 
-func (a *app) verifyLatest(ctx context.Context, c *client.Client, key string, v *verifying, known tlog.Checkpoint) error {
-	l, err := c.VerifyLatest(ctx, key, client.LatestOptions{SealedOnly: a.offline})
+func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key string, known tlog.Checkpoint) error {
+	l, err := c.VerifyLatest(ctx, key, client.LatestOptions{SealedOnly: vc.exit.offline})
 	e := &client.Evidence{}
 	switch {
 	case err != nil:
 	case l.Newest != nil:
-		v.o.Seq = &l.Newest.Seq
-		if e, err = c.Verify(ctx, key, v.o); err == nil && e.Leaf != l.Newest.LeafHash() {
+		vc.flags.o.Seq = &l.Newest.Seq
+		if e, err = c.Verify(ctx, key, vc.flags.o); err == nil && e.Leaf != l.Newest.LeafHash() {
 			err = &client.ProofError{Step: "segment", Err: fmt.Errorf("its record of entry %d is not the ledger's", l.Newest.Seq)}
 		}
-	case v.o.HasValue:
+	case vc.flags.o.HasValue:
 		err = &client.ProofError{Step: "value", Err: errors.New("the key has no version")}
-	case v.saveValue != "":
+	case vc.flags.saveValue != "":
 		err = errors.New("no value is saved: the key has no version")
 	}
-	if err == nil && v.state != "" {
-		err = keepState(ctx, a.fs, v.state, c, known)
+	if err == nil && vc.flags.state != "" {
+		err = keepState(ctx, vc.env.fs, vc.flags.state, c, known)
 	}
 	if err == nil {
-		err = v.keep(e)
+		err = vc.flags.keep(e)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(key), err)
@@ -99,8 +99,8 @@ func (a *app) verifyLatest(ctx context.Context, c *client.Client, key string, v 
 		version.Seq, version.Written = &r.Seq, writtenJSON(r)
 		finding = fmt.Sprintf("entry %d, a %s, is the newest version of %s", r.Seq, r.Op, humanize.Key(key))
 	}
-	x := a.extentOf(l.AsOf, l.Checkpoint, known)
-	return a.conclude(finding, x, struct {
+	x := vc.extentOf(l.AsOf, l.Checkpoint, known)
+	return vc.printConclusion(finding, x, struct {
 		jsonVersion
 		Found        bool `json:"found"`
 		ValueChecked bool `json:"value_checked"`
@@ -109,48 +109,48 @@ func (a *app) verifyLatest(ctx context.Context, c *client.Client, key string, v 
 }
 
 // verifyRange lists the live keys of a range as their proofs come. Only the last line says that the list is complete.
-func (a *app) verifyRange(ctx context.Context, c *client.Client, v *verifying) error {
-	known, err := a.bind(c, v)
+func (vc *verifyCmd) verifyRange(ctx context.Context, c *client.Client) error {
+	known, err := configureTrust(vc.env, vc.exit, c, &vc.flags)
 	if err != nil {
 		return err
 	}
-	v.span.SealedOnly = a.offline
+	vc.flags.span.SealedOnly = vc.exit.offline
 	var sum struct {
 		Live    int `json:"live"`
 		Deleted int `json:"deleted"`
 		jsonExtent
 	}
-	for p, err := range c.VerifyRange(ctx, v.span) {
+	for p, err := range c.VerifyRange(ctx, vc.flags.span) {
 		if err != nil {
 			return err
 		}
-		live, err := a.listLive(p.Newest)
+		live, err := vc.printLiveKeys(p.Newest)
 		if err != nil {
 			return err
 		}
 		sum.Live, sum.Deleted = sum.Live+live, sum.Deleted+len(p.Newest)-live
-		sum.jsonExtent = a.extentOf(p.AsOf, p.Checkpoint, known)
+		sum.jsonExtent = vc.extentOf(p.AsOf, p.Checkpoint, known)
 	}
 	if !sum.Verified {
 		return &usageError{"no key can lie in this range: --start must be below --end, and both must agree with --prefix"}
 	}
-	if v.state != "" {
-		if err := keepState(ctx, a.fs, v.state, c, known); err != nil {
+	if vc.flags.state != "" {
+		if err := keepState(ctx, vc.env.fs, vc.flags.state, c, known); err != nil {
 			return err
 		}
 	}
-	return a.conclude(fmt.Sprintf("the range has %d live and %d deleted keys, and no others,", sum.Live, sum.Deleted), sum.jsonExtent, sum)
+	return vc.printConclusion(fmt.Sprintf("the range has %d live and %d deleted keys, and no others,", sum.Live, sum.Deleted), sum.jsonExtent, sum)
 }
 
 // listLive prints the puts among some records, and counts them.
-func (a *app) listLive(records []tlog.Record) (live int, err error) {
-	out := bufio.NewWriter(a.stdout)
+func (vc *verifyCmd) printLiveKeys(records []tlog.Record) (live int, err error) {
+	out := bufio.NewWriter(vc.out.stdout)
 	for _, r := range records {
 		if r.Op != tlog.OpPut {
 			continue
 		}
 		live++
-		if written := writtenJSON(&r); a.json {
+		if written := writtenJSON(&r); vc.out.json {
 			err = json.NewEncoder(out).Encode(jsonVersion{humanize.KeyJSON(string(r.Key)), &r.Seq, written})
 		} else {
 			_, err = fmt.Fprintf(out, "%10d  %s  %12d  %s\n", r.Seq, written.Time, r.ValueSize, humanize.Key(string(r.Key)))

@@ -10,11 +10,19 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-func (a *app) watch() *cobra.Command {
-	var o client.WatchOptions
-	var from string
-	var limit uint64
-	var conditions filterFlags
+// watchCmd implements scribe watch.
+type watchCmd struct {
+	env *environment
+	out *printer
+
+	opts       client.WatchOptions
+	from       string
+	limit      uint64
+	conditions filterFlags
+}
+
+func newWatchCommand(run *runner, env *environment, out *printer) *cobra.Command {
+	wc := &watchCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "watch [PREFIX]",
 		Short: "Follow the ledger as it grows",
@@ -25,32 +33,34 @@ begins with those that there are. When a node goes away it goes on at the next e
   scribe watch --from-time 2026-03-01 --where user.id:42`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	cmd.Flags().StringVar(&o.Prefix, "prefix", "", "only keys that begin with this")
-	cmd.Flags().StringVar(&from, "from", "", "first `SEQ` (default: the next one to come)")
-	cmd.Flags().Uint64Var(&limit, "limit", 0, "end after this many; 0 is never")
-	cmd.Flags().BoolVar(&o.KeysOnly, "keys-only", false, "with --json: leave the values out")
-	conditions.add(cmd)
-	return a.command(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
-		if o.Prefix, err = prefixOf(o.Prefix, args); err != nil {
-			return err
+	cmd.Flags().StringVar(&wc.opts.Prefix, "prefix", "", "only keys that begin with this")
+	cmd.Flags().StringVar(&wc.from, "from", "", "first `SEQ` (default: the next one to come)")
+	cmd.Flags().Uint64Var(&wc.limit, "limit", 0, "end after this many; 0 is never")
+	cmd.Flags().BoolVar(&wc.opts.KeysOnly, "keys-only", false, "with --json: leave the values out")
+	wc.conditions.add(cmd)
+	return run.withClient(cmd, wc.run)
+}
+
+func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	if wc.opts.Prefix, err = prefixOf(wc.opts.Prefix, args); err != nil {
+		return err
+	}
+	if wc.opts.From, err = optionalSeq("--from", wc.from); err != nil {
+		return err
+	}
+	if wc.opts.Filter, err = wc.env.parseFilter(&wc.conditions); err != nil {
+		return err
+	}
+	wc.opts.KeysOnly = wc.opts.KeysOnly || !wc.out.json
+	var said time.Time
+	wc.opts.Interrupted = func(err error) {
+		if time.Since(said) > 10*time.Second {
+			said = time.Now()
+			fmt.Fprintf(wc.env.stderr, "scribe: watch: %s; trying again\n", oneLine(err.Error()))
 		}
-		if o.From, err = optionalSeq("--from", from); err != nil {
-			return err
-		}
-		if o.Filter, err = a.filter(&conditions); err != nil {
-			return err
-		}
-		o.KeysOnly = o.KeysOnly || !a.json
-		var said time.Time
-		o.Interrupted = func(err error) {
-			if time.Since(said) > 10*time.Second {
-				said = time.Now()
-				fmt.Fprintf(a.stderr, "scribe: watch: %s; trying again\n", oneLine(err.Error()))
-			}
-		}
-		if err := a.listTo(a.stdout, c.Watch(ctx, o), limit); ctx.Err() == nil {
-			return err
-		}
-		return nil // to be interrupted is how a watch ends
-	})
+	}
+	if err := wc.out.printEntriesTo(wc.out.stdout, c.Watch(ctx, wc.opts), wc.limit); ctx.Err() == nil {
+		return err
+	}
+	return nil // to be interrupted is how a watch ends
 }

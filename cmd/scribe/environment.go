@@ -1,0 +1,96 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// environment gives commands access to the process and the machine. Tests substitute its fields.
+type environment struct {
+	stdin       io.Reader
+	stderr      io.Writer
+	getenv      func(string) string
+	environ     []string // all variables, for object store settings
+	isTerminal  func(any) bool
+	fs          vfs.FS                               // for state files and offline commands
+	lock        func(name string) (io.Closer, error) // takes a shared lock on an existing file
+	readSecret  func() ([]byte, error)               // reads from the terminal without echo
+	interrupted <-chan struct{}                      // closed when a signal arrives
+}
+
+// readHidden reads a line from the terminal without an echo. The echo is back after an interrupt, too.
+func (env *environment) readHidden() ([]byte, error) {
+	fd := int(os.Stdin.Fd())
+	before, err := term.GetState(fd)
+	if err != nil {
+		return nil, err
+	}
+	line, err := await(env.interrupted, func() ([]byte, error) { return term.ReadPassword(fd) })
+	return line, errors.Join(err, term.Restore(fd, before))
+}
+
+// awaitText is readText for a name that may be a pipe's.
+func (env *environment) awaitText(name string, limit int) (string, error) {
+	return await(env.interrupted, func() (string, error) { return readText(name, limit) })
+}
+
+// value is the value that the arguments after the key stand for.
+func (env *environment) awaitValue(args []string) ([]byte, error) {
+	return await(env.interrupted, func() ([]byte, error) { return env.readValue(args) })
+}
+
+func (env *environment) readValue(args []string) ([]byte, error) {
+	switch {
+	case len(args) == 0 && env.isTerminal(env.stdin):
+		return nil, &usageError{"put needs a value: VALUE, @FILE, or - for standard input"}
+	case len(args) == 0 || args[0] == "-":
+		return readAll(env.stdin, "standard input")
+	case strings.HasPrefix(args[0], "@"):
+		f, err := os.Open(args[0][1:])
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		return readAll(f, f.Name())
+	}
+	return []byte(args[0]), nil
+}
+
+func readAll(r io.Reader, name string) ([]byte, error) {
+	value, err := io.ReadAll(io.LimitReader(r, maxValueBytes+1))
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", name, err)
+	}
+	if len(value) > maxValueBytes {
+		return nil, errors.New(name + " has more than 64 MiB, the most that a value or a batch can have")
+	}
+	return value, nil
+}
+
+// openBucket opens the store that a URL names. What the URL does not say is as in a node's configuration.
+func (env *environment) openBucket(url string) (objstore.Store, error) {
+	c, err := config.Load([]string{"--read-only", "--bucket", url}, env.environ, os.ReadFile)
+	if err != nil {
+		return nil, &usageError{err.Error()}
+	}
+	return objopen.Store(c.Tier, objopen.Options{Existing: true})
+}
+
+// openCopy opens a store that may have to be made.
+func (env *environment) openOrCreateBucket(url string) (objstore.Store, error) {
+	c, err := config.Load([]string{"--read-only", "--bucket", url}, env.environ, os.ReadFile)
+	if err != nil {
+		return nil, &usageError{err.Error()}
+	}
+	return objopen.Store(c.Tier, objopen.Options{})
+}
