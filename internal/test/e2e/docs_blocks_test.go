@@ -11,14 +11,15 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
-// shellBlock is a fenced block of commands. The line before it is <!-- test:NAME --> or <!-- untested: REASON -->.
+// A shellBlock is a fenced block of commands, preceded by <!-- test:NAME --> or
+// <!-- untested: REASON -->.
 type shellBlock struct {
-	at           int // its line in the page
+	at           int // line number in the page
 	test, reason string
 	lines        []string
 }
 
-// readFiles returns the files of the repository that match, by their paths in it.
+// readFiles returns the contents of the repository files that match patterns, keyed by path.
 func readFiles(t *testing.T, patterns ...string) map[string]string {
 	files := map[string]string{}
 	for _, pattern := range patterns {
@@ -46,7 +47,8 @@ func readPages(t *testing.T) map[string]string {
 	return pages
 }
 
-// shellBlocks returns the blocks of all pages. In a block with prompts, the lines without one are output.
+// shellBlocks returns the shell blocks of all pages. In a block that uses "$ " prompts, lines
+// without a prompt are output and are skipped.
 func shellBlocks(t *testing.T) map[string][]shellBlock {
 	fenced := regexp.MustCompile("(?m)^(?:<!-- test:(\\S+) -->\n| *<!-- untested: (.+) -->\n)? *```(?:console|sh|bash|shell)\n((?s).*?)```")
 	blocks := map[string][]shellBlock{}
@@ -69,7 +71,8 @@ func shellBlocks(t *testing.T) map[string][]shellBlock {
 	return blocks
 }
 
-// hasRunner says that a test runs the blocks with this mark: one that takes all pages, or one whose file names page and mark.
+// hasRunner reports whether a test runs the blocks of page that have this mark. That is either a
+// test that covers all pages or a test whose source mentions both page and mark.
 func hasRunner(tests map[string]string, page, mark string) bool {
 	if mark == "sample" || strings.HasPrefix(page, "docs/") && slices.Contains([]string{"curl", "scribe", "cluster"}, mark) {
 		return true
@@ -82,7 +85,8 @@ func hasRunner(tests map[string]string, page, mark string) bool {
 	return false
 }
 
-// TestEveryBlockRuns: a test runs each block of commands, or the page says why none can. What those name exists all the same.
+// TestEveryBlockRuns checks that each shell block is either run by a test or marked with the reason
+// why it cannot be. The make targets, packages and flags in untested blocks must still exist.
 func TestEveryBlockRuns(t *testing.T) {
 	tests := readFiles(t, "internal/test/e2e/*_test.go", "internal/tools/dist/*_test.go")
 	ours := regexp.MustCompile(`(^|[|;&(] *)(\w+=\S+ )*(\.bin/)?(scribe|scribe-node|curl)( |$)`)
@@ -110,13 +114,14 @@ func TestEveryBlockRuns(t *testing.T) {
 	t.Logf("%d lines run, and %d do not", tested, untested)
 }
 
-// TestSamplePages runs the blocks marked test:sample, page by page, on a sample ledger whose keys are sealed and published.
+// TestSamplePages runs each page's test:sample blocks against a sample ledger whose entries are
+// sealed and published.
 func TestSamplePages(t *testing.T) {
 	store := s3test.Start(t)
 	if err := store.MakeBucket(t.Context(), "my-ledger", false); err != nil {
 		t.Fatal(err)
 	}
-	// What the text around the blocks takes for granted.
+	// Setup that the prose around the blocks assumes.
 	given := map[string]string{
 		"docs/operations/troubleshooting.md": "scribe tier copy ./scribe-data/cold s3://my-ledger/prod",
 		"docs/operations/tiering.md":         "mkdir -p /mnt/archive/scribe; scribe tier copy ./scribe-data/cold dir:/mnt/archive/scribe",
@@ -134,7 +139,7 @@ func TestSamplePages(t *testing.T) {
 			s.env = append(s.env, "SCRIBE_TIER_S3_ENDPOINT="+store.Endpoint, "SCRIBE_TIER_S3_REGION="+store.Region,
 				"SCRIBE_TIER_S3_ACCESS_KEY_ID="+store.AccessKey, "SCRIBE_TIER_S3_SECRET_ACCESS_KEY="+store.SecretKey)
 			s.must("scribe seal; scribe tier; " + given[page])
-			// The store has one region, and the ledger is younger than any time that a page can name.
+			// The test store has a fixed region, and any date on a page predates the test ledger.
 			here := strings.NewReplacer("eu-central-1", store.Region, "--as-of-time 20", "--as-of-time 21")
 			for _, b := range blocks {
 				for _, line := range b.lines {
@@ -148,7 +153,8 @@ func TestSamplePages(t *testing.T) {
 	}
 }
 
-// TestLastCheckpointPage: a recovered ledger that is started as the page says keeps its key.
+// TestLastCheckpointPage checks that a recovered ledger keeps its signing key when it is started
+// as documented.
 func TestLastCheckpointPage(t *testing.T) {
 	s := newSample(t)
 	key := s.must("scribe signing keygen example.com/ledger signing.key")

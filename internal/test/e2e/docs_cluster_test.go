@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-// TestClusterPages runs, in one shell per page, what README.md and the pages in docs mark for a cluster of three.
+// TestClusterPages runs each page's test:cluster blocks in one shell against a three-node cluster.
 func TestClusterPages(t *testing.T) {
 	c := formCluster(t, clusterOptions{})
 	c.awaitMembers(c.nodes, c.nodes...)
-	var addrs []string // as the pages have them, and as they are here
+	var addrs []string // pairs of documented and actual addresses
 	for i, p := range c.nodes {
 		addrs = append(addrs, fmt.Sprintf("http://127.0.0.1:%d", 8001+i), "http://"+p.addr)
 	}
@@ -34,8 +34,8 @@ func TestClusterPages(t *testing.T) {
 			t.Errorf("%s: %v\n%s", page, err, out)
 		}
 		t.Logf("%s\n%s", page, out)
-		if page == "README.md" && !strings.Contains(string(out), "hello, cluster") {
-			t.Errorf("what one node was given, another does not give:\n%s", out)
+		if page == firstClusterPage && !strings.Contains(string(out), "hello, cluster") {
+			t.Errorf("a value written to one node was not read from another:\n%s", out)
 		}
 	}
 	if marked < 2 {
@@ -43,14 +43,15 @@ func TestClusterPages(t *testing.T) {
 	}
 }
 
-// TestFoundingPages founds one cluster by the lines of two pages. Their machines are addresses of this one here.
-func TestFoundingPages(t *testing.T) {
+// TestBootstrapPages bootstraps one cluster with the command lines from two pages, replacing the
+// documented addresses with loopback addresses.
+func TestBootstrapPages(t *testing.T) {
 	blocks, ports := shellBlocks(t), freePorts(t, 2)
 	var nodes []*scribe
-	for i, page := range []string{"README.md", "docs/operations/cluster.md", "README.md"} {
+	for i, page := range []string{"docs/getting-started/first-cluster.md", "docs/operations/cluster.md", firstClusterPage} {
 		at := slices.IndexFunc(blocks[page], func(b shellBlock) bool { return b.test == "founding" })
 		if at < 0 || len(blocks[page][at].lines) != 1 {
-			t.Fatalf("%s has no block of one line that founds a cluster", page)
+			t.Fatalf("%s has no one-line block that bootstraps a cluster", page)
 		}
 		line := strings.Replace(blocks[page][at].lines[0], "--node-id 1 --listen 10.0.0.1", fmt.Sprintf("--node-id %d --listen 10.0.0.%[1]d", i+1), 1)
 		line = strings.NewReplacer("10.0.0.", "127.0.78.", " /", " ./",
@@ -67,12 +68,12 @@ func TestFoundingPages(t *testing.T) {
 	}
 }
 
-// wantLoopback ends a test whose text, taken from a page, still has the address of another machine.
+// wantLoopback fails the test if text, taken from a page, contains a non-loopback address.
 func wantLoopback(t *testing.T, text string) {
 	t.Helper()
 	for _, addr := range regexp.MustCompile(`[\w.-]+:\d+`).FindAllString(text, -1) {
 		if !strings.HasPrefix(addr, "127.") {
-			t.Fatalf("%s is no server of this test:\n%s", addr, text)
+			t.Fatalf("%s is not a loopback address:\n%s", addr, text)
 		}
 	}
 }

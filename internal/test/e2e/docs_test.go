@@ -5,11 +5,17 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// commands are the lines of the fenced blocks that a page marks with <!-- test:NAME -->.
+const (
+	quickstartPage   = "docs/getting-started/quickstart.md"
+	firstClusterPage = "docs/getting-started/first-cluster.md"
+)
+
+// commands returns the lines of the fenced blocks that page marks with <!-- test:NAME -->.
 func commands(t *testing.T, page, name string) (out []string) {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join("../../..", page))
@@ -20,7 +26,7 @@ func commands(t *testing.T, page, name string) (out []string) {
 		_, block, ok := strings.Cut(part, "\n") // the fence and its language
 		block, _, closed := strings.Cut(block, "\n```")
 		if !ok || !closed || !strings.HasPrefix(part, "```") {
-			t.Fatalf("%s: no fenced block behind a mark test:%s", page, name)
+			t.Fatalf("%s: no fenced block after the marker test:%s", page, name)
 		}
 		for line := range strings.Lines(block) {
 			if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
@@ -31,7 +37,7 @@ func commands(t *testing.T, page, name string) (out []string) {
 	return out
 }
 
-// shell runs a line of a page as a reader would, but against the node under test.
+// shell runs a documented command line against the node under test.
 func (s *scribe) shell(line string) (out string, err error) {
 	s.t.Helper()
 	line = strings.ReplaceAll(line, "http://127.0.0.1:8001", "http://"+s.addr)
@@ -43,15 +49,15 @@ func (s *scribe) shell(line string) (out string, err error) {
 	return string(b), err
 }
 
-// TestReadme runs the README's lines as they are printed.
-func TestReadme(t *testing.T) {
+// TestQuickstart runs the commands of the quickstart and checks that the README shows the same ones.
+func TestQuickstart(t *testing.T) {
 	s := start(t, options{})
-	curl := commands(t, "README.md", "curl")
+	curl := commands(t, quickstartPage, "curl")
 	if len(curl) < 5 {
-		t.Fatalf("the README has %d curl lines", len(curl))
+		t.Fatalf("the quickstart has %d curl lines", len(curl))
 	}
 	for _, line := range curl {
-		// The line as it is must not be an error, and --fail makes curl say so when the node answers one.
+		// With --fail-with-body, an HTTP error status makes curl fail.
 		out, err := s.shell("curl() { command curl --silent --show-error --fail-with-body \"$@\"; }\n" + line)
 		if err != nil || out == "" {
 			t.Errorf("%s: %v\n%s", line, err, out)
@@ -61,9 +67,12 @@ func TestReadme(t *testing.T) {
 	if out, err := s.shell(curl[1]); err != nil || !strings.Contains(out, "hello again") {
 		t.Errorf("%s: %v\n%s", curl[1], err, out)
 	}
-	lines := commands(t, "README.md", "scribe")
+	lines := commands(t, quickstartPage, "scribe")
+	if readme := commands(t, "README.md", "scribe"); !slices.Equal(readme, lines) {
+		t.Errorf("the README has the commands %q, but the quickstart has %q", readme, lines)
+	}
 	if len(lines) < 4 {
-		t.Fatalf("the README has %d scribe lines", len(lines))
+		t.Fatalf("the quickstart has %d scribe lines", len(lines))
 	}
 	for _, line := range lines {
 		out, err := s.shell(line)
@@ -76,17 +85,17 @@ func TestReadme(t *testing.T) {
 		t.Errorf("scribe get: %v, %q", err, out)
 	}
 	if out, err := s.shell(".bin/scribe verify nothing"); err == nil {
-		t.Errorf("scribe verify of a key that is not there succeeds: %s", out)
+		t.Errorf("scribe verify succeeded for a missing key: %s", out)
 	}
 	if out, err := s.shell(".bin/scribe del greeting && .bin/scribe range && ! .bin/scribe get greeting"); err != nil {
 		t.Errorf("scribe del, range, get: %v\n%s", err, out)
 	}
 }
 
-// TestOtherPages runs what the other pages mark in the same way.
+// TestOtherPages runs the test:curl and test:scribe blocks of each remaining page on a new node.
 func TestOtherPages(t *testing.T) {
 	for page := range readPages(t) {
-		if page == "README.md" {
+		if page == "README.md" || page == quickstartPage {
 			continue
 		}
 		lines := append(commands(t, page, "curl"), commands(t, page, "scribe")...)
@@ -136,7 +145,8 @@ func hasAnchor(page, anchor string) bool {
 	return false
 }
 
-// TestExampleConfiguration: the example is a configuration that a node takes, and says what the page says.
+// TestExampleConfiguration checks that a node accepts the example file and that the configuration
+// reference documents every key in it.
 func TestExampleConfiguration(t *testing.T) {
 	example, err := filepath.Abs("../../../docs/reference/scribe.example.toml")
 	if err != nil {
@@ -162,7 +172,8 @@ func TestExampleConfiguration(t *testing.T) {
 	}
 }
 
-// TestHelp: --help names every flag that the configuration page has, and every command of scribe explains itself.
+// TestHelp checks that scribe-node --help lists every flag in the configuration reference and that
+// the basic scribe commands have help text.
 func TestHelp(t *testing.T) {
 	_, help, _ := run(t, nil, "scribe-node", "--help")
 	page, err := os.ReadFile("../../../docs/reference/configuration.md")
@@ -194,6 +205,6 @@ func TestHelp(t *testing.T) {
 		t.Errorf("an unknown command: exit status %d, %s", code, stderr)
 	}
 	if code, _, stderr := run(t, nil, "scribe", "get", "k", "--endpoint", "http://"+freePorts(t, 1)[0]); code != 1 || strings.Count(stderr, "\n") != 1 {
-		t.Errorf("nobody there: exit status %d, %s", code, stderr)
+		t.Errorf("unreachable endpoint: exit status %d, %s", code, stderr)
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// toolMistakes names what a line of make or go asks for and the repository does not have.
+// toolMistakes returns the arguments of a make or go command line that do not exist in the
+// repository.
 func toolMistakes(t *testing.T, line string) (wrong []string) {
 	line, _, _ = strings.Cut(line, " #")
 	words := strings.Fields(strings.NewReplacer(modulePath+"/", "./", "@latest", "", "'", "").Replace(line))
@@ -30,7 +31,7 @@ func toolMistakes(t *testing.T, line string) (wrong []string) {
 	return wrong
 }
 
-// goMistakes names packages, flags, tests and benchmarks that are not there.
+// goMistakes returns the packages, flags, tests and benchmarks in words that do not exist.
 func goMistakes(t *testing.T, words []string) (wrong []string) {
 	dir, source := "", `"C" "run" "bench" "benchtime" "benchmem" "count" "cpu" "timeout" "args" "v" "race" "tags"` // the flags of go itself
 	for i, word := range words[1:] {
@@ -56,7 +57,8 @@ func goMistakes(t *testing.T, words []string) (wrong []string) {
 	return wrong
 }
 
-// selects says that each alternative of a pattern of go test matches a function, and that the source has the names of its subtests.
+// selects reports whether each alternative of a go test pattern matches a function in source, and
+// whether source contains the pattern's subtest names.
 func selects(source, kind, pattern string) bool {
 	top, below, _ := strings.Cut(pattern, "/")
 	functions := regexp.MustCompile(`\nfunc (`+kind+`\w+)`).FindAllStringSubmatch(source, -1)
@@ -84,7 +86,7 @@ func TestToolMistakes(t *testing.T) {
 		"go test -C bench/cold -bench 'Cold/(scan|nope)' .": "Cold/(scan|nope)",
 	} {
 		if got := strings.Join(toolMistakes(t, line), " "); got != want {
-			t.Errorf("%s: %q is found, want %q", line, got, want)
+			t.Errorf("%s: got %q, want %q", line, got, want)
 		}
 	}
 }

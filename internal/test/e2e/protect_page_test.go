@@ -70,12 +70,12 @@ func TestProtectPage(t *testing.T) {
 	}
 }
 
-// TestProtectReadme runs what the README tells of keys, on a node that is open.
-func TestProtectReadme(t *testing.T) {
+// TestProtectQuickstart runs the quickstart's access key commands against an open ledger.
+func TestProtectQuickstart(t *testing.T) {
 	s := start(t, options{})
 	home := t.TempDir()
 	script := "set -e\nexport HOME=" + home + " XDG_CONFIG_HOME=" + home + "\ncurl() { command curl --silent --show-error --fail-with-body \"$@\"; }\n" +
-		strings.Join(commands(t, "README.md", "protect"), "\n") + "\nrm alice.key orders.key"
+		strings.Join(commands(t, "docs/getting-started/quickstart.md", "protect"), "\n") + "\nrm alice.key orders.key"
 	if out, err := s.shell(script); err != nil || !strings.Contains(out, "one book") {
 		t.Errorf("%v\n%s", err, out)
 	}

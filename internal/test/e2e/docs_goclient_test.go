@@ -1,0 +1,33 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestGoClientGuide compiles all Go blocks of the client guide as one program and runs it against
+// a node. The first block is a complete main package, and the others are functions.
+func TestGoClientGuide(t *testing.T) {
+	const page = "docs/guides/go-client.md"
+	s := start(t, options{})
+	var source strings.Builder
+	for _, m := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readPages(t)[page], -1) {
+		source.WriteString(m[1])
+	}
+	program := strings.NewReplacer(
+		"import (\n", "import (\n\"errors\"\n\""+modulePath+"/tlog\"\n", // used only by the later blocks
+		"http://127.0.0.1:8001", s.url(""),
+	).Replace(source.String())
+	file := filepath.Join(t.TempDir(), "main.go")
+	if err := os.WriteFile(file, []byte(program), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command("go", "run", file).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "entry 0: one book") {
+		t.Errorf("%s: %v\n%s", page, err, out)
+	}
+}
