@@ -6,49 +6,50 @@ import (
 	"net/http"
 )
 
-// SealResult says what a seal did.
+// SealResult is the result of [Client.Seal].
 type SealResult struct {
-	Segments      []string `json:"segments"`       // ids of the segments made
+	Segments      []string `json:"segments"`       // IDs of the new segments
 	SealedThrough *uint64  `json:"sealed_through"` // last sealed seq; nil for an empty ledger
 }
 
-// Seal returns once everything committed before the call is in durable, recorded segments. It can be repeated freely.
+// Seal returns once every entry committed before the call is in a durable, recorded segment. It is
+// idempotent.
 func (c *Client) Seal(ctx context.Context) (SealResult, error) {
 	var out SealResult
-	err := c.json(ctx, &call{method: http.MethodPost, target: "/v1/admin/seal"}, &out)
+	err := c.doJSON(ctx, &call{method: http.MethodPost, target: "/v1/admin/seal"}, &out)
 	return out, err
 }
 
-// CompactResult says what a compaction did.
+// CompactResult is the result of [Client.Compact].
 type CompactResult struct {
-	Segments []string `json:"segments"` // ids of the segments made
-	Merged   int      `json:"merged"`   // segments that they took the place of
-	Left     int      `json:"left"`     // segments that there are now
+	Segments []string `json:"segments"` // IDs of the new segments
+	Merged   int      `json:"merged"`   // number of segments that they replaced
+	Left     int      `json:"left"`     // number of segments after the compaction
 }
 
-// Compact returns once segments are merged as far as is due or, with full set, into as few as the limits allow. It can be
-// repeated freely.
+// Compact runs the compactions that are due and waits for them. If full is set, it compacts into as
+// few segments as the limits allow. It is idempotent.
 func (c *Client) Compact(ctx context.Context, full bool) (CompactResult, error) {
 	target := "/v1/admin/compact"
 	if full {
 		target += "?full=1"
 	}
 	var out CompactResult
-	err := c.json(ctx, &call{method: http.MethodPost, target: target}, &out)
+	err := c.doJSON(ctx, &call{method: http.MethodPost, target: target}, &out)
 	return out, err
 }
 
-// maxAnswer bounds the answers that are small by nature.
-const maxAnswer = 16 << 20
+// maxSmallResponse limits responses that are expected to be small.
+const maxSmallResponse = 16 << 20
 
-func (c *Client) json(ctx context.Context, r *call, out any) error {
-	r.limit = maxAnswer
-	a, err := c.do(ctx, r)
+func (d *dispatcher) doJSON(ctx context.Context, r *call, out any) error {
+	r.limit = maxSmallResponse
+	a, err := d.do(ctx, r)
 	if err != nil {
 		return err
 	}
 	if err := json.Unmarshal(a.body, out); err != nil {
-		return r.unknown(&ProtocolError{Path: r.target, Problem: err.Error()})
+		return r.outcomeUnknown(&ProtocolError{Path: r.target, Problem: err.Error()})
 	}
 	return nil
 }

@@ -11,46 +11,49 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A checkpoint has no time. What it covers has: the leader has dated each entry, and a proof shows the date. A checkpoint was signed after
-// the newest of them was written, so the ledger that it shows is no older than that. Whether nothing was written since, or is held back,
-// no signature of the ledger's can tell.
+// Checkpoints have no timestamp, but entries do, and an inclusion proof covers it. A checkpoint is
+// signed after its newest entry was written, so the state that it describes is no older than that
+// entry. A checkpoint cannot show whether later entries exist and are being withheld.
 
-// dated is an entry of the history whose time is proven.
-type dated struct {
-	seq  uint64 // ascending in history.dated, and with it the times
+// A provenTime is the proven timestamp of an entry.
+type provenTime struct {
+	seq  uint64 // history.times is sorted by seq, and therefore by time
 	time int64  // microseconds since the epoch
 }
 
 const (
-	// maxDated bounds the entries that are remembered for their time.
-	maxDated = 32
-	// maxTail is how many of a checkpoint's last entries are looked at. Those of the ledger itself have no proof of their own.
+	// maxProvenTimes limits the number of timestamps that a client remembers.
+	maxProvenTimes = 32
+	// maxTail is the number of entries at the end of a checkpoint that are searched for a
+	// timestamp. The ledger's own entries are skipped, because they have no inclusion proof by key.
 	maxTail = 32
 )
 
-// date remembers the time of a proven entry, if it is the newest one or still says something. useful says that it does.
-func (h *history) date(r *tlog.Record, useful bool) {
+// recordTime remembers the timestamp of a proven entry if it is the newest one known, or if useful
+// is set.
+func (h *history) recordTime(r *tlog.Record, useful bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	at, known := slices.BinarySearchFunc(h.dated, r.Seq, func(d dated, seq uint64) int { return cmp.Compare(d.seq, seq) })
-	if known || at < len(h.dated) && !useful {
+	at, known := slices.BinarySearchFunc(h.times, r.Seq, func(d provenTime, seq uint64) int { return cmp.Compare(d.seq, seq) })
+	if known || at < len(h.times) && !useful {
 		return
 	}
-	h.dated = slices.Insert(h.dated, at, dated{r.Seq, r.Time})
-	if len(h.dated) > maxDated {
-		middle := maxDated / 2 // the newest ones serve new checkpoints, the oldest ones those of a node that lags
+	h.times = slices.Insert(h.times, at, provenTime{r.Seq, r.Time})
+	if len(h.times) > maxProvenTimes {
+		// Evict from the middle: new checkpoints need the newest, lagging nodes the oldest.
+		middle := maxProvenTimes / 2
 		if middle == at {
 			middle++
 		}
-		h.dated = slices.Delete(h.dated, middle, middle+1)
+		h.times = slices.Delete(h.times, middle, middle+1)
 	}
 }
 
-// newestIn returns the newest entry below a size whose time is known; the zero dated for none.
-func (h *history) newestIn(size uint64) (newest dated) {
+// newestIn returns the newest known timestamp among the first size entries, or the zero value.
+func (h *history) newestIn(size uint64) (newest provenTime) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, d := range h.dated {
+	for _, d := range h.times {
 		if d.seq < size {
 			newest = d
 		}
@@ -58,46 +61,47 @@ func (h *history) newestIn(size uint64) (newest dated) {
 	return newest
 }
 
-// fresh checks that the ledger that a checkpoint shows is no older than Options.MaxAge. The checkpoint is of the history. Errors:
-// *StaleError, and those of asking for its last entries.
-func (c *Client) fresh(ctx context.Context, seen tlog.Checkpoint) error {
+// checkAge checks that the state described by an accepted checkpoint is no older than
+// Options.MaxAge. It returns a *StaleError, or the error of fetching the checkpoint's last entries.
+func (c *Client) checkAge(ctx context.Context, seen tlog.Checkpoint) error {
 	if c.opts.MaxAge <= 0 {
 		return nil
 	}
 	newest := c.history.newestIn(seen.Size)
-	if c.inTime(newest) {
+	if c.isRecent(newest) {
 		return nil
 	}
 	stale := &StaleError{Checkpoint: seen, MaxAge: c.opts.MaxAge}
 	if seen.Size > 0 && (newest.time == 0 || newest.seq+1 < seen.Size) {
-		err := c.shared.do(ctx, fmt.Sprintf("last of %d", seen.Size), func() error { return c.dateLast(ctx, seen.Size) })
+		err := c.shared.do(ctx, fmt.Sprintf("last of %d", seen.Size), func() error { return c.proveLastTime(ctx, seen.Size) })
 		if err != nil && !IsCode(err, CodeForbidden) {
-			return fmt.Errorf("finding out how old the answer is: %w", err)
+			return fmt.Errorf("determining the age of the checkpoint: %w", err)
 		}
 		stale.Err, newest = err, c.history.newestIn(seen.Size)
 	}
-	if c.inTime(newest) {
+	if c.isRecent(newest) {
 		return nil
 	}
 	if newest.time != 0 {
 		stale.Newest = time.UnixMicro(newest.time).UTC()
 	}
 	if stale.Newest.After(c.opts.Now()) {
-		stale.Err = errors.New("the ledger's clock or this one is wrong")
+		stale.Err = errors.New("the ledger's clock or the local clock is wrong")
 	}
 	return stale
 }
 
-// inTime says whether an entry is at most MaxAge old. A time that lies further ahead than that says nothing.
-func (c *Client) inTime(d dated) bool {
+// isRecent reports whether d is within MaxAge of the current time, in either direction.
+func (c *Client) isRecent(d provenTime) bool {
 	return d.time != 0 && c.opts.Now().Sub(time.UnixMicro(d.time)).Abs() <= c.opts.MaxAge
 }
 
-// dateLast has the last entry below a size proven, for its time: the last one that a client has written and this one may see.
-func (c *Client) dateLast(ctx context.Context, size uint64) error {
+// proveLastTime proves the timestamp of the last client-written entry that is among the first size
+// entries and is visible to this client.
+func (c *Client) proveLastTime(ctx context.Context, size uint64) error {
 	n := min(size, maxTail)
 	w := &entriesWalk{o: EntriesOptions{From: size - n, KeysOnly: true}}
-	entries, _, err := c.page(ctx, w, w.target(n, ""), "", n)
+	entries, _, err := c.fetchPage(ctx, w, w.nextTarget(n, ""), "", n)
 	if err != nil {
 		return err
 	}
@@ -110,6 +114,6 @@ func (c *Client) dateLast(ctx context.Context, size uint64) error {
 	if last == nil {
 		return nil
 	}
-	_, err = c.prove(ctx, Claim{Key: last.Key, Seq: &last.Seq}, Consistency{})
+	_, err = c.proveClaim(ctx, Claim{Key: last.Key, Seq: &last.Seq}, Consistency{})
 	return err
 }

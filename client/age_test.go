@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// TestGreatestAge: the fake dates its entries a microsecond after each other, so the newest of its 20 is from start and 19 µs.
-func TestGreatestAge(t *testing.T) {
+// The fake's entries are one microsecond apart, so the newest of its 20 is 19 µs after start.
+func TestMaxAge(t *testing.T) {
 	ctx := context.Background()
 	start := time.UnixMicro(1_700_000_000_000_000)
 	now := start
@@ -46,7 +46,7 @@ func TestGreatestAge(t *testing.T) {
 		t.Errorf("the ledger's time lies ahead: %v", err)
 	}
 
-	// Somebody writes: one proof of that entry's time serves all who read the same checkpoint.
+	// After a write, one proof of that entry's time serves all reads of the same checkpoint.
 	now = start.Add(time.Hour)
 	f.append(OpPut, "late", "x", "")
 	f.all[20].Time = now.Add(-time.Second)
@@ -60,15 +60,15 @@ func TestGreatestAge(t *testing.T) {
 	if asked != 5+2 {
 		t.Errorf("%d requests", asked)
 	}
-	// An old checkpoint stays old, whatever is known of newer ones.
+	// An old checkpoint stays stale even if newer ones are known.
 	f.lag = 1
 	if err := get("k1", GetOptions{}); !errors.As(err, &stale) {
 		t.Errorf("a frozen view: %v", err)
 	}
 }
 
-// TestAgeBehindOwnEntries: the last entries are the ledger's own, or none that this client may see.
-func TestAgeBehindOwnEntries(t *testing.T) {
+// The last entries are the ledger's own, or are not visible to this client.
+func TestMaxAgeAfterSegmentEntries(t *testing.T) {
 	ctx := context.Background()
 	now := time.UnixMicro(1_700_000_000_000_000).Add(time.Minute)
 	f, _, k := signedFake(t, Options{})
@@ -80,16 +80,16 @@ func TestAgeBehindOwnEntries(t *testing.T) {
 		t.Error(err)
 	}
 	var stale *StaleError
-	o.HTTPClient = &http.Client{Transport: refuse403{}}
+	o.HTTPClient = &http.Client{Transport: forbidEntries{}}
 	if _, err := f.client(o).Get(ctx, "k1", GetOptions{}); !errors.As(err, &stale) || !IsCode(err, CodeForbidden) {
 		t.Error(err)
 	}
 }
 
-// refuse403 is a ledger that does not list entries for this client.
-type refuse403 struct{}
+// forbidEntries is a transport that rejects /v1/entries with 403.
+type forbidEntries struct{}
 
-func (refuse403) RoundTrip(r *http.Request) (*http.Response, error) {
+func (forbidEntries) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path != "/v1/entries" {
 		return http.DefaultTransport.RoundTrip(r)
 	}

@@ -11,16 +11,17 @@ import (
 	"unicode/utf8"
 )
 
-// BatchOp is one write of a batch: OpPut or OpDelete.
+// A BatchOp is one write of a batch. Its Op is OpPut or OpDelete.
 type BatchOp struct {
 	Op          Op
 	Key         string
 	Value       []byte
 	ContentType string
-	If          Condition // of the state before the batch
+	If          Condition // evaluated against the state before the batch
 }
 
-// BatchReceipt says what a batch appended: Count entries from FirstSeq on, in the order of its ops.
+// A BatchReceipt describes the entries that a batch appended: Count entries starting at FirstSeq,
+// in the order of the operations.
 type BatchReceipt struct {
 	FirstSeq uint64
 	Count    uint64
@@ -37,15 +38,15 @@ type wireOp struct {
 	IfMatch     *uint64 `json:"if_match,omitempty"`
 	IfNoneMatch string  `json:"if_none_match,omitempty"`
 	IfUnchanged *uint64 `json:"if_unchanged_since,omitempty"`
-	Idempotency string  `json:"idempotency_key,omitempty"` // in a stream
+	Idempotency string  `json:"idempotency_key,omitempty"` // streams only
 }
 
-// byteForm chooses between text and base64 for a key or a value.
+// A byteForm encodes a key or value as either text or base64.
 type byteForm func(string) (text, b64 *string)
 
-func (o *BatchOp) wire() wireOp { return o.wireAs(shorterForm) }
+func (o *BatchOp) toWire() wireOp { return o.toWireAs(shorterForm) }
 
-func (o *BatchOp) wireAs(form byteForm) (w wireOp) {
+func (o *BatchOp) toWireAs(form byteForm) (w wireOp) {
 	w.Op, w.ContentType = o.Op, o.ContentType
 	w.Key, w.KeyB64 = form(o.Key)
 	if o.Op == OpPut {
@@ -62,9 +63,10 @@ func (o *BatchOp) wireAs(form byteForm) (w wireOp) {
 	return w
 }
 
-// shorterForm is splitBytes, but takes base64 also for a text that the escapes of JSON would make longer: a zero takes six bytes there.
+// shorterForm is like splitBytes, but also uses base64 for text that JSON escaping would make
+// longer. A NUL byte, for example, takes six bytes in JSON.
 func shorterForm(s string) (text, b64 *string) {
-	const slack = 32 // short texts stay readable
+	const slack = 32 // keeps short text readable
 	escaped := len(s)
 	for _, r := range s {
 		switch {
@@ -82,31 +84,33 @@ func shorterForm(s string) (text, b64 *string) {
 	return splitBytes(s)
 }
 
-// Batch appends all ops or none. An empty idempotencyKey makes a random one. Errors as for Put; the op at fault is in
-// Error.OpIndex. A ledger takes a request of 64 MiB, in which keys and values are up to a third longer than they are here.
+// Batch appends all operations atomically. If idempotencyKey is empty, a random one is used. Errors
+// are as for Put, and Error.OpIndex identifies the operation that failed. The server accepts
+// requests of up to 64 MiB; encoding can make keys and values up to a third longer.
 func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
-	receipt, err := c.batch(ctx, ops, idempotencyKey, shorterForm)
+	receipt, err := c.sendBatch(ctx, ops, idempotencyKey, shorterForm)
 	if !IsCode(err, CodeIdempotencyMismatch) || !slices.ContainsFunc(ops, isShortened) {
 		return receipt, err
 	}
-	// A ledger knows a batch by its bytes, and an older version of this package may have sent this one with every text as text.
-	receipt, again := c.batch(ctx, ops, idempotencyKey, splitBytes)
+	// The ledger identifies a batch by its encoding. An older version of this package, which never
+	// encoded valid text as base64, may have sent the same batch.
+	receipt, again := c.sendBatch(ctx, ops, idempotencyKey, splitBytes)
 	if e, ok := errors.AsType[*Error](again); ok && e.Status == http.StatusRequestEntityTooLarge {
 		return receipt, err
 	}
 	return receipt, again
 }
 
-// isShortened says that a text of the op is sent as base64.
+// isShortened reports whether shorterForm encodes valid text of o as base64.
 func isShortened(o BatchOp) bool {
-	w := o.wire()
+	w := o.toWire()
 	return w.KeyB64 != nil && utf8.ValidString(o.Key) || w.ValueB64 != nil && utf8.Valid(o.Value)
 }
 
-func (c *Client) batch(ctx context.Context, ops []BatchOp, idempotencyKey string, form byteForm) (BatchReceipt, error) {
+func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, form byteForm) (BatchReceipt, error) {
 	wire := make([]wireOp, len(ops))
 	for i := range ops {
-		wire[i] = ops[i].wireAs(form)
+		wire[i] = ops[i].toWireAs(form)
 	}
 	body, err := json.Marshal(map[string]any{"ops": wire})
 	if err != nil {
@@ -125,11 +129,11 @@ func (c *Client) batch(ctx context.Context, ops []BatchOp, idempotencyKey string
 		Time     string  `json:"time"`
 	}
 	if err := json.Unmarshal(a.body, &w); err != nil || w.FirstSeq == nil || w.Count != uint64(len(ops)) {
-		return BatchReceipt{}, r.unknown(&ProtocolError{Path: path, Problem: "the receipt is not one of this batch"})
+		return BatchReceipt{}, r.outcomeUnknown(&ProtocolError{Path: path, Problem: "receipt does not match the batch"})
 	}
 	out := BatchReceipt{FirstSeq: *w.FirstSeq, Count: w.Count}
 	if out.Time, err = parseTime(w.Time); err != nil {
-		return BatchReceipt{}, r.unknown(&ProtocolError{Path: path, Problem: "the receipt has no time"})
+		return BatchReceipt{}, r.outcomeUnknown(&ProtocolError{Path: path, Problem: "receipt has no time"})
 	}
 	return out, nil
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// FetchBundle reads an entry bundle (C2SP tlog-tiles): the records of width entries, 1 to 256, from seq 256*index on. A record has the
-// hash of its value, so the role auditor may read it. Nothing is checked against the ledger tree.
+// FetchBundle reads a C2SP tlog-tiles entry bundle: the records of width entries (1 to 256),
+// starting at seq 256*index. Records contain only the hash of their value, so the auditor role may
+// read them. FetchBundle does not verify them against the ledger tree.
 func (c *Client) FetchBundle(ctx context.Context, index uint64, width int) ([]tlog.Record, error) {
 	target := "/" + merkle.Tile{Level: merkle.EntryBundle, Index: index, Width: width}.Path()
 	a, err := c.do(ctx, &call{method: http.MethodGet, target: target, limit: merkle.TileWidth * (2 + tlog.MaxRecordBytes)})
@@ -32,7 +33,7 @@ func (c *Client) FetchBundle(ctx context.Context, index uint64, width int) ([]tl
 		records, rest = append(records, r), rest[end:]
 	}
 	if len(records) != width || len(rest) > 0 {
-		return nil, &ProtocolError{Path: target, Problem: fmt.Sprintf("it is no bundle of %d records", width)}
+		return nil, &ProtocolError{Path: target, Problem: fmt.Sprintf("not a bundle of %d records", width)}
 	}
 	return records, nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// TestFetchBundle: only a whole bundle of as many records as were asked for is taken.
+// FetchBundle accepts only a complete bundle with the requested number of records.
 func TestFetchBundle(t *testing.T) {
 	record, err := tlog.AppendRecord(nil, &tlog.Record{Op: tlog.OpPut, Key: []byte("k"), ValueHash: sha256.Sum256(nil)})
 	if err != nil {
@@ -21,7 +21,7 @@ func TestFetchBundle(t *testing.T) {
 	three := bytes.Repeat(append([]byte{0, byte(len(record))}, record...), 3)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if tile, err := merkle.ParseTilePath(r.URL.Path[1:]); err == nil {
-			w.Write(three[:tile.Index]) // the index says where the answer is cut
+			w.Write(three[:tile.Index]) // The index is the length of the response.
 		}
 	}))
 	defer server.Close()

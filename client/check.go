@@ -10,39 +10,39 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Claim is what a proof is to show.
+// A Claim is the statement that a proof must prove.
 type Claim struct {
 	Key      string
-	Seq      *uint64 // of that version; nil is whichever version the proof is of
-	Value    []byte  // when HasValue is set: the version's value
+	Seq      *uint64 // the expected version; nil accepts any version
+	Value    []byte  // the expected value, if HasValue is set
 	HasValue bool
 }
 
-// Evidence is what a checked proof showed.
+// Evidence describes what a verified proof has proven.
 type Evidence struct {
 	Record       tlog.Record
 	Leaf         merkle.Hash
 	Checkpoint   tlog.Checkpoint
 	ValueChecked bool
-	Value        []byte        // when ValueChecked is set
-	Segment      *SegmentProof // nil when the entry is not sealed yet
+	Value        []byte        // valid if ValueChecked is set
+	Segment      *SegmentProof // nil if the entry is not sealed yet
 	Pinned       bool          // the checkpoint was checked against an earlier one
-	Signed       bool          // a key that is trusted (Options.Verifiers) has signed the checkpoint
-	Steps        []Step        // what was checked, in order
+	Signed       bool          // a trusted key (Options.Verifiers) signed the checkpoint
+	Steps        []Step        // the checks that passed, in order
 
 	proof *Proof
 }
 
-// Step is one check that passed, told for people.
+// A Step is a human-readable description of a check that passed.
 type Step struct{ Name, Detail string }
 
-func (e *Evidence) passed(name, format string, args ...any) {
+func (e *Evidence) addStep(name, format string, args ...any) {
 	e.Steps = append(e.Steps, Step{name, fmt.Sprintf(format, args...)})
 }
 
 const uncheckedSignatures = "signatures not checked"
 
-// markSigned notes that a trusted key has signed, which Check could not know.
+// markSigned records that a trusted key signed the checkpoint, which Check alone cannot know.
 func (e *Evidence) markSigned() {
 	e.Signed = true
 	for i := range e.Steps {
@@ -50,9 +50,10 @@ func (e *Evidence) markSigned() {
 	}
 }
 
-// Check checks all that a proof shows by itself: everything but that its root is the ledger's, for which it must be
-// compared with a checkpoint that is trusted (see Client.Verify). Errors are *ProofError; the Evidence beside one holds
-// the steps that passed before it and proves nothing.
+// Check verifies that the proof is internally valid and proves claim. It does not verify that the
+// proof's root belongs to the ledger; that requires a trusted checkpoint (see [Client.Verify]).
+// Errors are of type *ProofError. With an error, the returned Evidence lists the steps that passed
+// and proves nothing.
 func (p *Proof) Check(claim Claim) (*Evidence, error) {
 	e := &Evidence{proof: p}
 	for _, step := range []func(*Proof, *Evidence, Claim) error{
@@ -65,22 +66,22 @@ func (p *Proof) Check(claim Claim) (*Evidence, error) {
 	return e, nil
 }
 
-// checkRecord ties the record to the question: all that follows is about the record.
+// checkRecord binds the record to the claim. All later checks concern only the record.
 func checkRecord(p *Proof, e *Evidence, claim Claim) error {
 	r, err := tlog.ParseRecord(p.Record)
 	switch {
 	case err != nil:
-		return refuse("record", "%w", err)
+		return invalidProof("record", "%w", err)
 	case r.Op != tlog.OpPut && r.Op != tlog.OpDelete:
-		return refuse("record", "op %d is no version of a key", r.Op)
+		return invalidProof("record", "op %d is not a put or delete", r.Op)
 	case string(r.Key) != claim.Key:
-		return refuse("record", "it is of the key %.100q, not %.100q", r.Key, claim.Key)
+		return invalidProof("record", "record has key %.100q, want %.100q", r.Key, claim.Key)
 	case p.Key != claim.Key:
-		return refuse("record", "it is of the key %.100q, and the answer says %.100q", r.Key, p.Key)
+		return invalidProof("record", "record has key %.100q, but the response names %.100q", r.Key, p.Key)
 	case r.Seq != p.Seq:
-		return refuse("record", "it is entry %d, the answer says %d", r.Seq, p.Seq)
+		return invalidProof("record", "record has seq %d, but the response names %d", r.Seq, p.Seq)
 	case claim.Seq != nil && r.Seq != *claim.Seq:
-		return refuse("record", "it is entry %d, not %d", r.Seq, *claim.Seq)
+		return invalidProof("record", "record has seq %d, want %d", r.Seq, *claim.Seq)
 	}
 	e.Record = r
 	what := fmt.Sprintf("a put of %d bytes", r.ValueSize)
@@ -91,50 +92,50 @@ func checkRecord(p *Proof, e *Evidence, claim Claim) error {
 	if r.Principal != "" {
 		what += fmt.Sprintf(" by %q", r.Principal)
 	}
-	e.passed("record", "canonical; of this key; entry %d, %s", r.Seq, what)
+	e.addStep("record", "canonical; of this key; entry %d, %s", r.Seq, what)
 	return nil
 }
 
 func checkValue(p *Proof, e *Evidence, claim Claim) error {
 	r := &e.Record
 	if p.ValueHash != r.ValueHash {
-		return refuse("value", "value_sha256 is %s, the record says %s", p.ValueHash, r.ValueHash)
+		return invalidProof("value", "value_sha256 is %s, but the record has %s", p.ValueHash, r.ValueHash)
 	}
 	if !claim.HasValue {
 		return nil
 	}
 	if r.Op == tlog.OpDelete {
-		return refuse("value", "the record is a delete, and has no value")
+		return invalidProof("value", "record is a delete and has no value")
 	}
 	if uint64(len(claim.Value)) != r.ValueSize {
-		return refuse("value", "it has %d bytes, the record says %d", len(claim.Value), r.ValueSize)
+		return invalidProof("value", "value has %d bytes, but the record has %d", len(claim.Value), r.ValueSize)
 	}
 	if sum := merkle.Hash(sha256.Sum256(claim.Value)); sum != r.ValueHash {
-		return refuse("value", "its SHA-256 is %s, the record says %s", sum, r.ValueHash)
+		return invalidProof("value", "value has SHA-256 %s, but the record has %s", sum, r.ValueHash)
 	}
 	e.Value, e.ValueChecked = claim.Value, true
-	e.passed("value", "%d bytes hash to %s, as the record says", len(claim.Value), r.ValueHash)
+	e.addStep("value", "%d bytes hash to %s, as the record says", len(claim.Value), r.ValueHash)
 	return nil
 }
 
 func checkLeaf(p *Proof, e *Evidence, _ Claim) error {
 	e.Leaf = merkle.LeafHash(p.Record)
 	if e.Leaf != p.LeafHash {
-		return refuse("leaf", "the record's leaf is %s, the answer says %s", e.Leaf, p.LeafHash)
+		return invalidProof("leaf", "record has leaf hash %s, but the response has %s", e.Leaf, p.LeafHash)
 	}
-	e.passed("leaf", "%s", e.Leaf)
+	e.addStep("leaf", "%s", e.Leaf)
 	return nil
 }
 
 func checkLedger(p *Proof, e *Evidence, _ Claim) error {
 	l := &p.Ledger
 	if l.Index != e.Record.Seq {
-		return refuse("ledger", "the proof is for leaf %d, the entry is %d", l.Index, e.Record.Seq)
+		return invalidProof("ledger", "proof is for leaf %d, but the entry has seq %d", l.Index, e.Record.Seq)
 	}
 	if err := merkle.VerifyInclusion(e.Leaf, l.Index, l.TreeSize, l.Proof, l.Root); err != nil {
-		return refuse("ledger", "%w", err)
+		return invalidProof("ledger", "%w", err)
 	}
-	e.passed("ledger", "leaf %d of %d, %d hashes to root %s", l.Index, l.TreeSize, len(l.Proof), l.Root)
+	e.addStep("ledger", "leaf %d of %d, %d hashes to root %s", l.Index, l.TreeSize, len(l.Proof), l.Root)
 	return nil
 }
 
@@ -142,18 +143,18 @@ func checkCheckpoint(p *Proof, e *Evidence, _ Claim) error {
 	c, signatures, err := tlog.ParseCheckpoint(p.Ledger.Checkpoint)
 	switch {
 	case err != nil:
-		return refuse("checkpoint", "%w", err)
+		return invalidProof("checkpoint", "%w", err)
 	case c.Size != p.Ledger.TreeSize:
-		return refuse("checkpoint", "it is of %d entries, the proof of %d", c.Size, p.Ledger.TreeSize)
+		return invalidProof("checkpoint", "checkpoint has size %d, but the proof has %d", c.Size, p.Ledger.TreeSize)
 	case c.Root != p.Ledger.Root:
-		return refuse("checkpoint", "its root is %s, the proof's %s", c.Root, p.Ledger.Root)
+		return invalidProof("checkpoint", "checkpoint has root %s, but the proof has %s", c.Root, p.Ledger.Root)
 	}
 	e.Checkpoint = c
 	note := "not signed"
 	if signatures != "" {
 		note = uncheckedSignatures
 	}
-	e.passed("checkpoint", "of %s, the same size and root; %s", c.Origin, note)
+	e.addStep("checkpoint", "of %s, the same size and root; %s", c.Origin, note)
 	return nil
 }
 
@@ -165,18 +166,18 @@ func checkSegment(p *Proof, e *Evidence, _ Claim) error {
 	first, last, err := tlog.ParseSegmentID(s.ID)
 	switch {
 	case err != nil:
-		return refuse("segment", "%w", err)
+		return invalidProof("segment", "%w", err)
 	case e.Record.Seq < first || e.Record.Seq > last:
-		return refuse("segment", "%s does not cover entry %d", s.ID, e.Record.Seq)
-	// A segment covers its whole range of seqs. Compared so that nothing overflows. It may well reach beyond the
-	// ledger tree of the answer: that tree's checkpoint can be older than the segment.
+		return invalidProof("segment", "%s does not cover entry %d", s.ID, e.Record.Seq)
+	// A segment covers every seq in its range. The comparison avoids overflow. The segment may
+	// extend past the ledger tree of the proof, whose checkpoint can be older than the segment.
 	case s.Entries == 0 || s.Entries-1 != last-first:
-		return refuse("segment", "%s covers not %d entries", s.ID, s.Entries)
+		return invalidProof("segment", "%s does not have %d entries", s.ID, s.Entries)
 	}
 	if err := merkle.VerifyInclusion(e.Leaf, s.Ordinal, s.Entries, s.Proof, s.Root); err != nil {
-		return refuse("segment", "%w", err)
+		return invalidProof("segment", "%w", err)
 	}
 	e.Segment = s
-	e.passed("segment", "%s, leaf %d of %d, %d hashes to root %s", s.ID, s.Ordinal, s.Entries, len(s.Proof), s.Root)
+	e.addStep("segment", "%s, leaf %d of %d, %d hashes to root %s", s.ID, s.Ordinal, s.Entries, len(s.Proof), s.Root)
 	return nil
 }

@@ -9,24 +9,26 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// CompleteClaim is what a proof of a range is held against.
+// A CompleteClaim is the statement that a range proof must prove.
 type CompleteClaim struct {
-	Start, End string   // of the keys; an empty End is no bound
+	Start, End string   // the key range; an empty End is unbounded
 	Verifiers  []string // as in LatestClaim
-	// AsOf asks for the versions that were the newest ones among the ledger's first AsOf entries, as the pages behind the first one need
-	// it. The proof may be as of more. 0 is as many as the proof is of.
+	// AsOf selects the versions that were newest among the ledger's first AsOf entries, which keeps
+	// later pages consistent with the first. The proof may cover more entries. Zero means all
+	// entries that the proof covers.
 	AsOf uint64
 }
 
-// Complete is what a proof of a range has shown: the newest versions of all its keys, and that it has no other keys.
+// Complete is the result of verifying a range proof: the newest version of every key in the range.
+// The range is proven to contain no other keys.
 type Complete struct {
-	Start, End string // the part of the range that the proof is of; an empty End is no bound
+	Start, End string // the part of the range that the proof covers; an empty End is unbounded
 	AsOf       uint64
-	Newest     []tlog.Record // ascending by key; deletes too
+	Newest     []tlog.Record // in key order, including deletes
 	Checkpoint tlog.Checkpoint
-	Next       string // the cursor of the next part, which begins at End; empty behind the last one
+	Next       string // cursor of the next part, which starts at End; empty after the last part
 
-	note string // as which the checkpoint came
+	note string // the signed note of Checkpoint
 }
 
 type wireComplete struct {
@@ -55,14 +57,15 @@ func completeShape() shape {
 		"segments": {"entry": entryShape(), "value": nil, "first": nil, "records": nil, "first_proof": nil, "last_proof": nil}}
 }
 
-// CheckComplete checks an answer of /v1/proof/range, with nothing but the answer and the ledger's keys. docs/guides/proofs.md says what it shows.
-// Refused tells the errors of answers that do not hold.
+// CheckComplete verifies a response from /v1/proof/range offline, using only the ledger's verifier
+// keys. docs/guides/proofs.md describes what it proves. [Refused] reports true for its verification
+// errors.
 func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	var w wireComplete
 	if err := decodeStrict(answer, completeShape(), &w); err != nil {
-		return nil, refuse("document", "%w", err)
+		return nil, invalidProof("document", "%w", err)
 	}
-	p, err := w.part(&claim)
+	p, err := w.coveredPart(&claim)
 	if err != nil {
 		return nil, err
 	}
@@ -74,46 +77,46 @@ func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 		p.AsOf = s.next
 	}
 	if s.next < p.AsOf {
-		return nil, refuse("document", "it is as of %d entries, want %d", s.next, p.AsOf)
+		return nil, invalidProof("document", "proof is as of %d entries, want %d", s.next, p.AsOf)
 	}
-	if p.AsOf == 0 && p.Next != "" { // the next part could not be held to the same entries
-		return nil, refuse("document", "it is as of no entries, and says that there is more")
+	if p.AsOf == 0 && p.Next != "" { // The next part could not be bound to the same entries.
+		return nil, invalidProof("document", "proof is as of 0 entries but has a next page")
 	}
 	p.Checkpoint, p.note = s.checkpoint, s.note
 	for i := range w.Segments {
-		d, err := s.take(&w.Segments[i].wireRecorded)
+		d, err := s.verifyNext(&w.Segments[i].wireRecorded)
 		if err != nil {
 			return nil, err
 		}
-		if err := p.add(&w.Segments[i].wireRun, &d); err != nil {
+		if err := p.addRun(&w.Segments[i].wireRun, &d); err != nil {
 			return nil, err
 		}
 	}
 	if s.next != 0 {
-		return nil, refuse("segment", "the entries below %d are not looked at", s.next)
+		return nil, invalidProof("segment", "no segment covers the entries below %d", s.next)
 	}
 	p.keepNewest()
 	return p, nil
 }
 
-// part reads which part of the range that is claimed the proof is of.
-func (w *wireComplete) part(claim *CompleteClaim) (*Complete, error) {
+// coveredPart returns the part of the claimed range that the proof covers.
+func (w *wireComplete) coveredPart(claim *CompleteClaim) (*Complete, error) {
 	start, hasStart, err := joinBytes(w.Start, w.StartB64)
 	if err != nil {
-		return nil, refuse("document", "start: %w", err)
+		return nil, invalidProof("document", "start: %w", err)
 	}
 	end, hasEnd, err := joinBytes(w.End, w.EndB64)
 	if err != nil {
-		return nil, refuse("document", "end: %w", err)
+		return nil, invalidProof("document", "end: %w", err)
 	}
 	p := &Complete{Start: start, End: end}
 	switch {
 	case !hasStart || w.Segments == nil || hasEnd && end == "" || w.Next != nil && (*w.Next == "" || !hasEnd):
-		return nil, refuse("document", "start, end, segments or next is missing")
+		return nil, invalidProof("document", "start, end, segments or next is missing")
 	case start != claim.Start || hasEnd && end <= start:
-		return nil, refuse("document", "it is of the keys from %.100q to %.100q, not from %.100q on", start, end, claim.Start)
+		return nil, invalidProof("document", "proof covers keys from %.100q to %.100q, want start %.100q", start, end, claim.Start)
 	case w.Next == nil && end != claim.End, w.Next != nil && claim.End != "" && end >= claim.End:
-		return nil, refuse("document", "it is of the keys up to %.100q, want %.100q", end, claim.End)
+		return nil, invalidProof("document", "proof covers keys up to %.100q, want %.100q", end, claim.End)
 	}
 	if w.Next != nil {
 		p.Next = *w.Next
@@ -121,37 +124,38 @@ func (w *wireComplete) part(claim *CompleteClaim) (*Complete, error) {
 	return p, nil
 }
 
-// add checks that what a segment shows is all that matters of it, and takes over what is of the range.
-func (p *Complete) add(w *wireRun, d *tlog.Descriptor) error {
+// addRun verifies that a run of leaves includes every relevant record of its segment, and collects
+// the records in the range.
+func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
 	if w.First == nil || len(w.Records) == 0 || w.FirstProof == nil || w.LastProof == nil {
-		return refuse("document", "a member of a segment is missing")
+		return invalidProof("document", "a segment field is missing")
 	}
 	records, leaves := make([]tlog.Record, len(w.Records)), make([]merkle.Hash, len(w.Records))
 	for i, text := range w.Records {
 		var err error
-		if records[i], leaves[i], err = parseMember(text, d); err != nil {
+		if records[i], leaves[i], err = parseSegmentLeaf(text, d); err != nil {
 			return err
 		}
 		if i > 0 && !inOrder(&records[i-1], &records[i]) {
-			return refuse("leaf", "leaf %d of segment %s is out of order", *w.First+uint64(i), d.ID())
+			return invalidProof("leaf", "leaf %d of segment %s is out of order", *w.First+uint64(i), d.ID())
 		}
 	}
 	first, err := parseHashes(w.FirstProof)
 	if err != nil {
-		return refuse("leaf", "%w", err)
+		return invalidProof("leaf", "%w", err)
 	}
 	last, err := parseHashes(w.LastProof)
 	if err != nil {
-		return refuse("leaf", "%w", err)
+		return invalidProof("leaf", "%w", err)
 	}
 	if err := merkle.VerifyRun(leaves, *w.First, d.Entries, first, last, d.Root); err != nil {
-		return refuse("leaf", "segment %s: %w", d.ID(), err)
+		return invalidProof("leaf", "segment %s: %w", d.ID(), err)
 	}
-	if *w.First > 0 && !p.beginsBehind(&records[0]) {
-		return refuse("leaf", "more of the range may stand before leaf %d of segment %s", *w.First, d.ID())
+	if *w.First > 0 && !p.startsAfter(&records[0]) {
+		return invalidProof("leaf", "the range may have more records before leaf %d of segment %s", *w.First, d.ID())
 	}
 	if end := *w.First + uint64(len(records)); end < d.Entries && !p.endsBefore(&records[len(records)-1]) {
-		return refuse("leaf", "more of the range may stand behind leaf %d of segment %s", end-1, d.ID())
+		return invalidProof("leaf", "the range may have more records after leaf %d of segment %s", end-1, d.ID())
 	}
 	for _, r := range records {
 		if r.Seq < p.AsOf && isVersionIn(&r, p.Start, p.End) {
@@ -161,14 +165,14 @@ func (p *Complete) add(w *wireRun, d *tlog.Descriptor) error {
 	return nil
 }
 
-// beginsBehind says that nothing which stands before a record is a newest version in the range: newer versions of its first key are
-// beyond AsOf.
-func (p *Complete) beginsBehind(r *tlog.Record) bool {
+// startsAfter reports whether no record before r can be a newest version in the range. If r has the
+// range's first key, earlier records are newer versions past AsOf.
+func (p *Complete) startsAfter(r *tlog.Record) bool {
 	return isBefore(r, p.Start) || string(r.Key) == p.Start && r.Seq >= p.AsOf
 }
 
-// endsBefore says that nothing which stands behind a record is a newest version in the range: of the last possible key, only older versions
-// can.
+// endsBefore reports whether no record after r can be a newest version in the range. If r has the
+// range's last possible key, later records are older versions.
 func (p *Complete) endsBefore(r *tlog.Record) bool {
 	if r.Op == tlog.OpSegment || p.End == "" {
 		return false
@@ -176,7 +180,7 @@ func (p *Complete) endsBefore(r *tlog.Record) bool {
 	return string(r.Key) >= p.End || string(r.Key)+"\x00" >= p.End && r.Seq < p.AsOf
 }
 
-// keepNewest sorts the versions and drops the older ones of each key.
+// keepNewest sorts the versions and keeps only the newest of each key.
 func (p *Complete) keepNewest() {
 	slices.SortFunc(p.Newest, func(a, b tlog.Record) int {
 		return cmp.Or(bytes.Compare(a.Key, b.Key), cmp.Compare(b.Seq, a.Seq))
@@ -184,7 +188,7 @@ func (p *Complete) keepNewest() {
 	p.Newest = slices.CompactFunc(p.Newest, func(a, b tlog.Record) bool { return bytes.Equal(a.Key, b.Key) })
 }
 
-// inOrder says whether two leaves of a segment can stand one behind the other.
+// inOrder reports whether a may precede b in a segment.
 func inOrder(a, b *tlog.Record) bool {
 	if a.Op == tlog.OpSegment || b.Op == tlog.OpSegment {
 		return a.Op == tlog.OpSegment && (b.Op != tlog.OpSegment || a.Seq < b.Seq)

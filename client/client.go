@@ -13,109 +13,112 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// DefaultEndpoint is where a node with no configuration listens.
+// DefaultEndpoint is the address of a node with the default configuration.
 const DefaultEndpoint = "http://127.0.0.1:8001"
 
-// Options tune a Client. The zero value of each field is its documented default.
+// Options configures a Client. The zero value of each field selects its documented default.
 type Options struct {
-	// HTTPClient sends the requests. Default: one of its own, that follows no redirects and asks for no compression.
+	// HTTPClient sends the requests. The default follows no redirects and disables compression.
 	HTTPClient *http.Client
-	// TLS is for https endpoints: the CAs that are trusted, and a certificate to show. Default: the system's CAs, and none. It
-	// cannot be set with HTTPClient, which has its own.
+	// TLS configures https endpoints: the trusted CAs and a client certificate. The default uses
+	// the system CAs and no certificate. TLS cannot be combined with HTTPClient.
 	TLS *tls.Config
-	// Key is a key of the ledger, as scribe key add prints it: what a protected ledger asks for. It goes to the endpoints alone:
-	// redirects are not followed then, by an HTTPClient either. Default: none.
+	// Key is an access key, as printed by scribe key add. A protected ledger requires one. It is
+	// sent only to the endpoints: when Key is set, redirects are not followed, even by a custom
+	// HTTPClient.
 	Key string
-	// KeyInClear sends the Key over plain HTTP to other machines, too. Default: New refuses such endpoints with ErrKeyInClear;
-	// those on loopback are none.
+	// KeyInClear allows sending Key over plain HTTP to other machines. By default, New rejects
+	// plain HTTP endpoints other than loopback with ErrKeyInClear.
 	KeyInClear bool
-	// Regions are the regions to read from, the best first. Others serve while these are slow, dead or too far behind. It implies
-	// Measure. Default: the nearest.
+	// Regions lists the regions to read from, in order of preference. Other regions are used while
+	// these are slow, down or too far behind. It implies Measure. The default is the nearest
+	// region.
 	Regions []string
-	// Measure has several endpoints measured before the first call. Default: once an answer has named a region.
+	// Measure makes a client with several endpoints measure their latency before the first call. By
+	// default, it measures once a response has named a region.
 	Measure bool
 	// Header is added to every request.
 	Header http.Header
-	// Name is what errors call whoever answers, where its URL says nothing to people. Default: the endpoint.
+	// Name identifies the server in errors, for cases where its URL means nothing to the user. The
+	// default is the endpoint.
 	Name string
-	// Ignored is told the query parameters that a server did not know, separated by commas: it has answered as if they were not
-	// given. Several goroutines may call it. Default: nobody is told.
+	// Ignored, if set, is called with a comma-separated list of the query parameters that a server
+	// did not recognize and ignored. It may be called concurrently.
 	Ignored func(names string)
-	// Rounds is how often each endpoint is tried before a call gives up. Default 4; 1 does not retry.
+	// Rounds is the number of times that a call tries each endpoint. The default is 4; 1 disables
+	// retries.
 	Rounds int
-	// AttemptTimeout bounds one attempt, answer included. Default 1 minute. The context bounds the whole call. An endpoint that
-	// hangs is left sooner, if another one answers.
+	// AttemptTimeout limits one attempt, including reading the response. The default is 1 minute.
+	// The context limits the whole call. A hanging endpoint is abandoned sooner if another
+	// responds.
 	AttemptTimeout time.Duration
-	// MinBackoff is the wait after the first round; it doubles up to MaxBackoff, and half of it is random. A server's
-	// Retry-After is honoured up to MaxBackoff. Default 50 ms and 2 s.
+	// MinBackoff is the wait after the first round. It doubles each round up to MaxBackoff, and
+	// half of each wait is random. A server's Retry-After is honoured up to MaxBackoff. The
+	// defaults are 50 ms and 2 s.
 	//
-	// One that comes with 429 is honoured in full, and its wait uses up no round, as long as it ends before the context does or,
-	// for one without an end, such waits take no longer than AttemptTimeout together.
+	// The Retry-After of a 429 response is honoured in full and does not consume a round, provided
+	// that the wait ends before the context's deadline. Without a deadline, such waits may total up
+	// to AttemptTimeout.
 	MinBackoff, MaxBackoff time.Duration
-	// MaxResponseBytes bounds an answer held in memory. Default 512 MiB: a page with one value of 64 MiB can take 384.
+	// MaxResponseBytes limits a response that is held in memory. The default is 512 MiB, because a
+	// page with one 64 MiB value can take 384 MiB.
 	MaxResponseBytes int64
-	// Pin is a checkpoint accepted earlier (see Client.Pin). Default: none, the first one is trusted.
+	// Pin is a previously accepted checkpoint (see [Client.Pin]). By default, the first checkpoint
+	// is trusted.
 	Pin tlog.Checkpoint
-	// Verifiers are the ledger's public keys, as its operator gives them: C2SP verifier keys, origin+hash+base64. With them each read comes
-	// with a proof and fails unless that holds, and one of them must have signed the checkpoint. Default: none, reads are not checked.
+	// Verifiers are the ledger's C2SP verifier keys (origin+hash+base64), obtained from its
+	// operator. If set, every read fetches a proof, and fails unless the proof is valid and one of
+	// these keys signed its checkpoint. By default, reads are not verified.
 	Verifiers []string
-	// Policy is what signed checkpoints have to meet, too: a *witness.Policy wants witnesses to have cosigned them. It needs Verifiers.
-	// Default: none.
+	// Policy is an additional requirement on signed checkpoints. A *witness.Policy requires witness
+	// cosignatures. Policy requires Verifiers.
 	Policy Policy
-	// MaxAge bounds how old the ledger that is read may be, by the time of its newest entry and Now: something must be written more often
-	// than that. It needs Verifiers. Default: any age.
+	// MaxAge limits the age of the state that is read, measured from the time of its newest entry
+	// to Now. The ledger must be written more often than that. MaxAge requires Verifiers. The
+	// default is no limit.
 	MaxAge time.Duration
-	// RequireSignedTime says that the ledger has regions: a read with MaxStaleness is refused unless it comes with a signed time. Set it
-	// wherever the first server that is asked is not trusted. It needs Verifiers. Default: so it is once a signed time was seen.
+	// RequireSignedTime declares that the ledger has regions, so that a read with MaxStaleness
+	// fails unless its response has a signed time. Set it if the first server contacted is not
+	// trusted. It requires Verifiers. By default, signed times are required once one has been seen.
 	RequireSignedTime bool
 
-	// Sleep waits for d or until ctx is done. Default: a timer.
+	// Sleep waits for d or until ctx is done. The default uses a timer.
 	Sleep func(ctx context.Context, d time.Duration) error
-	// Rand gives the jitter, from [0, 1). Default: math/rand/v2.
+	// Rand returns the jitter, in [0, 1). The default is math/rand/v2.
 	Rand func() float64
-	// Now is the time by which ages are judged. Default: time.Now.
+	// Now returns the time from which ages are measured. The default is time.Now.
 	Now func() time.Time
-	// NewKey makes idempotency keys. Default: 128 random bits as hex.
+	// NewKey generates idempotency keys. The default is 128 random bits in hex.
 	NewKey func() string
 }
 
-// Client talks to one ledger through any of its nodes.
+// A Client accesses one ledger through any of its nodes.
 type Client struct {
-	endpoints []string // base URLs without a slash at the end
-	preferred atomic.Uint32
-	opts      Options
+	dispatcher
+	trustedKeys
 
-	routing routing
 	history history
-	shared  shared
+	shared  flightGroup // proof fetches in progress
 	times   signedTimes
 	bundles provenBundles
-
-	signersMu sync.Mutex    // guards what is below; taken before history.mu
-	signers   []sign.Public // keys that are trusted, and until when
-	policy    Policy
-	// successions are the origins that fail-overs have ended.
-	successions map[string]succession
 }
 
-// New makes a client of the ledger that the endpoints, base URLs of its nodes, belong to. With none it is that of
-// DefaultEndpoint.
+// New returns a client for the ledger whose nodes have the given base URLs. If endpoints is empty,
+// it uses DefaultEndpoint.
 func New(endpoints []string, opts Options) (*Client, error) {
 	if len(endpoints) == 0 {
 		endpoints = []string{DefaultEndpoint}
 	}
 	if opts.TLS != nil && opts.HTTPClient != nil {
-		return nil, errors.New("client: Options.TLS has no effect on an HTTPClient; set it in that one's Transport")
+		return nil, errors.New("client: Options.TLS cannot be combined with Options.HTTPClient; configure TLS in that client's Transport")
 	}
-	c := &Client{opts: opts.withDefaults(), history: history{pin: opts.Pin}, policy: opts.Policy}
+	c := &Client{dispatcher: dispatcher{opts: opts.withDefaults()}, history: history{pin: opts.Pin}}
+	c.trustedKeys = trustedKeys{policy: opts.Policy, history: &c.history, now: c.opts.Now}
 	c.times.seen.Store(opts.RequireSignedTime)
 	for _, e := range endpoints {
 		base, err := parseEndpoint(e)
@@ -135,13 +138,13 @@ func New(endpoints []string, opts Options) (*Client, error) {
 func parseEndpoint(text string) (string, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if strings.Contains(text, "@") && err != nil {
-		return "", errors.New("client: an endpoint is no URL, and has a user in it; give scheme, host and port")
+		return "", errors.New("client: an endpoint is not a valid URL and contains a user name; give only scheme, host and port")
 	}
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" {
-		return "", fmt.Errorf("client: endpoint %q is no URL such as %s", text, DefaultEndpoint)
+		return "", fmt.Errorf("client: endpoint %q is not a URL such as %s", text, DefaultEndpoint)
 	}
 	if u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return "", fmt.Errorf("client: endpoint on %s has a user, query or fragment; give scheme, host and port", u.Host)
+		return "", fmt.Errorf("client: endpoint on %s has a user, query or fragment; give only scheme, host and port", u.Host)
 	}
 	return strings.TrimRight(u.String(), "/"), nil
 }
@@ -185,17 +188,19 @@ const dialTimeout = 3 * time.Second
 
 func newHTTPClient(secure *tls.Config) *http.Client {
 	transport := &http.Transport{
-		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext, // a dead host must not use up the attempt
-		DisableCompression:  true,                                            // the digest is over the bytes as stored
+		Proxy: http.ProxyFromEnvironment,
+		// A dead host must not use up the attempt.
+		DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext,
+		// The digest covers the bytes as stored.
+		DisableCompression:  true,
 		ForceAttemptHTTP2:   true,
 		MaxIdleConns:        256,
 		MaxIdleConnsPerHost: 256,
 		IdleConnTimeout:     90 * time.Second,
 		TLSHandshakeTimeout: 10 * time.Second,
-		TLSClientConfig:     secure.Clone(), // the transport adds to it
+		TLSClientConfig:     secure.Clone(), // The transport modifies it.
 	}
-	return &http.Client{Transport: transport, CheckRedirect: stay}
+	return &http.Client{Transport: transport, CheckRedirect: rejectRedirect}
 }
 
 // CloseIdleConnections closes the connections that no call is using.
@@ -218,12 +223,12 @@ func newKey() string {
 	return hex.EncodeToString(b[:])
 }
 
-// errTooLarge ends a call whose answer is longer than MaxResponseBytes, or than any of its kind.
-var errTooLarge = errors.New("the answer is too long")
+// errTooLarge indicates a response longer than MaxResponseBytes or than the limit for its route.
+var errTooLarge = errors.New("response is too large")
 
-// tooLarge names the limit that an answer has passed.
-func (c *Client) tooLarge(endpoint string, limit int64) error {
-	if limit == c.opts.MaxResponseBytes {
+// tooLarge returns an errTooLarge that names the exceeded limit.
+func (d *dispatcher) tooLarge(endpoint string, limit int64) error {
+	if limit == d.opts.MaxResponseBytes {
 		return fmt.Errorf("client: %s: %w: Options.MaxResponseBytes is %d", endpoint, errTooLarge, limit)
 	}
 	return fmt.Errorf("client: %s: %w: at most %d bytes are expected for this request", endpoint, errTooLarge, limit)

@@ -10,17 +10,17 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// consistent checks that the smaller of two checkpoints is a prefix of the larger. A smaller one than the pin is no
-// mistake: a node may lag behind the one asked before.
-func (c *Client) consistent(ctx context.Context, pin, seen tlog.Checkpoint) error {
+// checkConsistent checks that the smaller of two checkpoints is a prefix of the larger. A
+// checkpoint smaller than the pin is valid, because one node may lag behind another.
+func (c *Client) checkConsistent(ctx context.Context, pin, seen tlog.Checkpoint) error {
 	if pin.Origin != seen.Origin {
 		return c.consistentAcross(ctx, pin, seen)
 	}
-	return c.oneHistory(ctx, pin, seen)
+	return c.checkSameTree(ctx, pin, seen)
 }
 
-// oneHistory compares the trees of two checkpoints, whatever their origins.
-func (c *Client) oneHistory(ctx context.Context, pin, seen tlog.Checkpoint) error {
+// checkSameTree checks the consistency of two checkpoints' trees, ignoring their origins.
+func (c *Client) checkSameTree(ctx context.Context, pin, seen tlog.Checkpoint) error {
 	from, to := pin, seen
 	if from.Size > to.Size {
 		from, to = to, from
@@ -36,9 +36,9 @@ func (c *Client) oneHistory(ctx context.Context, pin, seen tlog.Checkpoint) erro
 			return fmt.Errorf("checking against the pinned checkpoint of %d entries: %w", pin.Size, err)
 		}
 	}
-	// The roots are those of the checkpoints at hand, not those that the server sends with the proof.
+	// Use the checkpoints' roots, not the roots that the server sends with the proof.
 	if err := merkle.VerifyConsistency(from.Size, to.Size, from.Root, to.Root, proof); err != nil {
-		return &ForkError{Pinned: pin, Seen: seen, Err: refuse("history", "%w", err)}
+		return &ForkError{Pinned: pin, Seen: seen, Err: invalidProof("history", "%w", err)}
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func (c *Client) fetchConsistency(ctx context.Context, from, to uint64) ([]merkl
 	return parseConsistency(a.body, from, to)
 }
 
-// parseConsistency reads a consistency proof as strictly as ParseProof reads the other.
+// parseConsistency parses a consistency proof as strictly as ParseProof parses an inclusion proof.
 func parseConsistency(data []byte, from, to uint64) ([]merkle.Hash, error) {
 	var w struct {
 		From  *uint64    `json:"from"`
@@ -63,17 +63,17 @@ func parseConsistency(data []byte, from, to uint64) ([]merkle.Hash, error) {
 		Proof []wireHash `json:"proof"`
 	}
 	if len(data) > maxProofBytes {
-		return nil, refuse("history", "the answer has %d bytes, want at most %d", len(data), maxProofBytes)
+		return nil, invalidProof("history", "response has %d bytes, want at most %d", len(data), maxProofBytes)
 	}
 	if err := json.Unmarshal(data, &w); err != nil {
-		return nil, refuse("history", "the answer cannot be read: %w", err)
+		return nil, invalidProof("history", "invalid response: %w", err)
 	}
 	if w.From == nil || w.To == nil || *w.From != from || *w.To != to {
-		return nil, refuse("history", "the answer is not from %d to %d", from, to)
+		return nil, invalidProof("history", "response is not a proof from %d to %d", from, to)
 	}
 	_, hashes, err := parsePath(w.Root, w.Proof)
 	if err != nil {
-		return nil, refuse("history", "%w", err)
+		return nil, invalidProof("history", "%w", err)
 	}
 	return hashes, nil
 }

@@ -9,13 +9,16 @@ import (
 )
 
 const (
-	// cosignWait bounds the wait for a cosigned checkpoint. A ledger asks its witnesses once a second, and by default gives them 5 s.
+	// cosignWait limits the wait for a cosigned checkpoint. A ledger contacts its witnesses once
+	// per second and by default waits 5 s for them.
 	cosignWait = 10 * time.Second
 	cosignPoll = 250 * time.Millisecond
 )
 
-// proveCosigned replaces evidence whose checkpoint does not meet the policy by evidence under the published checkpoint. A ledger proves a
-// new entry before its witnesses have answered, and that is no fault. unmet is the policy's error, which stands if nothing is published.
+// proveCosigned replaces evidence whose checkpoint does not meet the policy with evidence under the
+// published checkpoint. This is expected for a new entry, which the ledger proves before its
+// witnesses have responded. If no checkpoint is published in time, it returns unmet, the policy's
+// error.
 func (c *Client) proveCosigned(ctx context.Context, e *Evidence, unmet error) error {
 	seq := e.Record.Seq
 	if err := c.awaitPublished(ctx, seq+1, unmet); err != nil {
@@ -30,15 +33,16 @@ func (c *Client) proveCosigned(ctx context.Context, e *Evidence, unmet error) er
 		return err
 	}
 	if again.Leaf != e.Leaf {
-		return refuse("record", "two proofs of entry %d have different records", seq)
+		return invalidProof("record", "two proofs of entry %d have different records", seq)
 	}
 	*e = *again
 	_, err = c.Accept(ctx, p.Ledger.Checkpoint)
 	return err
 }
 
-// acceptCosigned is Accept for the checkpoint of a proof for which the ledger may just have sealed. If that does not meet the policy, it
-// must be a prefix of a published one that does, which is returned in its place.
+// acceptCosigned is like Accept, for a checkpoint that may be too recent to be cosigned. A
+// checkpoint that does not meet the policy must be a prefix of a published checkpoint that does,
+// and acceptCosigned returns the published one.
 func (c *Client) acceptCosigned(ctx context.Context, note string) (tlog.Checkpoint, error) {
 	seen, err := c.Accept(ctx, note)
 	if !errors.As(err, new(*UnwitnessedError)) {
@@ -48,13 +52,14 @@ func (c *Client) acceptCosigned(ctx context.Context, note string) (tlog.Checkpoi
 		return seen, err
 	}
 	cosigned := c.history.newestSigned()
-	if cosigned.Size < seen.Size { // the caller has replaced the pin meanwhile
+	if cosigned.Size < seen.Size { // The caller replaced the pin concurrently.
 		return seen, err
 	}
-	return cosigned, c.withNotes(c.consistent(ctx, cosigned, seen), note)
+	return cosigned, c.withNotes(c.checkConsistent(ctx, cosigned, seen), note)
 }
 
-// awaitPublished waits until the published checkpoint has size entries, and returns what is wrong with that checkpoint.
+// awaitPublished waits until the published checkpoint has at least size entries, and returns the
+// result of verifying it. It returns unmet on timeout.
 func (c *Client) awaitPublished(ctx context.Context, size uint64, unmet error) error {
 	for range cosignWait / cosignPoll {
 		s, err := c.Checkpoint(ctx)

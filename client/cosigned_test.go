@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// An entry that was written just now is proven once its witnesses have cosigned, and refused if they never do.
+// A new entry is proven once witnesses have cosigned it, and rejected if they never do.
 func TestWitnessesAreAwaited(t *testing.T) {
 	for _, cosign := range []bool{true, false} {
 		f, c, k := signedFake(t, Options{Policy: quorum(22)})

@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// Document returns a node's answer at a route for operators as it came, such as that of "/metrics/prometheus". Nothing in it is
-// checked, with Verifiers either. The answer of "/health" is also returned for a node that cannot serve.
+// Document returns the raw response of an operator route such as "/metrics/prometheus". The
+// response is never verified, even with Verifiers. For "/health", it also returns the response of a
+// node that cannot serve.
 func (c *Client) Document(ctx context.Context, target string) ([]byte, error) {
-	if !strings.HasPrefix(target, "/") { // anything else could change the host that gets the key
-		return nil, fmt.Errorf("client: %q is no path: it does not begin with /", target)
+	if !strings.HasPrefix(target, "/") { // Otherwise target could change the host that gets the access key.
+		return nil, fmt.Errorf("client: path %q does not start with /", target)
 	}
 	r := &call{method: http.MethodGet, target: target}
 	if target == "/health" {

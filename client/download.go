@@ -12,30 +12,32 @@ import (
 	"time"
 )
 
-// ValueReader reads one version of a key. It must be closed.
+// A ValueReader reads one version of a key. The caller must close it.
 type ValueReader struct {
 	io.ReadCloser
-	Size        int64 // -1 where a proxy has taken the length away
+	Size        int64 // -1 if a proxy removed the length
 	Seq         uint64
 	Time        time.Time
 	ContentType string
 	Principal   string // as in Value
 }
 
-// GetReader is Get for a value that is not to be held in memory. The bytes are good once Read has returned io.EOF: a value that
-// does not hash to its digest ends in a *ProtocolError instead. A Read waits for 30 seconds at most. A Read that fails is not
-// retried; AtSeq asks for the same version again.
+// GetReader is like Get, but streams the value. The bytes are valid only once Read has returned
+// io.EOF: if the value does not match its digest, Read returns a *ProtocolError instead. Each Read
+// waits for at most 30 seconds. A failed Read is not retried; use AtSeq to request the same version
+// again.
 //
-// With Options.Verifiers the value is held in memory, so that no byte is handed out before it is proven.
+// With Options.Verifiers the value is held in memory, so that no byte is returned before it is
+// proven.
 func (c *Client) GetReader(ctx context.Context, key string, o GetOptions) (*ValueReader, error) {
-	if c.checks() {
+	if c.verifiesReads() {
 		v, err := c.getProven(ctx, key, o)
 		if err != nil {
 			return nil, err
 		}
-		return v.reader(io.NopCloser(bytes.NewReader(v.Data)), int64(len(v.Data))), nil
+		return v.newReader(io.NopCloser(bytes.NewReader(v.Data)), int64(len(v.Data))), nil
 	}
-	target := o.target(key)
+	target := o.requestTarget(key)
 	a, err := c.do(ctx, &call{method: http.MethodGet, target: target, unread: true, limit: 1 << 20})
 	if err != nil {
 		return nil, err
@@ -44,28 +46,28 @@ func (c *Client) GetReader(ctx context.Context, key string, o GetOptions) (*Valu
 	if d.size, err = strconv.ParseInt(a.header.Get("Content-Length"), 10, 64); err != nil {
 		d.size = -1
 	}
-	v, err := a.value(target)
+	v, err := a.parseValue(target)
 	if err == nil && !strings.Contains(d.digest, "sha-256=:") {
-		err = &ProtocolError{Path: target, Problem: "there is no Repr-Digest with a SHA-256"}
+		err = &ProtocolError{Path: target, Problem: "missing Repr-Digest with a SHA-256"}
 	}
 	if err != nil {
 		a.unread.Close()
 		return nil, err
 	}
-	return v.reader(d, d.size), nil
+	return v.newReader(d, d.size), nil
 }
 
-func (v *Value) reader(body io.ReadCloser, size int64) *ValueReader {
+func (v *Value) newReader(body io.ReadCloser, size int64) *ValueReader {
 	return &ValueReader{body, size, v.Seq, v.Time, v.ContentType, v.Principal}
 }
 
-// download is the body of an answer, hashed while it is read.
+// A download is a response body that is hashed as it is read.
 type download struct {
 	io.ReadCloser
 	target, digest string
 	sum            hash.Hash
 	read, size     int64
-	err            error // that has ended it
+	err            error // sticky
 }
 
 func (d *download) Read(p []byte) (n int, _ error) {
@@ -76,7 +78,8 @@ func (d *download) Read(p []byte) (n int, _ error) {
 	d.sum.Write(p[:n])
 	if d.read += int64(n); d.err == io.EOF || d.read == d.size {
 		if err := checkSum(d.digest, d.sum.Sum(nil)); err != nil {
-			// The last bytes are held back, as io.ReadFull drops an error that comes with them.
+			// Withhold the last bytes, because io.ReadFull drops an error that is returned with
+			// them.
 			n, d.err = 0, &ProtocolError{Path: d.target, Problem: err.Error()}
 		}
 	}

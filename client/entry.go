@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// Op is what an entry did.
+// Op is the operation of an entry.
 type Op string
 
 const (
@@ -17,15 +17,15 @@ const (
 	OpSegment Op = "segment" // the ledger's own record of a sealed segment
 )
 
-// Entry is one entry of the ledger. Its JSON form is the contract's.
+// An Entry is one entry of the ledger. Its JSON form is that of the HTTP API.
 type Entry struct {
 	Seq         uint64
 	Time        time.Time // whole microseconds, UTC
 	Op          Op
 	Key         string
-	Value       []byte // when HasValue is set
+	Value       []byte // valid if HasValue is set
 	HasValue    bool
-	Size        uint64 // bytes of the value, known without it
+	Size        uint64 // size of the value, set even without HasValue
 	ContentType string
 	Principal   string
 	LeafHash    merkle.Hash
@@ -45,7 +45,7 @@ type wireEntry struct {
 	LeafHash    string  `json:"leaf_hash"`
 }
 
-// MarshalJSON writes the entry as the server does.
+// MarshalJSON encodes the entry as the server does.
 func (e *Entry) MarshalJSON() ([]byte, error) {
 	w := wireEntry{Seq: &e.Seq, Time: e.Time.UTC().Format(timeLayout), Op: e.Op, Size: &e.Size,
 		ContentType: e.ContentType, Principal: e.Principal, LeafHash: e.LeafHash.String()}
@@ -56,7 +56,7 @@ func (e *Entry) MarshalJSON() ([]byte, error) {
 	return json.Marshal(&w)
 }
 
-// UnmarshalJSON reads an entry as the server writes it.
+// UnmarshalJSON decodes an entry in the server's encoding.
 func (e *Entry) UnmarshalJSON(data []byte) error {
 	var w wireEntry
 	if err := json.Unmarshal(data, &w); err != nil {
@@ -67,7 +67,7 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 	}
 	out := Entry{Seq: *w.Seq, Op: w.Op, ContentType: w.ContentType, Principal: w.Principal}
 	if w.Op != OpPut && w.Op != OpDelete && w.Op != OpSegment {
-		return fmt.Errorf("client: entry %d has the op %.20q", out.Seq, w.Op)
+		return fmt.Errorf("client: entry %d has unknown op %.20q", out.Seq, w.Op)
 	}
 	var err error
 	if out.Time, err = parseTime(w.Time); err != nil {
@@ -75,14 +75,14 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 	}
 	var hasKey bool
 	if out.Key, hasKey, err = joinBytes(w.Key, w.KeyB64); err != nil {
-		return fmt.Errorf("client: entry %d has no readable key: %w", out.Seq, err)
+		return fmt.Errorf("client: entry %d has an invalid key: %w", out.Seq, err)
 	}
 	if !hasKey {
 		return fmt.Errorf("client: entry %d has no key", out.Seq)
 	}
 	value, hasValue, err := joinBytes(w.Value, w.ValueB64)
 	if err != nil {
-		return fmt.Errorf("client: entry %d has no readable value: %w", out.Seq, err)
+		return fmt.Errorf("client: entry %d has an invalid value: %w", out.Seq, err)
 	}
 	if hasValue {
 		out.Value, out.HasValue = []byte(value), true
@@ -91,7 +91,7 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 		out.Size = *w.Size
 	}
 	if hasValue && out.Size != uint64(len(out.Value)) {
-		return fmt.Errorf("client: entry %d has %d bytes of value, but says %d", out.Seq, len(out.Value), out.Size)
+		return fmt.Errorf("client: entry %d has a value of %d bytes, but its size is %d", out.Seq, len(out.Value), out.Size)
 	}
 	if out.LeafHash, err = merkle.ParseHash(w.LeafHash); err != nil {
 		return fmt.Errorf("client: entry %d: leaf_hash: %w", out.Seq, err)

@@ -10,13 +10,13 @@ import (
 	"time"
 )
 
-// Code is an error code of the contract.
+// A Code is an error code of the HTTP API.
 type Code string
 
-// The codes that a caller may want to tell apart. The server has more.
+// Error codes that callers commonly handle. The server defines more.
 const (
 	CodeBadRequest          Code = "bad_request"
-	CodeNoRoute             Code = "no_route" // 404: there is no such path, or nothing there yet
+	CodeNoRoute             Code = "no_route" // 404: unknown path, or no resource there yet
 	CodeKeyNotFound         Code = "key_not_found"
 	CodeVersionNotFound     Code = "version_not_found"
 	CodePreconditionFailed  Code = "precondition_failed"
@@ -28,8 +28,8 @@ const (
 	CodeOverloaded          Code = "overloaded"
 	CodeNoLeader            Code = "no_leader"
 	CodeNotReady            Code = "not_ready"
-	CodeUnauthenticated     Code = "unauthenticated" // 401: the ledger takes a key, and has got none that is valid
-	CodeForbidden           Code = "forbidden"       // 403: the key is not for this
+	CodeUnauthenticated     Code = "unauthenticated" // 401: missing or invalid access key
+	CodeForbidden           Code = "forbidden"       // 403: the access key does not allow the request
 	CodeRateLimited         Code = "rate_limited"    // 429; see Error.RetryAfter
 	CodeOutcomeUnknown      Code = "outcome_unknown"
 	CodeColdUnavailable     Code = "cold_unavailable"
@@ -38,17 +38,18 @@ const (
 	CodeDiskFull            Code = "disk_full"
 )
 
-// Error is an answer that says no: application/problem+json (RFC 9457), or whatever a proxy on the way made of it.
+// An Error is an error response: an application/problem+json document (RFC 9457), or an error page
+// from a proxy.
 type Error struct {
 	Endpoint   string
 	Status     int
-	Code       Code // empty when the answer was not the ledger's
+	Code       Code // empty if the response did not come from the ledger
 	Title      string
 	Detail     string
 	RequestID  string
-	Seq        uint64 // the version in the way: of a failed precondition, or the tombstone of a deleted key
+	Seq        uint64 // the version that failed a precondition, or the tombstone of a deleted key
 	HasSeq     bool
-	OpIndex    int // the op of a batch that failed
+	OpIndex    int // index of the batch operation that failed
 	HasOpIndex bool
 
 	retryAfter time.Duration
@@ -71,10 +72,10 @@ func (e *Error) Error() string {
 	return b.String()
 }
 
-// RetryAfter is how long the server asks to wait before another attempt; 0 when it does not say.
+// RetryAfter returns the wait that the server requested before a retry, or 0.
 func (e *Error) RetryAfter() time.Duration { return e.retryAfter }
 
-// notApplied says whether the answer rules out that the write was applied.
+// notApplied reports whether the response guarantees that the write was not applied.
 func (e *Error) notApplied() bool {
 	switch e.Code {
 	case "", CodeOutcomeUnknown, "internal":
@@ -83,7 +84,7 @@ func (e *Error) notApplied() bool {
 	return true
 }
 
-// IsCode says whether err is, or wraps, an *Error with one of the codes.
+// IsCode reports whether err is, or wraps, an *Error with one of the codes.
 func IsCode(err error, codes ...Code) bool {
 	var e *Error
 	if !errors.As(err, &e) {
@@ -97,11 +98,11 @@ func IsCode(err error, codes ...Code) bool {
 	return false
 }
 
-// OutcomeUnknownError says that a write may or may not have been applied. Repeating it with the same IdempotencyKey is
-// safe: it will be applied once at most.
+// An OutcomeUnknownError indicates that a write may or may not have been applied. It is safe to
+// retry the write with the same IdempotencyKey: it is applied at most once.
 type OutcomeUnknownError struct {
-	IdempotencyKey string // empty for a change of the ledger's keys and for a Writer, which are repeated as they are
-	Err            error  // what the last attempt met
+	IdempotencyKey string // empty for key management and for a Writer, which can be retried unchanged
+	Err            error  // the error of the last attempt
 }
 
 func (e *OutcomeUnknownError) Error() string {
@@ -114,19 +115,19 @@ func (e *OutcomeUnknownError) Error() string {
 
 func (e *OutcomeUnknownError) Unwrap() error { return e.Err }
 
-// ProtocolError is an answer that breaks the contract: no server of this version sends it.
+// A ProtocolError indicates a response that violates the HTTP API.
 type ProtocolError struct {
 	Path    string
 	Problem string
 }
 
-func (e *ProtocolError) Error() string { return "the answer to " + e.Path + " is wrong: " + e.Problem }
+func (e *ProtocolError) Error() string { return "invalid response to " + e.Path + ": " + e.Problem }
 
-// maxProblemText bounds what is taken over from a foreign body into an error's text.
+// maxProblemText limits the response text that is copied into an error.
 const maxProblemText = 1000
 
-// problemOf makes the Error of an answer.
-func problemOf(a *answer) *Error {
+// problemOf converts an error response to an Error.
+func problemOf(a *response) *Error {
 	e := &Error{Endpoint: a.endpoint, Status: a.status, RequestID: a.header.Get("X-Request-ID")}
 	var p struct {
 		Title     string `json:"title"`
@@ -137,7 +138,7 @@ func problemOf(a *answer) *Error {
 	}
 	isProblem := strings.HasPrefix(a.header.Get("Content-Type"), "application/problem+json")
 	if isProblem && json.Unmarshal(a.body, &p) == nil {
-		e.Code, e.Title, e.Detail = Code(printable(string(p.Code))), printable(p.Title), printable(p.Detail)
+		e.Code, e.Title, e.Detail = Code(sanitizeText(string(p.Code))), sanitizeText(p.Title), sanitizeText(p.Detail)
 		if p.RequestID != "" {
 			e.RequestID = p.RequestID
 		}
@@ -146,9 +147,9 @@ func problemOf(a *answer) *Error {
 		}
 	} else {
 		e.Title = http.StatusText(a.status)
-		e.Detail = printable(string(a.body[:min(len(a.body), maxProblemText)]))
+		e.Detail = sanitizeText(string(a.body[:min(len(a.body), maxProblemText)]))
 	}
-	e.RequestID = printable(e.RequestID)
+	e.RequestID = sanitizeText(e.RequestID)
 	tag := a.header.Get("X-Scribe-Seq")
 	if tag == "" {
 		tag = strings.Trim(a.header.Get("ETag"), `"`)
@@ -162,8 +163,8 @@ func problemOf(a *answer) *Error {
 	return e
 }
 
-// printable is s on one line, without what a terminal would act on.
-func printable(s string) string {
+// sanitizeText returns s on one line, with terminal control characters replaced.
+func sanitizeText(s string) string {
 	s = strings.Join(strings.Fields(s), " ")
 	return strings.Map(func(r rune) rune {
 		if strconv.IsPrint(r) {
@@ -173,15 +174,15 @@ func printable(s string) string {
 	}, s[:min(len(s), maxProblemText)])
 }
 
-// wireFailure is a line of a watch or a stream that tells of a failure.
+// A wireFailure is an error line in a watch or stream response.
 type wireFailure struct {
 	Status int     `json:"status"`
 	Code   string  `json:"code"`
 	Detail string  `json:"detail"`
-	Resume *uint64 `json:"resume"` // in the last line
+	Resume *uint64 `json:"resume"` // last line only
 }
 
-func (w *wireFailure) failure(endpoint string, h http.Header) *Error {
-	return &Error{Endpoint: endpoint, Status: w.Status, Code: Code(printable(w.Code)), Detail: printable(w.Detail),
-		RequestID: printable(h.Get("X-Request-ID"))}
+func (w *wireFailure) toError(endpoint string, h http.Header) *Error {
+	return &Error{Endpoint: endpoint, Status: w.Status, Code: Code(sanitizeText(w.Code)), Detail: sanitizeText(w.Detail),
+		RequestID: sanitizeText(h.Get("X-Request-ID"))}
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Every read is proven against the ledger's key, and against what was read before.
+// Every read is verified against the ledger's verifier key and against earlier reads.
 func Example() {
 	url, key := client.ServeLedger()
-	remembered := "" // from a file: what PinNote has returned before
+	remembered := "" // the saved result of an earlier PinNote
 
 	o := client.Options{Verifiers: []string{key}}
 	if remembered != "" {
@@ -28,7 +28,7 @@ func Example() {
 	v, err := c.Get(context.Background(), "greeting", client.GetOptions{})
 	switch {
 	case client.Refused(err):
-		log.Fatal("the answer does not hold: ", err)
+		log.Fatal("verification failed: ", err)
 	case err != nil:
 		log.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func Example() {
 	// Output: hello, written by alice in a ledger of 2 entries
 }
 
-// What was proven can be handed on, and be checked without a server.
+// A portable proof can be shared and verified offline.
 func ExampleCheckPortable() {
 	url, key := client.ServeLedger()
 	c, err := client.New([]string{url}, client.Options{Verifiers: []string{key}})
@@ -48,7 +48,7 @@ func ExampleCheckPortable() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	proof, err := e.Portable() // a text for a file whose name ends in .tlog-proof
+	proof, err := e.Portable() // conventionally saved as a .tlog-proof file
 	if err != nil {
 		log.Fatal(err)
 	}

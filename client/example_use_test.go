@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// connect returns a client of a new ledger with the keys "first" and "greeting".
+// connect returns a client for a new ledger that has the keys "first" and "greeting".
 func connect() *client.Client {
 	url, _ := client.ServeLedger()
 	c, err := client.New([]string{url}, client.Options{})
@@ -38,7 +38,7 @@ func ExampleClient() {
 	// entry 2: one book (text/plain)
 }
 
-// Of two writers who have read the same version, only the first changes it.
+// When two writers have read the same version, only the first write succeeds.
 func ExampleCondition() {
 	c, ctx := connect(), context.Background()
 	v, err := c.Get(ctx, "greeting", client.GetOptions{})
@@ -70,7 +70,7 @@ func ExampleSelector() {
 	// hello
 }
 
-// A refusal has the status and the code of the HTTP API.
+// An Error has the status and error code of the HTTP API.
 func ExampleError() {
 	c, ctx := connect(), context.Background()
 	_, err := c.Get(ctx, "nothing", client.GetOptions{})
@@ -81,7 +81,8 @@ func ExampleError() {
 	// 404 key_not_found
 }
 
-// A write that is repeated under its idempotency key gets the first receipt, and appends nothing.
+// A write that is repeated with the same idempotency key returns the first receipt and appends
+// nothing.
 func ExampleReceipt() {
 	c, ctx := connect(), context.Background()
 	for range 2 {
@@ -156,7 +157,8 @@ func ExampleEntry() {
 	// 1 put greeting 5
 }
 
-// A consumer that stores the next seq with its own results sees each entry once, across its restarts.
+// A consumer that stores the next seq with its own results sees each entry once, across its
+// restarts.
 func ExampleClient_Watch() {
 	c, ctx := connect(), context.Background()
 	next := uint64(0)
@@ -187,7 +189,7 @@ func ExampleClient_PutReader() {
 	// 11 bytes
 }
 
-// The copy fails unless the bytes have the digest that was sent with them.
+// The copy fails unless the value matches its digest.
 func ExampleValueReader() {
 	c, ctx := connect(), context.Background()
 	r, err := c.GetReader(ctx, "greeting", client.GetOptions{})
@@ -202,7 +204,7 @@ func ExampleValueReader() {
 	// hello
 }
 
-// Evidence says what was checked. Without Options.Verifiers no signature is.
+// Evidence reports what was checked. Without Options.Verifiers, signatures are not checked.
 func ExampleEvidence() {
 	c, ctx := connect(), context.Background()
 	e, err := c.Verify(ctx, "greeting", client.VerifyOptions{})
@@ -214,7 +216,7 @@ func ExampleEvidence() {
 	// entry 1 of 2, signature checked: false
 }
 
-// A checkpoint names the ledger, and says how many entries its root covers.
+// A checkpoint names the ledger and the number of entries that its root covers.
 func ExampleSignedCheckpoint() {
 	c, ctx := connect(), context.Background()
 	s, err := c.Checkpoint(ctx)
@@ -226,7 +228,7 @@ func ExampleSignedCheckpoint() {
 	// example.com/ledger 2
 }
 
-// The status is that of the node that answers.
+// Status describes the node that responds.
 func ExampleStatus() {
 	c, ctx := connect(), context.Background()
 	s, err := c.Status(ctx)

@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// Many writes share a request, and each has an outcome of its own.
+// Many writes share a request, but each has its own outcome.
 func ExampleWriter() {
 	url, _ := client.ServeLedger()
 	c, err := client.New([]string{url}, client.Options{})

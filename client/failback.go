@@ -7,12 +7,13 @@ import (
 	"net/url"
 )
 
-// Tail returns what a node has of a former cluster's history from a seq on, as package tail reads it. The node is fenced, or has
-// saved the tail at a fail-back. It takes an admin's key. The caller closes it.
+// Tail returns a node's entries of a former cluster, starting at seq from, in the format of scribe
+// region tail. The node must be fenced, or have saved these entries during a fail-back. Tail
+// requires an admin access key. The caller must close the result.
 func (c *Client) Tail(ctx context.Context, cluster string, from uint64) (io.ReadCloser, error) {
 	var q query
 	q.addUint("from", from)
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/v1/admin/tail/" + url.PathEscape(cluster) + q.String(), limit: maxAnswer,
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/v1/admin/tail/" + url.PathEscape(cluster) + q.String(), limit: maxSmallResponse,
 		unread: true})
 	if err != nil {
 		return nil, err
@@ -20,10 +21,11 @@ func (c *Client) Tail(ctx context.Context, cluster string, from uint64) (io.Read
 	return a.unread, nil
 }
 
-// Failback has a fenced node save its tail and begin anew in the cluster that has gone on. Package failback makes the order. It
-// takes an admin's key.
+// Failback instructs a fenced node to save its unreplicated writes and rejoin the surviving cluster
+// with empty state. The order is the document that scribe region failback builds. Failback requires
+// an admin access key.
 func (c *Client) Failback(ctx context.Context, order []byte) error {
-	_, err := c.do(ctx, &call{method: http.MethodPost, target: "/v1/admin/failback", body: order, limit: maxAnswer,
+	_, err := c.do(ctx, &call{method: http.MethodPost, target: "/v1/admin/failback", body: order, limit: maxSmallResponse,
 		header: map[string]string{"Content-Type": "application/json"}})
 	return err
 }

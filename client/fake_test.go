@@ -22,19 +22,20 @@ import (
 
 const origin = "ledger.test/1"
 
-// fake is a ledger in memory behind the contract's routes, with computed proofs. It is honest unless tamper is set.
+// A fake is an in-memory ledger that serves the HTTP API with real proofs. It is honest unless
+// tamper is set.
 type fake struct {
 	t      testing.TB
 	mu     sync.Mutex
 	all    []Entry
 	leaves []merkle.Hash
 	sealed uint64 // entries below this are in one segment
-	// lag makes /verify prove in a tree this much smaller than the newest, where that still holds the entry.
+	// lag makes /verify use a tree that is smaller by this many entries, if it still has the entry.
 	lag uint64
-	// tamper may change a JSON answer before it is sent.
+	// tamper may change a JSON response before it is sent.
 	tamper func(path string, doc map[string]any)
 	signer signer
-	// pageSize caps a page below what is asked for.
+	// pageSize caps the size of a page.
 	pageSize int
 	receipts map[string][]byte // by idempotency key
 }
@@ -55,7 +56,8 @@ func (f *fake) client(o Options) *Client {
 	return c
 }
 
-// add appends an entry. Everything follows from the arguments, so two fakes that are fed the same are the same.
+// add appends an entry. It is deterministic, so two fakes with the same calls have the same
+// history.
 func (f *fake) add(op Op, key, value, contentType string) Entry {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -83,7 +85,7 @@ func (f *fake) record(e *Entry) []byte {
 	return b
 }
 
-// nodes gives the complete subtrees over leaves by plain recursion.
+// nodes computes the complete subtrees over leaves recursively.
 func nodes(leaves []merkle.Hash) merkle.NodeFunc {
 	return func(level uint, index uint64) (merkle.Hash, error) {
 		return merkle.RootOf(leaves[index<<level : (index+1)<<level]), nil
@@ -107,7 +109,7 @@ func (f *fake) newest(key string) *Entry {
 	return nil
 }
 
-// proof is the document of /verify for an entry.
+// proof returns the /verify response for an entry.
 func (f *fake) proof(e *Entry) map[string]any {
 	size := uint64(len(f.leaves))
 	if size > f.lag && size-f.lag > e.Seq {
@@ -129,7 +131,7 @@ func (f *fake) proof(e *Entry) map[string]any {
 	}
 	putKey(doc, e.Key)
 	if e.Seq < f.sealed {
-		// The fake's segments keep seq order: which leaf stands where is the server's business.
+		// The fake's segments are in seq order; an inclusion proof does not depend on the order.
 		leaves := f.leaves[:f.sealed]
 		path, err := merkle.InclusionProof(e.Seq, f.sealed, nodes(leaves))
 		if err != nil {
@@ -189,7 +191,7 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.page(w, f.all[min(number(q, "from"), uint64(len(f.all))):], q, "keys_only")
 	case path == streamPath:
 		f.stream(w, r)
-	case path == "/v1/watch": // ends behind what there is, as a node does that goes away
+	case path == "/v1/watch": // Ends after the existing entries, like a node that stops.
 		w.Header().Set("X-Scribe-From", q.Get("from"))
 		for _, e := range f.all[min(number(q, "from"), uint64(len(f.all))):] {
 			if strings.HasPrefix(e.Key, q.Get("prefix")) {
@@ -291,7 +293,7 @@ func (f *fake) history(w http.ResponseWriter, key string, q url.Values) {
 	f.page(w, list, q, "keys_only")
 }
 
-// scan takes the last key of the page before for a cursor.
+// scan uses the last key of the previous page as its cursor.
 func (f *fake) scan(w http.ResponseWriter, q url.Values) {
 	var list []Entry
 	seen := make(map[string]bool)
@@ -379,7 +381,7 @@ func (f *fake) problem(w http.ResponseWriter, status int, code string, e *Entry)
 	fmt.Fprintf(w, `{"title":"no","status":%d,"code":%q,"detail":"why","request_id":"r1"}`, status, code)
 }
 
-// decode reads JSON with its numbers kept exact.
+// decode parses JSON and keeps numbers exact.
 func decode(b []byte) map[string]any {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.UseNumber()

@@ -7,16 +7,18 @@ import (
 	"time"
 )
 
-// Filter has the server leave entries out of a list. All that is set must hold. That nothing else is left out cannot be proven: with
-// Options.Verifiers a list with a Filter is ErrUnprovable.
+// A Filter makes the server omit entries from a list. An entry must match every field that is set.
+// The completeness of a filtered list cannot be proven, so with Options.Verifiers such a list fails
+// with ErrUnprovable.
 type Filter struct {
 	From, To time.Time // written at or after From, and before To
 	Op       Op
-	// Where are fields that JSON values must have, each as a path with dots, a colon and a value: "user.id:42".
+	// Where lists the fields that JSON values must have. Each is a dotted path, a colon and a
+	// value, such as "user.id:42".
 	Where []string
 }
 
-var errFiltered = fmt.Errorf("%w: what a filter leaves out is not shown", ErrUnprovable)
+var errFiltered = fmt.Errorf("%w: a filtered list has no proof of completeness", ErrUnprovable)
 
 func (f *Filter) addTo(q *query) {
 	if f == nil {
@@ -36,18 +38,18 @@ func (f *Filter) addTo(q *query) {
 	}
 }
 
-// set says whether the filter has a condition.
-func (f *Filter) set() bool {
+// isSet reports whether the filter has any condition.
+func (f *Filter) isSet() bool {
 	return f != nil && (!f.From.IsZero() || !f.To.IsZero() || f.Op != "" || len(f.Where) > 0)
 }
 
-func (o *EntriesOptions) filtered() bool { return o.Prefix != "" || o.Filter.set() }
+func (o *EntriesOptions) isFiltered() bool { return o.Prefix != "" || o.Filter.isSet() }
 
 func failedList(err error) iter.Seq2[*Entry, error] {
 	return func(yield func(*Entry, error) bool) { yield(nil, err) }
 }
 
-// checkFiltered refuses the list of an older node, which ignores parameters that it does not know.
+// checkFiltered rejects the list of an older node, which ignores unknown parameters.
 func checkFiltered(asked, filtered bool) error {
 	if asked && !filtered {
 		return errors.New("the filter was not applied; the node may run an older version")

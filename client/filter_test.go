@@ -32,17 +32,17 @@ func TestFilteredLists(t *testing.T) {
 		{"empty page of entries", entries(EntriesOptions{Filter: puts}), "[8]", "", []turn{page("entries?from=0&limit=5&op=put", filtered, "7"),
 			page("entries?cursor=7&from=0&limit=5&op=put", filtered, "20", 8), page("entries?cursor=20&from=9&limit=5&op=put", whole, "")}},
 		{"empty page of keys", keys, "[8]", "", []turn{page("range?limit=5&op=put", filtered, "x"), page("range?cursor=x&limit=5&op=put", filtered, "", 8)}},
-		{"cursor that stays", keys, "[]", "an empty page",
+		{"cursor that stays", keys, "[]", "empty page has",
 			[]turn{page("range?limit=5&op=put", filtered, "x"), page("range?cursor=x&limit=5&op=put", filtered, "x")}},
-		{"empty page without a filter", entries(EntriesOptions{}), "[]", "an empty page", []turn{page("entries?from=0&limit=5", whole, "7")}},
+		{"empty page without a filter", entries(EntriesOptions{}), "[]", "empty page has", []turn{page("entries?from=0&limit=5", whole, "7")}},
 		{"older node, entries", entries(EntriesOptions{Filter: puts}), "[]", "older version", []turn{page("entries?from=0&limit=5&op=put", whole, "", 0)}},
 		{"older node, prefix", entries(EntriesOptions{Prefix: "k"}), "[]", "older version", []turn{page("entries?from=0&limit=5&prefix=k", whole, "", 0)}},
 		{"older node on the second page", keys, "[1]", "older version",
 			[]turn{page("range?limit=5&op=put", filtered, "x", 1), page("range?cursor=x&limit=5&op=put", whole, "", 2)}},
 		{"key with prefixes", entries(EntriesOptions{}), "[2 9]", "",
 			[]turn{page("entries?from=0&limit=5", filtered, "7", 2), page("entries?cursor=7&from=3&limit=5", filtered, "", 9)}},
-		{"gap without a filter", entries(EntriesOptions{}), "[0]", "entry 2 comes where 1", []turn{page("entries?from=0&limit=5", whole, "", 0, 2)}},
-		{"repeat", entries(EntriesOptions{}), "[2]", "entry 2 comes where", []turn{page("entries?from=0&limit=5", filtered, "", 2, 2)}},
+		{"gap without a filter", entries(EntriesOptions{}), "[0]", "got entry 2, want 1", []turn{page("entries?from=0&limit=5", whole, "", 0, 2)}},
+		{"repeat", entries(EntriesOptions{}), "[2]", "got entry 2, want 3", []turn{page("entries?from=0&limit=5", filtered, "", 2, 2)}},
 	} {
 		t.Run(c.name, func(t *testing.T) { converse(t, c.turns, c.list, c.want, c.problem) })
 	}

@@ -10,57 +10,61 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// maxChanges bounds how many changes of the ledger's keys are read, and with them the answer.
+// maxChanges limits the number of signing key changes in a response, and therefore its size.
 const maxChanges = 256
 
-// errKeysLost is what an operator has to decide.
-var errKeysLost = errors.New("the ledger has other keys, and no statement of a trusted one leads to them: ask its operator for the key of today")
+// errKeysLost indicates a signing key change that the client cannot follow automatically.
+var errKeysLost = errors.New("the ledger's signing keys have changed, and no trusted key signed the change: ask its " +
+	"operator for the current verifier key")
 
-// FetchKeyChanges reads how the ledger's keys have changed: signed notes, the oldest first. Nothing is checked: sign.ParseChange and
-// sign.HandOver do that.
+// FetchKeyChanges returns the ledger's signing key changes as signed notes, oldest first. It does
+// not verify them; see sign.ParseChange and sign.HandOver.
 func (c *Client) FetchKeyChanges(ctx context.Context) ([]string, error) {
 	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint/key/changes", limit: maxChanges * 2 * sign.MaxChangeBytes})
 	if err != nil {
-		return nil, fmt.Errorf("asking how the ledger's keys have changed: %w", err)
+		return nil, fmt.Errorf("fetching signing key changes: %w", err)
 	}
 	var w struct {
-		Changes []string `json:"changes"` // signed notes, the first one first
+		Changes []string `json:"changes"` // signed notes, oldest first
 	}
 	if err := json.Unmarshal(a.body, &w); err != nil || len(w.Changes) > maxChanges {
-		return nil, &ProtocolError{Path: "/checkpoint/key/changes", Problem: "the changes of the ledger's keys cannot be read"}
+		return nil, &ProtocolError{Path: "/checkpoint/key/changes", Problem: "invalid list of signing key changes"}
 	}
 	return w.Changes, nil
 }
 
-// followKeys asks the ledger how its keys have changed, and trusts those that trusted ones have handed over to.
+// followKeys fetches the signing key changes and trusts the keys that trusted keys handed over to.
 func (c *Client) followKeys(ctx context.Context) error {
 	changes, err := c.FetchKeyChanges(ctx)
 	if err != nil {
 		return err
 	}
-	return c.follow(changes)
+	return c.applyKeyChanges(changes)
 }
 
-// follow takes in the changes that count. Its error says that none does.
-func (c *Client) follow(changes []string) error {
-	c.signersMu.Lock()
-	defer c.signersMu.Unlock()
+// applyKeyChanges applies the changes that trusted keys have signed. It returns an error if there
+// are none.
+func (t *trustedKeys) applyKeyChanges(changes []string) error {
+	t.signersMu.Lock()
+	defer t.signersMu.Unlock()
 	followed, why := false, errKeysLost
 	for _, text := range changes {
-		change, signed, err := sign.ParseChange(text, sign.VerifiersOf(c.signers)...)
+		change, signed, err := sign.ParseChange(text, sign.VerifiersOf(t.signers)...)
 		if err != nil {
-			continue // nobody vouches for what a server sends
+			continue // The server's list is not trusted.
 		}
-		if next, ok := sign.HandOver(c.signers, &change, signed); ok {
-			c.signers, followed = next, true
+		if next, ok := sign.HandOver(t.signers, &change, signed); ok {
+			t.signers, followed = next, true
 		}
-		if c.succeed(&change, signed, text) {
+		if t.applySuccession(&change, signed, text) {
 			followed = true
 		} else if end, ok := change.End(); ok {
-			why = fmt.Errorf("it says that it has failed over with the first %d entries of %s and goes on as %s, and no trusted key has signed "+
-				"that: ask its operator for the new key, which scribe checkpoint --key prints", end.Size, end.Origin, change.Origin)
+			why = fmt.Errorf("the ledger reports a fail-over that kept the first %d entries of %s and continues as "+
+				"%s, but no trusted key signed that: ask its operator for the new verifier key (scribe "+
+				"checkpoint --key)", end.Size, end.Origin, change.Origin)
 		} else if change.Former.Origin != "" {
-			why = fmt.Errorf("it says that it was restored, goes on as %s, and may lack some of what %s had behind its first %d entries: ask its operator",
+			why = fmt.Errorf("the ledger reports that it was restored and continues as %s; it may lack entries of %s "+
+				"after the first %d: ask its operator",
 				change.Origin, change.Former.Origin, change.Former.Size)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-func TestKeysHandOver(t *testing.T) {
+func TestSigningKeyHandOver(t *testing.T) {
 	ctx := context.Background()
 	now := time.UnixMicro(1_700_000_000_000_000)
 	a, b, d := ledgerKey(t, 1), ledgerKey(t, 2), ledgerKey(t, 3)
@@ -25,7 +25,7 @@ func TestKeysHandOver(t *testing.T) {
 		trusted *sign.Key
 		changes []string
 		signs   *sign.Key
-		after   []*sign.Key // nil: refused
+		after   []*sign.Key // nil if the change is rejected
 	}{
 		{"to the next", a, []string{toB}, b, []*sign.Key{b}},
 		{"to the one after it", a, []string{toB, toD}, d, []*sign.Key{b, d}},
@@ -34,7 +34,7 @@ func TestKeysHandOver(t *testing.T) {
 		{"a leaked key that was beside the one that is trusted", b, []string{beside}, a, nil},
 		{"in the wrong order", a, []string{toD, toB}, d, nil},
 		{"a statement of the new key alone", a, []string{change(t, 1, []sign.Public{public(b, never)}, b)}, b, nil},
-		{"no statement", a, nil, b, nil},
+		{"no trusted key signed the change", a, nil, b, nil},
 		{"what cannot be read", a, []string{"hello", strings.Replace(toB, "after 1", "after 2", 1)}, b, nil},
 	} {
 		f, client, _ := signedFake(t, Options{Verifiers: []string{c.trusted.Verifier()}, Now: func() time.Time { return now }})
@@ -57,8 +57,8 @@ func TestKeysHandOver(t *testing.T) {
 	}
 }
 
-// TestRestoredLedgerIsAnother: who trusted the ledger before is not led to one that may have lost entries.
-func TestRestoredLedgerIsAnother(t *testing.T) {
+// A client must not follow a restored ledger, which may have lost entries.
+func TestRestoredLedgerIsNotFollowed(t *testing.T) {
 	f, c, a := signedFake(t, Options{})
 	b, err := sign.NewKey(origin+"/1f3a99c0", strings.NewReader(strings.Repeat("restored", 8)))
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 	"time"
 )
 
-// TestNoHandshake: where client and server do not agree on TLS, the error names the cause, a write was not applied, and no time is
-// spent on more rounds.
-func TestNoHandshake(t *testing.T) {
+// When the TLS handshake fails, the error names the cause, the write is known not to be applied,
+// and no further rounds are tried.
+func TestFailedHandshake(t *testing.T) {
 	var asked atomic.Int32
 	handler := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		asked.Add(1)
@@ -51,8 +51,8 @@ func TestNoHandshake(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// A server that closes the connection at once may take its own reason back from the wire, where the request was written already.
-		// The outcome is unknown then, and rightly so, or there is another round.
+		// If the request was already written, the server's immediate close may discard its alert.
+		// The outcome is then correctly unknown, or the client tries another round.
 		for lost := 0; ; lost++ {
 			rounds = 1
 			_, err = c.Put(t.Context(), "a", []byte("b"), PutOptions{})
@@ -68,7 +68,7 @@ func TestNoHandshake(t *testing.T) {
 	if n := asked.Load(); n != 0 {
 		t.Errorf("%d requests came through", n)
 	}
-	// One endpoint that is not to be trusted does not keep the client from the next.
+	// An untrusted endpoint does not stop the client from trying the next.
 	c, err := New([]string{strict.URL, secure.URL}, Options{TLS: trusting, Rounds: 1})
 	if err != nil {
 		t.Fatal(err)

@@ -10,44 +10,47 @@ import (
 	"time"
 )
 
-// probeInterval is how long a request waits before its endpoint is probed, and how long a probe may take.
+// probeInterval is the time after which a waiting request probes its endpoint, and the timeout of a
+// probe.
 const probeInterval = time.Second
 
-// errHangs ends an attempt at an endpoint that answers no probe, while another one does.
-const errHangs = timeoutError("it answers neither this request nor /livez")
+// errHangs ends an attempt whose endpoint fails a probe while another endpoint responds.
+const errHangs = timeoutError("no response to this request or to /livez")
 
-// timeoutError says why the client has stopped waiting for an endpoint.
+// A timeoutError is the reason why the client stopped waiting for an endpoint.
 type timeoutError string
 
 func (e timeoutError) Error() string { return string(e) }
 
 func (timeoutError) Unwrap() error { return context.DeadlineExceeded }
 
-// Timeout is what url.Error asks its cause.
+// Timeout is called by url.Error.Timeout.
 func (timeoutError) Timeout() bool { return true }
 
-// watchdog calls cancel with errHangs if an endpoint hangs before stop is called, and one of the spare ones does not. The time that a
-// request takes says nothing: a large value or a compaction may need all that the caller allows.
-func (c *Client) watchdog(ctx context.Context, endpoint string, spare []string, cancel context.CancelCauseFunc) (stop func()) {
+// startWatchdog calls cancel with errHangs if endpoint hangs before stop is called and a spare
+// endpoint responds. It probes the endpoint instead of timing the request, because a large value or
+// a compaction may legitimately take until the caller's deadline.
+func (d *dispatcher) startWatchdog(ctx context.Context, endpoint string, spare []string, cancel context.CancelCauseFunc) (stop func()) {
 	if len(spare) == 0 {
 		return func() {}
 	}
 	interval := probeTime(ctx, len(spare))
-	return after(ctx, interval, func(ctx context.Context) {
-		answers := func(other string) bool { return c.probe(ctx, other, interval) == nil }
+	return runAfter(ctx, interval, func(ctx context.Context) {
+		answers := func(other string) bool { return d.probe(ctx, other, interval) == nil }
 		for ctx.Err() == nil {
-			// A refused probe is no hang: a node that has closed its port still finishes its requests.
-			if errors.Is(c.probe(ctx, endpoint, interval), context.DeadlineExceeded) && slices.ContainsFunc(spare, answers) {
+			// A refused connection is not a hang: a node that has closed its port still finishes
+			// its requests.
+			if errors.Is(d.probe(ctx, endpoint, interval), context.DeadlineExceeded) && slices.ContainsFunc(spare, answers) {
 				cancel(errHangs)
 				return
 			}
-			_ = sleep(ctx, interval) // the loop looks at the context
+			_ = sleep(ctx, interval) // The loop condition handles cancellation.
 		}
 	})
 }
 
-// after runs f once d has passed. stop ends f's context, and waits for f.
-func after(ctx context.Context, d time.Duration, f func(context.Context)) (stop func()) {
+// runAfter runs f after d. The stop function cancels f's context and waits for f to return.
+func runAfter(ctx context.Context, d time.Duration, f func(context.Context)) (stop func()) {
 	ctx, end := context.WithCancel(ctx)
 	done := make(chan struct{})
 	timer := time.AfterFunc(d, func() {
@@ -61,7 +64,8 @@ func after(ctx context.Context, d time.Duration, f func(context.Context)) (stop 
 	}
 }
 
-// probeTime is probeInterval, or less before a near deadline: most of the time is left for the spare endpoints.
+// probeTime returns probeInterval, shortened if the deadline is near so that most of the time
+// remains for the spare endpoints.
 func probeTime(ctx context.Context, spare int) time.Duration {
 	if end, ok := ctx.Deadline(); ok {
 		return min(probeInterval, time.Until(end)/time.Duration(4*(spare+1)))
@@ -69,17 +73,17 @@ func probeTime(ctx context.Context, spare int) time.Duration {
 	return probeInterval
 }
 
-// probe asks whether a node is there. All calls that wait for one endpoint share one request.
-func (c *Client) probe(ctx context.Context, endpoint string, limit time.Duration) error {
+// probe checks whether a node is running. Concurrent probes of one endpoint share a request.
+func (d *dispatcher) probe(ctx context.Context, endpoint string, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return c.shared.do(ctx, "probe "+endpoint, func() error {
-		resp, err := c.send(ctx, endpoint, &call{method: http.MethodGet, target: "/livez"})
+	return d.probes.do(ctx, "probe "+endpoint, func() error {
+		resp, err := d.sendRequest(ctx, endpoint, &call{method: http.MethodGet, target: "/livez"})
 		if err != nil {
 			return errors.Join(err, ctx.Err())
 		}
 		defer resp.Body.Close()
-		if resp.StatusCode >= http.StatusInternalServerError { // a proxy with no node behind it
+		if resp.StatusCode >= http.StatusInternalServerError { // a proxy whose node is down
 			return &Error{Endpoint: endpoint, Status: resp.StatusCode}
 		}
 		_, err = io.Copy(io.Discard, io.LimitReader(resp.Body, maxProblemText))
@@ -87,9 +91,10 @@ func (c *Client) probe(ctx context.Context, endpoint string, limit time.Duration
 	})
 }
 
-// spare returns the endpoints to which a call can go on from one: all others but those that it has found hanging.
-func (c *Client) spare(endpoint string, hanging []string) (others []string) {
-	for _, e := range c.endpoints {
+// spareEndpoints returns the endpoints that a call can move to from endpoint: all others, except
+// those in hanging.
+func (d *dispatcher) spareEndpoints(endpoint string, hanging []string) (others []string) {
+	for _, e := range d.endpoints {
 		if e != endpoint && !slices.Contains(hanging, e) {
 			others = append(others, e)
 		}
@@ -97,13 +102,14 @@ func (c *Client) spare(endpoint string, hanging []string) (others []string) {
 	return others
 }
 
-// withCause adds to the error of a request why its context has ended. HTTP/2, and transports of callers, tell only that it has.
+// withCause adds the context's cause to the error of a request. HTTP/2 and custom transports report
+// only that the context ended.
 func withCause(ctx context.Context, what string, err error) error {
 	cause := context.Cause(ctx)
 	switch {
 	case cause == nil || !errors.Is(err, ctx.Err()) || errors.Is(err, cause):
 		return err
-	case errors.As(cause, new(timeoutError)): // the caller has cancelled nothing
+	case errors.As(cause, new(timeoutError)): // The caller did not cancel.
 		return fmt.Errorf("client: %s: %w", what, cause)
 	}
 	return fmt.Errorf("client: %s: %w (%w)", what, cause, ctx.Err())

@@ -11,11 +11,12 @@ import (
 	"time"
 )
 
-// sluggards is a transport whose hosts are what their names begin with. "stopped" answers nothing, "stuck" only /livez, "slow" all
-// else after 8 s, "far" everything after 8 s, and "cut" stops in the middle of its answers.
-type sluggards struct{}
+// slowHosts is a transport whose hosts behave according to their name prefix: "stopped" never
+// responds, "stuck" responds only to /livez, "slow" responds to everything else after 8 s, "far"
+// responds to everything after 8 s, and "cut" stops in the middle of a response.
+type slowHosts struct{}
 
-func (sluggards) RoundTrip(r *http.Request) (*http.Response, error) {
+func (slowHosts) RoundTrip(r *http.Request) (*http.Response, error) {
 	const never = 1000 * time.Hour
 	kind, probe := strings.TrimRight(r.URL.Host, "12"), r.URL.Path == "/livez"
 	delays := map[string]time.Duration{"stopped": never, "far": 8 * time.Second, "stuck": never, "slow": 8 * time.Second}
@@ -38,14 +39,14 @@ func (sluggards) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func among(t *testing.T, hosts string) *Client {
-	c, err := New(strings.Fields("http://"+strings.ReplaceAll(hosts, " ", " http://")), Options{HTTPClient: &http.Client{Transport: sluggards{}}})
+	c, err := New(strings.Fields("http://"+strings.ReplaceAll(hosts, " ", " http://")), Options{HTTPClient: &http.Client{Transport: slowHosts{}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-func TestEndpointsThatHangAreLeft(t *testing.T) {
+func TestHangingEndpointIsAbandoned(t *testing.T) {
 	for name, ask := range map[string]func(*Client, context.Context) error{
 		"read": (*Client).Ping,
 		"write": func(c *Client, ctx context.Context) error {
@@ -78,7 +79,7 @@ func TestEndpointsThatHangAreLeft(t *testing.T) {
 			{"stopped well", 250 * time.Millisecond, 0},
 			{"stopped1 stopped2 well", time.Second, 0},
 			{"stuck well", time.Second, 1},
-			{"slow1 slow2", 9 * time.Second, 0}, // what needs most of its time gets it
+			{"slow1 slow2", 9 * time.Second, 0}, // A slow request keeps its whole deadline.
 			{"far1 far2", 9 * time.Second, 0},
 		} {
 			synctest.Test(t, func(t *testing.T) {

@@ -6,7 +6,8 @@ import (
 	"net/http"
 )
 
-// Health is how a node is. Everybody may know it; a protected ledger tells the details to operators and admins alone.
+// Health is the health of a node. It requires no access key, but a protected ledger returns the
+// details only to operators and admins.
 type Health struct {
 	Status string `json:"status"` // "ok", "degraded", "not_ready" or "failed"
 	NodeID uint64 `json:"node_id"`
@@ -14,14 +15,14 @@ type Health struct {
 	Leader uint64 `json:"leader"` // 0 when unknown
 	Region string `json:"region,omitempty"`
 	Detail string `json:"detail,omitempty"`
-	Open   string `json:"open,omitempty"` // ports that are not protected as they should be
+	Open   string `json:"open,omitempty"` // describes ports that lack protection
 
 	LeaderRegion string `json:"leader_region,omitempty"`
 }
 
-// Health asks a node how it is. One that cannot serve answers too.
+// Health returns the health of a node, even one that cannot serve.
 func (c *Client) Health(ctx context.Context) (*Health, error) {
-	r := &call{method: http.MethodGet, target: "/health", limit: maxAnswer, status: http.StatusServiceUnavailable}
+	r := &call{method: http.MethodGet, target: "/health", limit: maxSmallResponse, status: http.StatusServiceUnavailable}
 	a, err := c.do(ctx, r)
 	if err != nil {
 		return nil, err

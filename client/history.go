@@ -9,29 +9,31 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxAccepted bounds the checkpoints that a client knows without asking again.
+// maxAccepted limits the cache of accepted checkpoints.
 const maxAccepted = 64
 
-// history is what a client knows of the ledger's. All checkpoints in it are of one history.
+// history is the client's knowledge of the ledger's history. All its checkpoints are consistent
+// with each other.
 type history struct {
 	mu       sync.Mutex
-	pin      tlog.Checkpoint            // the newest; only ever replaced by one that extends it, or by the caller
-	note     string                     // as which the pin came; empty for one of the caller
-	signed   tlog.Checkpoint            // the newest that a trusted key has signed; the zero value for none
-	accepted map[string]tlog.Checkpoint // by their notes: the pin, or prefixes of it
-	era      uint64                     // how often the caller has set the pin, or the keys that are trusted
-	dated    []dated
+	pin      tlog.Checkpoint            // the newest; replaced only by an extension of it, or by the caller
+	note     string                     // the pin's signed note; empty if the caller set the pin
+	signed   tlog.Checkpoint            // the newest checkpoint signed by a trusted key, if any
+	accepted map[string]tlog.Checkpoint // by note; each is the pin or a prefix of it
+	era      uint64                     // incremented when the caller sets the pin or the trusted keys
+	times    []provenTime
 }
 
-// Pin is the newest checkpoint accepted so far; the zero value when there is none. Kept, and handed to a later
-// client's Options.Pin, it binds what that client accepts to the same history.
+// Pin returns the newest checkpoint accepted so far, or the zero value. Passing it to a later
+// client as Options.Pin binds that client to the same history.
 func (c *Client) Pin() tlog.Checkpoint {
-	pin, _ := c.history.newest()
+	pin, _ := c.history.currentPin()
 	return pin
 }
 
-// PinNote is the pinned checkpoint with the signatures that it came with. It is empty when there is none, and without signatures when
-// there were none. In a file it serves as evidence, and its checkpoint as a later client's Options.Pin (tlog.ParseCheckpoint).
+// PinNote returns the pinned checkpoint as a note, with any signatures that it arrived with. It is
+// empty if there is no pin. A saved note serves as evidence, and tlog.ParseCheckpoint turns it into
+// Options.Pin for a later client.
 func (c *Client) PinNote() string {
 	h := &c.history
 	h.mu.Lock()
@@ -41,28 +43,28 @@ func (c *Client) PinNote() string {
 	}
 	text, err := h.pin.Text()
 	if err != nil {
-		return "" // no server shows such an origin, so nothing is accepted beside it
+		return "" // No server has such an origin, so no checkpoint can have been accepted.
 	}
 	return text
 }
 
-// SetPin replaces the pin by one that the caller trusts: what a state file holds, or a checkpoint that came by another
-// way than from this server.
+// SetPin replaces the pin with a checkpoint that the caller trusts, such as one from a state file
+// or one obtained independently of the server.
 func (c *Client) SetPin(pin tlog.Checkpoint) {
 	h := &c.history
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.pin, h.note, h.dated = pin, "", nil
-	h.forget()
+	h.pin, h.note, h.times = pin, "", nil
+	h.startEra()
 }
 
-// forget begins an era, in which nothing counts as accepted but the pin. The caller holds mu.
-func (h *history) forget() {
+// startEra discards all accepted checkpoints except the pin. The caller must hold mu.
+func (h *history) startEra() {
 	h.accepted, h.signed = nil, tlog.Checkpoint{}
 	h.era++
 }
 
-func (h *history) newest() (pin tlog.Checkpoint, era uint64) {
+func (h *history) currentPin() (pin tlog.Checkpoint, era uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.pin, h.era
@@ -74,15 +76,15 @@ func (h *history) newestSigned() tlog.Checkpoint {
 	return h.signed
 }
 
-func (h *history) has(note string) bool {
+func (h *history) hasAccepted(note string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	_, ok := h.accepted[note]
 	return ok
 }
 
-// add takes in a checkpoint that is of one history with pin, which was the newest in an era. It says whether that was enough: a larger
-// one may not be of one history with what was added meanwhile.
+// add records seen, which the caller has verified against pin as of era. It reports false if the
+// history changed concurrently and seen must be verified again.
 func (h *history) add(note string, seen, pin tlog.Checkpoint, era uint64, signed bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -109,26 +111,28 @@ func (h *history) add(note string, seen, pin tlog.Checkpoint, era uint64, signed
 	return true
 }
 
-// Accept checks a checkpoint, whoever has sent it: that the ledger has signed it, where keys are trusted, and that it is of one history
-// with the pin. Then the newer of the two is pinned. With a checkpoint that somebody else was shown it finds out whether the ledger shows
-// both the same. Callers that come with the same one at a time share the work. Errors are told by Refused.
+// Accept verifies a checkpoint from any source. It checks the signature, if the client has verifier
+// keys, and consistency with the pin, and then pins the newer of the two. Passing a checkpoint that
+// another client received detects whether the ledger shows both clients the same history.
+// Concurrent calls with the same note share the work. [Refused] reports true for verification
+// errors.
 func (c *Client) Accept(ctx context.Context, note string) (tlog.Checkpoint, error) {
 	seen, _, err := tlog.ParseCheckpoint(note)
 	if err != nil {
-		return seen, refuse("checkpoint", "%w", err)
+		return seen, invalidProof("checkpoint", "%w", err)
 	}
-	if c.history.has(note) {
+	if c.history.hasAccepted(note) {
 		return seen, nil
 	}
 	return seen, c.shared.do(ctx, note, func() error {
 		for {
-			pin, era := c.history.newest()
+			pin, era := c.history.currentPin()
 			signed, err := c.checkSignature(ctx, note, seen)
 			if err := cmp.Or(c.checkEnd(seen), err); err != nil {
 				return err
 			}
 			if pin.Origin != "" {
-				if err := c.consistent(ctx, pin, seen); err != nil {
+				if err := c.checkConsistent(ctx, pin, seen); err != nil {
 					return c.withNotes(err, note)
 				}
 			}
@@ -139,7 +143,7 @@ func (c *Client) Accept(ctx context.Context, note string) (tlog.Checkpoint, erro
 	})
 }
 
-// withNotes gives a fork its evidence.
+// withNotes adds the two signed notes to a *ForkError as evidence.
 func (c *Client) withNotes(err error, seen string) error {
 	if fork, ok := err.(*ForkError); ok {
 		fork.SeenNote, fork.PinnedNote = seen, cmp.Or(fork.PinnedNote, c.PinNote())

@@ -12,18 +12,18 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// maxKeyBytes bounds a key, and what is read of a file that holds one.
+// maxKeyBytes limits an access key, and how much of a key file is read.
 const maxKeyBytes = 256
 
-// ReadKey reads a key from a file that holds nothing else, for Options.Key. A file that other users can read is refused: one with
-// a mode of 0600 or, as secret stores mount them, 0440 is not.
+// ReadKey reads an access key for Options.Key from a file that contains nothing else. It rejects a
+// file that other users can read. Modes 0600 and 0440, which secret stores use, are accepted.
 func ReadKey(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil && access.Redact(name) != name {
-		return "", errors.New("a key stands where the name of the file that holds it is asked for")
+		return "", errors.New("expected the path of a key file, but got an access key")
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("%s is not there", name)
+		return "", fmt.Errorf("%s does not exist", name)
 	}
 	if err != nil {
 		return "", err
@@ -34,8 +34,8 @@ func ReadKey(name string) (string, error) {
 		return "", err
 	}
 	if mode := info.Mode().Perm(); runtime.GOOS != "windows" && mode&0o027 != 0 {
-		return "", fmt.Errorf("%s holds a key that others can read or change (mode %04o): chmod 600 it, and rotate the key if they may "+
-			"have read it", name, mode)
+		return "", fmt.Errorf("%s holds an access key that other users can read or change (mode %04o): run chmod 600 "+
+			"on it, and rotate the key if it may have been read", name, mode)
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxKeyBytes+1))
 	if err != nil {
@@ -43,18 +43,18 @@ func ReadKey(name string) (string, error) {
 	}
 	key, ok := cleanKey(string(b))
 	if !ok {
-		return "", fmt.Errorf("%s must hold a key, which is a single word that begins with %s, and nothing else", name, keyMark)
+		return "", fmt.Errorf("%s must contain only an access key, a single word that starts with %s", name, keyPrefix)
 	}
 	return key, nil
 }
 
-// keyMark begins every key.
-const keyMark = "scribe_"
+// keyPrefix is the prefix of every access key.
+const keyPrefix = "scribe_"
 
-// cleanKey is a key without the white space around it, which files end with.
+// cleanKey trims the white space around an access key and reports whether it is well-formed.
 func cleanKey(text string) (string, bool) {
 	key := strings.TrimSpace(text)
 	odd := func(r rune) bool { return r <= ' ' || r > '~' }
-	return key, len(key) > len(keyMark) && len(key) <= maxKeyBytes && strings.EqualFold(key[:len(keyMark)], keyMark) &&
+	return key, len(key) > len(keyPrefix) && len(key) <= maxKeyBytes && strings.EqualFold(key[:len(keyPrefix)], keyPrefix) &&
 		!strings.ContainsFunc(key, odd)
 }

@@ -12,16 +12,16 @@ func TestReadKey(t *testing.T) {
 	for name, tc := range map[string]struct {
 		text string
 		mode os.FileMode
-		says string // empty: it is read
+		says string // empty if reading succeeds
 	}{
 		"own":      {testKey + "\n", 0o600, ""},
 		"mounted":  {testKey, 0o440, ""},
 		"everyone": {testKey, 0o644, "chmod 600"},
 		"group":    {testKey, 0o620, "chmod 600"},
-		"empty":    {"\n", 0o600, "must hold a key"},
-		"two":      {testKey + "\n" + testKey, 0o600, "must hold a key"},
-		"pem":      {"-----BEGIN PRIVATE KEY-----\nabc\n", 0o600, "must hold a key"},
-		"long":     {testKey + strings.Repeat("a", maxKeyBytes), 0o600, "must hold a key"},
+		"empty":    {"\n", 0o600, "must contain only an access key"},
+		"two":      {testKey + "\n" + testKey, 0o600, "must contain only an access key"},
+		"pem":      {"-----BEGIN PRIVATE KEY-----\nabc\n", 0o600, "must contain only an access key"},
+		"long":     {testKey + strings.Repeat("a", maxKeyBytes), 0o600, "must contain only an access key"},
 	} {
 		file := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(file, []byte(tc.text), 0o600); err != nil {
@@ -40,7 +40,7 @@ func TestReadKey(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := ReadKey(filepath.Join(t.TempDir(), "none")); err == nil || !strings.Contains(err.Error(), "is not there") {
+	if _, err := ReadKey(filepath.Join(t.TempDir(), "none")); err == nil || !strings.Contains(err.Error(), "does not exist") {
 		t.Error(err)
 	}
 	if _, err := ReadKey(testKey); err == nil || strings.Contains(err.Error(), "abcdef") {

@@ -15,9 +15,10 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// keyServer keeps keys as a ledger does, and cuts the connection instead of its first few answers.
+// A keyServer stores access keys like a ledger, and closes the connection instead of sending its
+// first few responses.
 type keyServer struct {
-	mu   sync.Mutex // between handlers, which a cut connection does not order
+	mu   sync.Mutex // A closed connection does not synchronize the handlers.
 	keys map[string]map[string]any
 	seen string // everything that was sent
 	cuts int
@@ -60,8 +61,9 @@ func (s *keyServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(answer)
 }
 
-// TestKeysOutliveLostAnswers: a change whose answer is lost is made once, the caller has the secret, and the server never sees it.
-func TestKeysOutliveLostAnswers(t *testing.T) {
+// A change whose response is lost is applied once. The caller has the secret, and the server never
+// sees it.
+func TestKeyChangesSurviveLostResponses(t *testing.T) {
 	s := &keyServer{keys: map[string]map[string]any{}}
 	server := httptest.NewServer(s)
 	defer server.Close()
@@ -101,7 +103,7 @@ func TestKeysOutliveLostAnswers(t *testing.T) {
 	if _, err := c.AddKey(ctx, k); !errors.As(err, &unknown) || unknown.IdempotencyKey != "" || strings.Contains(err.Error(), "Idempotency") {
 		t.Errorf("all answers lost: %v", err)
 	}
-	server.Close() // and waits for its handlers
+	server.Close() // also waits for the handlers
 	hash, err := access.HashSecret(secret)
 	if err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// Condition must hold of a key for a write to be done. The zero value always holds.
+// A Condition is a precondition of a write. The zero value always holds.
 type Condition struct {
 	kind conditionKind
 	seq  uint64
@@ -29,14 +29,15 @@ const (
 	ifUnchanged
 )
 
-// IfSeq holds when the key is live and its newest version has this seq.
+// IfSeq holds if the key is live and its newest version has this seq.
 func IfSeq(seq uint64) Condition { return Condition{ifSeq, seq} }
 
-// IfAbsent holds when the key has no live version.
+// IfAbsent holds if the key has no live version.
 func IfAbsent() Condition { return Condition{kind: ifAbsent} }
 
-// IfUnchangedSince holds when the key has no version, and no tombstone, with this seq or a higher one. It is not for a Writer. The
-// cluster must speak level 4 (Status.Level): a program from before that ignores it in a Put or Delete.
+// IfUnchangedSince holds if the key has no version or tombstone at or after seq. A Writer does not
+// support it. The cluster must be at feature level 4 or higher (Status.Level); older nodes ignore
+// it in Put and Delete.
 func IfUnchangedSince(seq uint64) Condition { return Condition{ifUnchanged, seq} }
 
 func (c Condition) addTo(header map[string]string) {
@@ -50,35 +51,37 @@ func (c Condition) addTo(header map[string]string) {
 	}
 }
 
-// PutOptions are what a Put has beside key and value.
+// PutOptions holds the optional parameters of [Client.Put].
 type PutOptions struct {
 	ContentType    string // at most 255 bytes, stored with the version
 	If             Condition
-	IdempotencyKey string // 1 to 64 bytes; empty makes a random one
-	Prove          bool   // wait until a signed checkpoint covers the entry, about a second at most, for Receipt.Proof
+	IdempotencyKey string // 1 to 64 bytes; random if empty
+	Prove          bool   // wait up to about a second for a signed checkpoint, and fill Receipt.Proof
 }
 
-// DeleteOptions are what a Delete has beside the key.
+// DeleteOptions holds the optional parameters of [Client.Delete].
 type DeleteOptions struct {
 	If             Condition
 	IdempotencyKey string // as in PutOptions
 	Prove          bool   // as in PutOptions
 }
 
-// Receipt says what a write appended.
+// A Receipt describes the entry that a write appended.
 type Receipt struct {
 	Seq      uint64
 	Time     time.Time
 	LeafHash merkle.Hash
-	Size     uint64 // bytes of the value
-	// Principal is the name of the key that wrote it, a part of the record; empty in an open ledger.
+	Size     uint64 // size of the value in bytes
+	// Principal is the name of the access key that wrote the entry, and is part of the record. It
+	// is empty in an unprotected ledger.
 	Principal string
-	// Proof is the portable proof of the entry, where it was asked for. When it is empty, Unproven says why there is none yet; the entry
-	// is durable all the same, and Verify proves it later.
+	// Proof is the entry's portable proof, if requested. If it is empty, Unproven gives the reason.
+	// The entry is durable either way, and Verify can prove it later.
 	Proof, Unproven string
 }
 
-// Put appends a version of a key and returns once it is durable. Errors: *Error, *OutcomeUnknownError.
+// Put appends a version of a key and returns once it is durable. Errors are of type *Error or
+// *OutcomeUnknownError.
 func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions) (Receipt, error) {
 	if value == nil {
 		value = []byte{}
@@ -88,7 +91,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions
 	if o.Prove {
 		return c.writeProven(ctx, r, Claim{Key: key, Value: value, HasValue: true})
 	}
-	return c.write(ctx, r)
+	return c.sendWrite(ctx, r)
 }
 
 func (c *Client) putCall(key string, o PutOptions) *call {
@@ -100,8 +103,8 @@ func (c *Client) putCall(key string, o PutOptions) *call {
 	return &call{method: http.MethodPut, target: keyPath("/v1/kv/", key), header: header, key: c.keyOr(o.IdempotencyKey)}
 }
 
-// Delete appends a tombstone. A key without a live version is an *Error with CodeKeyNotFound, and nothing is appended.
-// Errors otherwise as for Put.
+// Delete appends a tombstone. If the key has no live version, it appends nothing and returns an
+// *Error with CodeKeyNotFound. Other errors are as for Put.
 func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (Receipt, error) {
 	header := make(map[string]string)
 	o.If.addTo(header)
@@ -109,7 +112,7 @@ func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (Recei
 	if o.Prove {
 		return c.writeProven(ctx, r, Claim{Key: key})
 	}
-	return c.write(ctx, r)
+	return c.sendWrite(ctx, r)
 }
 
 func (c *Client) keyOr(given string) string {
@@ -119,7 +122,7 @@ func (c *Client) keyOr(given string) string {
 	return c.opts.NewKey()
 }
 
-func (c *Client) write(ctx context.Context, r *call) (Receipt, error) {
+func (c *Client) sendWrite(ctx context.Context, r *call) (Receipt, error) {
 	r.limit = 1 << 20
 	a, err := c.do(ctx, r)
 	if err != nil {
@@ -129,8 +132,8 @@ func (c *Client) write(ctx context.Context, r *call) (Receipt, error) {
 	if err := json.Unmarshal(a.body, &w); err != nil {
 		w.Seq = nil
 	}
-	receipt, err := w.receipt(r.target)
-	return receipt, r.unknown(err)
+	receipt, err := w.toReceipt(r.target)
+	return receipt, r.outcomeUnknown(err)
 }
 
 type wireReceipt struct {
@@ -143,56 +146,58 @@ type wireReceipt struct {
 	Unproven string  `json:"proof_missing"`
 }
 
-func (w *wireReceipt) receipt(path string) (_ Receipt, err error) {
+func (w *wireReceipt) toReceipt(path string) (_ Receipt, err error) {
 	if w.Seq == nil {
-		return Receipt{}, &ProtocolError{Path: path, Problem: "the receipt cannot be read"}
+		return Receipt{}, &ProtocolError{Path: path, Problem: "invalid receipt"}
 	}
 	out := Receipt{Seq: *w.Seq, Size: w.Size, Principal: w.By, Proof: w.Proof, Unproven: w.Unproven}
 	if out.Time, err = parseTime(w.Time); err != nil {
-		return Receipt{}, &ProtocolError{Path: path, Problem: "the receipt has no time"}
+		return Receipt{}, &ProtocolError{Path: path, Problem: "receipt has no time"}
 	}
 	if out.LeafHash, err = merkle.ParseHash(w.LeafHash); err != nil {
-		return Receipt{}, &ProtocolError{Path: path, Problem: "the receipt has no leaf hash"}
+		return Receipt{}, &ProtocolError{Path: path, Problem: "receipt has no leaf hash"}
 	}
 	return out, nil
 }
 
-// GetOptions say which version is read, and how fresh the answer must be.
+// GetOptions selects the version to read and the required freshness.
 type GetOptions struct {
 	Version Selector
 	Consistency
 }
 
-func (o GetOptions) target(key string) string {
+func (o GetOptions) requestTarget(key string) string {
 	var q query
 	o.Version.addTo(&q)
 	o.Consistency.addTo(&q)
 	return keyPath("/v1/kv/", key) + q.String()
 }
 
-// Value is one version of a key.
+// A Value is one version of a key.
 type Value struct {
 	Data        []byte
 	Seq         uint64
 	Time        time.Time
 	ContentType string
-	Principal   string // the name of the key that wrote it, as far as reads are checked; empty in an open ledger
-	// NewestAt is the signed time before which no newer version was acknowledged; zero where that is not proven.
+	Principal   string // name of the writer's access key; set only by verified reads of a protected ledger
+	// NewestAt is a signed time before which no newer version was acknowledged, or zero if that was
+	// not proven.
 	NewestAt time.Time
 }
 
-// Get reads a version of a key. A key that has none is an *Error with CodeKeyNotFound or CodeVersionNotFound. A value
-// that does not hash to the digest sent with it is a *ProtocolError. With Options.Verifiers a value comes with a proof that was checked,
-// and so does "not found". Refused tells the errors of proofs that do not hold; ErrUnprovable says that there is none.
+// Get reads a version of a key. If there is none, it returns an *Error with CodeKeyNotFound or
+// CodeVersionNotFound. If the value does not match the digest sent with it, it returns a
+// *ProtocolError. With Options.Verifiers, both values and "not found" are proven: [Refused] reports
+// true for an invalid proof, and ErrUnprovable indicates that no proof exists.
 func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Value, error) {
-	if c.checks() {
+	if c.verifiesReads() {
 		return c.getProven(ctx, key, o)
 	}
-	return c.get(ctx, key, o)
+	return c.getUnverified(ctx, key, o)
 }
 
-func (c *Client) get(ctx context.Context, key string, o GetOptions) (*Value, error) {
-	target := o.target(key)
+func (c *Client) getUnverified(ctx context.Context, key string, o GetOptions) (*Value, error) {
+	target := o.requestTarget(key)
 	a, err := c.do(ctx, &call{method: http.MethodGet, target: target})
 	if err != nil {
 		return nil, err
@@ -201,22 +206,23 @@ func (c *Client) get(ctx context.Context, key string, o GetOptions) (*Value, err
 	if err := checkSum(a.header.Get("Repr-Digest"), sum[:]); err != nil {
 		return nil, &ProtocolError{Path: target, Problem: err.Error()}
 	}
-	return a.value(target)
+	return a.parseValue(target)
 }
 
-// value is the version that an answer holds.
-func (a *answer) value(target string) (_ *Value, err error) {
+// parseValue returns the version in a response.
+func (a *response) parseValue(target string) (_ *Value, err error) {
 	v := &Value{Data: a.body, ContentType: a.header.Get("Content-Type")}
 	if v.Seq, err = strconv.ParseUint(a.header.Get("X-Scribe-Seq"), 10, 64); err != nil {
-		return nil, &ProtocolError{Path: target, Problem: "there is no X-Scribe-Seq"}
+		return nil, &ProtocolError{Path: target, Problem: "missing X-Scribe-Seq"}
 	}
 	if v.Time, err = parseTime(a.header.Get("X-Scribe-Time")); err != nil {
-		return nil, &ProtocolError{Path: target, Problem: "there is no X-Scribe-Time"}
+		return nil, &ProtocolError{Path: target, Problem: "missing X-Scribe-Time"}
 	}
 	return v, nil
 }
 
-// checkSum checks the hash of a value against the sha-256 member of a Repr-Digest (RFC 9530 §3), if it has one.
+// checkSum compares the hash of a value with the sha-256 member of a Repr-Digest (RFC 9530 §3), if
+// there is one.
 func checkSum(digest string, sum []byte) error {
 	for member := range strings.SplitSeq(digest, ",") {
 		text, ok := strings.CutPrefix(strings.TrimSpace(member), "sha-256=:")
@@ -224,7 +230,7 @@ func checkSum(digest string, sum []byte) error {
 			continue
 		}
 		if want := base64.StdEncoding.EncodeToString(sum) + ":"; text != want {
-			return fmt.Errorf("the value does not have the digest sent with it: sha-256=:%s, not %s", want, digest)
+			return fmt.Errorf("value does not match its digest: computed sha-256=:%s, received %s", want, digest)
 		}
 	}
 	return nil

@@ -64,11 +64,12 @@ func TestWriteAndRead(t *testing.T) {
 	}
 }
 
-func TestDamagedValueIsRefused(t *testing.T) {
+func TestCorruptValueIsRejected(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("X-Scribe-Seq", "1")
 		w.Header().Set("X-Scribe-Time", "2026-11-22T10:00:00.000001Z")
-		w.Header().Set("Repr-Digest", "sha-256=:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=:") // of nothing
+		// digest of the empty string
+		w.Header().Set("Repr-Digest", "sha-256=:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=:")
 		w.Write([]byte("something"))
 	}))
 	defer server.Close()
@@ -82,8 +83,8 @@ func TestDamagedValueIsRefused(t *testing.T) {
 	}
 }
 
-// TestKeysArriveAsTheyAre: what a server decodes once from the raw target is the key, whatever its bytes.
-func TestKeysArriveAsTheyAre(t *testing.T) {
+// Decoding the request target once yields the key, whatever its bytes.
+func TestKeyEncodingRoundTrips(t *testing.T) {
 	var target string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		target = r.RequestURI
@@ -121,7 +122,8 @@ func TestKeysArriveAsTheyAre(t *testing.T) {
 	if got := keyPath("/", "dir/file.txt"); got != "/dir/file.txt" {
 		t.Errorf("a clean key is sent as %s", got)
 	}
-	for _, key := range []string{"a//b", "../c", "a/./b", "/a", "a/"} { // which a proxy might clean
+	// A proxy might normalize such a path.
+	for _, key := range []string{"a//b", "../c", "a/./b", "/a", "a/"} {
 		if got := keyPath("/", key); strings.Count(got, "/") != 1 || strings.Contains(got, ".") {
 			t.Errorf("%q is sent as %s", key, got)
 		}
@@ -187,12 +189,12 @@ func TestLists(t *testing.T) {
 		}
 	}
 	for range c.Entries(ctx, EntriesOptions{}) {
-		break // the walk must stand being left
+		break // Stopping the iteration early must be safe.
 	}
 }
 
-// TestWrongListsAreRefused: a server that loses, repeats or reorders.
-func TestWrongListsAreRefused(t *testing.T) {
+// The server omits, repeats or reorders entries.
+func TestInvalidListsAreRejected(t *testing.T) {
 	ctx := context.Background()
 	f, c := newFake(t)
 	fill(f)
@@ -323,7 +325,7 @@ func TestEntryJSON(t *testing.T) {
 	})
 }
 
-// FuzzEntry: no entry panics, and one that is read writes itself the same again.
+// Decoding never panics, and a decoded entry round-trips.
 func FuzzEntry(f *testing.F) {
 	h := strings.Repeat("ab", 32)
 	const moment = `"time":"2026-11-22T10:00:00.000001Z"`

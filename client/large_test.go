@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// clientBefore is a client of one handler.
-func clientBefore(t *testing.T, h http.HandlerFunc) *Client {
+// clientFor returns a client that is served by one handler.
+func clientFor(t *testing.T, h http.HandlerFunc) *Client {
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
 	c, err := New([]string{server.URL}, Options{MinBackoff: time.Microsecond})
@@ -27,7 +27,7 @@ func clientBefore(t *testing.T, h http.HandlerFunc) *Client {
 func TestPutReaderRepeatsOnlyWholeValues(t *testing.T) {
 	f, plain := newFake(t)
 	var attempts atomic.Int32
-	c := clientBefore(t, func(w http.ResponseWriter, r *http.Request) {
+	c := clientFor(t, func(w http.ResponseWriter, r *http.Request) {
 		if attempts.Add(1)%2 == 1 {
 			io.Copy(io.Discard, r.Body)
 			w.WriteHeader(http.StatusBadGateway)
@@ -49,8 +49,8 @@ func TestPutReaderRepeatsOnlyWholeValues(t *testing.T) {
 	}
 }
 
-func TestPutReaderThatFailsEndsNoRequest(t *testing.T) {
-	c := clientBefore(t, func(w http.ResponseWriter, r *http.Request) {
+func TestFailingReaderCompletesNoRequest(t *testing.T) {
+	c := clientFor(t, func(w http.ResponseWriter, r *http.Request) {
 		if b, err := io.ReadAll(r.Body); err == nil {
 			t.Errorf("%q arrives as a whole value", b)
 		}
@@ -70,7 +70,7 @@ func TestGetReaderStreamsAndChecks(t *testing.T) {
 	}
 	tails := make(chan string, 1)
 	defer close(tails)
-	c := clientBefore(t, func(w http.ResponseWriter, r *http.Request) {
+	c := clientFor(t, func(w http.ResponseWriter, r *http.Request) {
 		honest := httptest.NewRecorder()
 		f.ServeHTTP(honest, r)
 		for name, values := range honest.Header() {
@@ -87,7 +87,7 @@ func TestGetReaderStreamsAndChecks(t *testing.T) {
 			t.Fatal(err)
 		}
 		half := make([]byte, 4)
-		if _, err := io.ReadFull(r, half); err != nil || r.Size != 8 { // before the server has the rest
+		if _, err := io.ReadFull(r, half); err != nil || r.Size != 8 { // before the server has sent the rest
 			t.Fatal(r.Size, err)
 		}
 		tails <- tail

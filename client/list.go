@@ -5,90 +5,95 @@ import (
 	"iter"
 )
 
-// RangeOptions bound a scan over keys. The scan sees the newest live versions as of its beginning, or of AsOfSeq.
+// RangeOptions configures [Client.Range]. The scan returns the newest live versions as of its
+// start, or as of AsOfSeq.
 type RangeOptions struct {
-	Prefix, Start, End string  // all that are given must hold; End is exclusive
-	AsOfSeq            *uint64 // nil is now
-	Limit              uint64  // entries in all; 0 is no limit
-	PageSize           uint64  // entries a request; 0 is 1,000
-	Reverse            bool    // from the last key to the first
-	KeysOnly           bool    // leave values out
+	Prefix, Start, End string  // all that are set apply; End is exclusive
+	AsOfSeq            *uint64 // nil means now
+	Limit              uint64  // total entries; 0 means no limit
+	PageSize           uint64  // entries per request; 0 means 1,000
+	Reverse            bool    // descending key order
+	KeysOnly           bool    // omit values
 	Consistency
-	Filter *Filter // nil for none
+	Filter *Filter // optional
 }
 
-// HistoryOptions bound a walk over the versions of a key.
+// HistoryOptions configures [Client.History].
 type HistoryOptions struct {
-	Before   *uint64 // only versions with a smaller seq; nil is all
-	Limit    uint64  // versions in all; 0 is no limit
-	PageSize uint64  // versions a request; 0 is 1,000
-	Values   bool    // with their values
+	Before   *uint64 // if set, only versions with a smaller seq
+	Limit    uint64  // total versions; 0 means no limit
+	PageSize uint64  // versions per request; 0 means 1,000
+	Values   bool    // include values
 	Consistency
 }
 
-// EntriesOptions bound a walk over the ledger.
+// EntriesOptions configures [Client.Entries].
 type EntriesOptions struct {
 	From     uint64 // first seq
-	Limit    uint64 // entries in all; 0 is no limit
-	PageSize uint64 // entries a request; 0 is 1,000
-	KeysOnly bool   // leave values out
+	Limit    uint64 // total entries; 0 means no limit
+	PageSize uint64 // entries per request; 0 means 1,000
+	KeysOnly bool   // omit values
 	Consistency
-	Prefix string  // only entries whose keys begin with this; it is a filter, too
-	Filter *Filter // nil for none
+	Prefix string  // only keys with this prefix; counts as a filter
+	Filter *Filter // optional
 }
 
 const defaultPageSize = 1000
 
-// The lists are read page by page, not as one stream: a page can be asked for again, of another endpoint, when its
-// node goes away. A walk ends at its first error. The keys and seqs are checked to be in order and, in Entries, to
-// have no gap unless the server says that it filters, as a merge at the server might lose or repeat one.
+// Lists are read in pages instead of as one stream, so that a page can be requested again from
+// another endpoint if a node fails. Iteration stops at the first error. To catch a server that
+// loses or repeats an entry while merging, the client checks that keys and seqs are in order, and
+// that Entries has no gaps unless the server reports filtering.
 
-// Range walks the live keys of a range in order. Errors: *Error, *ProtocolError.
+// Range iterates over the live keys of a range in order. Errors are of type *Error or
+// *ProtocolError.
 //
-// With Options.Verifiers each entry is proven, and so is that no key is left out; Reverse and AsOfSeq are ErrUnprovable then.
+// With Options.Verifiers, each entry and the completeness of the range are proven. Reverse and
+// AsOfSeq then fail with ErrUnprovable.
 func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
-	if c.checks() && o.Filter.set() {
+	if c.verifiesReads() && o.Filter.isSet() {
 		return failedList(errFiltered)
 	}
-	if c.checks() {
+	if c.verifiesReads() {
 		return listOf(func(yield func(*Entry) bool) error { return c.provenRange(ctx, o, yield) })
 	}
 	return c.listRange(ctx, o)
 }
 
 func (c *Client) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
-	return c.walk(ctx, o.Limit, o.PageSize, func() walker { return &rangeWalk{o: o} })
+	return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &rangeWalk{o: o} })
 }
 
-// History walks the versions of a key, newest first, tombstones included. A key never written is an *Error with
-// CodeKeyNotFound.
+// History iterates over the versions of a key, newest first, including tombstones. For a key that
+// was never written, it yields an *Error with CodeKeyNotFound.
 //
-// With Options.Verifiers each version is proven by a request of its own, and so is that a key has none. That no version is
-// left out is not proven.
+// With Options.Verifiers, each version is proven with a separate request, and so is the absence of
+// a key. The completeness of the history is not proven.
 func (c *Client) History(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
-	if c.checks() {
+	if c.verifiesReads() {
 		return listOf(func(yield func(*Entry) bool) error { return c.provenHistory(ctx, key, o, yield) })
 	}
 	return c.listHistory(ctx, key, o)
 }
 
 func (c *Client) listHistory(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
-	return c.walk(ctx, o.Limit, o.PageSize, func() walker { return &historyWalk{o: o, key: key} })
+	return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &historyWalk{o: o, key: key} })
 }
 
-// Entries walks the ledger in seq order.
+// Entries iterates over the ledger in seq order.
 //
-// With Options.Verifiers each entry is proven, and the walk waits for a checkpoint that covers the newest ones.
+// With Options.Verifiers, each entry is proven, and the iteration waits for a checkpoint that
+// covers the newest entries.
 func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
-	if c.checks() && o.filtered() {
+	if c.verifiesReads() && o.isFiltered() {
 		return failedList(errFiltered)
 	}
-	if c.checks() {
+	if c.verifiesReads() {
 		return listOf(func(yield func(*Entry) bool) error { return c.provenEntries(ctx, o, yield) })
 	}
 	return c.listEntries(ctx, o)
 }
 
 func (c *Client) listEntries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
-	return c.walk(ctx, o.Limit, o.PageSize, func() walker { return &entriesWalk{o: o, proven: c.checks()} })
+	return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &entriesWalk{o: o, proven: c.verifiesReads()} })
 }

@@ -14,40 +14,43 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// localRead is a read whose age a signed time proves, so that none of its requests needs the leader. It travels in the context.
+// A localRead is a read whose age is proven by a signed time, so that none of its requests needs
+// the leader. It is carried in the context.
 type localRead struct {
 	want     Consistency
 	signed   sign.Time
-	endpoint string // that has shown it
-	entries  uint64 // that a server must have applied for its answer to be of use
+	endpoint string // the endpoint that returned the signed time
+	entries  uint64 // number of entries that a server must have applied to serve the read
 }
 
 type localKey struct{}
 
-func (l *localRead) in(ctx context.Context) context.Context {
+func (l *localRead) attachTo(ctx context.Context) context.Context {
 	return context.WithValue(ctx, localKey{}, l)
 }
 
-// localOf returns nil outside of a localRead.
+// localOf returns the localRead in ctx, or nil.
 func localOf(ctx context.Context) *localRead {
 	l, _ := ctx.Value(localKey{}).(*localRead)
 	return l
 }
 
-// needing returns the context for requests that a server with fewer entries would answer otherwise.
-func needing(ctx context.Context, entries uint64) context.Context {
+// withMinEntries returns a context for requests that need a server with at least that many entries
+// applied.
+func withMinEntries(ctx context.Context, entries uint64) context.Context {
 	if l := localOf(ctx); l != nil {
-		return (&localRead{l.want, l.signed, l.endpoint, entries}).in(ctx)
+		return (&localRead{l.want, l.signed, l.endpoint, entries}).attachTo(ctx)
 	}
 	return ctx
 }
 
-// doLocally sends a request as a stale one. A server may lack what another one has shown; then the request is repeated as a linearizable one.
-func (c *Client) doLocally(ctx context.Context, r *call, read *localRead) (*answer, error) {
-	ctx = (*localRead)(nil).in(ctx)
+// doLocally sends a request as a stale read. If the server lacks entries that another server has
+// returned, it repeats the request as a linearizable read.
+func (d *dispatcher) doLocally(ctx context.Context, r *call, read *localRead) (*response, error) {
+	ctx = (*localRead)(nil).attachTo(ctx)
 	path, params, has := strings.Cut(r.target, "?")
 	if strings.Contains(params, "consistency=") {
-		return c.do(ctx, r)
+		return d.do(ctx, r)
 	}
 	var q query
 	read.want.addTo(&q)
@@ -55,26 +58,27 @@ func (c *Client) doLocally(ctx context.Context, r *call, read *localRead) (*answ
 	if stale.target = path + q.String(); has {
 		stale.target += "&" + params
 	}
-	a, err := c.do(ctx, &stale)
+	a, err := d.do(ctx, &stale)
 	lags := isNotFound(err) || IsCode(err, CodeNoRoute, CodeBadRequest)
 	if err == nil && !r.unread {
 		last, unknown := strconv.ParseUint(a.header.Get("X-Scribe-Applied"), 10, 64)
 		lags = unknown == nil && last+1 < read.entries
 	}
 	if lags {
-		return c.do(ctx, r)
+		return d.do(ctx, r)
 	}
 	return a, err
 }
 
 const (
-	// maxUnsealed bounds the entries behind a proof's segments that a localRead checks. With more, the ledger is asked to seal.
+	// maxUnsealed limits the entries after a proof's segments that a localRead verifies. If there
+	// are more, the client asks the ledger to seal.
 	maxUnsealed = 1 << 20
-	// keptBundles is how far a bundle of provenBundles may lie from the one that was proven last.
+	// keptBundles is the maximum distance between a cached bundle and the most recently proven one.
 	keptBundles = 256
 )
 
-// provenBundles are the newest entry bundles that were proven, so that many reads fetch an entry once.
+// provenBundles caches the newest proven entry bundles, so that many reads fetch each entry once.
 type provenBundles struct {
 	mu   sync.Mutex
 	kept map[bundleName][]tlog.Record
@@ -91,8 +95,8 @@ func (b *provenBundles) get(name bundleName) []tlog.Record {
 	return b.kept[name]
 }
 
-// keep takes in the records of a run that begins with the named bundle.
-func (b *provenBundles) keep(name bundleName, records []tlog.Record) {
+// addRun caches a run of records that starts with the named bundle.
+func (b *provenBundles) addRun(name bundleName, records []tlog.Record) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.kept == nil {
@@ -109,11 +113,12 @@ func (b *provenBundles) keep(name bundleName, records []tlog.Record) {
 	})
 }
 
-// reachPin makes the proof of a localRead reach the pin, which covers the signed time. Of the entries on the way it keeps those of the keys.
+// reachPin extends the proof of a localRead to the pin, which covers the signed time. It collects
+// the entries of the given keys on the way.
 func (c *Client) reachPin(ctx context.Context, x *extent, keys span) error {
-	pin, era := c.history.newest()
+	pin, era := c.history.currentPin()
 	if t := localOf(ctx).signed.Checkpoint; pin.Origin != t.Origin || pin.Origin != x.checkpoint.Origin || pin.Size < t.Size {
-		return fmt.Errorf("%w: the answer is of another origin than the pin, or the pin was replaced meanwhile", ErrUnprovable)
+		return fmt.Errorf("%w: the response has a different origin from the pin, or the pin was replaced during the read", ErrUnprovable)
 	}
 	for x.asOf < pin.Size {
 		name := bundleName{pin.Origin, era, x.asOf / merkle.TileWidth}
@@ -123,7 +128,7 @@ func (c *Client) reachPin(ctx context.Context, x *extent, keys span) error {
 		if uint64(len(records)) < width {
 			if err := c.shared.do(ctx, fmt.Sprint("bundle ", name), func() error {
 				run, err := c.provenRecords(ctx, pin, first, min(first+maxRun, pin.Size))
-				c.bundles.keep(name, run)
+				c.bundles.addRun(name, run)
 				return err
 			}); err != nil {
 				return err

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// TestRequestsLeaveOnce: a write that is sent on a kept connection, and whose server then goes away, may have been
-// applied. Were net/http left to repeat it, the refused connection of its second attempt would be all that is seen.
-func TestRequestsLeaveOnce(t *testing.T) {
+// A write on a reused connection may have been applied if the server then goes down. If net/http
+// retried it, the client would see only the refused connection of the retry.
+func TestNetHTTPDoesNotRetryWrites(t *testing.T) {
 	for _, name := range []string{"put", "delete"} {
 		t.Run(name, func(t *testing.T) {
 			var server *httptest.Server
@@ -25,7 +25,7 @@ func TestRequestsLeaveOnce(t *testing.T) {
 				}
 				writes.Add(1)
 				server.Listener.Close()
-				panic(http.ErrAbortHandler) // the connection ends without an answer
+				panic(http.ErrAbortHandler) // Close the connection without a response.
 			}))
 			defer server.Close()
 			c, err := New([]string{server.URL}, Options{Rounds: 2,
@@ -34,7 +34,7 @@ func TestRequestsLeaveOnce(t *testing.T) {
 				t.Fatal(err)
 			}
 			ctx := context.Background()
-			if _, err := c.Get(ctx, "a", GetOptions{}); err != nil { // so that a connection is there
+			if _, err := c.Get(ctx, "a", GetOptions{}); err != nil { // Establish a connection to reuse.
 				t.Fatal(err)
 			}
 			if name == "put" {

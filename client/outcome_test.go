@@ -11,8 +11,9 @@ import (
 	"testing"
 )
 
-// TestErrorsSayWhatIsKnown: what was never sent is not applied, and what got a 2xx that cannot be read may be.
-func TestErrorsSayWhatIsKnown(t *testing.T) {
+// A request that was never sent is known not to be applied. One with an unreadable 2xx response may
+// have been.
+func TestErrorsReportOutcome(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, "<html>")
 		if r.URL.Path == "/v1/kv/long" {
@@ -39,8 +40,8 @@ func TestErrorsSayWhatIsKnown(t *testing.T) {
 		{failure(c.Put(ctx, "a", nil, PutOptions{})), true, "receipt"},
 		{failure(c.Put(ctx, "long", nil, PutOptions{})), true, "1048576 bytes"},
 		{failure(c.Batch(ctx, []BatchOp{{Op: OpPut, Key: "a"}}, "")), true, "receipt"},
-		{failure(c.AddKey(ctx, NewAccessKey{})), true, "is wrong"},
-		{failure(c.Keys(ctx)), false, "is wrong"},
+		{failure(c.AddKey(ctx, NewAccessKey{})), true, "invalid response"},
+		{failure(c.Keys(ctx)), false, "invalid response"},
 	} {
 		if tc.err == nil || errors.As(tc.err, new(*OutcomeUnknownError)) != tc.unknown || !strings.Contains(tc.err.Error(), tc.says) {
 			t.Errorf("%v; want %q, and unknown: %t", tc.err, tc.says, tc.unknown)
@@ -51,7 +52,7 @@ func TestErrorsSayWhatIsKnown(t *testing.T) {
 func TestOperationsGrowByAThirdAtMost(t *testing.T) {
 	for _, unit := range []string{"\x00", "\n", `"`, `\`, "<", "&", "\u2028", "\xff", "é", "a", "ab\x01"} {
 		text := strings.Repeat(unit, 1200)
-		w := (&BatchOp{Op: OpPut, Key: text, Value: []byte(text)}).wire()
+		w := (&BatchOp{Op: OpPut, Key: text, Value: []byte(text)}).toWire()
 		if b, err := json.Marshal(w); err != nil || len(b) > 2*len(text)*4/3+200 {
 			t.Errorf("%q: %d bytes become %d, %v", unit, 2*len(text), len(b), err)
 		}

@@ -7,14 +7,16 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Policy is what a signed checkpoint has to meet beside the ledger's signature. *witness.Policy is one: witnesses have cosigned it, who
-// see to it that the ledger shows everybody one history.
+// A Policy is a requirement that a checkpoint must meet in addition to the ledger's signature.
+// *witness.Policy implements it by requiring cosignatures from witnesses, which ensure that all
+// clients see one history.
 type Policy interface {
-	// Open reads a checkpoint that one of the keys has signed, and fails unless it meets the policy.
+	// Open parses a checkpoint signed by one of the verifier keys, and fails unless it meets the
+	// policy.
 	Open(note string, verifiers ...string) (sign.Signed, error)
 }
 
-// UnwitnessedError says that a checkpoint does not meet the policy (Options.Policy).
+// An UnwitnessedError indicates that a checkpoint does not meet Options.Policy.
 type UnwitnessedError struct {
 	Checkpoint tlog.Checkpoint
 	Err        error
@@ -33,22 +35,22 @@ func (c *Client) SetPolicy(p Policy) {
 	c.signersMu.Unlock()
 	c.history.mu.Lock()
 	defer c.history.mu.Unlock()
-	c.history.forget()
+	c.history.startEra()
 }
 
-func (c *Client) currentPolicy() Policy {
-	c.signersMu.Lock()
-	defer c.signersMu.Unlock()
-	return c.policy
+func (t *trustedKeys) currentPolicy() Policy {
+	t.signersMu.Lock()
+	defer t.signersMu.Unlock()
+	return t.policy
 }
 
-// checkPolicy checks a checkpoint that a trusted key has signed.
-func (c *Client) checkPolicy(note string, seen tlog.Checkpoint) error {
-	policy := c.currentPolicy()
+// checkPolicy checks a checkpoint, already known to be signed by a trusted key, against the policy.
+func (t *trustedKeys) checkPolicy(note string, seen tlog.Checkpoint) error {
+	policy := t.currentPolicy()
 	if policy == nil {
 		return nil
 	}
-	if _, err := policy.Open(note, c.verifiersOf(seen.Origin)...); err != nil {
+	if _, err := policy.Open(note, t.verifiersOf(seen.Origin)...); err != nil {
 		return &UnwitnessedError{Checkpoint: seen, Err: err}
 	}
 	return nil
@@ -62,6 +64,6 @@ func (e *Evidence) CheckPolicy(p Policy, verifiers ...string) error {
 	if _, err := p.Open(e.proof.Ledger.Checkpoint, verifiers...); err != nil {
 		return &UnwitnessedError{Checkpoint: e.Checkpoint, Err: err}
 	}
-	e.passed("policy", "the checkpoint meets it")
+	e.addStep("policy", "the checkpoint meets it")
 	return nil
 }

@@ -9,11 +9,12 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-var errNothingProven = errors.New("client: the evidence is of no proof")
+var errNothingProven = errors.New("client: the evidence has no proof")
 
-// Portable returns what was proven as a text that CheckPortable, and every other reader of C2SP tlog-proof, can check without a server.
-// It has the entry's record: who wrote what, when; and the hash of the value, not the value itself. A proof whose checkpoint is not signed
-// convinces nobody, so it is an *UnsignedError.
+// Portable returns the proof as text that CheckPortable, or any other C2SP tlog-proof verifier, can
+// check offline. It contains the entry's record, with the hash of the value but not the value
+// itself. If the checkpoint is unsigned, the text would prove nothing, and Portable returns an
+// *UnsignedError.
 func (e *Evidence) Portable() (string, error) {
 	p := e.proof
 	if p == nil {
@@ -26,9 +27,11 @@ func (e *Evidence) Portable() (string, error) {
 	return t.Text()
 }
 
-// CheckPortable checks a portable proof by itself: that one of the keys has signed a checkpoint of the ledger that has the entry. An old
-// proof takes the key of its time. Whether the entry is still its key's newest, it does not show. Errors are told by Refused; the Evidence
-// beside one has the steps that passed before it.
+// CheckPortable verifies a portable proof offline: one of the verifier keys must have signed a
+// checkpoint that includes the entry. An old proof needs the verifier key that was current when it
+// was made. The proof does not show that the entry is still its key's newest version. [Refused]
+// reports true for verification errors. With an error, the returned Evidence lists the steps that
+// passed.
 func CheckPortable(text string, verifiers ...string) (*Evidence, error) {
 	p, c, err := parsePortable(text)
 	if err != nil {
@@ -46,28 +49,29 @@ func CheckPortable(text string, verifiers ...string) (*Evidence, error) {
 	return e, err
 }
 
-// parsePortable reads a portable proof as that of the entry whose record it has. Nothing is checked.
+// parsePortable converts a portable proof to the Proof of the entry whose record it contains,
+// without verifying it.
 func parsePortable(text string) (*Proof, tlog.Checkpoint, error) {
 	t, err := tlog.ParseProof(text)
 	if err != nil {
-		return nil, tlog.Checkpoint{}, refuse("document", "%w", err)
+		return nil, tlog.Checkpoint{}, invalidProof("document", "%w", err)
 	}
 	c, _, err := tlog.ParseCheckpoint(t.Checkpoint)
 	if err != nil {
-		return nil, c, refuse("checkpoint", "%w", err)
+		return nil, c, invalidProof("checkpoint", "%w", err)
 	}
 	if t.Extra == nil {
-		return nil, c, refuse("record", "there is none, so nobody can tell what was proven")
+		return nil, c, invalidProof("record", "proof has no record, so the proven entry is unknown")
 	}
 	r, err := tlog.ParseRecord(t.Extra)
 	if err != nil {
-		return nil, c, refuse("record", "%w", err)
+		return nil, c, invalidProof("record", "%w", err)
 	}
 	return &Proof{Key: string(r.Key), Seq: r.Seq, Record: t.Extra, LeafHash: merkle.LeafHash(t.Extra), ValueHash: r.ValueHash,
 		Ledger: LedgerProof{Index: t.Index, TreeSize: c.Size, Root: c.Root, Proof: t.Path, Checkpoint: t.Checkpoint}}, c, nil
 }
 
-// CheckValue checks that a value is the one that was proven.
+// CheckValue checks that value is the value of the proven entry.
 func (e *Evidence) CheckValue(value []byte) error {
 	if e.proof == nil {
 		return errNothingProven

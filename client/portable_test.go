@@ -30,7 +30,7 @@ func TestPortableProof(t *testing.T) {
 	if err := got.CheckValue([]byte("second")); err != nil || !got.ValueChecked {
 		t.Error(err)
 	}
-	// What it has been checked for is written again just so.
+	// The verified evidence encodes to the same text.
 	if again, err := got.Portable(); err != nil || again != text {
 		t.Errorf("%q, %v", again, err)
 	}
@@ -45,7 +45,7 @@ func TestPortableProof(t *testing.T) {
 		}
 	}
 
-	// The record of another entry, with a proof that is true; none; and one that the tree has elsewhere.
+	// Try another entry's record with a valid proof, no record, and a record from another position.
 	p, err := tlog.ParseProof(text)
 	if err != nil {
 		t.Fatal(err)

@@ -7,8 +7,9 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// ConsistencyProof fetches the root of the ledger's first from entries, and the proof that they are a prefix of its first to entries, for
-// 0 < from <= to. Nothing is checked: merkle.VerifyConsistency does that, against roots that the caller trusts.
+// ConsistencyProof fetches the root of the ledger's first from entries, and the proof that they are
+// a prefix of its first to entries, for 0 < from <= to. It does not verify the proof; pass it to
+// merkle.VerifyConsistency with roots that you trust.
 func (c *Client) ConsistencyProof(ctx context.Context, from, to uint64) (root merkle.Hash, proof []merkle.Hash, err error) {
 	var q query
 	q.addUint("from", from)
@@ -24,10 +25,10 @@ func (c *Client) ConsistencyProof(ctx context.Context, from, to uint64) (root me
 		Root wireHash `json:"from_root"`
 	}
 	if err = json.Unmarshal(a.body, &w); err == nil {
-		root, err = w.Root.hash()
+		root, err = w.Root.toHash()
 	}
 	if err != nil {
-		err = refuse("history", "from_root: %w", err)
+		err = invalidProof("history", "from_root: %w", err)
 	}
 	return root, proof, err
 }

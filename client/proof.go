@@ -11,13 +11,14 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Bounds of a proof document. The longest record is under 5 KiB and a path has one hash a level.
+// Limits of a proof document. The longest record is under 5 KiB, and a path has one hash per level.
 const (
 	maxProofBytes  = 256 << 10
 	maxProofHashes = 64
 )
 
-// Proof is the answer of /verify/<key>, parsed but not checked. What the server says of its own check is left out.
+// A Proof is a parsed but unverified response from /verify/<key>. It omits the server's own
+// verification result.
 type Proof struct {
 	Key       string
 	Seq       uint64
@@ -28,7 +29,7 @@ type Proof struct {
 	Segment   *SegmentProof // nil until the entry is in a sealed segment
 }
 
-// LedgerProof is a leaf's place in the ledger tree.
+// A LedgerProof is the inclusion proof of a leaf in the ledger tree.
 type LedgerProof struct {
 	Index      uint64
 	TreeSize   uint64
@@ -37,7 +38,7 @@ type LedgerProof struct {
 	Checkpoint string        // note text
 }
 
-// SegmentProof is a leaf's place in the tree of its segment.
+// A SegmentProof is the inclusion proof of a leaf in its segment's tree.
 type SegmentProof struct {
 	ID      string
 	Ordinal uint64
@@ -69,81 +70,81 @@ type wireProof struct {
 	} `json:"segment"`
 }
 
-// wireHash is 64 lower-case hex digits; empty when its member is missing.
+// A wireHash is 64 lower-case hex digits, or empty if the field is missing.
 type wireHash string
 
-func (w wireHash) hash() (h merkle.Hash, err error) {
+func (w wireHash) toHash() (h merkle.Hash, err error) {
 	if len(w) != 2*merkle.HashSize || strings.ToLower(string(w)) != string(w) {
-		return h, fmt.Errorf("a hash is %d lower-case hex digits, not %.80q", 2*merkle.HashSize, string(w))
+		return h, fmt.Errorf("expected a hash of %d lower-case hex digits, got %.80q", 2*merkle.HashSize, string(w))
 	}
 	_, err = hex.Decode(h[:], []byte(w))
 	return h, err
 }
 
-// ParseProof reads a proof document. It accepts members it does not know, and no other looseness: every known member
-// must be there (segment may be null), hex lower-case, base64 canonical, and everything within the bounds of a real
-// proof. The error says what is wrong; it is a *ProofError.
+// ParseProof parses a proof document. It ignores unknown fields but is otherwise strict: every
+// known field must be present (segment may be null), hex must be lower case, base64 must be
+// canonical, and sizes must be within those of a real proof. Errors are of type *ProofError.
 func ParseProof(data []byte) (*Proof, error) {
 	if len(data) > maxProofBytes {
-		return nil, refuse("document", "it has %d bytes, want at most %d", len(data), maxProofBytes)
+		return nil, invalidProof("document", "document has %d bytes, want at most %d", len(data), maxProofBytes)
 	}
 	var w wireProof
 	if err := json.Unmarshal(data, &w); err != nil {
-		return nil, refuse("document", "it cannot be read: %w", err)
+		return nil, invalidProof("document", "invalid JSON: %w", err)
 	}
 	key, hasKey, err := joinBytes(w.Key, w.KeyB64)
 	if err != nil {
-		return nil, refuse("document", "key: %w", err)
+		return nil, invalidProof("document", "key: %w", err)
 	}
 	if !hasKey || w.Seq == nil || w.Record == nil || w.Ledger == nil ||
 		w.Ledger.Index == nil || w.Ledger.TreeSize == nil || w.Ledger.Proof == nil || w.Ledger.Checkpoint == nil {
-		return nil, refuse("document", "one of key, seq, record and ledger's members is missing")
+		return nil, invalidProof("document", "key, seq, record or a field of ledger is missing")
 	}
 	p := &Proof{Key: key, Seq: *w.Seq}
 	if p.Record, err = decodeRecord(*w.Record); err != nil {
-		return nil, refuse("document", "record: %w", err)
+		return nil, invalidProof("document", "record: %w", err)
 	}
-	if p.LeafHash, err = w.LeafHash.hash(); err != nil {
-		return nil, refuse("document", "leaf_hash: %w", err)
+	if p.LeafHash, err = w.LeafHash.toHash(); err != nil {
+		return nil, invalidProof("document", "leaf_hash: %w", err)
 	}
-	if p.ValueHash, err = w.ValueHash.hash(); err != nil {
-		return nil, refuse("document", "value_sha256: %w", err)
+	if p.ValueHash, err = w.ValueHash.toHash(); err != nil {
+		return nil, invalidProof("document", "value_sha256: %w", err)
 	}
 	p.Ledger = LedgerProof{Index: *w.Ledger.Index, TreeSize: *w.Ledger.TreeSize, Checkpoint: *w.Ledger.Checkpoint}
 	if p.Ledger.Root, p.Ledger.Proof, err = parsePath(w.Ledger.Root, w.Ledger.Proof); err != nil {
-		return nil, refuse("document", "ledger: %w", err)
+		return nil, invalidProof("document", "ledger: %w", err)
 	}
 	if w.Segment == nil {
 		return p, nil
 	}
 	s := w.Segment
 	if s.ID == nil || s.Ordinal == nil || s.Entries == nil || s.Proof == nil {
-		return nil, refuse("document", "a member of segment is missing")
+		return nil, invalidProof("document", "a segment field is missing")
 	}
 	p.Segment = &SegmentProof{ID: *s.ID, Ordinal: *s.Ordinal, Entries: *s.Entries}
 	if p.Segment.Root, p.Segment.Proof, err = parsePath(s.Root, s.Proof); err != nil {
-		return nil, refuse("document", "segment: %w", err)
+		return nil, invalidProof("document", "segment: %w", err)
 	}
 	return p, nil
 }
 
 func decodeRecord(s string) ([]byte, error) {
 	if len(s) > tlog.MaxRecordBytes/3*4+4 {
-		return nil, errors.New("it is longer than any record")
+		return nil, errors.New("too long")
 	}
 	return decodeBase64(s)
 }
 
 func parsePath(root wireHash, proof []wireHash) (r merkle.Hash, hashes []merkle.Hash, err error) {
-	if r, err = root.hash(); err != nil {
+	if r, err = root.toHash(); err != nil {
 		return r, nil, fmt.Errorf("root: %w", err)
 	}
 	if len(proof) > maxProofHashes {
-		return r, nil, fmt.Errorf("a proof of %d hashes, want at most %d", len(proof), maxProofHashes)
+		return r, nil, fmt.Errorf("proof has %d hashes, want at most %d", len(proof), maxProofHashes)
 	}
 	hashes = make([]merkle.Hash, len(proof))
 	for i, w := range proof {
-		if hashes[i], err = w.hash(); err != nil {
+		if hashes[i], err = w.toHash(); err != nil {
 			return r, nil, fmt.Errorf("proof: %w", err)
 		}
 	}

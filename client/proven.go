@@ -8,9 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// prove fetches the proof of a claim and checks all of it but its age. What it shows is of the pinned history then, and signed where keys
-// are trusted.
-func (c *Client) prove(ctx context.Context, claim Claim, consistency Consistency) (*Evidence, error) {
+// proveClaim fetches the proof of a claim and verifies everything except its age. On success the
+// entry is part of the pinned history, and signed if the client has verifier keys.
+func (c *Client) proveClaim(ctx context.Context, claim Claim, consistency Consistency) (*Evidence, error) {
 	p, err := c.fetchProof(ctx, claim.Key, claim.Seq, consistency)
 	if err != nil {
 		return nil, err
@@ -19,11 +19,11 @@ func (c *Client) prove(ctx context.Context, claim Claim, consistency Consistency
 	if err != nil {
 		return e, err
 	}
-	return e, c.settle(ctx, e)
+	return e, c.acceptEvidence(ctx, e)
 }
 
-// settle checks the checkpoint of a proof that holds by itself.
-func (c *Client) settle(ctx context.Context, e *Evidence) error {
+// acceptEvidence verifies and accepts the checkpoint of an internally valid proof.
+func (c *Client) acceptEvidence(ctx context.Context, e *Evidence) error {
 	earlier := c.Pin()
 	_, err := c.Accept(ctx, e.proof.Ledger.Checkpoint)
 	if errors.As(err, new(*UnwitnessedError)) {
@@ -36,29 +36,30 @@ func (c *Client) settle(ctx context.Context, e *Evidence) error {
 		if err := c.coverUnsigned(ctx, e, unsigned); err != nil {
 			return err
 		}
-		e.passed("signature", "none of this checkpoint; the entry is in the signed one of %d entries, too", e.Checkpoint.Size)
+		e.addStep("signature", "none of this checkpoint; the entry is in the signed one of %d entries, too", e.Checkpoint.Size)
 	case err != nil:
 		return err
-	case c.checks():
-		e.passed("signature", "by %s", strings.Join(trustedOf(note, c.verifiersOf(e.Checkpoint.Origin)), ", "))
+	case c.verifiesReads():
+		e.addStep("signature", "by %s", strings.Join(trustedOf(note, c.verifiersOf(e.Checkpoint.Origin)), ", "))
 	}
-	if c.checks() {
+	if c.verifiesReads() {
 		e.markSigned()
 	}
-	if c.checks() && c.currentPolicy() != nil {
-		e.passed("policy", "the checkpoint meets it")
+	if c.verifiesReads() && c.currentPolicy() != nil {
+		e.addStep("policy", "the checkpoint meets it")
 	}
 	if e.Pinned = earlier.Origin != ""; e.Pinned {
-		e.passed("history", "of one history with the pinned checkpoint of %d entries, root %s", earlier.Size, earlier.Root)
+		e.addStep("history", "of one history with the pinned checkpoint of %d entries, root %s", earlier.Size, earlier.Root)
 	} else {
-		e.passed("history", "no earlier checkpoint is known; this one is trusted from now on")
+		e.addStep("history", "no earlier checkpoint is known; this one is trusted from now on")
 	}
-	c.history.date(&e.Record, c.inTime(dated{time: e.Record.Time}))
+	c.history.recordTime(&e.Record, c.isRecent(provenTime{time: e.Record.Time}))
 	return nil
 }
 
-// coverUnsigned finds a signed checkpoint for an entry whose proof has an unsigned one, as proofs do while nobody is there who can sign.
-// One of the two is a prefix of the other, so an entry below both sizes is in both, at the same place.
+// coverUnsigned finds a signed checkpoint for an entry whose proof has an unsigned one, which
+// happens while no node can sign. One checkpoint is a prefix of the other, so an entry below both
+// sizes is in both at the same position.
 func (c *Client) coverUnsigned(ctx context.Context, e *Evidence, unsigned *UnsignedError) error {
 	signed := c.history.newestSigned()
 	if signed.Size <= e.Record.Seq {
@@ -72,61 +73,61 @@ func (c *Client) coverUnsigned(ctx context.Context, e *Evidence, unsigned *Unsig
 	if signed.Size <= e.Record.Seq {
 		return unsigned
 	}
-	e.Checkpoint.Origin = signed.Origin // a ledger that was restored has its first origin in what it does not sign
-	if err := c.consistent(ctx, signed, e.Checkpoint); err != nil {
+	e.Checkpoint.Origin = signed.Origin // Unsigned checkpoints of a restored ledger name its first origin.
+	if err := c.checkConsistent(ctx, signed, e.Checkpoint); err != nil {
 		return err
 	}
 	e.Checkpoint = signed
 	return nil
 }
 
-// anyBytes is the content type with which a version is read that has none.
+// anyBytes is the content type that the server reports for a version that has none.
 const anyBytes = "application/octet-stream"
 
-// getProven is Get where reads are checked.
+// getProven implements Get for a client with verifier keys.
 func (c *Client) getProven(ctx context.Context, key string, o GetOptions) (*Value, error) {
-	ctx, err := c.within(ctx, o.Consistency)
+	ctx, err := c.startBoundedRead(ctx, o.Consistency)
 	if err != nil {
 		return nil, err
 	}
 	if read := localOf(ctx); read != nil && o.Version.name == "" {
 		return c.getNewest(ctx, key, read)
 	}
-	v, err := c.get(ctx, key, o)
+	v, err := c.getUnverified(ctx, key, o)
 	if isNotFound(err) {
 		var seq uint64
 		if seq, err = c.checkNotFound(ctx, key, o, err); err != nil {
 			return nil, err
 		}
 		o = GetOptions{Version: AtSeq(seq)}
-		if v, err = c.get(ctx, key, o); isNotFound(err) {
-			return nil, refuse("value", "entry %d is proven to be a put of the key: %v", seq, err)
+		if v, err = c.getUnverified(ctx, key, o); isNotFound(err) {
+			return nil, invalidProof("value", "entry %d is proven to be a put of the key: %v", seq, err)
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
 	if err := c.checkVersion(ctx, key, o, v); err != nil {
-		return nil, unproven("the proof of the version that was read", err)
+		return nil, proofRequestError("proving the version that was read", err)
 	}
 	return v, nil
 }
 
-// checkVersion has a version proven that was read, and fills in its principal.
+// checkVersion proves a version that was read, and fills in its principal.
 func (c *Client) checkVersion(ctx context.Context, key string, o GetOptions, v *Value) error {
-	e, err := c.prove(ctx, Claim{Key: key, Seq: &v.Seq, Value: v.Data, HasValue: true}, o.Consistency)
+	e, err := c.proveClaim(ctx, Claim{Key: key, Seq: &v.Seq, Value: v.Data, HasValue: true}, o.Consistency)
 	if err != nil {
 		return err
 	}
 	r := &e.Record
-	if err := v.agrees(r); err != nil {
+	if err := v.matchRecord(r); err != nil {
 		return err
 	}
-	if !o.Version.allows(r) {
-		return refuse("record", "entry %d of %s is not the version that was asked for", r.Seq, v.Time.Format(timeLayout))
+	if !o.Version.canSelect(r) {
+		return invalidProof("record", "entry %d of %s is not the requested version", r.Seq, v.Time.Format(timeLayout))
 	}
-	if !o.Version.exact() {
-		if err := c.fresh(ctx, e.Checkpoint); err != nil {
+	if !o.Version.isExact() {
+		if err := c.checkAge(ctx, e.Checkpoint); err != nil {
 			return err
 		}
 	}
@@ -134,23 +135,24 @@ func (c *Client) checkVersion(ctx context.Context, key string, o GetOptions, v *
 	return nil
 }
 
-// agrees compares what an answer says of a version with its proven record.
-func (v *Value) agrees(r *tlog.Record) error {
+// matchRecord compares the metadata in a response with the version's proven record.
+func (v *Value) matchRecord(r *tlog.Record) error {
 	switch {
 	case r.Time != v.Time.UnixMicro():
-		return refuse("record", "its time is %d µs, the answer says %d", r.Time, v.Time.UnixMicro())
+		return invalidProof("record", "record has time %d µs, but the response has %d", r.Time, v.Time.UnixMicro())
 	case r.ContentType != v.ContentType && (r.ContentType != "" || v.ContentType != anyBytes):
-		return refuse("record", "its content type is %q, the answer says %q", r.ContentType, v.ContentType)
+		return invalidProof("record", "record has content type %q, but the response has %q", r.ContentType, v.ContentType)
 	}
 	return nil
 }
 
-// writeProven is write for one whose receipt is to have a proof. Where keys are trusted, one that does not hold leaves open what the write
-// has done: nobody but the server says that it was applied.
+// writeProven sends a write whose receipt must carry a proof. If the client has verifier keys and
+// the proof is invalid, the outcome is unknown, because only the server claims that the write was
+// applied.
 func (c *Client) writeProven(ctx context.Context, r *call, claim Claim) (Receipt, error) {
 	r.target += "?wait=checkpoint"
-	out, err := c.write(ctx, r)
-	if err != nil || out.Proof == "" || !c.checks() {
+	out, err := c.sendWrite(ctx, r)
+	if err != nil || out.Proof == "" || !c.verifiesReads() {
 		return out, err
 	}
 	claim.Seq = &out.Seq
@@ -161,9 +163,9 @@ func (c *Client) writeProven(ctx context.Context, r *call, claim Claim) (Receipt
 			err = checkReceipt(&out, e, claim)
 		}
 		if err == nil {
-			err = c.settle(ctx, e)
+			err = c.acceptEvidence(ctx, e)
 		}
-		if err == nil && e.proof != p { // a cosigned proof has replaced the receipt's
+		if err == nil && e.proof != p { // A cosigned proof replaced the receipt's.
 			out.Proof, err = e.Portable()
 		}
 	}
@@ -173,14 +175,15 @@ func (c *Client) writeProven(ctx context.Context, r *call, claim Claim) (Receipt
 	return out, nil
 }
 
-// checkReceipt compares a receipt with the record of its proof. The claim of a delete is the one without a value.
+// checkReceipt compares a receipt with the record in its proof. A claim without a value denotes a
+// delete.
 func checkReceipt(out *Receipt, e *Evidence, claim Claim) error {
 	r := &e.Record
 	if !claim.HasValue && r.Op != tlog.OpDelete {
-		return refuse("record", "entry %d is no delete", r.Seq)
+		return invalidProof("record", "entry %d is not a delete", r.Seq)
 	}
 	if out.LeafHash != e.Leaf || out.Time.UnixMicro() != r.Time || out.Size != r.ValueSize || out.Principal != r.Principal {
-		return refuse("record", "the receipt is not what the record of entry %d says", r.Seq)
+		return invalidProof("record", "receipt does not match the record of entry %d", r.Seq)
 	}
 	return nil
 }

@@ -39,8 +39,8 @@ func TestGetIsProven(t *testing.T) {
 	}
 }
 
-// TestGetRefusesLies: what Verify refuses, Get does; and what the answer says beside the value must be the record's.
-func TestGetRefusesLies(t *testing.T) {
+// Get rejects everything that Verify rejects, and metadata that differs from the record.
+func TestGetRejectsForgedProofs(t *testing.T) {
 	f, c, _ := signedFake(t, Options{})
 	ctx := context.Background()
 	b, err := json.Marshal(f.proof(&f.all[3]))
@@ -84,11 +84,11 @@ func TestGetRefusesLies(t *testing.T) {
 	}
 }
 
-// TestAnotherVersionIsRefused: a version that is there, and true, but not the one that was asked for.
-func TestAnotherVersionIsRefused(t *testing.T) {
+// The server returns a genuine version, but not the requested one.
+func TestWrongVersionIsRejected(t *testing.T) {
 	_, c, _ := signedFake(t, Options{})
 	for _, s := range []Selector{AsOfSeq(7), AsOfTime(c.opts.Now().AddDate(-10, 0, 0))} {
-		// The fake knows none of these selectors, and answers with the newest version.
+		// The fake ignores these selectors and returns the newest version.
 		if v, err := c.Get(context.Background(), "k1", GetOptions{Version: s}); !errors.As(err, new(*ProofError)) {
 			t.Errorf("%s: %+v, %v", s.name, v, err)
 		}
@@ -98,7 +98,7 @@ func TestAnotherVersionIsRefused(t *testing.T) {
 	}
 }
 
-func TestSignaturesCount(t *testing.T) {
+func TestSignaturesAreChecked(t *testing.T) {
 	ctx := context.Background()
 	f, c, k := signedFake(t, Options{})
 	other := ledgerKey(t, 2)
@@ -120,7 +120,7 @@ func TestSignaturesCount(t *testing.T) {
 	if err := get(); err != nil {
 		t.Errorf("both keys: %v", err)
 	}
-	// Once accepted, a checkpoint is known by its whole text: a change in its signature is not overlooked.
+	// Accepted checkpoints are cached by their whole text, so a changed signature is noticed.
 	f.signer.keys = []*sign.Key{k}
 	if err := get(); err != nil {
 		t.Fatal(err)
@@ -168,7 +168,7 @@ func TestRollbackAndFork(t *testing.T) {
 	if c.Pin() != pin {
 		t.Error("the pin moved")
 	}
-	// A node that lags shows an older checkpoint, and can still say how the two belong together.
+	// A lagging node returns an older checkpoint, but can still prove consistency.
 	f, c, _ = signedFake(t, Options{})
 	if _, err := c.Get(ctx, "k1", GetOptions{}); err != nil {
 		t.Fatal(err)
@@ -179,14 +179,15 @@ func TestRollbackAndFork(t *testing.T) {
 	}
 }
 
-// TestNobodyCanSign: what an earlier checkpoint has signed stays readable while the ledger signs nothing, and nothing newer does.
-func TestNobodyCanSign(t *testing.T) {
+// While the ledger cannot sign, entries under an earlier signed checkpoint stay readable, and newer
+// ones do not.
+func TestReadsWithoutSigner(t *testing.T) {
 	ctx := context.Background()
 	f, c, _ := signedFake(t, Options{})
 	f.signer.shown = f.checkpoint(20)
 	f.signer.keys = nil
 	f.add(OpPut, "late", "x", "")
-	for range 2 { // with nothing pinned, and with the pin
+	for range 2 { // first without a pin, then with one
 		if _, err := c.Get(ctx, "k1", GetOptions{}); err != nil {
 			t.Fatal(err)
 		}
@@ -198,7 +199,7 @@ func TestNobodyCanSign(t *testing.T) {
 	if _, err := c.Get(ctx, "late", GetOptions{}); !errors.As(err, &unsigned) || unsigned.Checkpoint.Size != 21 {
 		t.Error(err)
 	}
-	// Nor does a pin that nobody has signed, though the caller trusts it.
+	// An unsigned pin is not sufficient either, even though the caller trusts it.
 	shown := f.signer.shown
 	f.signer.shown = ""
 	d := f.client(Options{Verifiers: c.Verifiers(), Pin: c.Pin()})
@@ -206,7 +207,8 @@ func TestNobodyCanSign(t *testing.T) {
 		t.Error(err)
 	}
 	f.signer.shown = shown
-	// The origin of an unsigned checkpoint says nothing: a restored ledger signs under another one.
+	// The origin of an unsigned checkpoint is ignored, because a restored ledger signs under
+	// another.
 	f.tamper = func(path string, doc map[string]any) {
 		if strings.HasPrefix(path, "/verify/") {
 			ledgerOf(doc)["checkpoint"] = "former." + f.checkpoint(21)
@@ -216,7 +218,7 @@ func TestNobodyCanSign(t *testing.T) {
 		t.Error(err)
 	}
 	f.tamper = nil
-	// An unsigned tree that is not the signed one proves nothing.
+	// An unsigned tree that is inconsistent with the signed one proves nothing.
 	f.all[3].Value = []byte("forged")
 	f.all[3].LeafHash = merkle.LeafHash(f.record(&f.all[3]))
 	f.leaves[3] = f.all[3].LeafHash
@@ -228,8 +230,9 @@ func TestNobodyCanSign(t *testing.T) {
 	}
 }
 
-// TestTwoThatContinueThePin: both continue the pin, and were checked against it at the same time. The second one is not taken for that.
-func TestTwoThatContinueThePin(t *testing.T) {
+// Two checkpoints extend the pin and are checked against it concurrently. The second must also be
+// checked against the first.
+func TestConcurrentExtensionsOfPin(t *testing.T) {
 	at := func(size uint64) tlog.Checkpoint {
 		return tlog.Checkpoint{Origin: origin, Size: size, Root: merkle.Hash{byte(size)}}
 	}
@@ -240,12 +243,12 @@ func TestTwoThatContinueThePin(t *testing.T) {
 	if !h.add("15", at(15), at(20), 0, true) || h.pin != at(22) || h.signed != at(22) {
 		t.Errorf("a prefix of the earlier pin is one of the later, too: %+v", h.pin)
 	}
-	if h.forget(); h.add("23", at(23), at(22), 0, true) {
+	if h.startEra(); h.add("23", at(23), at(22), 0, true) {
 		t.Error("checked against a pin that the caller has replaced")
 	}
 }
 
-// TestManyReadsShareOneProof: readers that come together have the history proven once for a new checkpoint.
+// Concurrent reads share one consistency proof for a new checkpoint.
 func TestManyReadsShareOneProof(t *testing.T) {
 	ctx := context.Background()
 	f, c, _ := signedFake(t, Options{})
@@ -279,8 +282,8 @@ func TestManyReadsShareOneProof(t *testing.T) {
 	}
 }
 
-// TestTrustBeginsAnew: what was accepted before a key was trusted has not been held against it.
-func TestTrustBeginsAnew(t *testing.T) {
+// A checkpoint that was accepted before a verifier key was set must be checked again.
+func TestSetVerifiersDropsAcceptedCheckpoints(t *testing.T) {
 	ctx := context.Background()
 	f, c := newFake(t)
 	fill(f)
@@ -313,7 +316,7 @@ func TestVerifiersAreChecked(t *testing.T) {
 	}
 }
 
-// quorum is a policy that takes checkpoints from a size on.
+// quorum is a policy that accepts checkpoints of at least this size.
 type quorum uint64
 
 func (q quorum) Open(text string, verifiers ...string) (sign.Signed, error) {
@@ -339,7 +342,7 @@ func TestPolicyIsMet(t *testing.T) {
 	if e.CheckPolicy(quorum(22), k.Verifier()) == nil || e.CheckPolicy(quorum(21), k.Verifier()) != nil {
 		t.Error("a policy by itself")
 	}
-	c.SetPolicy(quorum(30)) // what was accepted before does not count
+	c.SetPolicy(quorum(30)) // Previously accepted checkpoints are checked again.
 	if _, err := c.Get(ctx, "k1", GetOptions{}); !errors.As(err, &lacks) {
 		t.Error(err)
 	}

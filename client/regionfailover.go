@@ -7,31 +7,36 @@ import (
 	"time"
 )
 
-// FailoverRequest asks the members that have survived the loss of a region to become the ledger.
+// A FailoverRequest asks the members that survived the loss of a region to take over the ledger.
 type FailoverRequest struct {
-	Region  string `json:"region,omitempty"`  // whose members are to vote; default: that of the node which is asked
-	Cluster string `json:"cluster,omitempty"` // FailoverPlan.Cluster: with it, a repeated request never makes a second fail-over
-	Confirm bool   `json:"confirm,omitempty"` // false only makes the plan
-	Force   bool   `json:"force,omitempty"`   // go on although a leader is heard, or too few members answer
-	Finish  bool   `json:"finish,omitempty"`  // never replace a fail-over that is decided, whatever Force says
-	Abort   bool   `json:"abort,omitempty"`   // release the members of a fail-over that is not decided
-	// Survivors are the ids of FailoverPlan.Survivors. Nothing is decided without them, so FailoverPlan.TreeSize holds.
+	// the region whose members become voters; default: the contacted node's
+	Region string `json:"region,omitempty"`
+	// FailoverPlan.Cluster; prevents a retry from causing a second fail-over
+	Cluster string `json:"cluster,omitempty"`
+	Confirm bool   `json:"confirm,omitempty"` // if false, only return the plan
+	// proceed even if a leader is reachable or too few members respond
+	Force  bool `json:"force,omitempty"`
+	Finish bool `json:"finish,omitempty"` // never replace a decided fail-over, even with Force
+	Abort  bool `json:"abort,omitempty"`  // release the members from an undecided fail-over
+	// Survivors lists the IDs of FailoverPlan.Survivors. The fail-over is not decided without all
+	// of them, which guarantees FailoverPlan.TreeSize.
 	Survivors []uint64 `json:"survivors,omitempty"`
 }
 
-// FailoverPlan says what a fail-over does, and how far it is.
+// A FailoverPlan describes a fail-over and its progress.
 type FailoverPlan struct {
 	State      string `json:"state"` // "planned", "decided", "done" or "aborted"
 	Region     string `json:"region"`
-	Cluster    string `json:"cluster"` // the former one
+	Cluster    string `json:"cluster"` // the previous cluster
 	NewCluster string `json:"new_cluster,omitempty"`
-	Head       uint64 `json:"head,omitempty"` // the survivor whose log goes on
-	// TreeSize entries are certain to be kept. With Root, in hex, it is exactly where the histories part.
+	Head       uint64 `json:"head,omitempty"` // the survivor whose log is continued
+	// TreeSize is the number of entries that are certain to be kept. If Root (hex) is set, the two
+	// histories diverge at exactly this size.
 	TreeSize  uint64           `json:"tree_size"`
 	Root      string           `json:"root,omitempty"`
 	Survivors []FailoverMember `json:"survivors"`
 	Lost      []FailoverMember `json:"lost"`
-	Warnings  []string         `json:"warnings,omitempty"` // what Force has overruled
+	Warnings  []string         `json:"warnings,omitempty"` // the checks that Force overrode
 }
 
 // FailoverMember is a member in a FailoverPlan.
@@ -42,26 +47,28 @@ type FailoverMember struct {
 	Region   string `json:"region,omitempty"`
 	Voter    bool   `json:"voter"`
 
-	*SurvivorProgress // nil for a lost member, and once the new cluster exists
+	*SurvivorProgress // nil for a lost member, and after the new cluster has formed
 }
 
-// SurvivorProgress says how far a survivor had come. Times that it does not know are zero.
+// SurvivorProgress describes how much of the ledger a survivor has. Unknown times are zero.
 type SurvivorProgress struct {
 	TreeSize   uint64    `json:"tree_size"`
 	Newest     time.Time `json:"newest,omitzero"` // when its last entry was written
-	SignedSize uint64    `json:"signed_size"`     // entries that its newest signed checkpoint covers
+	SignedSize uint64    `json:"signed_size"`     // size of its newest signed checkpoint
 	SignedAt   time.Time `json:"signed_at,omitzero"`
-	HeardAt    time.Time `json:"heard_at,omitzero"` // when it last heard a leader
-	Behind     uint64    `json:"behind"`            // log entries that it lacks of those which any survivor has heard to be committed
+	HeardAt    time.Time `json:"heard_at,omitzero"` // its last contact with a leader
+	// log entries that it lacks and that some survivor knows to be committed
+	Behind uint64 `json:"behind"`
 }
 
-// Failover plans a fail-over, or takes it a step further. A confirmed request is repeated until the state is "done".
+// Failover plans a fail-over or advances it by one step. Repeat a confirmed request until the state
+// is "done".
 func (c *Client) Failover(ctx context.Context, r FailoverRequest) (out FailoverPlan, err error) {
 	body, err := json.Marshal(r)
 	if err != nil {
 		return out, err
 	}
-	err = c.json(ctx, &call{method: http.MethodPost, target: "/cluster/failover", body: body,
+	err = c.doJSON(ctx, &call{method: http.MethodPost, target: "/cluster/failover", body: body,
 		header: map[string]string{"Content-Type": "application/json"}}, &out)
 	return out, err
 }

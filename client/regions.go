@@ -1,43 +1,46 @@
 package client
 
-// Regions is how a node sees the regions of its cluster.
+// Regions is one node's view of its cluster's regions.
 type Regions struct {
-	Preferred []string `json:"preferred,omitempty"` // that node's regions.preferred
-	// HeldSeconds is for how much longer the leader stays where Transfer has put it, although a better region has a voter.
+	Preferred []string `json:"preferred,omitempty"` // the node's regions.preferred
+	// HeldSeconds is the remaining time for which leadership stays where Transfer placed it,
+	// although a preferred region has a voter.
 	HeldSeconds float64        `json:"held_seconds,omitempty"`
-	List        []Region       `json:"list"` // by name
+	List        []Region       `json:"list"` // sorted by name
 	Notices     []RegionNotice `json:"notices,omitempty"`
 }
 
-// Region is the members that name one region, taken together.
+// A Region summarizes the members in one region.
 type Region struct {
 	Name          string  `json:"name"`
 	Members       int     `json:"members"`
 	Voters        int     `json:"voters"`
 	Heard         int     `json:"heard"`          // members that are not silent
-	SilentSeconds float64 `json:"silent_seconds"` // since the last of them was heard
+	SilentSeconds float64 `json:"silent_seconds"` // since the last contact with any member
 	Leads         bool    `json:"leads"`
 
-	Lag        *RegionLag        `json:"lag,omitempty"`        // nil while no leader tells it
-	Checkpoint *RegionCheckpoint `json:"checkpoint,omitempty"` // nil while none is known to have arrived there
-	Link       *RegionLink       `json:"link,omitempty"`       // nil where the node that was asked is the region's only one
+	Lag        *RegionLag        `json:"lag,omitempty"`        // nil while no leader reports it
+	Checkpoint *RegionCheckpoint `json:"checkpoint,omitempty"` // nil until one is known to have arrived
+	// nil if the queried node is the region's only member
+	Link *RegionLink `json:"link,omitempty"`
 }
 
-// RegionLag is what is committed, and no member of a region has acknowledged.
+// RegionLag measures the committed entries that no member of a region has acknowledged.
 type RegionLag struct {
-	Entries uint64  `json:"entries"` // of the log
+	Entries uint64  `json:"entries"` // Raft log entries
 	Bytes   uint64  `json:"bytes"`
 	Seconds float64 `json:"seconds"`            // since the oldest of them was committed
-	AtLeast bool    `json:"at_least,omitempty"` // the lag may reach back further than the leader remembers
+	AtLeast bool    `json:"at_least,omitempty"` // the lag may exceed the history that the leader keeps
 }
 
-// RegionCheckpoint is the newest signed checkpoint that a region is known to have seen.
+// A RegionCheckpoint is the newest signed checkpoint that a region is known to have received.
 type RegionCheckpoint struct {
 	Size       uint64  `json:"size"`
-	AgeSeconds float64 `json:"age_seconds"` // since it arrived there
+	AgeSeconds float64 `json:"age_seconds"` // since the region received it
 }
 
-// RegionLink is the lines from the node that was asked to the members of a region. Times are of the fastest line, and counts of all.
+// RegionLink summarizes the links from the queried node to the members of a region. Times are those
+// of the fastest link, and counts are totals.
 type RegionLink struct {
 	Connected        int     `json:"connected"`
 	RoundTripSeconds float64 `json:"round_trip_seconds,omitempty"`
@@ -47,7 +50,7 @@ type RegionLink struct {
 	ReceivedBytes    uint64  `json:"received_bytes"`
 }
 
-// RegionNotice is something about the layout that an operator should know. It is no fault.
+// A RegionNotice is advice to the operator about the placement of members. It is not a fault.
 type RegionNotice struct {
 	Kind string `json:"kind"` // "majority" or "preference"
 	Text string `json:"text"`

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// answering is a transport that gives the status and the body of each answer.
-type answering func(*http.Request) (int, string, error)
+// A stubTransport returns the status and body of each response.
+type stubTransport func(*http.Request) (int, string, error)
 
-func (f answering) RoundTrip(r *http.Request) (*http.Response, error) {
+func (f stubTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	status, body, err := f(r)
 	if err != nil {
 		return nil, err
@@ -23,7 +23,7 @@ func (f answering) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Header: header, Body: io.NopCloser(strings.NewReader(body))}, nil
 }
 
-func (f answering) client(t *testing.T, endpoints ...string) *Client {
+func (f stubTransport) client(t *testing.T, endpoints ...string) *Client {
 	c, err := New(endpoints, Options{HTTPClient: &http.Client{Transport: f}, MinBackoff: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
@@ -31,11 +31,11 @@ func (f answering) client(t *testing.T, endpoints ...string) *Client {
 	return c
 }
 
-func TestEndpointThatHungIsAskedAgainWhenNoOtherServes(t *testing.T) {
+func TestAbandonedEndpointIsRetriedAsLastResort(t *testing.T) {
 	for pause, served := range map[time.Duration]bool{2500 * time.Millisecond: true, time.Hour: false} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			c := answering(func(r *http.Request) (int, string, error) {
+			c := stubTransport(func(r *http.Request) (int, string, error) {
 				switch {
 				case r.URL.Host == "paused":
 					return 201, receiptJSON, sleep(r.Context(), pause-time.Since(began))
@@ -54,7 +54,7 @@ func TestEndpointThatHungIsAskedAgainWhenNoOtherServes(t *testing.T) {
 }
 
 func TestStreamThatIsCutMayBeApplied(t *testing.T) {
-	c := answering(func(r *http.Request) (int, string, error) {
+	c := stubTransport(func(r *http.Request) (int, string, error) {
 		if trace := httptrace.ContextClientTrace(r.Context()); trace != nil {
 			trace.WroteHeaders()
 			trace.WroteRequest(httptrace.WroteRequestInfo{Err: io.ErrClosedPipe})
@@ -72,7 +72,7 @@ func TestStreamThatIsCutMayBeApplied(t *testing.T) {
 
 func TestBatchOfAnOlderClientCanBeRepeated(t *testing.T) {
 	first := `{"ops":[{"op":"put","key":"a","value":"` + strings.Repeat(`\u003cb\u003e`, 20) + `"}]}`
-	c := answering(func(r *http.Request) (int, string, error) {
+	c := stubTransport(func(r *http.Request) (int, string, error) {
 		body, err := io.ReadAll(r.Body)
 		switch {
 		case string(body) == first:

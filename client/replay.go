@@ -9,27 +9,27 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Replay is what came of recomputing a ledger.
+// Replay is the result of [Client.ReplayRoot].
 type Replay struct {
 	Size uint64 // entries read
 	Root merkle.Hash
 }
 
-// ReplayRoot reads the ledger's first size entries, all of it when size is 0, hashes every value, record and leaf
-// itself, and gives the root of the tree over them. Compare it with a checkpoint of that size. progress, when not nil,
-// is called after every entry.
+// ReplayRoot reads the ledger's first size entries, or all entries if size is 0. It hashes every
+// value, record and leaf locally and returns the root of the resulting tree, for comparison with a
+// checkpoint of that size. If progress is not nil, it is called after each entry.
 //
-// An entry whose own leaf_hash is not that of its record is a *ProofError; the server then shows an entry that it has
-// not committed to.
+// If an entry's leaf_hash does not match its record, the server has returned an entry that it did
+// not commit to, and ReplayRoot returns a *ProofError.
 func (c *Client) ReplayRoot(ctx context.Context, size uint64, progress func(*Entry)) (Replay, error) {
 	var tree tlog.Frontier
 	for e, err := range c.Entries(ctx, EntriesOptions{Limit: size}) {
 		if err != nil {
 			return Replay{}, err
 		}
-		leaf, err := e.leaf()
+		leaf, err := e.computeLeaf()
 		if err != nil {
-			return Replay{}, refuse(fmt.Sprintf("entry %d", e.Seq), "%w", err)
+			return Replay{}, invalidProof(fmt.Sprintf("entry %d", e.Seq), "%w", err)
 		}
 		tree.Append(leaf)
 		if progress != nil {
@@ -37,15 +37,15 @@ func (c *Client) ReplayRoot(ctx context.Context, size uint64, progress func(*Ent
 		}
 	}
 	if size != 0 && tree.Size() != size {
-		return Replay{}, refuse("ledger", "it has %d entries, not %d", tree.Size(), size)
+		return Replay{}, invalidProof("ledger", "ledger has %d entries, want %d", tree.Size(), size)
 	}
 	return Replay{Size: tree.Size(), Root: tree.Root()}, nil
 }
 
-// leaf recomputes an entry's leaf hash from the value up.
-func (e *Entry) leaf() (merkle.Hash, error) {
+// computeLeaf recomputes the entry's leaf hash from its value and metadata.
+func (e *Entry) computeLeaf() (merkle.Hash, error) {
 	if uint64(len(e.Value)) != e.Size {
-		return merkle.Hash{}, fmt.Errorf("there are %d of %d bytes of value", len(e.Value), e.Size)
+		return merkle.Hash{}, fmt.Errorf("value has %d bytes, want %d", len(e.Value), e.Size)
 	}
 	r := tlog.Record{Seq: e.Seq, Time: e.Time.UnixMicro(), Key: []byte(e.Key), ContentType: e.ContentType,
 		Principal: e.Principal, ValueSize: e.Size, ValueHash: sha256.Sum256(e.Value)}
@@ -63,7 +63,7 @@ func (e *Entry) leaf() (merkle.Hash, error) {
 	}
 	leaf := merkle.LeafHash(record)
 	if leaf != e.LeafHash {
-		return merkle.Hash{}, fmt.Errorf("its record's leaf is %s, the server says %s", leaf, e.LeafHash)
+		return merkle.Hash{}, fmt.Errorf("record has leaf hash %s, but the server reports %s", leaf, e.LeafHash)
 	}
 	return leaf, nil
 }

@@ -10,172 +10,187 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
-// call is one request of the contract, whichever endpoint it goes to.
+// A dispatcher sends calls to a ledger's endpoints. It chooses the endpoint, retries, and abandons
+// endpoints that hang. It knows nothing about proofs.
+type dispatcher struct {
+	opts      Options
+	endpoints []string      // base URLs without a trailing slash
+	preferred atomic.Uint32 // index of the endpoint that the next call tries first
+	routing   routing
+	probes    flightGroup // probes and surveys in progress
+}
+
+// A call is one API request, independent of the endpoint that it is sent to.
 type call struct {
 	method string
 	target string // path and query, percent-encoded
 	header map[string]string
 	body   []byte
 	key    string // idempotency key; empty for reads
-	change bool   // it changes something without an idempotency key, and can be repeated
-	limit  int64  // of the answer's body; 0 is MaxResponseBytes
-	status int    // that is an answer beside 2xx; 0 for none
-	unread bool   // the body of a 2xx is left to the caller
-	probe  bool   // it goes without the key, and any cluster may answer it
-	// check looks into an answer of 2xx. Its error is that of the attempt. nil takes every such answer.
-	check func(*answer) error
+	change bool   // an idempotent change that has no idempotency key
+	limit  int64  // maximum response body size; 0 means MaxResponseBytes
+	status int    // a status other than 2xx that counts as success, or 0
+	unread bool   // the caller reads the body of a 2xx response
+	probe  bool   // sent without the access key; any cluster may respond
+	// check, if set, validates a 2xx response. Its error becomes the error of the attempt.
+	check func(*response) error
 
-	upload *upload // in place of body; nil for none
+	upload *upload // replaces body if set
 }
 
-// answer is a response whose body was read to its end.
-type answer struct {
+// A response is an HTTP response whose body has been read.
+type response struct {
 	endpoint string
 	status   int
 	header   http.Header
 	body     []byte
-	unread   io.ReadCloser // in place of body, for a call that asks for it
+	unread   io.ReadCloser // replaces body if call.unread is set
 }
 
-// do sends a call until an endpoint gives a final answer, which is a 2xx or an *Error, or the rounds are used up.
-func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
+// do sends a call until an endpoint returns a final response, either a 2xx or an *Error, or until
+// the rounds are exhausted.
+func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 	if read := localOf(ctx); read != nil {
-		return c.doLocally(ctx, r, read)
+		return d.doLocally(ctx, r, read)
 	}
-	if err := r.sendable(ctx); err != nil {
+	if err := r.checkSendable(ctx); err != nil {
 		return nil, err
 	}
-	defer c.measure(ctx, r)()
-	order := c.round(r, c.preferred.Load())
-	n := uint32(len(c.endpoints))
-	maybe := false         // an attempt may have been applied
-	strangers := uint32(0) // endpoints of this round with which no TLS connection comes about
-	rounds := uint32(c.opts.Rounds)
-	var limited time.Duration // waits that a rate limit has asked for
-	var hanging []string      // endpoints that this call has left; never all of them
-	var err, said error
+	defer d.surveyIfDue(ctx, r)()
+	order := d.newRound(r, d.preferred.Load())
+	n := uint32(len(d.endpoints))
+	maybeApplied := false         // an attempt may have been applied
+	failedHandshakes := uint32(0) // endpoints whose TLS handshake failed in this round
+	rounds := uint32(d.opts.Rounds)
+	var limited time.Duration // total wait imposed by rate limits
+	var hanging []string      // endpoints that this call has abandoned; never all of them
+	var err, serverErr error
 	for attempt := uint32(0); attempt < rounds*n; attempt++ {
 		if attempt > 0 && attempt%n == 0 {
-			if strangers == n {
-				break // waiting mends no certificate
+			if failedHandshakes == n {
+				break // Waiting does not fix a certificate.
 			}
-			strangers = 0
-			wait := c.backoff(int(attempt/n), err)
+			failedHandshakes = 0
+			wait := d.retryDelay(int(attempt/n), err)
 			if asked := rateLimit(err); asked > 0 {
-				if !c.hasTime(ctx, limited, asked) {
+				if !d.hasTime(ctx, limited, asked) {
 					break
 				}
 				wait = max(wait, asked)
 				limited += asked
 				rounds++
 			}
-			if waitErr := c.opts.Sleep(ctx, wait); waitErr != nil {
+			if waitErr := d.opts.Sleep(ctx, wait); waitErr != nil {
 				err = fmt.Errorf("client: %w, after %w", waitErr, err)
 				break
 			}
-			order = c.nextRound(ctx, r, order)
+			order = d.nextRound(ctx, r, order)
 		} else if attempt > 0 {
-			order = c.reorder(r, order, attempt%n)
+			order = d.reorderRound(r, order, attempt%n)
 		}
-		at := order.at(attempt)
-		if outdated := c.admit(at); outdated != nil {
+		at := order.endpointAt(attempt)
+		if outdated := d.checkGeneration(at); outdated != nil {
 			err = cmp.Or(err, outdated)
 			continue
 		}
-		endpoint := c.endpoints[at]
-		spare := c.spare(endpoint, hanging)
+		endpoint := d.endpoints[at]
+		spare := d.spareEndpoints(endpoint, hanging)
 		if slices.Contains(hanging, endpoint) {
-			// The last round asks it again if it is back, and stays with it: no other endpoint has served the call.
-			if attempt/n < rounds-1 || c.probe(ctx, endpoint, probeTime(ctx, len(spare))) != nil {
+			// No other endpoint has served the call, so the last round retries this one if it
+			// responds again, and does not abandon it.
+			if attempt/n < rounds-1 || d.probe(ctx, endpoint, probeTime(ctx, len(spare))) != nil {
 				continue
 			}
 			spare = nil
 		}
-		var a *answer
-		a, err = c.attempt(ctx, endpoint, spare, r)
-		c.record(ctx, at, r, err)
+		var a *response
+		a, err = d.attempt(ctx, endpoint, spare, r)
+		d.recordAttempt(ctx, at, r, err)
 		if err == nil {
-			c.preferred.Store(at)
+			d.preferred.Store(at)
 			return a, nil
 		}
-		again, applied := c.judge(ctx, err)
-		repeatable, readErr := r.upload.detach()
+		again, applied := d.classifyFailure(ctx, err)
+		repeatable, readErr := r.upload.detachReader()
 		if readErr != nil {
 			err, applied = readErr, false
 		}
-		maybe = maybe || applied
+		maybeApplied = maybeApplied || applied
 		if again && !repeatable || ctx.Err() == context.DeadlineExceeded {
-			c.preferred.Store((at + 1) % n) // for the caller's own retry
+			d.preferred.Store((at + 1) % n) // The caller's own retry starts elsewhere.
 			break
 		}
 		if !again {
-			c.preferred.Store(at) // it did answer, or the caller gave up
+			d.preferred.Store(at) // The endpoint responded, or the caller cancelled.
 			break
 		}
 		switch {
 		case isHandshake(err):
-			strangers++
+			failedHandshakes++
 		case errors.Is(err, errHangs):
-			hanging, err = append(hanging, endpoint), cmp.Or(said, err)
+			hanging, err = append(hanging, endpoint), cmp.Or(serverErr, err)
 		case errors.Is(err, errUnfit):
-			err = cmp.Or(said, err)
+			err = cmp.Or(serverErr, err)
 		case errors.As(err, new(*Error)):
-			said = err
-		case isDial(err) && said != nil:
-			err = said // a node that answers knows more than one that is not there
+			serverErr = err
+		case isDial(err) && serverErr != nil:
+			err = serverErr // A node's response is more informative than a dial error.
 		}
 	}
-	if maybe {
-		err = r.unknown(err)
+	if maybeApplied {
+		err = r.outcomeUnknown(err)
 	}
 	return nil, err
 }
 
-// sendable refuses what net/http would not send, whose own error does not tell that nothing has left.
-func (r *call) sendable(ctx context.Context) error {
+// checkSendable rejects a call that net/http would not send, because the error from net/http does
+// not indicate that nothing was sent.
+func (r *call) checkSendable(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return withCause(ctx, "nothing was sent", ctx.Err())
 	}
 	for _, field := range [][2]string{{"Content-Type", r.header["Content-Type"]}, {"Idempotency-Key", r.key}} {
 		if strings.ContainsFunc(field[1], func(c rune) bool { return c < ' ' && c != '\t' || c == 0x7f }) {
-			return fmt.Errorf("client: the %s %q has a control character", field[0], field[1])
+			return fmt.Errorf("client: %s %q contains a control character", field[0], field[1])
 		}
 	}
 	return nil
 }
 
-// unknown is the error of a call that may have taken effect. For a read that is err itself.
-func (r *call) unknown(err error) error {
+// outcomeUnknown wraps the error of a write that may have been applied. For a read it returns err.
+func (r *call) outcomeUnknown(err error) error {
 	if err == nil || r.key == "" && !r.change {
 		return err
 	}
 	return &OutcomeUnknownError{IdempotencyKey: r.key, Err: err}
 }
 
-// judge says of a failed attempt whether another one can help, and whether a write may have been applied by it.
-func (c *Client) judge(ctx context.Context, err error) (again, maybe bool) {
+// classifyFailure reports whether a failed attempt is worth retrying, and whether it may have
+// applied a write.
+func (d *dispatcher) classifyFailure(ctx context.Context, err error) (again, maybe bool) {
 	var e *Error
 	if errors.As(err, &e) {
 		switch e.Status {
 		case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 			return true, !e.notApplied()
-		case http.StatusBadGateway, http.StatusGatewayTimeout: // a cold read, or the word of a proxy
+		case http.StatusBadGateway, http.StatusGatewayTimeout: // from a cold read or a proxy
 			return true, !e.notApplied()
 		}
 		return false, e.Status >= 500 && !e.notApplied()
 	}
 	if isDial(err) || isHandshake(err) || errors.As(err, new(*unsentError)) {
-		return ctx.Err() == nil, false // nothing was sent, or nothing of it was read
+		return ctx.Err() == nil, false // The server received nothing, or read nothing.
 	}
 	return ctx.Err() == nil && !errors.Is(err, errTooLarge), true
 }
 
-// rateLimit is how long a server that limits this client asks it to wait; 0 where it does not say.
+// rateLimit returns the wait that a 429 response requested, or 0.
 func rateLimit(err error) time.Duration {
 	var e *Error
 	if errors.As(err, &e) && e.Status == http.StatusTooManyRequests {
@@ -184,26 +199,26 @@ func rateLimit(err error) time.Duration {
 	return 0
 }
 
-// hasTime says whether a call can wait for a rate limit, after such waits before.
-func (c *Client) hasTime(ctx context.Context, before, more time.Duration) bool {
+// hasTime reports whether a call that has already waited before for rate limits can wait for more.
+func (d *dispatcher) hasTime(ctx context.Context, before, more time.Duration) bool {
 	if end, ok := ctx.Deadline(); ok {
 		return more < time.Until(end)
 	}
-	return before+more <= c.opts.AttemptTimeout
+	return before+more <= d.opts.AttemptTimeout
 }
 
-// isDial says that there was no connection to send anything on.
+// isDial reports whether err is a failure to connect.
 func isDial(err error) bool {
 	var dial *net.OpError
 	return errors.As(err, &dial) && dial.Op == "dial"
 }
 
-// backoff is the wait before round n, which counts from 1.
-func (c *Client) backoff(n int, err error) time.Duration {
-	d := backoff.Delay(c.opts.MinBackoff, c.opts.MaxBackoff, n, c.opts.Rand())
+// retryDelay returns the wait before round n, counting from 1.
+func (d *dispatcher) retryDelay(n int, err error) time.Duration {
+	wait := backoff.Delay(d.opts.MinBackoff, d.opts.MaxBackoff, n, d.opts.Rand())
 	var e *Error
 	if errors.As(err, &e) {
-		d = max(d, min(e.retryAfter, c.opts.MaxBackoff))
+		wait = max(wait, min(e.retryAfter, d.opts.MaxBackoff))
 	}
-	return d
+	return wait
 }

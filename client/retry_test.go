@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// script answers requests one after another, as a transport: "201", "503", "503 after 1", "504", "lost", "dial". The
-// last one repeats.
+// A script is a transport that plays responses in order: "201", "503", "503 after 1", "504", "lost"
+// or "dial". The last one repeats.
 type script struct {
 	answers []string
 	hosts   []string
@@ -92,20 +92,21 @@ func TestRetries(t *testing.T) {
 		{"503,201", 2, "ok"},
 		{"429,503,504,201", 4, "ok"},
 		{"lost,201", 2, "ok"},
-		{"cut,201", 2, "ok"}, // the answer was lost, not the write: the same key makes it one write
+		{"cut,201", 2, "ok"}, // Only the response was lost; the idempotency key deduplicates the write.
 		{"dial,201", 2, "ok"},
 		{"412", 1, "precondition_failed"},
 		{"507", 1, "disk_full"},
 		{"301", 1, ""},
 		{"503", 4, "no_leader"},
 		{"dial", 4, "dial"},
-		{"503,dial", 4, "no_leader"}, // a node that answered knows more than one that is not there
+		{"503,dial", 4, "no_leader"}, // A node's response is more informative than a dial error.
 		{"504", 4, "unknown"},
 		{"lost", 4, "unknown"},
-		{"lost,503", 4, "unknown"}, // the last answer says no, but an earlier attempt may have gone through
-		{"proxy503", 4, "unknown"}, // not the ledger's word
+		// The last response is a rejection, but an earlier attempt may have succeeded.
+		{"lost,503", 4, "unknown"},
+		{"proxy503", 4, "unknown"}, // The response is not from the ledger.
 		{"502", 4, "unknown"},
-		{"cold", 4, "cold_unavailable"}, // the condition could not be judged, and nothing was proposed
+		{"cold", 4, "cold_unavailable"}, // The condition could not be evaluated, so nothing was proposed.
 		{"slow,cold,201", 3, "ok"},
 		{"lost,cold", 4, "unknown"},
 		{"500", 1, "unknown"},
@@ -155,7 +156,7 @@ func TestEndpointsTakeTurns(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// The one that answered is asked first, and there is no wait before all have been asked.
+	// The endpoint that responded is tried first, and there is no wait until all have been tried.
 	if want := []string{"a", "b", "c", "c", "c", "a"}; !slices.Equal(s.hosts, want) || len(s.slept) != 0 {
 		t.Fatalf("asked %v, want %v; slept %v", s.hosts, want, s.slept)
 	}
@@ -218,7 +219,7 @@ func TestEndpoints(t *testing.T) {
 	}
 }
 
-func TestAnswersAreBounded(t *testing.T) {
+func TestResponseSizeIsLimited(t *testing.T) {
 	f, _ := newFake(t)
 	c := f.client(Options{MaxResponseBytes: 100, Rounds: 3})
 	f.add(OpPut, "a", strings.Repeat("x", 101), "")
@@ -238,7 +239,7 @@ func TestAnswersAreBounded(t *testing.T) {
 }
 
 func TestProblemsArePrintable(t *testing.T) {
-	a := &answer{endpoint: "http://h", status: 502, header: http.Header{}, body: []byte("<b>\x1b[2J\r\nbad\x00</b>")}
+	a := &response{endpoint: "http://h", status: 502, header: http.Header{}, body: []byte("<b>\x1b[2J\r\nbad\x00</b>")}
 	if got := problemOf(a).Error(); strings.ContainsAny(got, "\x1b\r\n\x00") {
 		t.Fatalf("%q", got)
 	}

@@ -6,31 +6,32 @@ import (
 	"time"
 )
 
-// requestKind is what a request needs of an endpoint.
+// A requestKind describes what a request needs from an endpoint.
 type requestKind uint8
 
 const (
-	kindAny       requestKind = iota // it is about the node or the cluster, and keeps the user's order
-	kindWrite                        // it goes to the leader's region
-	kindRead                         // linearizable: any member that has a leader serves it
-	kindStaleRead                    // any member that is fresh enough serves it
-	kinds
+	kindAny       requestKind = iota // concerns the node or cluster; uses the configured order
+	kindWrite                        // goes to the leader's region
+	kindRead                         // linearizable; any member that has a leader can serve it
+	kindStaleRead                    // any member that is fresh enough can serve it
+	numKinds
 )
 
-// requestClass describes a request.
+// A requestClass holds the properties of a request that affect routing.
 type requestClass struct {
 	Kind         requestKind
-	MaxStaleness time.Duration // of a StaleRead; 0 for any
+	MaxStaleness time.Duration // for kindStaleRead; 0 means no limit
 }
 
-// noise is the difference between two round trips that says nothing, beside a fifth of them.
+// noise is the difference between two round trips that is ignored, in addition to a fifth of the
+// round trip.
 const noise = 5 * time.Millisecond
 
-// standing is how likely an endpoint serves a request soon, the best first.
-type standing uint8
+// An availability ranks how likely an endpoint is to serve a request soon. Lower is better.
+type availability uint8
 
 const (
-	fit standing = iota
+	fit availability = iota
 	unmeasured
 	slow
 	unable
@@ -38,39 +39,40 @@ const (
 	outdated
 )
 
-// Order returns all endpoints, the best for a request first. Equal ones keep their order, counted from first.
-func (t *routeTable) Order(w requestClass, first int, now time.Time) []int {
+// orderFor returns all endpoints, best first. Endpoints that tie keep their configured order,
+// starting at first.
+func (t *routeTable) orderFor(w requestClass, first int, now time.Time) []int {
 	order := make([]int, len(t.endpoints))
 	for i := range order {
 		order[i] = (first + i) % len(order)
 	}
 	slices.SortStableFunc(order, func(a, b int) int {
-		sa, sb := t.standing(a, w, now), t.standing(b, w, now)
+		sa, sb := t.availabilityOf(a, w, now), t.availabilityOf(b, w, now)
 		if w.Kind == kindAny {
 			return cmp.Compare(max(sa, slow), max(sb, slow))
 		}
-		return cmp.Or(cmp.Compare(sa, sb), cmp.Compare(t.rank(a, w), t.rank(b, w)), cmp.Compare(t.distance(a, w), t.distance(b, w)))
+		return cmp.Or(cmp.Compare(sa, sb), cmp.Compare(t.regionRank(a, w), t.regionRank(b, w)), cmp.Compare(t.effectiveLatency(a, w), t.effectiveLatency(b, w)))
 	})
 	return order
 }
 
-func (t *routeTable) standing(at int, w requestClass, now time.Time) standing {
+func (t *routeTable) availabilityOf(at int, w requestClass, now time.Time) availability {
 	switch e := &t.endpoints[at]; {
-	case t.Outdated(at):
+	case t.isOutdated(at):
 		return outdated
 	case e.down:
 		return down
-	case within(refusalTime, e.refused[w.Kind], now), e.measured && !e.serves(w):
+	case happenedWithin(rejectionPenalty, e.rejectedAt[w.Kind], now), e.measured && !e.canServe(w):
 		return unable
 	case !e.measured:
 		return unmeasured
-	case e.RoundTrip >= e.patience():
+	case e.RoundTrip >= e.slowThreshold():
 		return slow
 	}
 	return fit
 }
 
-func (v *endpointVitals) serves(w requestClass) bool {
+func (v *endpointVitals) canServe(w requestClass) bool {
 	switch {
 	case w.Kind == kindAny, w.Kind == kindStaleRead && w.MaxStaleness == 0:
 		return true
@@ -80,8 +82,8 @@ func (v *endpointVitals) serves(w requestClass) bool {
 	return v.Ready
 }
 
-// rank is the place of an endpoint's region among those that suit a request; 0 is the best.
-func (t *routeTable) rank(at int, w requestClass) int {
+// regionRank ranks an endpoint's region for a request. Zero is best.
+func (t *routeTable) regionRank(at int, w requestClass) int {
 	region := t.endpoints[at].Region
 	place := slices.Index(t.preferred, region)
 	if place < 0 {
@@ -96,9 +98,10 @@ func (t *routeTable) rank(at int, w requestClass) int {
 	return place
 }
 
-// distance is the round trip, less a head start for the leader, which saves a write one hop, or for the endpoint that has served the last
-// read: stale reads that alternate between neighbours would go back and forth in time.
-func (t *routeTable) distance(at int, w requestClass) time.Duration {
+// effectiveLatency returns the round trip, reduced for two endpoints: the leader, which saves a
+// write one hop, and the endpoint that served the last read, because stale reads that alternate
+// between nodes could go back in time.
+func (t *routeTable) effectiveLatency(at int, w requestClass) time.Duration {
 	e := &t.endpoints[at]
 	if w.Kind == kindWrite && e.Leads || w.Kind != kindWrite && t.current[w.Kind] == at {
 		return e.RoundTrip - e.RoundTrip/5 - noise

@@ -19,24 +19,24 @@ func TestOrder(t *testing.T) {
 		"a write goes to the leader":     {request: requestClass{Kind: kindWrite}, want: []int{eu, us, ap}},
 		"a preferred region beats those": {preferred: []string{"ap"}, request: requestClass{Kind: kindRead}, want: []int{ap, us, eu}},
 		"one that is too old comes last": {request: requestClass{Kind: kindStaleRead, MaxStaleness: time.Second}, want: []int{eu, ap, us}},
-		"a fail-over outdates the leader": {then: func(t *routeTable) { t.Heard(us, "us", 1); t.Heard(ap, "ap", 1) },
+		"a fail-over outdates the leader": {then: func(t *routeTable) { t.recordHeaders(us, "us", 1); t.recordHeaders(ap, "ap", 1) },
 			request: requestClass{Kind: kindWrite}, want: []int{us, ap, eu}},
 	} {
 		table := newRouteTable(3, c.preferred)
-		survey := table.Begin(c.request, noEndpoint, now)
+		survey := table.startSurvey(c.request, noEndpoint, now)
 		for at, v := range []endpointVitals{
 			eu: {Region: "eu", RoundTrip: 80 * time.Millisecond, Leads: true},
 			us: {Region: "us", RoundTrip: time.Millisecond, Staleness: 2 * time.Second},
 			ap: {Region: "ap", RoundTrip: 150 * time.Millisecond},
 		} {
 			v.Ready, v.LeaderRegion = true, "eu"
-			table.Heard(at, v.Region, 0)
-			survey.Answered(at, v, now)
+			table.recordHeaders(at, v.Region, 0)
+			survey.recordResponse(at, v, now)
 		}
 		if c.then != nil {
 			c.then(table)
 		}
-		if got := table.Order(c.request, 0, now); !slices.Equal(got, c.want) {
+		if got := table.orderFor(c.request, 0, now); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
@@ -44,11 +44,11 @@ func TestOrder(t *testing.T) {
 
 func TestASilentEndpointIsAwaitedOnce(t *testing.T) {
 	table, read, now := newRouteTable(2, []string{"us"}), requestClass{Kind: kindRead}, time.Unix(1, 0)
-	survey := table.Begin(read, noEndpoint, now)
-	table.Heard(0, "eu", 0)
-	survey.Answered(0, endpointVitals{Region: "eu", Ready: true}, now)
-	survey.End(now.Add(surveyTimeout / 2))
-	if _, first := table.Due(read, now.Add(surveyTimeout/2)); first {
+	survey := table.startSurvey(read, noEndpoint, now)
+	table.recordHeaders(0, "eu", 0)
+	survey.recordResponse(0, endpointVitals{Region: "eu", Ready: true}, now)
+	survey.finish(now.Add(surveyTimeout / 2))
+	if _, first := table.isSurveyDue(read, now.Add(surveyTimeout/2)); first {
 		t.Error("the next request waits for a survey again")
 	}
 }

@@ -3,52 +3,60 @@ package client
 import "time"
 
 const (
-	// slowMargin is how much a round trip may exceed twice the endpoint's shortest before the endpoint counts as slow.
+	// slowMargin is how far a round trip may exceed twice the endpoint's shortest before the
+	// endpoint is considered slow.
 	slowMargin = 200 * time.Millisecond
-	// refusalTime is how long an endpoint comes late for the kind of request that it has refused.
-	refusalTime = 2 * time.Second
+	// rejectionPenalty is how long an endpoint ranks low for the kind of request that it rejected.
+	rejectionPenalty = 2 * time.Second
 )
 
-// endpointVitals are an endpoint's answer to a probe.
+// endpointVitals is an endpoint's response to a probe.
 type endpointVitals struct {
 	RoundTrip    time.Duration
 	Region       string
-	Ready        bool // it has a leader and has caught up
+	Ready        bool // has a leader and has caught up
 	Leads        bool
-	LeaderRegion string        // empty when it knows of none
-	Staleness    time.Duration // 0 when it does not say
+	LeaderRegion string        // empty if unknown
+	Staleness    time.Duration // 0 if not reported
 }
 
 type endpoint struct {
 	endpointVitals
-	measured   bool          // it has answered a probe
-	shortest   time.Duration // of its round trips
-	down       bool          // it has failed since it last answered a probe
-	missed     time.Time     // when a survey last found it slow or dead
-	refused    [kinds]time.Time
+	measured   bool          // has responded to a probe
+	shortest   time.Duration // shortest round trip
+	down       bool          // has failed since its last response to a probe
+	missed     time.Time     // when a survey last found it slow or down
+	rejectedAt [numKinds]time.Time
 	generation uint64
 }
 
-// patience is the round trip from which on the endpoint is slow.
-func (e *endpoint) patience() time.Duration {
+// slowThreshold returns the round trip at which the endpoint is considered slow.
+func (e *endpoint) slowThreshold() time.Duration {
 	if !e.measured {
 		return surveyTimeout
 	}
 	return min(surveyTimeout, 2*e.shortest+slowMargin)
 }
 
-// routeTable is what a client knows of its endpoints.
+// A routeTable ranks the endpoints of a ledger with regions. It performs no I/O: the caller sends
+// the probes, reads the clock and serializes access.
+//
+// Endpoints are identified by their index in the configured list; no response adds one. Every
+// ordering includes all endpoints, so one that seems down is tried last but is still tried. The
+// generation only increases, and an endpoint that has not reported the newest generation must
+// receive only probes.
 type routeTable struct {
 	endpoints    []endpoint
-	preferred    []string // regions to read from, the best first
+	preferred    []string // regions to read from, in order of preference
 	regional     bool
 	leaderRegion string
 	generation   uint64
-	current      [kinds]int // the endpoint that has last served each kind; -1 for none
-	surveyed     time.Time  // when the last survey began
+	current      [numKinds]int // the endpoint that last served each kind, or -1
+	surveyed     time.Time     // when the last survey started
 }
 
-// newRouteTable returns the table of n endpoints. Reads go to the preferred regions in their order, and to others after them.
+// newRouteTable returns a table for n endpoints. Reads go to the preferred regions in order, and
+// then to the others.
 func newRouteTable(n int, preferred []string) *routeTable {
 	t := &routeTable{endpoints: make([]endpoint, n), preferred: preferred}
 	for kind := range t.current {
@@ -57,11 +65,12 @@ func newRouteTable(n int, preferred []string) *routeTable {
 	return t
 }
 
-// Regional says that an answer has shown that the ledger has regions.
-func (t *routeTable) Regional() bool { return t.regional }
+// isRegional reports whether a response has shown that the ledger has regions.
+func (t *routeTable) isRegional() bool { return t.regional }
 
-// Heard records the region and the generation that an answer names. Each fail-over raises the generation.
-func (t *routeTable) Heard(at int, region string, generation uint64) {
+// recordHeaders records the region and generation in a response. Each fail-over increments the
+// generation.
+func (t *routeTable) recordHeaders(at int, region string, generation uint64) {
 	t.regional = t.regional || region != "" || generation > 0
 	t.endpoints[at].generation = generation
 	if generation > t.generation {
@@ -69,24 +78,24 @@ func (t *routeTable) Heard(at int, region string, generation uint64) {
 	}
 }
 
-// Outdated says that an endpoint may belong to a cluster which a fail-over has replaced.
-func (t *routeTable) Outdated(at int) bool { return t.endpoints[at].generation < t.generation }
+// isOutdated reports whether an endpoint may belong to a cluster that a fail-over has replaced.
+func (t *routeTable) isOutdated(at int) bool { return t.endpoints[at].generation < t.generation }
 
-// Lags records the staleness that an answer names.
-func (t *routeTable) Lags(at int, by time.Duration) { t.endpoints[at].Staleness = by }
+// recordStaleness records the staleness that a response reported.
+func (t *routeTable) recordStaleness(at int, by time.Duration) { t.endpoints[at].Staleness = by }
 
-// Served records a final answer.
-func (t *routeTable) Served(at int, w requestClass) { t.current[w.Kind] = at }
+// recordServed records a final response.
+func (t *routeTable) recordServed(at int, w requestClass) { t.current[w.Kind] = at }
 
-// Refused records that an endpoint is there, and cannot serve such a request now.
-func (t *routeTable) Refused(at int, w requestClass, now time.Time) {
-	t.endpoints[at].refused[w.Kind] = now
+// recordRejection records that an endpoint is running but cannot serve this kind of request now.
+func (t *routeTable) recordRejection(at int, w requestClass, now time.Time) {
+	t.endpoints[at].rejectedAt[w.Kind] = now
 }
 
-// Failed records that an endpoint has not answered a request.
-func (t *routeTable) Failed(at int) { t.endpoints[at].down = true }
+// recordFailure records that an endpoint did not respond to a request.
+func (t *routeTable) recordFailure(at int) { t.endpoints[at].down = true }
 
-// within says that something has happened, and less than d ago.
-func within(d time.Duration, then, now time.Time) bool {
+// happenedWithin reports whether then is set and is less than d from now.
+func happenedWithin(d time.Duration, then, now time.Time) bool {
 	return !then.IsZero() && now.Sub(then).Abs() < d
 }

@@ -14,27 +14,28 @@ import (
 	"time"
 )
 
-// ErrOutdated says that the client has seen the cluster that a fail-over has made, and an endpoint has not shown that it belongs to it.
+// ErrOutdated indicates that the client has seen the cluster created by a fail-over, and an
+// endpoint has not shown that it belongs to that cluster.
 var ErrOutdated = errors.New("the ledger has failed over, and this endpoint is not known to belong to the new cluster")
 
-// routing is the choice among several endpoints of a ledger with regions.
+// routing holds the state for choosing among the endpoints of a ledger with regions.
 type routing struct {
-	on    atomic.Bool // an answer has shown that there are regions
-	ahead atomic.Bool // the next call measures, although none has
+	on    atomic.Bool // a response has shown that the ledger has regions
+	ahead atomic.Bool // the next call surveys the endpoints even if on is false
 
 	mu    sync.Mutex
 	table *routeTable
 }
 
-// with calls f while nobody else uses the table.
-func (r *routing) with(f func(t *routeTable, now time.Time)) {
+// withTable calls f with exclusive access to the table.
+func (r *routing) withTable(f func(t *routeTable, now time.Time)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f(r.table, time.Now())
 }
 
-// want is what a call needs of an endpoint.
-func (r *call) want() requestClass {
+// routingClass classifies a call for routing.
+func (r *call) routingClass() requestClass {
 	path, rawQuery, _ := strings.Cut(r.target, "?")
 	below := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
 	switch {
@@ -43,95 +44,97 @@ func (r *call) want() requestClass {
 	case r.method != http.MethodGet:
 		return requestClass{Kind: kindWrite}
 	}
-	q, _ := url.ParseQuery(rawQuery) // this package has written it
+	q, _ := url.ParseQuery(rawQuery) // This package built the query.
 	if q.Get("consistency") != "stale" {
 		return requestClass{Kind: kindRead}
 	}
-	bound, _ := time.ParseDuration(q.Get("max_staleness")) // 0 for none
+	bound, _ := time.ParseDuration(q.Get("max_staleness")) // 0 if absent
 	return requestClass{Kind: kindStaleRead, MaxStaleness: bound}
 }
 
-// round is the order in which a call tries the endpoints once.
+// A round is the order in which a call tries each endpoint once.
 type round struct {
 	first, n uint32
-	order    []int // nil for the user's order, from first on
+	order    []int // nil means the configured order, starting at first
 }
 
-func (r round) at(attempt uint32) uint32 {
+func (r round) endpointAt(attempt uint32) uint32 {
 	if r.order == nil {
 		return (r.first + attempt) % r.n
 	}
 	return uint32(r.order[attempt%r.n])
 }
 
-func (c *Client) round(r *call, first uint32) round {
-	out := round{first: first, n: uint32(len(c.endpoints))}
-	if c.routing.on.Load() {
-		want := r.want()
-		c.routing.with(func(t *routeTable, now time.Time) { out.order = t.Order(want, int(first), now) })
+func (d *dispatcher) newRound(r *call, first uint32) round {
+	out := round{first: first, n: uint32(len(d.endpoints))}
+	if d.routing.on.Load() {
+		want := r.routingClass()
+		d.routing.withTable(func(t *routeTable, now time.Time) { out.order = t.orderFor(want, int(first), now) })
 	}
 	return out
 }
 
-// reorder sorts the endpoints that a round has yet to try by what is known now: the neighbours of a silent one may be silent too.
-func (c *Client) reorder(r *call, was round, tried uint32) round {
-	next := c.round(r, was.first)
+// reorderRound sorts the endpoints that remain in a round by current knowledge. If one endpoint was
+// silent, others in its region may be too.
+func (d *dispatcher) reorderRound(r *call, was round, tried uint32) round {
+	next := d.newRound(r, was.first)
 	if next.order == nil {
 		return was
 	}
 	done := make([]int, tried, was.n)
 	for i := range tried {
-		done[i] = int(was.at(i))
+		done[i] = int(was.endpointAt(i))
 	}
 	next.order = append(done, slices.DeleteFunc(next.order, func(at int) bool { return slices.Contains(done, at) })...)
 	return next
 }
 
-// nextRound measures again after a round in which no endpoint has served.
-func (c *Client) nextRound(ctx context.Context, r *call, was round) round {
-	if c.routing.on.Load() {
-		c.measureNow(ctx, r.want())
+// nextRound surveys the endpoints again after a round in which none served the call.
+func (d *dispatcher) nextRound(ctx context.Context, r *call, was round) round {
+	if d.routing.on.Load() {
+		d.measureNow(ctx, r.routingClass())
 	}
-	return c.round(r, was.first)
+	return d.newRound(r, was.first)
 }
 
-// admit refuses an endpoint that a fail-over may have left behind.
-func (c *Client) admit(at uint32) (err error) {
-	if c.routing.on.Load() {
-		c.routing.with(func(t *routeTable, _ time.Time) {
-			if t.Outdated(int(at)) {
-				err = fmt.Errorf("client: %s: %w", c.endpoints[at], ErrOutdated)
+// checkGeneration rejects an endpoint that may belong to a cluster replaced by a fail-over.
+func (d *dispatcher) checkGeneration(at uint32) (err error) {
+	if d.routing.on.Load() {
+		d.routing.withTable(func(t *routeTable, _ time.Time) {
+			if t.isOutdated(int(at)) {
+				err = fmt.Errorf("client: %s: %w", d.endpoints[at], ErrOutdated)
 			}
 		})
 	}
 	return err
 }
 
-// hear learns from the headers of an answer, and refuses the answer of a cluster that a fail-over has replaced.
-func (c *Client) hear(endpoint string, resp *http.Response) error {
-	if len(c.endpoints) == 1 {
+// observeResponse updates the table from response headers, and rejects a response from a cluster
+// that a fail-over has replaced.
+func (d *dispatcher) observeResponse(endpoint string, resp *http.Response) error {
+	if len(d.endpoints) == 1 {
 		return nil
 	}
 	region, generation := resp.Header.Get("X-Scribe-Region"), generationOf(resp.Header)
-	if region == "" && generation == 0 && (!c.routing.on.Load() || resp.StatusCode/100 != 2) {
-		return nil // there are no regions, or a proxy may have answered
+	if region == "" && generation == 0 && (!d.routing.on.Load() || resp.StatusCode/100 != 2) {
+		return nil // The ledger has no regions, or a proxy responded.
 	}
-	c.routing.with(func(t *routeTable, _ time.Time) {
-		for at, e := range c.endpoints {
+	d.routing.withTable(func(t *routeTable, _ time.Time) {
+		for at, e := range d.endpoints {
 			if e != endpoint {
 				continue
 			}
-			t.Heard(at, region, generation)
+			t.recordHeaders(at, region, generation)
 			if lag, err := time.ParseDuration(resp.Header.Get("X-Scribe-Staleness") + "s"); err == nil {
-				t.Lags(at, lag)
+				t.recordStaleness(at, lag)
 			}
 		}
 	})
-	c.routing.on.Store(true)
+	d.routing.on.Store(true)
 	if resp.StatusCode >= http.StatusInternalServerError {
-		return nil // the node's own refusal says whether a write was applied
+		return nil // The node's own error reports whether a write was applied.
 	}
-	return c.admit(uint32(slices.Index(c.endpoints, endpoint)))
+	return d.checkGeneration(uint32(slices.Index(d.endpoints, endpoint)))
 }
 
 func generationOf(h http.Header) uint64 {
@@ -146,21 +149,21 @@ func generationOf(h http.Header) uint64 {
 	return n
 }
 
-// record tells the table how an attempt has ended.
-func (c *Client) record(ctx context.Context, at uint32, r *call, err error) {
-	if !c.routing.on.Load() || ctx.Err() == context.Canceled {
+// recordAttempt records the outcome of an attempt in the table.
+func (d *dispatcher) recordAttempt(ctx context.Context, at uint32, r *call, err error) {
+	if !d.routing.on.Load() || ctx.Err() == context.Canceled {
 		return
 	}
-	want := r.want()
-	said, answered := errors.AsType[*Error](err)
-	c.routing.with(func(t *routeTable, now time.Time) {
+	want := r.routingClass()
+	serverErr, answered := errors.AsType[*Error](err)
+	d.routing.withTable(func(t *routeTable, now time.Time) {
 		switch {
-		case err == nil, answered && said.Status < http.StatusInternalServerError:
-			t.Served(int(at), want)
+		case err == nil, answered && serverErr.Status < http.StatusInternalServerError:
+			t.recordServed(int(at), want)
 		case answered:
-			t.Refused(int(at), want, now)
+			t.recordRejection(int(at), want, now)
 		default:
-			t.Failed(int(at))
+			t.recordFailure(int(at))
 		}
 	})
 }

@@ -13,24 +13,25 @@ import (
 	"time"
 )
 
-// place is one member of a globe. Its region is its name without the digit.
+// A place is one member of a globe. Its region is its name without the digit.
 type place struct {
 	roundTrip  time.Duration
 	staleness  time.Duration
 	generation int
 	leader     string // default eu1
 	fenced     bool
-	requests   int // other than probes
+	requests   int // excluding probes
 	probes     int
 }
 
-// globe is a transport to members at a distance. Its tests run under synctest: times are exact, and no goroutine may be left.
+// A globe is a transport to members at simulated distances. Its tests run under synctest, so times
+// are exact and goroutine leaks fail the test.
 type globe struct {
 	t      *testing.T
 	mu     sync.Mutex
 	places map[string]*place
-	flat   bool   // there are no regions
-	served string // who has served the last request
+	flat   bool   // the ledger has no regions
+	served string // the member that served the last request
 	*Client
 }
 
@@ -89,7 +90,7 @@ func (g *globe) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Header: h, Body: io.NopCloser(strings.NewReader(body))}, nil
 }
 
-// set changes the members whose names begin with a prefix.
+// set changes the members whose names start with prefix.
 func (g *globe) set(prefix string, change func(*place)) {
 	for name, p := range g.places {
 		if strings.HasPrefix(name, prefix) {
@@ -111,7 +112,8 @@ func (g *globe) try(request string) error {
 	return err
 }
 
-// reaches repeats a request until a member with the prefix serves it. No request may fail. A limit of 0 allows one request.
+// reaches repeats a request until a member with the prefix serves it. Every request must succeed. A
+// limit of 0 allows one request.
 func (g *globe) reaches(request, prefix string, limit time.Duration) {
 	g.t.Helper()
 	for began := time.Now(); ; {
@@ -131,7 +133,7 @@ func TestRoutingByKind(t *testing.T) {
 		g.reaches(aRead, "ap1", 0)
 		g.reaches(aRead, "us1", 0)
 		g.reaches(aWrite, "eu1", 0)
-		for range 3000 { // no measurement waits for the far members
+		for range 3000 { // No survey waits for the distant members.
 			g.reaches(aStaleRead, "us1", 3*time.Millisecond)
 		}
 		if n := g.places["ap1"].probes; n > 10 {
@@ -205,7 +207,7 @@ func TestRoutingNeverGoesBack(t *testing.T) {
 		g.set("eu", func(p *place) { p.generation = 2 })
 		g.reaches(aWrite, "eu1", 0)
 
-		g.set("", func(p *place) { p.generation, p.fenced = 0, false }) // as behind a load balancer
+		g.set("", func(p *place) { p.generation, p.fenced = 0, false }) // as if behind a load balancer
 		if err := g.try(aWrite); !errors.Is(err, ErrOutdated) || !errors.As(err, new(*OutcomeUnknownError)) {
 			t.Errorf("a receipt of the cluster before: %v", err)
 		}

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"golang.org/x/mod/sumdb/note"
 
@@ -15,63 +17,77 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// keyHashBytes is the length of the hash by which a signature names its key (C2SP signed-note).
+// keyHashBytes is the length of the key ID in a C2SP signed-note signature.
 const keyHashBytes = 4
 
-// SetVerifiers replaces the keys that are trusted to sign checkpoints, as Options.Verifiers says. With none, reads are not checked.
+// trustedKeys holds the verifier keys and the policy that a checkpoint must satisfy.
+type trustedKeys struct {
+	history *history // its accepted checkpoints are discarded when the keys change
+	now     func() time.Time
+
+	signersMu   sync.Mutex    // guards the fields below; acquired before history.mu
+	signers     []sign.Public // trusted verifier keys and their expiry
+	policy      Policy
+	successions map[string]succession // by the origin that a fail-over ended
+}
+
+// SetVerifiers replaces the trusted verifier keys; see Options.Verifiers. With no keys, reads are
+// not verified.
 func (c *Client) SetVerifiers(verifiers ...string) error {
 	var signers []sign.Public
 	for _, text := range verifiers {
 		keys, err := ParseVerifiers(text)
 		if err != nil {
-			return fmt.Errorf("client: a key to trust: %w", err)
+			return fmt.Errorf("client: invalid verifier key: %w", err)
 		}
 		for _, k := range keys {
 			signers = append(signers, sign.Public{Verifier: k})
 		}
 	}
 	if (c.opts.MaxAge > 0 || c.opts.Policy != nil) && len(signers) == 0 {
-		return errors.New("client: Options.MaxAge and Options.Policy need Options.Verifiers: without a key anybody can say what the ledger is")
+		return errors.New("client: Options.MaxAge and Options.Policy require Options.Verifiers")
 	}
 	if c.opts.RequireSignedTime && len(signers) == 0 {
-		return errors.New("client: Options.RequireSignedTime needs Options.Verifiers")
+		return errors.New("client: Options.RequireSignedTime requires Options.Verifiers")
 	}
 	c.signersMu.Lock()
 	c.signers, c.successions = signers, map[string]succession{}
 	c.signersMu.Unlock()
 	c.history.mu.Lock()
 	defer c.history.mu.Unlock()
-	c.history.forget()
+	c.history.startEra()
 	return nil
 }
 
-// checks says that reads are checked.
-func (c *Client) checks() bool {
-	c.signersMu.Lock()
-	defer c.signersMu.Unlock()
-	return len(c.signers) > 0
+// verifiesReads reports whether the client has verifier keys.
+func (t *trustedKeys) verifiesReads() bool {
+	t.signersMu.Lock()
+	defer t.signersMu.Unlock()
+	return len(t.signers) > 0
 }
 
-// Verifiers returns the keys that are trusted to sign checkpoints: those that were given, and those to
-// which the ledger has led from them.
-// Like the pin, they are worth keeping for a later client.
-func (c *Client) Verifiers() []string {
-	now := c.opts.Now().UnixMicro()
-	c.signersMu.Lock()
-	defer c.signersMu.Unlock()
-	return (&sign.State{Keys: c.signers}).Verifiers(now)
+// Verifiers returns the trusted verifier keys: those that were configured, and those that the
+// client has followed key changes to. Save them along with the pin for a later client.
+func (c *Client) Verifiers() []string { return c.currentVerifiers() }
+
+func (t *trustedKeys) currentVerifiers() []string {
+	now := t.now().UnixMicro()
+	t.signersMu.Lock()
+	defer t.signersMu.Unlock()
+	return (&sign.State{Keys: t.signers}).Verifiers(now)
 }
 
-// checkSignature checks that a trusted key has signed a checkpoint, where any is trusted, and that it meets the policy; signed says so.
-// When only other keys have, it asks the ledger for a way from the trusted ones to these.
+// checkSignature checks that a trusted key has signed a checkpoint and that it meets the policy. If
+// the client has no verifier keys, it returns false and no error. If only unknown keys have signed,
+// it fetches the ledger's key changes and tries again.
 func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Checkpoint) (signed bool, err error) {
-	if !c.checks() {
+	if !c.verifiesReads() {
 		return false, nil
 	}
 	err = openSigned(text, seen, c.verifiersOf(seen.Origin))
 	if unsigned, ok := err.(*UnsignedError); ok && len(unsigned.By) > 0 {
 		unsigned.Err = c.followKeys(ctx)
-		// Another call may have followed first, and left nothing to follow.
+		// A concurrent call may already have applied the changes.
 		if again := openSigned(text, seen, c.verifiersOf(seen.Origin)); again == nil || unsigned.Err == nil {
 			err = again
 		} else if sign.Precedes(seen.Origin, c.Verifiers()) {
@@ -84,8 +100,8 @@ func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Chec
 	return err == nil, err
 }
 
-// openSigned checks that one of the keys has signed a checkpoint, and that each signature of theirs is right. Errors: *UnsignedError,
-// *SignatureError.
+// openSigned checks that one of the verifier keys has signed a checkpoint, and that all signatures
+// by those keys are valid. It returns an *UnsignedError or a *SignatureError.
 func openSigned(text string, seen tlog.Checkpoint, verifiers []string) error {
 	_, err := sign.Open(text, verifiers...)
 	switch {
@@ -96,16 +112,17 @@ func openSigned(text string, seen tlog.Checkpoint, verifiers []string) error {
 	}
 	by, readable := signersOf(text)
 	if !readable {
-		return refuse("checkpoint", "%w", err)
+		return invalidProof("checkpoint", "%w", err)
 	}
 	return &UnsignedError{Checkpoint: seen, By: by}
 }
 
-// signersOf returns the names and hashes of the keys in whose name a checkpoint is signed. A signature that says neither is not readable.
+// signersOf returns the name and key ID of each signature on a checkpoint. It reports false if a
+// signature line is malformed.
 func signersOf(text string) (by []string, readable bool) {
 	_, signatures, _ := tlog.ParseCheckpoint(text)
 	for line := range strings.Lines(signatures) {
-		fields := strings.Fields(line) // "—", name, base64 of the hash and the signature
+		fields := strings.Fields(line) // "—", name, base64(key ID, signature)
 		if len(fields) != 3 {
 			return nil, false
 		}
@@ -113,12 +130,12 @@ func signersOf(text string) (by []string, readable bool) {
 		if err != nil || len(b) <= keyHashBytes {
 			return nil, false
 		}
-		by = append(by, printable(fields[1]+"+"+hex.EncodeToString(b[:keyHashBytes])))
+		by = append(by, sanitizeText(fields[1]+"+"+hex.EncodeToString(b[:keyHashBytes])))
 	}
 	return by, true
 }
 
-// trustedOf returns which of the keys have signed a checkpoint.
+// trustedOf returns the signers of a checkpoint that are among verifiers.
 func trustedOf(text string, verifiers []string) []string {
 	by, _ := signersOf(text)
 	return slices.DeleteFunc(by, func(name string) bool {

@@ -14,23 +14,24 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// signedTimes is what a client remembers of signed times.
+// signedTimes is the client's state for signed times.
 type signedTimes struct {
-	seen atomic.Bool // the ledger has them, so no answer may lack one
+	seen atomic.Bool // the ledger signs times, so every response must have one
 	last atomic.Pointer[checkedTime]
 }
 
-// checkedTime is a signed time that is of the pinned history.
+// A checkedTime is a signed time that is consistent with the pin.
 type checkedTime struct {
 	sign.Time
 	header string
 	era    uint64
 }
 
-// within begins a checked read with MaxStaleness: it pins a checkpoint that covers a signed time within the bound, and returns the context
-// of a localRead. For other reads, and in a ledger without signed times, it returns ctx.
-func (c *Client) within(ctx context.Context, want Consistency) (context.Context, error) {
-	if !want.Stale || want.MaxStaleness <= 0 || localOf(ctx) != nil || !c.checks() {
+// startBoundedRead starts a verified read with MaxStaleness. It pins a checkpoint that covers a
+// signed time within the bound, and returns a context with a localRead. For other reads, and in a
+// ledger without signed times, it returns ctx unchanged.
+func (c *Client) startBoundedRead(ctx context.Context, want Consistency) (context.Context, error) {
+	if !want.Stale || want.MaxStaleness <= 0 || localOf(ctx) != nil || !c.verifiesReads() {
 		return ctx, nil
 	}
 	var q query
@@ -42,17 +43,18 @@ func (c *Client) within(ctx context.Context, want Consistency) (context.Context,
 		return ctx, nil
 	}
 	if err != nil {
-		return ctx, unproven("the signed time", err)
+		return ctx, proofRequestError("fetching the signed time", err)
 	}
 	header := a.header.Get("X-Scribe-Signed-Time")
 	if header == "" {
 		if required || a.header.Get("X-Scribe-Staleness") != "" {
-			return ctx, refuse("time", "%s shows no signed time, so its age is not proven; only a ledger with regions (node.region) signs times", a.endpoint)
+			return ctx, invalidProof("time", "%s returned no signed time, so the age of its state is not proven; only a ledger with "+
+				"regions (node.region) signs times", a.endpoint)
 		}
 		return ctx, nil
 	}
 	read := &localRead{want: want, endpoint: a.endpoint}
-	ctx = read.in(ctx)
+	ctx = read.attachTo(ctx)
 	under, err := c.acceptCosigned(ctx, string(a.body))
 	if err == nil {
 		read.signed, err = c.checkTime(ctx, header, under)
@@ -65,77 +67,79 @@ func (c *Client) within(ctx context.Context, want Consistency) (context.Context,
 	case began.Sub(stale.Signed) > want.MaxStaleness:
 		return ctx, stale
 	case stale.Signed.Sub(c.opts.Now()) > min(want.MaxStaleness, maxAhead):
-		stale.Err = errors.New("that lies ahead, so the ledger's clock or this one is wrong")
+		stale.Err = errors.New("that is in the future, so the ledger's clock or the local clock is wrong")
 		return ctx, stale
 	}
 	return ctx, nil
 }
 
-// maxAhead is how far a signed time may lie ahead of this machine's clock.
+// maxAhead is how far a signed time may be ahead of the local clock.
 const maxAhead = 5 * time.Second
 
-// RequireSignedTime has the effect of Options.RequireSignedTime from now on.
+// RequireSignedTime turns on Options.RequireSignedTime.
 func (c *Client) RequireSignedTime() { c.times.seen.Store(true) }
 
 // checkTime checks that the ledger has signed a time, and that an accepted checkpoint covers it.
 func (c *Client) checkTime(ctx context.Context, header string, under tlog.Checkpoint) (sign.Time, error) {
-	_, era := c.history.newest()
+	_, era := c.history.currentPin()
 	if last := c.times.last.Load(); last != nil && last.header == header && last.era == era && last.Checkpoint.Origin == under.Origin {
 		return last.Time, nil
 	}
 	note, err := base64.StdEncoding.DecodeString(header)
 	if err != nil {
-		return sign.Time{}, refuse("time", "%w", err)
+		return sign.Time{}, invalidProof("time", "%w", err)
 	}
 	t, err := sign.OpenTime(string(note), c.Verifiers()...)
 	if errors.Is(err, sign.ErrUnsigned) {
-		_ = c.followKeys(ctx) // the second try tells, also where another call has followed first
+		_ = c.followKeys(ctx) // The retry below decides, even if a concurrent call applied the changes.
 		t, err = sign.OpenTime(string(note), c.Verifiers()...)
 	}
 	if err != nil || t.Checkpoint.Origin != under.Origin {
-		return t, refuse("time", "it is no time that a trusted key has signed for %s", under.Origin)
+		return t, invalidProof("time", "not a time signed by a trusted key for %s", under.Origin)
 	}
 	c.times.seen.Store(true)
 	if t.Checkpoint.Size > under.Size {
-		return t, refuse("time", "the ledger had %d entries then, and the checkpoint has %d", t.Checkpoint.Size, under.Size)
+		return t, invalidProof("time", "signed time covers %d entries, but the checkpoint has %d", t.Checkpoint.Size, under.Size)
 	}
-	if err := c.consistent(ctx, under, t.Checkpoint); err != nil {
-		return t, fmt.Errorf("the signed time: %w", err)
+	if err := c.checkConsistent(ctx, under, t.Checkpoint); err != nil {
+		return t, fmt.Errorf("checking the signed time: %w", err)
 	}
 	c.times.last.Store(&checkedTime{t, header, era})
 	return t, nil
 }
 
-// getNewest is Get of the newest version in a localRead. The proof says which version that is; the server is asked only for its bytes.
+// getNewest implements Get of the newest version in a localRead. The proof identifies the version,
+// and the server supplies only its value.
 func (c *Client) getNewest(ctx context.Context, key string, read *localRead) (*Value, error) {
 	l, err := c.VerifyLatest(ctx, key, LatestOptions{Consistency: read.want})
 	if err != nil {
-		return nil, unproven("which version is the newest", err)
+		return nil, proofRequestError("proving the newest version", err)
 	}
 	r := l.Newest
 	if !l.Live() {
-		return nil, read.absent(r)
+		return nil, read.notFoundError(r)
 	}
-	v, err := c.get(ctx, key, GetOptions{Version: AtSeq(r.Seq)})
+	v, err := c.getUnverified(ctx, key, GetOptions{Version: AtSeq(r.Seq)})
 	switch {
 	case isNotFound(err):
-		return nil, refuse("value", "entry %d is proven to be a put of the key: %v", r.Seq, err)
+		return nil, invalidProof("value", "entry %d is proven to be a put of the key: %v", r.Seq, err)
 	case err != nil:
 		return nil, err
 	case v.Seq != r.Seq:
-		return nil, refuse("record", "the answer is entry %d, and the newest version is entry %d", v.Seq, r.Seq)
+		return nil, invalidProof("record", "server returned entry %d, but the newest version is entry %d", v.Seq, r.Seq)
 	case sha256.Sum256(v.Data) != r.ValueHash:
-		return nil, refuse("value", "it does not hash to %s, as the record says", r.ValueHash)
+		return nil, invalidProof("value", "value does not match the record's hash %s", r.ValueHash)
 	}
-	if err := v.agrees(r); err != nil {
+	if err := v.matchRecord(r); err != nil {
 		return nil, err
 	}
 	v.Principal, v.NewestAt = r.Principal, read.signed.At
 	return v, nil
 }
 
-// absent is the error for a key that is proven to have no value. r is its tombstone, or nil.
-func (l *localRead) absent(r *tlog.Record) error {
+// notFoundError returns the error for a key that is proven to have no value. r is its tombstone, or
+// nil.
+func (l *localRead) notFoundError(r *tlog.Record) error {
 	absent := &Error{Endpoint: l.endpoint, Status: http.StatusNotFound, Code: CodeKeyNotFound,
 		Detail: "the key is proven to have no value as of " + l.signed.At.Format(timeLayout)}
 	if r != nil {

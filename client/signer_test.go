@@ -14,10 +14,10 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// signer is how a fake signs.
+// signer configures how a fake signs.
 type signer struct {
-	keys          []*sign.Key // none: checkpoints are bare text
-	shown         string      // what /checkpoint answers; empty for the newest size
+	keys          []*sign.Key // if empty, checkpoints are unsigned
+	shown         string      // the response of /checkpoint; empty means the newest size
 	changes       []string
 	consistencies int // requests
 }
@@ -31,7 +31,7 @@ func ledgerKey(t testing.TB, seed byte) *sign.Key {
 	return k
 }
 
-// signedFake is a filled fake that signs with a key, and a client that trusts it.
+// signedFake returns a filled fake with a signing key, and a client that trusts the key.
 func signedFake(t *testing.T, o Options) (*fake, *Client, *sign.Key) {
 	f, _ := newFake(t)
 	fill(f)
@@ -81,7 +81,7 @@ func (f *fake) asked() int {
 	return f.signer.consistencies
 }
 
-// change is a signed change of the fake's keys, as the ledger keeps it.
+// change returns a signed change of the fake's signing keys, as the ledger stores it.
 func change(t *testing.T, after uint64, keys []sign.Public, by ...*sign.Key) string {
 	t.Helper()
 	c := sign.Change{Origin: origin, After: after, Cluster: "c", Reason: sign.Replaced, Keys: keys}
@@ -100,7 +100,7 @@ func public(k *sign.Key, until time.Time) sign.Public {
 	return p
 }
 
-// flip changes one character of a text to another that stands in base64, too.
+// flip replaces one character of a text with a different base64 character.
 func flip(s string, at int) string {
 	c := "A"
 	if s[at] == 'A' {
@@ -111,14 +111,14 @@ func flip(s string, at int) string {
 
 func lastSignature(note string) int { return strings.LastIndex(note, " ") + 20 }
 
-// redate makes an entry's leaf anew after a change.
+// redate recomputes an entry's leaf hash after a change.
 func (f *fake) redate(seq uint64) {
 	e := &f.all[seq]
 	e.LeafHash = merkle.LeafHash(f.record(e))
 	f.leaves[seq] = e.LeafHash
 }
 
-// resign returns a checkpoint as another log's.
+// resign signs a checkpoint under another origin.
 func resign(t *testing.T, note string, k *sign.Key) string {
 	t.Helper()
 	c, _, err := tlog.ParseCheckpoint(note)
@@ -133,7 +133,7 @@ func resign(t *testing.T, note string, k *sign.Key) string {
 	return text
 }
 
-// ServeLedger serves a ledger for the examples, and returns its address and its key.
+// ServeLedger serves a ledger for the examples, and returns its URL and verifier key.
 func ServeLedger() (url, verifier string) {
 	k, err := sign.NewKey("example.com/ledger", rand.NewChaCha8([32]byte{1}))
 	if err != nil {
@@ -147,7 +147,7 @@ func ServeLedger() (url, verifier string) {
 	return httptest.NewServer(f).URL, k.Verifier()
 }
 
-// addProof puts the proof of a new entry into its receipt.
+// addProof adds the proof of a new entry to its receipt.
 func (f *fake) addProof(doc map[string]any, e *Entry) {
 	if len(f.signer.keys) == 0 {
 		doc["proof"], doc["proof_missing"] = nil, "nobody can sign"

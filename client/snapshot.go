@@ -9,9 +9,10 @@ import (
 	"time"
 )
 
-// Snapshot returns the ledger as the tar file that package backup reads, without what a backup has that holds so many entries and the
-// segments' objects of these names. It takes an admin's key. The caller closes it. The next call begins at the next endpoint, so a caller
-// that asks again after a failure gets another node's.
+// Snapshot returns the ledger as the tar stream that scribe backup reads. It omits data that an
+// existing backup already has: the given number of entries, and the segment objects named in have.
+// Snapshot requires an admin access key. The caller must close the result. The next call starts at
+// the next endpoint, so a retry after a failure reads from another node.
 func (c *Client) Snapshot(ctx context.Context, entries uint64, have []string) (io.ReadCloser, error) {
 	body, err := json.Marshal(struct {
 		Entries  uint64   `json:"entries"`
@@ -20,7 +21,7 @@ func (c *Client) Snapshot(ctx context.Context, entries uint64, have []string) (i
 	if err != nil {
 		return nil, err
 	}
-	a, err := c.do(ctx, &call{method: http.MethodPost, target: "/v1/admin/backup", body: body, limit: maxAnswer, unread: true,
+	a, err := c.do(ctx, &call{method: http.MethodPost, target: "/v1/admin/backup", body: body, limit: maxSmallResponse, unread: true,
 		header: map[string]string{"Content-Type": "application/json"}})
 	if err != nil {
 		return nil, err
@@ -29,29 +30,29 @@ func (c *Client) Snapshot(ctx context.Context, entries uint64, have []string) (i
 	return a.unread, nil
 }
 
-// attemptUnread is attempt for a call whose caller reads the body. AttemptTimeout bounds the wait for the headers, and after them only
-// silence ends the request.
-func (c *Client) attemptUnread(ctx context.Context, endpoint string, spare []string, r *call) (*answer, error) {
-	name := cmp.Or(c.opts.Name, endpoint)
+// attemptUnread is like attempt, for a call whose caller reads the body. AttemptTimeout limits the
+// wait for the headers. After that, the request fails only if the server goes silent.
+func (d *dispatcher) attemptUnread(ctx context.Context, endpoint string, spare []string, r *call) (*response, error) {
+	name := cmp.Or(d.opts.Name, endpoint)
 	ctx, cancel := context.WithCancelCause(ctx)
-	silent := time.AfterFunc(c.opts.AttemptTimeout, func() { cancel(timeoutError(name + " has sent nothing for too long")) })
+	silent := time.AfterFunc(d.opts.AttemptTimeout, func() { cancel(timeoutError(name + " has sent nothing for too long")) })
 	defer silent.Stop()
-	stop := c.guard(ctx, endpoint, spare, r, cancel)
-	resp, err := c.send(ctx, endpoint, r)
+	stop := d.guardAttempt(ctx, endpoint, spare, r, cancel)
+	resp, err := d.sendRequest(ctx, endpoint, r)
 	stop()
 	if err != nil {
 		cancel(nil)
 		return nil, err
 	}
-	body := &unreadBody{impatient{resp.Body, silent}, resp.Body, cancel}
+	body := &unreadBody{idleTimeoutReader{resp.Body, silent}, resp.Body, cancel}
 	if resp.StatusCode/100 != 2 {
 		defer body.Close()
-		return c.receive(endpoint, r, resp)
+		return d.readResponse(endpoint, r, resp)
 	}
-	return &answer{endpoint: name, status: resp.StatusCode, header: resp.Header, unread: body}, nil
+	return &response{endpoint: name, status: resp.StatusCode, header: resp.Header, unread: body}, nil
 }
 
-// unreadBody is a body whose Close ends its request.
+// An unreadBody is a response body whose Close also cancels the request.
 type unreadBody struct {
 	io.Reader
 	body   io.Closer

@@ -9,37 +9,39 @@ import (
 	"unicode/utf8"
 )
 
-// shape is which members the objects of a document have; nil for what has none. What stands in an array has the shape of the array.
+// A shape lists the allowed fields of a JSON object and their shapes. A nil shape allows no object.
+// The elements of an array have the array's shape.
 type shape map[string]shape
 
-// maxAnswerBytes bounds a proof of many segments, or of a whole page.
-const maxAnswerBytes = 64 << 20
+// maxProofPageBytes limits a proof that spans many segments or a whole page.
+const maxProofPageBytes = 64 << 20
 
-// decodeStrict reads a document in which every member is known, and stands once. A checker that passed over what it does not know could
-// miss what makes a proof incomplete. Members that are missing are left as they are.
+// decodeStrict decodes a JSON document, rejecting unknown and duplicate fields. A verifier that
+// ignored unknown fields could miss one that makes the proof incomplete. Missing fields are left
+// unchanged.
 func decodeStrict(data []byte, s shape, to any) error {
-	if len(data) > maxAnswerBytes {
-		return fmt.Errorf("it has %d bytes, want at most %d", len(data), maxAnswerBytes)
+	if len(data) > maxProofPageBytes {
+		return fmt.Errorf("document has %d bytes, want at most %d", len(data), maxProofPageBytes)
 	}
 	if !utf8.Valid(data) {
-		return errors.New("it is no UTF-8")
+		return errors.New("invalid UTF-8")
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
-	if err := s.check(d, 0); err != nil {
+	if err := s.checkValue(d, 0); err != nil {
 		return err
 	}
 	if _, err := d.Token(); err != io.EOF { //nolint:errorlint // Token returns it as it is
-		return errors.New("something follows it")
+		return errors.New("unexpected data after the document")
 	}
 	return json.Unmarshal(data, to)
 }
 
-// maxDepth is more than any of the shapes has.
+// maxDepth exceeds the depth of every shape.
 const maxDepth = 8
 
-// check reads one value.
-func (s shape) check(d *json.Decoder, depth int) error {
+// checkValue reads one JSON value and checks it against s.
+func (s shape) checkValue(d *json.Decoder, depth int) error {
 	t, err := d.Token()
 	if err != nil {
 		return err
@@ -49,7 +51,7 @@ func (s shape) check(d *json.Decoder, depth int) error {
 		return nil
 	}
 	if depth == maxDepth || open == '{' && s == nil {
-		return fmt.Errorf("there is a %v where none belongs", open)
+		return fmt.Errorf("unexpected %v", open)
 	}
 	seen := make(map[string]bool)
 	for d.More() {
@@ -62,11 +64,11 @@ func (s shape) check(d *json.Decoder, depth int) error {
 			name, _ := t.(string)
 			known := false
 			if within, known = s[name]; !known || seen[name] {
-				return fmt.Errorf("the member %.40q is not known, or stands twice", name)
+				return fmt.Errorf("unknown or duplicate field %.40q", name)
 			}
 			seen[name] = true
 		}
-		if err := within.check(d, depth+1); err != nil {
+		if err := within.checkValue(d, depth+1); err != nil {
 			return err
 		}
 	}

@@ -13,15 +13,15 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// parted is a ledger after a fail-over. The lost region has three entries more.
-type parted struct {
+// failedOver is a ledger after a fail-over. The lost region has three more entries.
+type failedOver struct {
 	lost, survivors *fake
 	old, next       *sign.Key
 	end             uint64
 }
 
-func part(t *testing.T) *parted {
-	p := &parted{}
+func part(t *testing.T) *failedOver {
+	p := &failedOver{}
 	p.lost, _, p.old = signedFake(t, Options{})
 	p.survivors, _, _ = signedFake(t, Options{})
 	p.end, p.next = uint64(len(p.lost.all)), p.survivors.failOver(nil, p.old)
@@ -35,7 +35,7 @@ func (f *fake) grow(value string, n int) {
 	}
 }
 
-// failOver goes on under a new origin, by a succession that the vouching keys sign.
+// failOver continues under a new origin, with a succession signed by the vouching keys.
 func (f *fake) failOver(edit func(*sign.Change), vouching ...*sign.Key) *sign.Key {
 	former := f.signer.keys[0].Origin()
 	next, err := sign.NewKey(former+"/1f3a99c0", rand.NewChaCha8([32]byte{9}))
@@ -73,7 +73,7 @@ func TestSuccession(t *testing.T) {
 				name := fmt.Sprintf("%d written, keys %v, pin %d of %d", written, keys, pinned, p.end)
 				c := p.survivors.client(Options{Verifiers: keys, Pin: p.lost.pinAt(pinned)})
 				if pinned > p.end {
-					_ = verifyK1(t, c) // the refusal lasts
+					_ = verifyK1(t, c) // The rejection persists.
 					lost, ok := errors.AsType[*LostTailError](verifyK1(t, c))
 					if !ok || !Refused(lost) || lost.End != p.lost.pinAt(p.end) || c.Pin().Size != pinned {
 						t.Fatalf("%s: %v", name, verifyK1(t, c))
@@ -108,7 +108,7 @@ func TestSuccessionTwice(t *testing.T) {
 	}
 }
 
-func TestSuccessionsThatDoNotHold(t *testing.T) {
+func TestInvalidSuccessions(t *testing.T) {
 	p := part(t)
 	if err := verifyK1(t, p.lost.client(Options{Verifiers: []string{p.next.Verifier()}})); !errors.Is(err, errFormerOrigin) {
 		t.Errorf("the new key at the lost region: %v", err)
@@ -116,7 +116,7 @@ func TestSuccessionsThatDoNotHold(t *testing.T) {
 
 	f, c, _ := signedFake(t, Options{})
 	f.failOver(nil, ledgerKey(t, 2))
-	if err := verifyK1(t, c); !errors.As(err, new(*UnsignedError)) || !strings.Contains(err.Error(), "has failed over") {
+	if err := verifyK1(t, c); !errors.As(err, new(*UnsignedError)) || !strings.Contains(err.Error(), "reports a fail-over") {
 		t.Errorf("without the old key: %v", err)
 	}
 
@@ -134,10 +134,10 @@ func TestSuccessionsThatDoNotHold(t *testing.T) {
 	}
 }
 
-func TestWatchLeavesNoClusterForItsRival(t *testing.T) {
+func TestWatchEndsBetweenCompetingFailovers(t *testing.T) {
 	for cluster, want := range map[string]error{"a": nil, "b": ErrWatchedLostTail} {
 		w := watch{begun: true, generation: 2, cluster: "a"}
-		if err := w.enter(t.Context(), 2, cluster); !errors.Is(err, want) {
+		if err := w.enterCluster(t.Context(), 2, cluster); !errors.Is(err, want) {
 			t.Errorf("from a to %s: %v", cluster, err)
 		}
 	}
@@ -147,10 +147,10 @@ func TestWatchAcrossFailover(t *testing.T) {
 	p := part(t)
 	for from, want := range map[uint64]error{p.end: nil, p.end + 1: ErrWatchedLostTail} {
 		w := watch{c: p.survivors.client(Options{}), begun: true, o: WatchOptions{From: &from}}
-		if err := w.enter(t.Context(), 2, "b"); !errors.Is(err, want) {
+		if err := w.enterCluster(t.Context(), 2, "b"); !errors.Is(err, want) {
 			t.Errorf("from %d of %d: %v", from, p.end, err)
 		}
-		if err := w.enter(t.Context(), 3, "b"); err == nil {
+		if err := w.enterCluster(t.Context(), 3, "b"); err == nil {
 			t.Error("it goes on in a cluster whose beginning is not known")
 		}
 	}

@@ -14,75 +14,83 @@ import (
 )
 
 const (
-	// suspectAfter is how long a request to a ledger with regions waits before all endpoints are probed.
+	// suspectAfter is how long a request to a ledger with regions waits before it probes all
+	// endpoints.
 	suspectAfter = 400 * time.Millisecond
-	// headStart is how long the first endpoint alone is probed while no regions are known: without any, the others are not disturbed.
+	// headStart is how long only the first endpoint is probed while no regions are known. In a
+	// ledger without regions, the others are then never probed.
 	headStart = 20 * time.Millisecond
 )
 
-// errUnfit ends an attempt at an endpoint that a survey has found silent or unable, while another one is neither.
-const errUnfit = timeoutError("it does not answer this request, and /health does not say that it can")
+// errUnfit ends an attempt whose endpoint is silent or cannot serve the request while another
+// endpoint can.
+const errUnfit = timeoutError("no response to this request, and /health does not report it ready")
 
-// measure surveys the endpoints if that is due: before the call where too little is known, else beside it. The call ends with join.
-func (c *Client) measure(ctx context.Context, r *call) (join func()) {
-	ahead := c.routing.ahead.Load()
-	if !ahead && !c.routing.on.Load() {
+// surveyIfDue surveys the endpoints if a survey is due: before the call if too little is known,
+// otherwise concurrently with it. The caller must call join before it returns.
+func (d *dispatcher) surveyIfDue(ctx context.Context, r *call) (join func()) {
+	ahead := d.routing.ahead.Load()
+	if !ahead && !d.routing.on.Load() {
 		return func() {}
 	}
-	want := r.want()
+	want := r.routingClass()
 	var beside *latencySurvey
 	var due, first bool
-	c.routing.with(func(t *routeTable, now time.Time) {
-		if due, first = t.Due(want, now); due && !first && !ahead {
-			beside = t.Begin(want, noEndpoint, now)
+	d.routing.withTable(func(t *routeTable, now time.Time) {
+		if due, first = t.isSurveyDue(want, now); due && !first && !ahead {
+			beside = t.startSurvey(want, noEndpoint, now)
 		}
 	})
 	if beside == nil {
 		if first || ahead {
-			c.measureNow(ctx, want)
-			c.routing.ahead.Store(false)
+			d.measureNow(ctx, want)
+			d.routing.ahead.Store(false)
 		}
 		return func() {}
 	}
 	var running sync.WaitGroup
-	running.Go(func() { c.survey(ctx, beside) })
+	running.Go(func() { d.runSurvey(ctx, beside) })
 	return running.Wait
 }
 
-// measureNow surveys the endpoints. Calls that want the same share one survey.
-func (c *Client) measureNow(ctx context.Context, want requestClass) {
-	_ = c.shared.do(ctx, fmt.Sprint("survey ", want), func() error { // the call itself reports a context that has ended
+// measureNow surveys the endpoints and waits for the result. Calls of the same class share a
+// survey.
+func (d *dispatcher) measureNow(ctx context.Context, want requestClass) {
+	// The call itself reports a cancelled context.
+	_ = d.probes.do(ctx, fmt.Sprint("survey ", want), func() error {
 		var s *latencySurvey
-		c.routing.with(func(t *routeTable, now time.Time) { s = t.Begin(want, noEndpoint, now) })
-		c.survey(ctx, s)
+		d.routing.withTable(func(t *routeTable, now time.Time) { s = t.startSurvey(want, noEndpoint, now) })
+		d.runSurvey(ctx, s)
 		return nil
 	})
 }
 
-// guard is watchdog, or its like for a ledger with regions. That probes all endpoints at once, as a whole region may be silent.
-func (c *Client) guard(ctx context.Context, endpoint string, spare []string, r *call, cancel context.CancelCauseFunc) (stop func()) {
-	if len(spare) == 0 || !c.routing.on.Load() {
-		return c.watchdog(ctx, endpoint, spare, cancel)
+// guardAttempt starts a watchdog for an attempt. In a ledger with regions, it probes all endpoints
+// concurrently, because a whole region may be silent.
+func (d *dispatcher) guardAttempt(ctx context.Context, endpoint string, spare []string, r *call, cancel context.CancelCauseFunc) (stop func()) {
+	if len(spare) == 0 || !d.routing.on.Load() {
+		return d.startWatchdog(ctx, endpoint, spare, cancel)
 	}
-	return after(ctx, min(suspectAfter, probeTime(ctx, 0)), func(ctx context.Context) {
+	return runAfter(ctx, min(suspectAfter, probeTime(ctx, 0)), func(ctx context.Context) {
 		for ctx.Err() == nil {
-			if c.shouldLeave(ctx, endpoint, r.want()) {
+			if d.shouldLeave(ctx, endpoint, r.routingClass()) {
 				cancel(errUnfit)
 				return
 			}
-			_ = sleep(ctx, suspectAfter) // the loop looks at the context
+			_ = sleep(ctx, suspectAfter) // The loop condition handles cancellation.
 		}
 	})
 }
 
-// shouldLeave surveys the endpoints for the calls that wait at one.
-func (c *Client) shouldLeave(ctx context.Context, endpoint string, want requestClass) bool {
-	return errLeave == c.shared.do(ctx, fmt.Sprint("suspect ", endpoint, want), func() (err error) {
+// shouldLeave surveys the endpoints on behalf of all calls that wait for endpoint, and reports
+// whether they should abandon it.
+func (d *dispatcher) shouldLeave(ctx context.Context, endpoint string, want requestClass) bool {
+	return errLeave == d.probes.do(ctx, fmt.Sprint("suspect ", endpoint, want), func() (err error) {
 		var s *latencySurvey
-		c.routing.with(func(t *routeTable, now time.Time) { s = t.Begin(want, slices.Index(c.endpoints, endpoint), now) })
-		c.survey(ctx, s)
-		c.routing.with(func(*routeTable, time.Time) {
-			if err = ctx.Err(); err == nil && s.Leave() {
+		d.routing.withTable(func(t *routeTable, now time.Time) { s = t.startSurvey(want, slices.Index(d.endpoints, endpoint), now) })
+		d.runSurvey(ctx, s)
+		d.routing.withTable(func(*routeTable, time.Time) {
+			if err = ctx.Err(); err == nil && s.shouldAbandon() {
 				err = errLeave
 			}
 		})
@@ -90,27 +98,29 @@ func (c *Client) shouldLeave(ctx context.Context, endpoint string, want requestC
 	})
 }
 
-// errLeave is the verdict that calls share. It is no timeout, for which each of them would survey again.
+// errLeave is the result that such calls share. It is not a timeout, which would make each of them
+// survey again.
 var errLeave = errors.New("leave the endpoint")
 
-// survey probes all endpoints at once, for as long as the policy has patience. Before a near deadline it leaves most of the time to the call.
-func (c *Client) survey(ctx context.Context, s *latencySurvey) {
+// runSurvey probes all endpoints concurrently until the survey ends. If the deadline is near, it
+// leaves most of the time for the call.
+func (d *dispatcher) runSurvey(ctx context.Context, s *latencySurvey) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithTimeout(ctx, probeTime(ctx, 0))
 	defer cancel()
-	news := make(chan struct{}, len(c.endpoints))
-	for at, endpoint := range c.endpoints {
+	news := make(chan struct{}, len(d.endpoints))
+	for at, endpoint := range d.endpoints {
 		running.Go(func() {
-			if at > 0 && !c.routing.on.Load() && sleep(ctx, headStart) != nil {
+			if at > 0 && !d.routing.on.Load() && sleep(ctx, headStart) != nil {
 				return
 			}
-			v, err := c.vitals(ctx, endpoint)
-			c.routing.with(func(_ *routeTable, now time.Time) {
+			v, err := d.fetchVitals(ctx, endpoint)
+			d.routing.withTable(func(_ *routeTable, now time.Time) {
 				if err == nil {
-					s.Answered(at, v, now)
+					s.recordResponse(at, v, now)
 				} else if ctx.Err() == nil {
-					s.Failed(at, now)
+					s.recordFailure(at, now)
 				}
 			})
 			news <- struct{}{}
@@ -122,23 +132,23 @@ func (c *Client) survey(ctx context.Context, s *latencySurvey) {
 		case <-time.After(left):
 		case <-ctx.Done():
 		}
-		c.routing.with(func(_ *routeTable, now time.Time) { left = s.Patience(now) })
+		d.routing.withTable(func(_ *routeTable, now time.Time) { left = s.remainingWait(now) })
 	}
-	c.routing.with(func(_ *routeTable, now time.Time) { s.End(now) })
+	d.routing.withTable(func(_ *routeTable, now time.Time) { s.finish(now) })
 }
 
-// vitals asks an endpoint for /health. The time to connect is no part of the round trip.
-func (c *Client) vitals(ctx context.Context, endpoint string) (endpointVitals, error) {
+// fetchVitals requests /health from an endpoint. The round trip excludes the time to connect.
+func (d *dispatcher) fetchVitals(ctx context.Context, endpoint string) (endpointVitals, error) {
 	began := time.Now()
 	var connecting atomic.Int64
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connecting.Store(int64(time.Since(began))) }})
-	r := &call{method: http.MethodGet, target: "/health", limit: maxAnswer, status: http.StatusServiceUnavailable, probe: true}
-	resp, err := c.send(ctx, endpoint, r)
+	r := &call{method: http.MethodGet, target: "/health", limit: maxSmallResponse, status: http.StatusServiceUnavailable, probe: true}
+	resp, err := d.sendRequest(ctx, endpoint, r)
 	if err != nil {
 		return endpointVitals{}, err
 	}
 	defer resp.Body.Close()
-	a, err := c.receive(endpoint, r, resp)
+	a, err := d.readResponse(endpoint, r, resp)
 	if err != nil {
 		return endpointVitals{}, err
 	}

@@ -12,18 +12,20 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// keyPath is prefix followed by the key, percent-encoded. Slashes of the key stand raw where they look like a clean
-// path; in a key like a//b or ../c every slash and dot is encoded, as some proxies would clean it to another key.
+// keyPath returns prefix followed by the percent-encoded key. Slashes stay unencoded if the key is
+// a clean path. In a key such as a//b or ../c, every slash and dot is encoded, because some proxies
+// would normalize the path to a different key.
 func keyPath(prefix, key string) string {
 	plain := "/"
 	if path.Clean("/"+key) != "/"+key {
 		plain = ""
 	}
-	return prefix + escape(key, plain, plain == "")
+	return prefix + percentEncode(key, plain, plain == "")
 }
 
-// escape percent-encodes all but the unreserved bytes of RFC 3986 §2.3 and those in plain, and dots on request.
-func escape(s, plain string, dots bool) string {
+// percentEncode encodes all bytes except the unreserved ones of RFC 3986 §2.3 and those in plain.
+// If dots is set, it also encodes dots.
+func percentEncode(s, plain string, dots bool) string {
 	const hex = "0123456789ABCDEF"
 	var b strings.Builder
 	for i := range len(s) {
@@ -41,7 +43,8 @@ func escape(s, plain string, dots bool) string {
 	return b.String()
 }
 
-// query builds a query string. In it a plus is a plus (not a blank), so url.Values would not do.
+// A query builds a query string. It cannot use url.Values, because the API does not decode a plus
+// as a space.
 type query struct{ b strings.Builder }
 
 func (q *query) add(name, text string) {
@@ -50,7 +53,7 @@ func (q *query) add(name, text string) {
 	} else {
 		q.b.WriteByte('&')
 	}
-	q.b.WriteString(name + "=" + escape(text, "", false))
+	q.b.WriteString(name + "=" + percentEncode(text, "", false))
 }
 
 func (q *query) addUint(name string, n uint64) { q.add(name, strconv.FormatUint(n, 10)) }
@@ -63,33 +66,33 @@ func (q *query) addFlag(name string, set bool) {
 
 func (q *query) String() string { return q.b.String() }
 
-// Selector picks a version of a key. The zero value picks the newest.
+// A Selector selects a version of a key. The zero value selects the newest.
 type Selector struct {
 	name, text string
-	seq        uint64 // of seq and as_of_seq
+	seq        uint64 // for seq and as_of_seq
 	time       time.Time
 }
 
-// AtSeq picks exactly the version with this seq.
+// AtSeq selects the version with exactly this seq.
 func AtSeq(seq uint64) Selector {
 	return Selector{name: "seq", text: strconv.FormatUint(seq, 10), seq: seq}
 }
 
-// AsOfSeq picks the newest version at or before this seq.
+// AsOfSeq selects the newest version at or before this seq.
 func AsOfSeq(seq uint64) Selector {
 	return Selector{name: "as_of_seq", text: strconv.FormatUint(seq, 10), seq: seq}
 }
 
-// AsOfTime picks the newest version at or before this moment.
+// AsOfTime selects the newest version at or before this time.
 func AsOfTime(t time.Time) Selector {
 	return Selector{name: "as_of_time", text: t.UTC().Format("2006-01-02T15:04:05.999999999Z07:00"), time: t}
 }
 
-// exact says that the version is the same whenever it is asked for.
-func (s Selector) exact() bool { return s.name == "seq" }
+// isExact reports whether s always selects the same version.
+func (s Selector) isExact() bool { return s.name == "seq" }
 
-// allows says whether an entry can be the one that is picked.
-func (s Selector) allows(r *tlog.Record) bool {
+// canSelect reports whether r could be the version that s selects.
+func (s Selector) canSelect(r *tlog.Record) bool {
 	switch s.name {
 	case "seq":
 		return r.Seq == s.seq
@@ -107,11 +110,13 @@ func (s Selector) addTo(q *query) {
 	}
 }
 
-// Consistency says how fresh a read must be.
+// Consistency sets the required freshness of a read.
 type Consistency struct {
-	// Stale reads the answering node's applied state, whatever the others have. The default is linearizable.
+	// Stale reads the responding node's applied state, even if it lags. The default is a
+	// linearizable read.
 	Stale bool
-	// MaxStaleness bounds how far behind that state may be; 0 does not. With Options.Verifiers a signed time proves it (see the package).
+	// MaxStaleness limits how far that state may lag; 0 means no limit. With Options.Verifiers, a
+	// signed time proves the limit (see the package documentation).
 	MaxStaleness time.Duration
 }
 
@@ -125,7 +130,8 @@ func (s Consistency) addTo(q *query) {
 	}
 }
 
-// The two forms of bytes in JSON: text where it is valid UTF-8, base64 under the name with _b64 otherwise.
+// splitBytes returns the JSON form of a byte string: text if it is valid UTF-8, otherwise base64
+// for the field with the suffix _b64.
 
 func splitBytes(s string) (text, b64 *string) {
 	if utf8.ValidString(s) {
@@ -150,21 +156,22 @@ func joinBytes(text, b64 *string) (s string, ok bool, err error) {
 	return "", false, nil
 }
 
-// decodeBase64 accepts the one canonical encoding of RFC 4648 §4: padded, no line breaks, no stray bits.
+// decodeBase64 accepts only the canonical encoding of RFC 4648 §4: padded, without line breaks or
+// trailing bits.
 func decodeBase64(s string) ([]byte, error) {
-	if strings.ContainsAny(s, "\r\n") { // which the decoder would skip
+	if strings.ContainsAny(s, "\r\n") { // The decoder would skip them.
 		return nil, errors.New("line break in base64")
 	}
 	return base64.StdEncoding.Strict().DecodeString(s)
 }
 
-// timeLayout is how the contract writes times.
+// timeLayout is the API's time format.
 const timeLayout = "2006-01-02T15:04:05.000000Z"
 
 func parseTime(s string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339Nano, s)
 	if err == nil && t.Nanosecond()%1000 != 0 {
-		err = errors.New("a time of the ledger has whole microseconds")
+		err = errors.New("time is not a whole number of microseconds")
 	}
 	return t.UTC(), err
 }

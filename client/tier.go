@@ -6,82 +6,84 @@ import (
 	"time"
 )
 
-// TierResult says what a round of the cold tier did.
+// TierResult is the result of [Client.Tier].
 type TierResult struct {
-	Uploaded      []string `json:"uploaded"` // ids of segments
+	Uploaded      []string `json:"uploaded"` // segment IDs
 	UploadedBytes uint64   `json:"uploaded_bytes"`
 	Evicted       []string `json:"evicted"`
 	EvictedBytes  uint64   `json:"evicted_bytes"`
-	Published     uint64   `json:"published"` // size of the ledger that the archive in the store has; 0 for none
-	Waiting       int      `json:"waiting"`   // segments that have no object yet
+	Published     uint64   `json:"published"` // size of the ledger in the archive; 0 if none
+	Waiting       int      `json:"waiting"`   // segments that are not uploaded yet
 }
 
-// Tier does a round of the cold tier at once and returns when it is done: the leader, wherever it is, uploads every segment
-// that has no object, and with evict set the node that answers gives up every local copy that may go. It can be repeated
-// freely.
+// Tier runs a tiering pass immediately and waits for it. The leader uploads every segment that is
+// not in the object store. If evict is set, the responding node also deletes every local segment
+// file that it can. Tier is idempotent.
 func (c *Client) Tier(ctx context.Context, evict bool) (TierResult, error) {
 	target := "/v1/admin/tier"
 	if evict {
 		target += "?evict=1"
 	}
 	var out TierResult
-	err := c.json(ctx, &call{method: http.MethodPost, target: target}, &out)
+	err := c.doJSON(ctx, &call{method: http.MethodPost, target: target}, &out)
 	return out, err
 }
 
-// TierStatus is what a node knows of its cold tier.
+// TierStatus is the state of a node's cold tier.
 type TierStatus struct {
 	Store             string  `json:"store"`             // such as s3://bucket/prefix
-	Report            string  `json:"report"`            // what the store can do, in one line
-	Usable            bool    `json:"usable"`            // segments are entrusted to it
-	Problem           string  `json:"problem,omitempty"` // why nothing is uploaded or evicted at the moment
-	Waiting           int     `json:"waiting"`           // segments that are due and have no object yet
+	Report            string  `json:"report"`            // one-line summary of the store's capabilities
+	Usable            bool    `json:"usable"`            // the store is fit to hold segments
+	Problem           string  `json:"problem,omitempty"` // why uploads and evictions are paused
+	Waiting           int     `json:"waiting"`           // segments that are due for upload
 	WaitingBytes      uint64  `json:"waiting_bytes"`
-	WaitingAgeSeconds float64 `json:"waiting_age_seconds"` // of the oldest of them
+	WaitingAgeSeconds float64 `json:"waiting_age_seconds"` // age of the oldest of them
 	LocalSegments     int     `json:"local_segments"`
 	LocalBytes        uint64  `json:"local_bytes"`
 	ColdSegments      int     `json:"cold_segments"`
 	ColdBytes         uint64  `json:"cold_bytes"`
-	Published         uint64  `json:"published"` // size of the ledger that the archive in the store has
+	Published         uint64  `json:"published"` // size of the ledger in the archive
 	PublishedAt       string  `json:"published_at,omitempty"`
 }
 
-// WaitingAge is how long the oldest segment that is due has waited.
+// WaitingAge returns how long the oldest segment that is due for upload has waited.
 func (s TierStatus) WaitingAge() time.Duration {
 	return time.Duration(s.WaitingAgeSeconds * float64(time.Second))
 }
 
-// TierStatus asks any of the endpoints how its cold tier is. CodeNoColdTier when it has none.
+// TierStatus returns the state of the cold tier of any one endpoint. If the node has no cold tier,
+// the error has CodeNoColdTier.
 func (c *Client) TierStatus(ctx context.Context) (TierStatus, error) {
 	var out TierStatus
-	err := c.json(ctx, &call{method: http.MethodGet, target: "/v1/admin/tier"}, &out)
+	err := c.doJSON(ctx, &call{method: http.MethodGet, target: "/v1/admin/tier"}, &out)
 	return out, err
 }
 
-// ScrubResult says what a scrub has read, and what was wrong.
+// ScrubResult is the result of [Client.Scrub].
 type ScrubResult struct {
 	Segments int            `json:"segments"` // files read
 	Objects  int            `json:"objects"`  // objects read
 	Bytes    uint64         `json:"bytes"`
 	Findings []ScrubFinding `json:"findings"`
-	// SkippedObjects were not checked: only the leader reads objects, and only in its own cluster's archive.
+	// SkippedObjects counts objects that were not checked. Only the leader reads objects, and only
+	// in its own cluster's archive.
 	SkippedObjects int `json:"skipped_objects,omitempty"`
 }
 
-// ScrubFinding is one damaged copy of a segment.
+// A ScrubFinding is one corrupt copy of a segment.
 type ScrubFinding struct {
 	Segment  string `json:"segment"`
-	File     string `json:"file"` // path or object
+	File     string `json:"file"` // file path or object name
 	Offset   int64  `json:"offset"`
 	Reason   string `json:"reason"`
 	Repaired bool   `json:"repaired"`
-	From     string `json:"from,omitempty"` // where a good copy was found
+	From     string `json:"from,omitempty"` // source of the good copy
 }
 
-// Scrub has the node that answers read every copy of every segment that it has, here and in the store, against their
-// hashes, repair what it can, and returns when that is done.
+// Scrub makes the responding node verify every copy of its segments, locally and in the object
+// store, and repair what it can. It returns when the scrub has finished.
 func (c *Client) Scrub(ctx context.Context) (ScrubResult, error) {
 	var out ScrubResult
-	err := c.json(ctx, &call{method: http.MethodPost, target: "/v1/admin/scrub"}, &out)
+	err := c.doJSON(ctx, &call{method: http.MethodPost, target: "/v1/admin/scrub"}, &out)
 	return out, err
 }

@@ -8,11 +8,12 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxRun bounds the records that are read from entry bundles and proven at a time.
+// maxRun limits the records that are read from entry bundles and proven together.
 const maxRun = 8 * merkle.TileWidth
 
-// provenRecords returns the records of the entries [from, to) of a checkpoint that was accepted, at most maxRun. Bundles and tiles are
-// not trusted: the tiles only supply the hashes with which the records must give the checkpoint's root.
+// provenRecords returns the records of the entries [from, to), at most maxRun, under an accepted
+// checkpoint. Bundles and tiles are not trusted: the records must hash to the checkpoint's root,
+// and the tiles only supply the sibling hashes.
 func (c *Client) provenRecords(ctx context.Context, under tlog.Checkpoint, from, to uint64) ([]tlog.Record, error) {
 	if from >= to {
 		return nil, nil
@@ -29,7 +30,7 @@ func (c *Client) provenRecords(ctx context.Context, under tlog.Checkpoint, from,
 		}
 		r := bundle[seq%merkle.TileWidth]
 		if r.Seq != seq {
-			return nil, refuse("record", "entry %d stands where %d should", r.Seq, seq)
+			return nil, invalidProof("record", "got entry %d, want %d", r.Seq, seq)
 		}
 		records, leaves = append(records, r), append(leaves, r.LeafHash())
 	}
@@ -43,19 +44,20 @@ func (c *Client) provenRecords(ctx context.Context, under tlog.Checkpoint, from,
 		return nil, err
 	}
 	if err := merkle.VerifyRun(leaves, from, under.Size, first, last, under.Root); err != nil {
-		return nil, refuse("ledger", "%w", err)
+		return nil, invalidProof("ledger", "%w", err)
 	}
 	newest := &records[len(records)-1]
-	c.history.date(newest, c.inTime(dated{time: newest.Time}))
+	c.history.recordTime(newest, c.isRecent(provenTime{time: newest.Time}))
 	return records, nil
 }
 
-// tileAt names a tile as the tree of size leaves has it.
+// tileAt returns a tile of the tree with size leaves.
 func tileAt(level int, index, size uint64) merkle.Tile {
 	return merkle.Tile{Level: level, Index: index, Width: merkle.TileWidthAt(level, index, size)}
 }
 
-// tileNodes gives the nodes of the tree of size leaves as the server's tiles have them, unchecked. Each tile is fetched once.
+// tileNodes returns a function that reads unverified nodes of the tree with size leaves from the
+// server's tiles. It fetches each tile once.
 func (c *Client) tileNodes(ctx context.Context, size uint64) merkle.NodeFunc {
 	tiles := make(map[merkle.Tile][]merkle.Hash)
 	return func(level uint, index uint64) (merkle.Hash, error) {
@@ -68,7 +70,7 @@ func (c *Client) tileNodes(ctx context.Context, size uint64) merkle.NodeFunc {
 			}
 			b := a.body
 			if len(b) != t.Width*merkle.HashSize {
-				return merkle.Hash{}, refuse("document", "%s has %d bytes, want %d hashes", t.Path(), len(b), t.Width)
+				return merkle.Hash{}, invalidProof("document", "%s has %d bytes, want %d hashes", t.Path(), len(b), t.Width)
 			}
 			for ; len(b) > 0; b = b[merkle.HashSize:] {
 				tiles[t] = append(tiles[t], merkle.Hash(b))

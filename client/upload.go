@@ -9,19 +9,21 @@ import (
 	"sync"
 )
 
-// largestValue is the most that any ledger takes for a value.
+// largestValue is the largest value that any ledger accepts.
 const largestValue = 64 << 20
 
-// PutReader is Put for a value that is not held in memory: all that is left in the reader, which is not closed. No part of a
-// value is appended when the reader fails. Options.AttemptTimeout bounds the whole upload, but cannot interrupt a Read.
+// PutReader is like Put, but streams the value from the reader's current position to its end. It
+// does not close the reader. If the reader fails, nothing is appended. Options.AttemptTimeout
+// limits the whole upload, but cannot interrupt a Read.
 //
-// A reader with ReadAt and Seek, such as a file, is retried like any write. Another one is retried only while none of it was read.
-// With o.Prove the value is held in memory, to be checked against the proof.
+// A reader that implements ReadAt and Seek, such as a file, is retried like any write. Other
+// readers are retried only if nothing has been read yet. With o.Prove, the value is held in memory
+// so that it can be checked against the proof.
 func (c *Client) PutReader(ctx context.Context, key string, value io.Reader, o PutOptions) (Receipt, error) {
 	if o.Prove {
 		data, err := io.ReadAll(io.LimitReader(value, largestValue+1))
 		if err == nil && len(data) > largestValue {
-			err = errors.New("it has more than 64 MiB")
+			err = errors.New("value is larger than 64 MiB")
 		}
 		if err != nil {
 			return Receipt{}, fmt.Errorf("client: reading the value: %w", err)
@@ -30,10 +32,11 @@ func (c *Client) PutReader(ctx context.Context, key string, value io.Reader, o P
 	}
 	r := c.putCall(key, o)
 	r.upload = &upload{once: value, section: sectionOf(value)}
-	return c.write(ctx, r)
+	return c.sendWrite(ctx, r)
 }
 
-// sectionOf returns the rest of a reader in a form that can be read many times, or nil. Pipes fail to seek, and devices have no size.
+// sectionOf returns the rest of r as a reader that can be read repeatedly, or nil if r does not
+// support that. Pipes cannot seek, and devices have no size.
 func sectionOf(r io.Reader) *io.SectionReader {
 	file, ok := r.(interface {
 		io.ReaderAt
@@ -53,14 +56,14 @@ func sectionOf(r io.Reader) *io.SectionReader {
 	return io.NewSectionReader(file, start, end-start)
 }
 
-// upload gives each attempt of a call its body.
+// An upload supplies the request body for each attempt of a call.
 type upload struct {
 	section *io.SectionReader // nil for a reader that can be read only once
 	once    io.Reader
 	body    *uploadBody // of the latest attempt; nil before the first
 }
 
-func (u *upload) attach(req *http.Request) {
+func (u *upload) attachTo(req *http.Request) {
 	u.body, req.ContentLength = &uploadBody{from: u.once}, -1
 	if u.section != nil {
 		req.ContentLength = u.section.Size()
@@ -69,9 +72,10 @@ func (u *upload) attach(req *http.Request) {
 	req.Body = io.NopCloser(u.body)
 }
 
-// detach takes the reader from an attempt that has failed, since net/http may go on reading. It says whether another attempt
-// would get the whole value, and returns the reader's error if it had one.
-func (u *upload) detach() (repeatable bool, err error) {
+// detachReader takes the reader back from a failed attempt, because net/http may keep reading. It
+// reports whether another attempt would get the whole value, and returns the reader's error, if
+// any.
+func (u *upload) detachReader() (repeatable bool, err error) {
 	if u == nil || u.body == nil {
 		return true, nil
 	}
@@ -82,7 +86,7 @@ func (u *upload) detach() (repeatable bool, err error) {
 	return b.err == nil && (u.section != nil || !b.begun), b.err
 }
 
-// uploadBody is what one attempt reads.
+// An uploadBody is the request body of one attempt.
 type uploadBody struct {
 	mu    sync.Mutex // not held while from is read, which may block
 	from  io.Reader  // nil once it is detached
@@ -103,7 +107,7 @@ func (b *uploadBody) Read(p []byte) (int, error) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.err = fmt.Errorf("client: reading the value: %w", err)
-		return 0, err // without the bytes, which might complete the request
+		return 0, err // Drop the bytes, which might complete the request.
 	}
 	return n, err
 }

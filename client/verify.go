@@ -8,18 +8,18 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// VerifyOptions say what Verify is to show.
+// VerifyOptions holds the optional parameters of [Client.Verify].
 type VerifyOptions struct {
-	Seq      *uint64 // of that version; nil is the one the server takes for the newest
-	Value    []byte  // when HasValue is set: the version must have this value
+	Seq      *uint64 // the version to prove; nil means the one that the server reports as newest
+	Value    []byte  // the expected value, if HasValue is set
 	HasValue bool
-	NoValue  bool // do not fetch the value of a put to check it; only its hash is known then
+	NoValue  bool // do not fetch and check the value; only its hash is proven
 }
 
-// Verify fetches a version's proof, checks it with this package's own code, and checks that its checkpoint and the
-// pinned one are of the same history; then the newer of the two is pinned. The package's documentation says what that
-// proves. Refused tells the errors of proofs that do not hold; the Evidence beside an error, when it
-// is not nil, holds the steps that passed before it and proves nothing.
+// Verify fetches the proof of a version, verifies it locally, checks that its checkpoint is
+// consistent with the pin, and pins the newer of the two. The package documentation describes what
+// this proves. [Refused] reports true for verification errors. With an error, the returned
+// Evidence, if not nil, lists the steps that passed and proves nothing.
 func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evidence, error) {
 	p, err := c.FetchProof(ctx, key, o.Seq)
 	if err != nil {
@@ -31,23 +31,24 @@ func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evid
 		return e, err
 	}
 	if !claim.HasValue && !o.NoValue && e.Record.Op == tlog.OpPut {
-		v, err := c.get(ctx, key, GetOptions{Version: AtSeq(e.Record.Seq)})
+		v, err := c.getUnverified(ctx, key, GetOptions{Version: AtSeq(e.Record.Seq)})
 		if err != nil {
 			return e, fmt.Errorf("reading the value of entry %d: %w", e.Record.Seq, err)
 		}
-		// The same checks again, in their order, with the value among them.
+		// Repeat the checks in order, now including the value.
 		claim.Value, claim.HasValue = v.Data, true
 		if e, err = p.Check(claim); err != nil {
 			return e, err
 		}
 	}
-	if err := c.settle(ctx, e); err != nil || o.Seq != nil {
+	if err := c.acceptEvidence(ctx, e); err != nil || o.Seq != nil {
 		return e, err
 	}
-	return e, c.fresh(ctx, e.Checkpoint)
+	return e, c.checkAge(ctx, e.Checkpoint)
 }
 
-// FetchProof reads the proof of a key's newest version, or of the version with that seq. It is parsed, not checked.
+// FetchProof fetches and parses the proof of the key's newest version, or of the version at seq. It
+// does not verify the proof.
 func (c *Client) FetchProof(ctx context.Context, key string, seq *uint64) (*Proof, error) {
 	return c.fetchProof(ctx, key, seq, Consistency{})
 }

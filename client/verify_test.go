@@ -28,7 +28,8 @@ func sortEntries(list []Entry, reverse bool) {
 	})
 }
 
-// fill gives a fake 20 entries, 11 of them sealed: puts, a delete, a key that is no text, a segment entry.
+// fill adds 20 entries to a fake and seals 11. They include puts, a delete, a binary key and a
+// segment entry.
 func fill(f *fake) {
 	for i := range 8 {
 		f.add(OpPut, fmt.Sprintf("k%d", i), strings.Repeat("v", i*10), "text/plain")
@@ -82,7 +83,7 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-// lie is one way to change a proof document.
+// A lie is one way to alter a proof document.
 type lie struct {
 	name   string
 	change func(doc map[string]any)
@@ -91,8 +92,8 @@ type lie struct {
 func ledgerOf(doc map[string]any) map[string]any  { return doc["ledger"].(map[string]any) }
 func segmentOf(doc map[string]any) map[string]any { return doc["segment"].(map[string]any) }
 
-// lies are the corrupted variants, beside what TestEveryBitCounts flips. other is the document of another entry, all
-// of it true.
+// lies returns the altered variants other than the bit flips of TestEveryBitCounts. other is the
+// valid document of another entry.
 func lies(other map[string]any) []lie {
 	set := func(in func(map[string]any) map[string]any, member string, v any) lie {
 		return lie{fmt.Sprintf("%s = %.60v", member, v), func(doc map[string]any) { in(doc)[member] = v }}
@@ -133,7 +134,7 @@ func lies(other map[string]any) []lie {
 	return all
 }
 
-func TestEveryLieIsRefused(t *testing.T) {
+func TestForgedProofsAreRejected(t *testing.T) {
 	f, c := newFake(t)
 	fill(f)
 	ctx := context.Background()
@@ -159,7 +160,7 @@ func TestEveryLieIsRefused(t *testing.T) {
 		if c.Pin() != pin {
 			t.Fatalf("%s: the pin moved", l.name)
 		}
-		// Without a pin too: the checks of the proof itself must see it.
+		// The proof's own checks must catch it, even without a pin.
 		var refused *ProofError
 		var fork *ForkError
 		fresh := f.client(Options{})
@@ -173,15 +174,15 @@ func TestEveryLieIsRefused(t *testing.T) {
 			t.Fatalf("%s: the checkpoint of a refused proof is pinned", l.name)
 		}
 	}
-	// And "verified" counts for nothing either way.
+	// The server's "verified" field is ignored either way.
 	f.tamper = func(_ string, doc map[string]any) { doc["verified"] = false }
 	if _, err := c.Verify(ctx, "k1", VerifyOptions{}); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestAnotherKeysProofIsRefused: a proof that is true, but of something else than was asked for.
-func TestAnotherKeysProofIsRefused(t *testing.T) {
+// The proof is valid, but not for the requested key.
+func TestProofOfOtherKeyIsRejected(t *testing.T) {
 	f, c := newFake(t)
 	fill(f)
 	relabel := false
@@ -210,7 +211,7 @@ func TestAnotherKeysProofIsRefused(t *testing.T) {
 		}
 		relabel = !relabel
 	}
-	// A segment entry is no version of the key that its id makes.
+	// A segment entry is not a version of the key that equals its ID.
 	f.tamper = nil
 	var refused *ProofError
 	segment := &f.all[11]
@@ -219,8 +220,8 @@ func TestAnotherKeysProofIsRefused(t *testing.T) {
 	}
 }
 
-// TestLeafMustStandAtItsSeq: a made-up tree that has the true record, in another place.
-func TestLeafMustStandAtItsSeq(t *testing.T) {
+// A forged tree has the genuine record at another position.
+func TestLeafMustBeAtItsSeq(t *testing.T) {
 	f, _ := newFake(t)
 	fill(f)
 	doc, err := json.Marshal(f.proof(&f.all[8]))
@@ -247,8 +248,8 @@ func TestLeafMustStandAtItsSeq(t *testing.T) {
 	}
 }
 
-// TestPinThatMovesMeanwhile: between the check against a pin and its replacement another call may have moved it.
-func TestPinThatMovesMeanwhile(t *testing.T) {
+// Another call may move the pin between the check against it and its replacement.
+func TestConcurrentPinUpdate(t *testing.T) {
 	f, c := newFake(t)
 	fill(f)
 	if _, err := c.Verify(context.Background(), "k1", VerifyOptions{}); err != nil {
@@ -312,7 +313,7 @@ func TestEveryBitCounts(t *testing.T) {
 func TestServedValueMustBeTheProvenOne(t *testing.T) {
 	f, c := newFake(t)
 	fill(f)
-	f.all[8].Value = []byte("SECOND") // served, with a digest of its own; the record was hashed before
+	f.all[8].Value = []byte("SECOND") // Served with a matching digest; the record was hashed earlier.
 	f.tamper = func(path string, doc map[string]any) {
 		if strings.HasPrefix(path, "/verify/") {
 			e := f.all[8]
@@ -333,8 +334,8 @@ func TestServedValueMustBeTheProvenOne(t *testing.T) {
 	}
 }
 
-// TestAnotherHistoryIsRefused: every proof of a rewritten ledger is true of itself. Only the pin tells.
-func TestAnotherHistoryIsRefused(t *testing.T) {
+// Every proof of a rewritten ledger is internally valid. Only the pin detects the rewrite.
+func TestRewrittenHistoryIsRejected(t *testing.T) {
 	ctx := context.Background()
 	for name, rewrite := range map[string]func(f *fake){
 		"entry changed": func(f *fake) { f.all[5].Value, f.all[5].Size = []byte("forged"), 6 },
@@ -365,12 +366,13 @@ func TestAnotherHistoryIsRefused(t *testing.T) {
 			for which, client := range []*Client{c, f.client(Options{Pin: pin})} {
 				_, err := client.Verify(ctx, "k1", VerifyOptions{})
 				var fork *ForkError
-				// A server with fewer entries than are pinned cannot be asked for a proof; it might just lag.
+				// A server with fewer entries than the pin cannot prove consistency, and may just
+				// be lagging.
 				shorter := uint64(len(f.all)) < pin.Size
 				if err == nil || !shorter && (!errors.As(err, &fork) || fork.Pinned != pin) {
 					t.Errorf("%s, grown by %d, client %d: %v", name, grown, which, err)
 				}
-				if shorter && (err == nil || !strings.Contains(err.Error(), "20 entries and there are only 19 here")) {
+				if shorter && (err == nil || !strings.Contains(err.Error(), "20 entries, but the server has only 19")) {
 					t.Errorf("%s: %v", name, err)
 				}
 				if client.Pin() != pin {
@@ -381,7 +383,7 @@ func TestAnotherHistoryIsRefused(t *testing.T) {
 	}
 }
 
-func TestPinFollowsGrowthAndSuffersLag(t *testing.T) {
+func TestPinFollowsGrowthAndToleratesLag(t *testing.T) {
 	ctx := context.Background()
 	f, c := newFake(t)
 	fill(f)
@@ -392,7 +394,7 @@ func TestPinFollowsGrowthAndSuffersLag(t *testing.T) {
 		if pin := c.Pin(); pin.Size != uint64(len(f.all)) {
 			t.Fatalf("pinned %d of %d entries", pin.Size, len(f.all))
 		}
-		// A node behind the one asked before proves in a smaller tree of the same history.
+		// A lagging node proves against a smaller tree of the same history.
 		f.lag = uint64(i % 11)
 		pin := c.Pin()
 		if e, err := c.Verify(ctx, "k1", VerifyOptions{NoValue: true}); err != nil || !e.Pinned {
@@ -469,7 +471,7 @@ func TestVerifyConcurrently(t *testing.T) {
 	}
 }
 
-// FuzzParseProof: no document panics or is held beyond its bounds, and what parses is checked without a panic.
+// Parsing never panics or exceeds its limits, and checking a parsed document never panics.
 func FuzzParseProof(f *testing.F) {
 	fk := &fake{}
 	fk.add(OpPut, "a", "1", "text/plain")
@@ -501,14 +503,14 @@ func FuzzParseProof(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// What is accepted is in the ledger tree by a second reckoning, from the leaf up.
+		// Recompute the root independently for every accepted proof.
 		if e.Leaf != merkle.LeafHash(p.Record) || !bytes.Contains(data, []byte(hex.EncodeToString(e.Checkpoint.Root[:]))) {
 			t.Fatalf("accepted %+v", e)
 		}
 	})
 }
 
-// FuzzParseConsistency: the same for consistency proofs.
+// FuzzParseConsistency is like FuzzParseProof, for consistency proofs.
 func FuzzParseConsistency(f *testing.F) {
 	h := strings.Repeat("ab", 32)
 	f.Add([]byte(`{"from":3,"to":9,"to_root":"`+h+`","proof":["`+h+`"]}`), uint64(3), uint64(9))

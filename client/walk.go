@@ -9,14 +9,16 @@ import (
 	"strings"
 )
 
-// walker is one walk over a list.
+// A walker holds the state of one iteration over a paged list.
 type walker interface {
-	// target is the request for the next page, of at most limit entries.
-	target(limit uint64, cursor string) string
-	// begin learns whether the server has left entries out of a page, and says what is wrong with that.
-	begin(filtered bool) error
-	// accept sees every entry before it is yielded, and says what is wrong with its place in the list.
-	accept(e *Entry) error
+	// nextTarget returns the request for the next page of at most limit entries.
+	nextTarget(limit uint64, cursor string) string
+	// startPage records whether the server filtered the page, and returns an error if that is
+	// wrong.
+	startPage(filtered bool) error
+	// checkEntry is called for each entry before it is yielded, and returns an error if it is out
+	// of place.
+	checkEntry(e *Entry) error
 }
 
 type rangeWalk struct {
@@ -24,7 +26,7 @@ type rangeWalk struct {
 	last *Entry
 }
 
-func (w *rangeWalk) target(limit uint64, cursor string) string {
+func (w *rangeWalk) nextTarget(limit uint64, cursor string) string {
 	var q query
 	for _, p := range [][2]string{{"prefix", w.o.Prefix}, {"start", w.o.Start}, {"end", w.o.End}, {"cursor", cursor}} {
 		if p[1] != "" {
@@ -42,17 +44,19 @@ func (w *rangeWalk) target(limit uint64, cursor string) string {
 	return "/v1/range" + q.String()
 }
 
-func (w *rangeWalk) begin(filtered bool) error { return checkFiltered(w.o.Filter.set(), filtered) }
+func (w *rangeWalk) startPage(filtered bool) error {
+	return checkFiltered(w.o.Filter.isSet(), filtered)
+}
 
-func (w *rangeWalk) accept(e *Entry) error {
+func (w *rangeWalk) checkEntry(e *Entry) error {
 	if w.last != nil {
 		order := strings.Compare(w.last.Key, e.Key)
 		if order == 0 || (order > 0) != w.o.Reverse {
-			return fmt.Errorf("the key %q comes after %q", e.Key, w.last.Key)
+			return fmt.Errorf("key %q follows %q", e.Key, w.last.Key)
 		}
 	}
 	if !strings.HasPrefix(e.Key, w.o.Prefix) || e.Key < w.o.Start || (w.o.End != "" && e.Key >= w.o.End) {
-		return fmt.Errorf("the key %q is not in the range", e.Key)
+		return fmt.Errorf("key %q is not in the range", e.Key)
 	}
 	w.last = e
 	return nil
@@ -63,7 +67,7 @@ type historyWalk struct {
 	key string
 }
 
-func (w *historyWalk) target(limit uint64, _ string) string {
+func (w *historyWalk) nextTarget(limit uint64, _ string) string {
 	var q query
 	q.addUint("limit", limit)
 	if w.o.Before != nil {
@@ -74,14 +78,14 @@ func (w *historyWalk) target(limit uint64, _ string) string {
 	return keyPath("/v1/history/", w.key) + q.String()
 }
 
-func (w *historyWalk) begin(bool) error { return nil }
+func (w *historyWalk) startPage(bool) error { return nil }
 
-func (w *historyWalk) accept(e *Entry) error {
+func (w *historyWalk) checkEntry(e *Entry) error {
 	if e.Key != w.key {
-		return fmt.Errorf("entry %d is of the key %q", e.Seq, e.Key)
+		return fmt.Errorf("entry %d has key %q", e.Seq, e.Key)
 	}
 	if w.o.Before != nil && e.Seq >= *w.o.Before {
-		return fmt.Errorf("entry %d comes where one before %d should", e.Seq, *w.o.Before)
+		return fmt.Errorf("got entry %d, want one before %d", e.Seq, *w.o.Before)
 	}
 	w.o.Before = &e.Seq
 	return nil
@@ -89,16 +93,16 @@ func (w *historyWalk) accept(e *Entry) error {
 
 type entriesWalk struct {
 	o      EntriesOptions
-	proven bool // the walk is to be proven whole, whatever the server says
-	gaps   bool // the server leaves entries out: by a filter, or by the prefixes of the caller's key
+	proven bool // gaps are never allowed, even if the server reports filtering
+	gaps   bool // the server omits entries, due to a filter or the access key's prefixes
 }
 
-func (w *entriesWalk) begin(filtered bool) error {
+func (w *entriesWalk) startPage(filtered bool) error {
 	w.gaps = filtered && !w.proven
-	return checkFiltered(w.o.filtered(), filtered)
+	return checkFiltered(w.o.isFiltered(), filtered)
 }
 
-func (w *entriesWalk) target(limit uint64, cursor string) string {
+func (w *entriesWalk) nextTarget(limit uint64, cursor string) string {
 	var q query
 	if w.gaps {
 		q.add("cursor", cursor)
@@ -114,16 +118,17 @@ func (w *entriesWalk) target(limit uint64, cursor string) string {
 	return "/v1/entries" + q.String()
 }
 
-func (w *entriesWalk) accept(e *Entry) error {
+func (w *entriesWalk) checkEntry(e *Entry) error {
 	if e.Seq < w.o.From || e.Seq > w.o.From && !w.gaps {
-		return fmt.Errorf("entry %d comes where %d should", e.Seq, w.o.From)
+		return fmt.Errorf("got entry %d, want %d", e.Seq, w.o.From)
 	}
 	w.o.From = e.Seq + 1
 	return nil
 }
 
-// walk yields the entries of one page after another. Every walk over the iterator begins anew.
-func (c *Client) walk(ctx context.Context, limit, pageSize uint64, begin func() walker) iter.Seq2[*Entry, error] {
+// walkPages returns an iterator over the entries of successive pages. Each use of the iterator
+// starts from the beginning.
+func (d *dispatcher) walkPages(ctx context.Context, limit, pageSize uint64, begin func() walker) iter.Seq2[*Entry, error] {
 	if pageSize == 0 {
 		pageSize = defaultPageSize
 	}
@@ -134,14 +139,14 @@ func (c *Client) walk(ctx context.Context, limit, pageSize uint64, begin func() 
 			if limit > 0 {
 				n = min(n, left)
 			}
-			path := w.target(n, cursor)
-			entries, next, err := c.page(ctx, w, path, cursor, n)
+			path := w.nextTarget(n, cursor)
+			entries, next, err := d.fetchPage(ctx, w, path, cursor, n)
 			if err != nil {
 				yield(nil, err)
 				return
 			}
 			for _, e := range entries {
-				if err := w.accept(e); err != nil {
+				if err := w.checkEntry(e); err != nil {
 					yield(nil, &ProtocolError{Path: path, Problem: err.Error()})
 					return
 				}
@@ -158,9 +163,10 @@ func (c *Client) walk(ctx context.Context, limit, pageSize uint64, begin func() 
 	}
 }
 
-// page reads one page. One that says there is more holds an entry or, if it is filtered, has a new cursor, so that a walk always gets on.
-func (c *Client) page(ctx context.Context, w walker, path, cursor string, limit uint64) (entries []*Entry, next string, err error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: path})
+// fetchPage reads one page. To guarantee progress, a page that has a successor must contain an
+// entry or, if it is filtered, a new cursor.
+func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor string, limit uint64) (entries []*Entry, next string, err error) {
+	a, err := d.do(ctx, &call{method: http.MethodGet, target: path})
 	if err != nil {
 		return nil, "", err
 	}
@@ -169,7 +175,7 @@ func (c *Client) page(ctx context.Context, w walker, path, cursor string, limit 
 		Next    string   `json:"next"`
 	}
 	if err := json.Unmarshal(a.body, &page); err != nil {
-		return nil, "", &ProtocolError{Path: path, Problem: "the page cannot be read: " + err.Error()}
+		return nil, "", &ProtocolError{Path: path, Problem: "invalid page: " + err.Error()}
 	}
 	for _, e := range page.Entries {
 		if e == nil {
@@ -177,14 +183,14 @@ func (c *Client) page(ctx context.Context, w walker, path, cursor string, limit 
 		}
 	}
 	if uint64(len(page.Entries)) > limit {
-		return nil, "", &ProtocolError{Path: path, Problem: "there are more entries than asked for"}
+		return nil, "", &ProtocolError{Path: path, Problem: "page has more entries than requested"}
 	}
 	filtered := a.header.Get("X-Scribe-Filtered") != ""
-	if err := w.begin(filtered); err != nil && len(page.Entries) > 0 {
+	if err := w.startPage(filtered); err != nil && len(page.Entries) > 0 {
 		return nil, "", &ProtocolError{Path: path, Problem: err.Error()}
 	}
 	if page.Next != "" && len(page.Entries) == 0 && (!filtered || page.Next == cursor) {
-		return nil, "", &ProtocolError{Path: path, Problem: "an empty page says that there is more"}
+		return nil, "", &ProtocolError{Path: path, Problem: "empty page has a next cursor"}
 	}
 	return page.Entries, page.Next, nil
 }

@@ -20,26 +20,30 @@ import (
 const (
 	watchPath   = "/v1/watch"
 	mediaNDJSON = "application/x-ndjson"
-	// watchSilence is how long a node may send nothing before it is left: three of its signs of life.
+	// watchSilence is how long a node may be silent before the client abandons it: three heartbeat
+	// intervals.
 	watchSilence = 30 * time.Second
 )
 
-// WatchOptions say what is watched.
+// WatchOptions configures [Client.Watch].
 type WatchOptions struct {
-	From     *uint64 // first seq; nil is the next one to come, or the first one at Filter.From
-	Prefix   string  // only entries whose keys begin with this
-	KeysOnly bool    // leave values out
-	Filter   *Filter // without a To; nil for none
-	// Interrupted is told why a node was left, before the next one is tried. nil for nobody.
+	From     *uint64 // first seq; nil means the next entry, or the first at Filter.From
+	Prefix   string  // only keys with this prefix
+	KeysOnly bool    // omit values
+	Filter   *Filter // optional; To must be zero
+	// Interrupted, if set, is called with the reason for abandoning a node before the next one is
+	// tried.
 	Interrupted func(error)
 }
 
-// Watch yields entries in seq order, each once: those that there are, then new ones as they commit. Once it has begun it outlasts
-// nodes and leaders: it goes on at the next endpoint until the context ends, or an error that no retry mends.
+// Watch yields each entry once, in seq order: first existing entries, then new ones as they are
+// committed. Once started, it survives node and leader failures by resuming on the next endpoint.
+// It ends when ctx is done or on an error that a retry cannot fix.
 //
-// Entries come without proofs, so with Options.Verifiers it is ErrUnprovable. Entries proves what it reads.
+// Watched entries have no proofs, so with Options.Verifiers Watch fails with ErrUnprovable. Use
+// Entries for a verified read.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, error] {
-	if c.checks() {
+	if c.verifiesReads() {
 		return failedList(fmt.Errorf("%w: a watch has no proofs", ErrUnprovable))
 	}
 	return listOf(func(yield func(*Entry) bool) error {
@@ -48,35 +52,35 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, er
 	})
 }
 
-// watch is one walk over Client.Watch. Its o.From moves on with the entries.
+// A watch is one iteration over Client.Watch. o.From advances with each entry.
 type watch struct {
 	c          *Client
 	o          WatchOptions
 	yield      func(*Entry) bool
-	begun      bool   // a node has taken it
-	failures   int    // attempts since the last entry or sign of life
-	generation uint64 // of the cluster that it has last watched
+	begun      bool   // a node has accepted the watch
+	failures   int    // attempts since the last entry or heartbeat
+	generation uint64 // of the cluster that was watched last
 	cluster    string
 }
 
 func (w *watch) run(ctx context.Context) error {
 	c, n := w.c, len(w.c.endpoints)
-	c.measure(ctx, w.request())()
-	order := c.round(w.request(), c.preferred.Load())
+	c.surveyIfDue(ctx, w.newCall())()
+	order := c.newRound(w.newCall(), c.preferred.Load())
 	for attempt := uint32(0); ; attempt++ {
 		if tried := attempt % order.n; tried > 0 {
-			order = c.reorder(w.request(), order, tried)
+			order = c.reorderRound(w.newCall(), order, tried)
 		} else if attempt > 0 {
-			order = c.nextRound(ctx, w.request(), order)
+			order = c.nextRound(ctx, w.newCall(), order)
 		}
-		err := w.follow(ctx, order.at(attempt))
+		err := w.followNode(ctx, order.endpointAt(attempt))
 		if err == nil || errors.Is(err, ErrWatchedLostTail) {
 			return err
 		}
 		w.failures++
-		again, _ := c.judge(ctx, err)
+		again, _ := c.classifyFailure(ctx, err)
 		if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusInternalServerError {
-			again = w.failures < n // what is damaged on one node may be whole on the next
+			again = w.failures < n // Data that is corrupt on one node may be intact on another.
 		}
 		if ctx.Err() != nil || !again || errors.As(err, new(*ProtocolError)) || !w.begun && w.failures >= c.opts.Rounds*n {
 			return cmp.Or(ctx.Err(), err)
@@ -85,14 +89,14 @@ func (w *watch) run(ctx context.Context) error {
 			w.o.Interrupted(err)
 		}
 		if w.failures%n == 0 {
-			if err := c.opts.Sleep(ctx, c.backoff(w.failures/n, err)); err != nil {
+			if err := c.opts.Sleep(ctx, c.retryDelay(w.failures/n, err)); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-func (w *watch) request() *call {
+func (w *watch) newCall() *call {
 	var q query
 	if w.o.From != nil {
 		q.addUint("from", *w.o.From)
@@ -105,9 +109,9 @@ func (w *watch) request() *call {
 	return &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}
 }
 
-// follow watches one node. nil says that the caller wants no more.
-func (w *watch) follow(ctx context.Context, at uint32) error {
-	if err := w.c.admit(at); err != nil {
+// followNode watches one node. It returns nil if the caller stopped iterating.
+func (w *watch) followNode(ctx context.Context, at uint32) error {
+	if err := w.c.checkGeneration(at); err != nil {
 		return err
 	}
 	endpoint := w.c.endpoints[at]
@@ -116,35 +120,36 @@ func (w *watch) follow(ctx context.Context, at uint32) error {
 	defer cancel(nil)
 	silent := time.AfterFunc(watchSilence, func() { cancel(timeoutError(name + " has sent nothing for " + watchSilence.String())) })
 	defer silent.Stop()
-	r := w.request()
-	stop := w.c.guard(ctx, endpoint, w.c.spare(endpoint, nil), r, cancel)
-	resp, err := w.c.send(ctx, endpoint, r)
+	r := w.newCall()
+	stop := w.c.guardAttempt(ctx, endpoint, w.c.spareEndpoints(endpoint, nil), r, cancel)
+	resp, err := w.c.sendRequest(ctx, endpoint, r)
 	if stop(); err != nil {
-		w.c.preferred.CompareAndSwap(at, (at+1)%uint32(len(w.c.endpoints))) // the next call begins elsewhere
+		w.c.preferred.CompareAndSwap(at, (at+1)%uint32(len(w.c.endpoints))) // The next call starts elsewhere.
 		return err
 	}
 	defer resp.Body.Close()
 	from, err := strconv.ParseUint(resp.Header.Get("X-Scribe-From"), 10, 64)
 	if resp.StatusCode != http.StatusOK || err != nil {
-		if _, err = w.c.receive(endpoint, r, resp); err == nil {
-			err = &ProtocolError{Path: watchPath, Problem: "it does not say where it begins"}
+		if _, err = w.c.readResponse(endpoint, r, resp); err == nil {
+			err = &ProtocolError{Path: watchPath, Problem: "missing X-Scribe-From"}
 		}
 		return err
 	}
 	cluster := resp.Header.Get("X-Scribe-Cluster")
-	if err := w.enter(ctx, generationOf(resp.Header), cluster); err != nil {
+	if err := w.enterCluster(ctx, generationOf(resp.Header), cluster); err != nil {
 		return err
 	}
 	w.cluster = cluster
 	w.begun, w.o.From = true, cmp.Or(w.o.From, &from)
-	lines := bufio.NewScanner(impatient{resp.Body, silent})
+	lines := bufio.NewScanner(idleTimeoutReader{resp.Body, silent})
 	lines.Buffer(nil, int(min(w.c.opts.MaxResponseBytes, math.MaxInt)))
-	lines.Split(func(b []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(b, false) }) // a line that is cut off is none
+	// Drop a truncated last line.
+	lines.Split(func(b []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(b, false) })
 	for lines.Scan() {
-		if err := w.c.admit(at); err != nil {
+		if err := w.c.checkGeneration(at); err != nil {
 			return err
 		}
-		if more, err := w.take(lines.Bytes(), name, resp.Header); !more {
+		if more, err := w.handleLine(lines.Bytes(), name, resp.Header); !more {
 			return err
 		}
 		w.failures = 0
@@ -155,13 +160,15 @@ func (w *watch) follow(ctx context.Context, at uint32) error {
 	return fmt.Errorf("client: watching %s: %w", name, cmp.Or(context.Cause(ctx), lines.Err(), io.ErrUnexpectedEOF))
 }
 
-// ErrWatchedLostTail ends a watch that has passed entries which a fail-over has lost. Other entries have their seqs now.
+// ErrWatchedLostTail ends a watch that has yielded entries that were lost in a fail-over. Their
+// seqs now belong to other entries.
 var ErrWatchedLostTail = errors.New("the watch has passed entries that only the lost region had")
 
-// enter checks that the watch can go on without a gap in the cluster of a generation.
-func (w *watch) enter(ctx context.Context, generation uint64, cluster string) error {
+// enterCluster checks that the watch can continue without a gap in the given cluster and
+// generation.
+func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster string) error {
 	if generation > 0 && generation == w.generation && cluster != w.cluster && cluster != "" && w.cluster != "" {
-		return fmt.Errorf("client: clusters %q and %q came of rival fail-overs, and it may be that %w", w.cluster, cluster, ErrWatchedLostTail)
+		return fmt.Errorf("client: clusters %q and %q were created by competing fail-overs, so possibly %w", w.cluster, cluster, ErrWatchedLostTail)
 	}
 	if !w.begun || generation == w.generation {
 		w.generation = generation
@@ -180,18 +187,18 @@ func (w *watch) enter(ctx context.Context, generation uint64, cluster string) er
 			continue
 		}
 		if end, ok := change.End(); ok && *w.o.From > end.Size {
-			return fmt.Errorf("client: the ledger has failed over, and %w: discard those from %d on, and watch from there", ErrWatchedLostTail, end.Size)
+			return fmt.Errorf("client: the ledger has failed over, and %w: discard the entries from seq %d and watch from there", ErrWatchedLostTail, end.Size)
 		}
 		if change.After+1 >= generation {
 			w.generation = generation
 			return nil
 		}
 	}
-	return errors.New("client: the ledger has a new cluster, which has yet to say with which entries it began")
+	return errors.New("client: the ledger has a new cluster, which has not yet published its fail-over point")
 }
 
-// take takes a line: a sign of life, an entry, or the last one.
-func (w *watch) take(line []byte, endpoint string, h http.Header) (more bool, err error) {
+// handleLine handles a heartbeat, an entry or the final line.
+func (w *watch) handleLine(line []byte, endpoint string, h http.Header) (more bool, err error) {
 	if len(line) == 0 {
 		return true, nil
 	}
@@ -202,22 +209,23 @@ func (w *watch) take(line []byte, endpoint string, h http.Header) (more bool, er
 			return false, &ProtocolError{Path: watchPath, Problem: err.Error()}
 		}
 		w.o.From = new(max(*w.o.From, *end.Resume))
-		return false, end.failure(endpoint, h)
+		return false, end.toError(endpoint, h)
 	}
 	if e.Seq < *w.o.From {
-		return false, &ProtocolError{Path: watchPath, Problem: fmt.Sprintf("entry %d comes where one from %d on should", e.Seq, *w.o.From)}
+		return false, &ProtocolError{Path: watchPath, Problem: fmt.Sprintf("got entry %d, want %d or later", e.Seq, *w.o.From)}
 	}
 	w.o.From = new(e.Seq + 1)
 	return w.yield(e), nil
 }
 
-// impatient lets a timer run while it waits for bytes, and not while the caller works on them.
-type impatient struct {
+// An idleTimeoutReader runs a timer only while it waits for bytes, not while the caller processes
+// them.
+type idleTimeoutReader struct {
 	io.Reader
 	timer *time.Timer
 }
 
-func (r impatient) Read(p []byte) (int, error) {
+func (r idleTimeoutReader) Read(p []byte) (int, error) {
 	r.timer.Reset(watchSilence)
 	defer r.timer.Stop()
 	return r.Reader.Read(p)

@@ -13,16 +13,16 @@ import (
 	"time"
 )
 
-// turn is a request that is expected, and its answer.
+// A turn is an expected request and its response.
 type turn struct {
 	url    string // without its scheme
-	header string // name and value, with a space between them
+	header string // name and value, separated by a space
 	body   string
-	status int  // 0 is 200
+	status int  // 0 means 200
 	silent bool // the body never ends
 }
 
-// dialogue is a transport that expects its turns, and no others.
+// A dialogue is a transport that expects exactly its turns.
 type dialogue struct {
 	t     *testing.T
 	turns []turn
@@ -44,7 +44,8 @@ func (d *dialogue) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: max(200, now.status), Header: http.Header{name: {value}}, Body: io.NopCloser(body), ContentLength: -1}, nil
 }
 
-// converse reads at most three entries of a list, from the nodes a and b. want is their seqs, and problem a part of the error behind them.
+// converse reads up to three entries of a list from nodes a and b. want lists their seqs, and
+// problem is a substring of the error that follows them.
 func converse(t *testing.T, turns []turn, list func(context.Context, *Client) iter.Seq2[*Entry, error], want, problem string) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &dialogue{t, turns}
@@ -67,7 +68,7 @@ func converse(t *testing.T, turns []turn, list func(context.Context, *Client) it
 	})
 }
 
-// entryLines are entries with these seqs, in NDJSON.
+// entryLines returns entries with these seqs as NDJSON.
 func entryLines(seqs ...uint64) (lines string) {
 	for _, seq := range seqs {
 		line, _ := (&Entry{Seq: seq, Time: time.Unix(1, 0), Op: OpPut, Key: fmt.Sprint("k", seq)}).MarshalJSON()
@@ -99,9 +100,9 @@ func TestWatch(t *testing.T) {
 		{"damage on one node", "[4 5 6]", "", []turn{begin(entryLines(4) + end(500, 5)), at("b", 5, entryLines(5, 6))}},
 		{"damage on all nodes", "[4]", "it ends", []turn{begin(entryLines(4) + end(500, 5)), at("b", 5, end(500, 5))}},
 		{"revoked key", "[4]", "it ends", []turn{begin(entryLines(4) + end(401, 5))}},
-		{"repeat", "[4]", "entry 4 comes where", []turn{begin(entryLines(4, 4))}},
+		{"repeat", "[4]", "got entry 4, want 5", []turn{begin(entryLines(4, 4))}},
 		{"no entry", "[]", "has no seq", []turn{begin("{}\n")}},
-		{"no beginning", "[]", "where it begins", []turn{{url: "a/v1/watch?prefix=k"}}},
+		{"no beginning", "[]", "missing X-Scribe-From", []turn{{url: "a/v1/watch?prefix=k"}}},
 		{"nobody takes it", "[]", "503", []turn{{url: "a/v1/watch?prefix=k", status: 503}, {url: "b/v1/watch?prefix=k", status: 503}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -13,45 +13,48 @@ import (
 	"strconv"
 )
 
-// A Writer sends what it has once that is so many operations, or bytes.
+// A Writer flushes when it holds this many operations or bytes.
 const (
 	writerOps   = 4096
 	writerBytes = 4 << 20
 )
 
-// MaxWriterValueBytes is the largest value of a Writer: in base64, and with its key, it fits the 64 MiB of a stream's operation.
+// MaxWriterValueBytes is the largest value that a Writer accepts. Encoded in base64 with its key,
+// it fits the 64 MiB limit of a stream operation.
 const MaxWriterValueBytes = 47 << 20
 
 const streamPath = "/v1/stream"
 
-// Written is what became of one operation of a Writer.
+// Written is the outcome of one operation of a Writer.
 type Written struct {
 	Key     string
 	Receipt Receipt
-	Err     error // *Error: the ledger has refused the operation, and nothing was appended for it
+	Err     error // an *Error if the ledger rejected the operation and appended nothing
 }
 
-// Writer writes many operations with few requests. Each is durable, and succeeds or fails, by itself; they take effect in their order.
+// A Writer writes many operations in few requests. Each operation succeeds or fails independently,
+// and successful ones are durable and applied in order.
 //
-// Every operation has an idempotency key, so what a lost connection or leader leaves open is sent again and applied once, as long as
-// the ledger remembers the keys: those of its last 100,000 such writes. A Writer is for one goroutine. Its receipts are not
-// proven, whatever Options.Verifiers says.
+// Every operation has an idempotency key. After a lost connection or leader, operations with an
+// unknown outcome are resent and applied once, provided that the ledger still remembers their
+// idempotency keys; it remembers the last 100,000. A Writer is not safe for concurrent use. Its
+// receipts are not verified, even with Options.Verifiers.
 type Writer struct {
 	c    *Client
 	each func(Written) error
-	name string // what its idempotency keys begin with
-	sent uint64 // operations before those that wait
+	name string // prefix of its idempotency keys
+	sent uint64 // number of operations already flushed
 
 	body bytes.Buffer
-	keys []string // of the operations that wait
-	// guarded has the keys of those that may be refused. A refusal is not remembered, so the retry of one must not meet a later
-	// operation on its key.
+	keys []string // keys of the pending operations
+	// guarded holds the keys of pending operations that may be rejected. The ledger does not
+	// remember rejections, so a retried operation must not see a later operation on its key.
 	guarded map[string]bool
-	unknown bool // some of them may have been applied by a Flush that has failed
+	unknown bool // a failed Flush may have applied some pending operations
 }
 
-// NewWriter returns a Writer that calls each with the outcome of every operation, in their order, from Write and Flush. These return the
-// first error of each. With nil for each, they return the first refusal.
+// NewWriter returns a Writer. Write and Flush call each with the outcome of every operation, in
+// order, and return the first error from each. If each is nil, they return the first rejection.
 func (c *Client) NewWriter(each func(Written) error) *Writer {
 	if each == nil {
 		each = func(w Written) error { return w.Err }
@@ -60,18 +63,18 @@ func (c *Client) NewWriter(each func(Written) error) *Writer {
 	return &Writer{c: c, each: each, name: hex.EncodeToString(name[:16]) + "-", guarded: make(map[string]bool)}
 }
 
-// Write adds an operation, which is durable after the next Flush at the latest. It may flush those before; after an error of that the
-// operation is not added. The caller keeps the value.
+// Write adds an operation, which is durable after the next Flush at the latest. It may first flush
+// earlier operations; if that fails, op is not added. Write does not retain op.Value.
 func (w *Writer) Write(ctx context.Context, op BatchOp) error {
-	if len(op.Value) > MaxWriterValueBytes { // it would end every stream, and so hold up all that follows
-		return fmt.Errorf("client: a Writer takes values of up to %d MiB, and that of %q has %d bytes", MaxWriterValueBytes>>20, op.Key, len(op.Value))
+	if len(op.Value) > MaxWriterValueBytes { // It would fail every stream and block all later operations.
+		return fmt.Errorf("client: a Writer accepts values of up to %d MiB, but the value of %q has %d bytes", MaxWriterValueBytes>>20, op.Key, len(op.Value))
 	}
 	if len(w.keys) == writerOps || w.body.Len()+len(op.Value) > writerBytes || w.guarded[op.Key] {
 		if err := w.Flush(ctx); err != nil {
 			return err
 		}
 	}
-	wire := op.wire()
+	wire := op.toWire()
 	wire.Idempotency = w.name + strconv.FormatUint(w.sent+uint64(len(w.keys)), 36)
 	if err := json.NewEncoder(&w.body).Encode(&wire); err != nil {
 		return err
@@ -82,8 +85,8 @@ func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 	return nil
 }
 
-// Flush returns once every operation is durable or refused. After an *OutcomeUnknownError some may be applied: they all stay in the
-// Writer, and another Flush applies none of them twice.
+// Flush returns once every operation is durable or rejected. After an *OutcomeUnknownError, some
+// may have been applied. All of them stay in the Writer, and another Flush applies none twice.
 func (w *Writer) Flush(ctx context.Context) error {
 	if len(w.keys) == 0 {
 		return nil
@@ -91,9 +94,9 @@ func (w *Writer) Flush(ctx context.Context) error {
 	var outcomes []Written
 	_, err := w.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: w.body.Bytes(), change: true,
 		header: map[string]string{"Content-Type": mediaNDJSON},
-		check: func(a *answer) (err error) {
+		check: func(a *response) (err error) {
 			w.unknown = true
-			outcomes, err = w.outcomes(a)
+			outcomes, err = w.parseOutcomes(a)
 			return err
 		}})
 	if err != nil {
@@ -105,7 +108,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 		return err
 	}
 	w.sent, w.unknown = w.sent+uint64(len(w.keys)), false
-	w.body, w.keys = bytes.Buffer{}, w.keys[:0] // net/http may still read the old body
+	w.body, w.keys = bytes.Buffer{}, w.keys[:0] // net/http may still be reading the old body.
 	clear(w.guarded)
 	for _, o := range outcomes {
 		err = cmp.Or(err, w.each(o))
@@ -113,12 +116,12 @@ func (w *Writer) Flush(ctx context.Context) error {
 	return err
 }
 
-// outcomes reads an answer that has the last word on every operation.
-func (w *Writer) outcomes(a *answer) ([]Written, error) {
+// parseOutcomes parses a response that must contain the final outcome of every operation.
+func (w *Writer) parseOutcomes(a *response) ([]Written, error) {
 	out := make([]Written, 0, len(w.keys))
 	for text := range bytes.Lines(a.body) {
 		if len(out) == len(w.keys) {
-			break // a node that shuts down may say so behind the last one
+			break // A node that is shutting down may append a final line.
 		}
 		var line struct {
 			wireReceipt
@@ -128,13 +131,13 @@ func (w *Writer) outcomes(a *answer) ([]Written, error) {
 		one := Written{Key: w.keys[len(out)]}
 		switch {
 		case err != nil:
-			err = &ProtocolError{Path: streamPath, Problem: "a line cannot be read: " + err.Error()}
+			err = &ProtocolError{Path: streamPath, Problem: "invalid line: " + err.Error()}
 		case line.Status >= http.StatusInternalServerError || line.Resume != nil:
-			err = line.failure(a.endpoint, a.header)
+			err = line.toError(a.endpoint, a.header)
 		case line.Status != 0:
-			one.Err = line.failure(a.endpoint, a.header)
+			one.Err = line.toError(a.endpoint, a.header)
 		default:
-			one.Receipt, err = line.receipt(streamPath)
+			one.Receipt, err = line.toReceipt(streamPath)
 		}
 		if err != nil {
 			return nil, err
@@ -142,7 +145,7 @@ func (w *Writer) outcomes(a *answer) ([]Written, error) {
 		out = append(out, one)
 	}
 	if len(out) < len(w.keys) {
-		return nil, &ProtocolError{Path: streamPath, Problem: fmt.Sprintf("%d of %d operations are answered", len(out), len(w.keys))}
+		return nil, &ProtocolError{Path: streamPath, Problem: fmt.Sprintf("response covers %d of %d operations", len(out), len(w.keys))}
 	}
 	return out, nil
 }

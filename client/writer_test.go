@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// stream answers /v1/stream. Like the ledger, it remembers receipts and no refusals.
+// stream serves /v1/stream. Like the ledger, it remembers receipts but not rejections.
 func (f *fake) stream(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	for line := range bytes.Lines(body) {
@@ -39,7 +39,7 @@ func (f *fake) stream(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// spoiling returns a client whose requests are all applied; spoil sends the answer to the nth.
+// spoiling returns a client whose requests are all applied. spoil sends the nth response.
 func spoiling(t *testing.T, rounds int, spoil func(n int32, w http.ResponseWriter, answer []byte)) (*fake, *Client) {
 	f, _ := newFake(t)
 	var requests atomic.Int32
@@ -57,7 +57,7 @@ func spoiling(t *testing.T, rounds int, spoil func(n int32, w http.ResponseWrite
 	return f, c
 }
 
-func TestWriterRepeatsWithoutDoubling(t *testing.T) {
+func TestWriterRetriesWithoutDuplicates(t *testing.T) {
 	f, c := spoiling(t, 4, func(n int32, w http.ResponseWriter, answer []byte) {
 		w.Write([][]byte{answer, answer[:len(answer)/2], nil, []byte(`{"status":503,"code":"not_ready","resume":0}`)}[n%4])
 	})
@@ -66,7 +66,7 @@ func TestWriterRepeatsWithoutDoubling(t *testing.T) {
 		got = append(got, fmt.Sprint(o.Key, " ", o.Receipt.Seq, IsCode(o.Err, CodeKeyNotFound)))
 		return nil
 	})
-	// A retry of the refused delete must not meet the put behind it.
+	// A retry of the rejected delete must not see the put that follows it.
 	err := w.Write(t.Context(), BatchOp{Op: OpDelete, Key: "0"})
 	want = append(want, "0 0 true")
 	for i := range writerOps + 1 {
@@ -102,7 +102,7 @@ func TestWriterOutcomeStaysUnknown(t *testing.T) {
 	}
 }
 
-func TestWriterGoesOnAfterRefusals(t *testing.T) {
+func TestWriterContinuesAfterRejections(t *testing.T) {
 	f, c := newFake(t)
 	w, ctx := c.NewWriter(nil), t.Context()
 	if err := w.Write(ctx, BatchOp{Op: OpPut, Key: "a", Value: make([]byte, MaxWriterValueBytes+1)}); err == nil {

@@ -14,8 +14,8 @@ import (
 
 const testKey = "scribe_abcdefghijklmnopqrstuvwxyz234567abcdefghijklmnopqrst"
 
-// TestKeyStaysWithTheLedger: the key goes to the endpoint, and to nobody whom an answer names; no error shows it.
-func TestKeyStaysWithTheLedger(t *testing.T) {
+// The access key is sent only to the endpoint, never to a redirect target, and appears in no error.
+func TestAccessKeyIsSentOnlyToEndpoints(t *testing.T) {
 	var elsewhere []string
 	other := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		elsewhere = append(elsewhere, r.Header.Get("Authorization"))
@@ -25,7 +25,7 @@ func TestKeyStaysWithTheLedger(t *testing.T) {
 	long := strings.Repeat("x", maxProblemText-20)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		shown = r.Header.Get("Authorization")
-		if r.URL.Path == "/v1/kv/echo" { // as some proxies explain an error
+		if r.URL.Path == "/v1/kv/echo" { // Some proxies echo the request in an error page.
 			http.Error(w, long+shown, http.StatusForbidden)
 			return
 		}
@@ -76,14 +76,14 @@ func TestKeyIsNotSentInClear(t *testing.T) {
 	}
 }
 
-// TestRateLimit: a 429 is waited out as it asks, while the request has time.
+// The client honours the Retry-After of a 429 response while the request has time left.
 func TestRateLimit(t *testing.T) {
 	second := time.Second
 	limited := slices.Repeat([]string{"429 after 5"}, 9)
 	for name, tc := range map[string]struct {
 		answers []string
 		rounds  int
-		time    time.Duration // of the context; 0 is none
+		time    time.Duration // context deadline; 0 means none
 		ok      bool
 		slept   []time.Duration
 	}{
@@ -112,7 +112,7 @@ func TestRateLimit(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestAccessErrors(t *testing.T) {
 	for status, code := range map[int]Code{401: CodeUnauthenticated, 403: CodeForbidden} {
 		asked := 0
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

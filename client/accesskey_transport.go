@@ -1,0 +1,58 @@
+package client
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+)
+
+// ErrKeyInClear indicates that an access key would be sent unencrypted to another machine.
+var ErrKeyInClear = errors.New("client: refusing to send an access key over plain HTTP to another machine")
+
+// useKey validates Options.Key and ensures that it is sent only to the endpoints.
+func (d *dispatcher) useKey() error {
+	if d.opts.Key == "" {
+		return nil
+	}
+	var ok bool
+	if d.opts.Key, ok = cleanKey(d.opts.Key); !ok {
+		return errors.New("client: invalid access key in Options.Key: expected a single word that starts with " + keyPrefix)
+	}
+	for _, e := range d.endpoints {
+		if !d.opts.KeyInClear && isPlain(e) {
+			return fmt.Errorf("%w: %s does not start with https://", ErrKeyInClear, e)
+		}
+	}
+	// net/http would forward the header to subdomains, and from https to http.
+	noRedirects := *d.opts.HTTPClient
+	noRedirects.CheckRedirect = rejectRedirect
+	d.opts.HTTPClient = &noRedirects
+	return nil
+}
+
+// rejectRedirect follows no redirects. The API has none, and following one would send a write to an
+// arbitrary host.
+func rejectRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
+// isPlain reports whether traffic to endpoint leaves the machine unencrypted.
+func isPlain(endpoint string) bool {
+	u, err := url.Parse(endpoint)
+	if err != nil || u.Scheme == "https" {
+		return err != nil
+	}
+	host := u.Hostname()
+	return !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
+}
+
+// withoutKey removes the access key from a response body. A proxy's error page may echo the
+// request.
+func (d *dispatcher) withoutKey(body []byte) []byte {
+	if d.opts.Key == "" {
+		return body
+	}
+	return bytes.ReplaceAll(body, []byte(d.opts.Key), []byte("[key]"))
+}

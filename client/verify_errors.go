@@ -1,0 +1,126 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// Refused reports whether err is, or wraps, a verification failure: a *ProofError, *UnsignedError,
+// *SignatureError, *UnwitnessedError, *ForkError, *RollbackError, *LostTailError, *EndedError or
+// *StaleError.
+func Refused(err error) bool {
+	return errors.As(err, new(*ProofError)) || errors.As(err, new(*UnsignedError)) || errors.As(err, new(*SignatureError)) ||
+		errors.As(err, new(*LostTailError)) || errors.As(err, new(*EndedError)) ||
+		errors.As(err, new(*UnwitnessedError)) || errors.As(err, new(*ForkError)) || errors.As(err, new(*RollbackError)) || errors.As(err, new(*StaleError))
+}
+
+// A ProofError indicates an invalid proof.
+type ProofError struct {
+	Step string // the check that failed, such as "record" or "ledger"
+	Err  error
+}
+
+func (e *ProofError) Error() string { return "invalid proof: " + e.Step + ": " + e.Err.Error() }
+
+func (e *ProofError) Unwrap() error { return e.Err }
+
+func invalidProof(step, format string, args ...any) *ProofError {
+	return &ProofError{Step: step, Err: fmt.Errorf(format, args...)}
+}
+
+// An UnsignedError indicates that no trusted key has signed a checkpoint.
+type UnsignedError struct {
+	Checkpoint tlog.Checkpoint
+	By         []string // the keys that did sign, as name+hash; empty if unsigned
+	Err        error    // why the client could not follow a key change to them; nil if it did not try
+}
+
+func (e *UnsignedError) Error() string {
+	text := fmt.Sprintf("the checkpoint of %d entries is unsigned", e.Checkpoint.Size)
+	if len(e.By) > 0 {
+		text = fmt.Sprintf("the checkpoint of %d entries is signed by %s, but not by a trusted key",
+			e.Checkpoint.Size, strings.Join(e.By, ", "))
+	}
+	if e.Err != nil {
+		text += ": " + e.Err.Error()
+	}
+	return text
+}
+
+func (e *UnsignedError) Unwrap() error { return e.Err }
+
+// A SignatureError indicates that a checkpoint has an invalid signature in the name of a trusted
+// key. The checkpoint was altered or forged.
+type SignatureError struct {
+	Checkpoint tlog.Checkpoint
+	Err        error
+}
+
+func (e *SignatureError) Error() string {
+	return fmt.Sprintf("the checkpoint of %d entries has an invalid signature: %v", e.Checkpoint.Size, e.Err)
+}
+
+func (e *SignatureError) Unwrap() error { return e.Err }
+
+// A ForkError indicates that a server returned a checkpoint that is inconsistent with the pin.
+// Either the ledger was replaced or rewritten, or it is showing two histories. Keep both
+// checkpoints as evidence.
+type ForkError struct {
+	Pinned, Seen         tlog.Checkpoint
+	PinnedNote, SeenNote string // the checkpoints as signed notes, where signed, for third parties
+	Err                  error
+}
+
+func (e *ForkError) Error() string {
+	return fmt.Sprintf("the ledger is not the one seen before: pinned %s of %d entries, root %s; "+
+		"now %s of %d, root %s: %v",
+		e.Pinned.Origin, e.Pinned.Size, e.Pinned.Root, e.Seen.Origin, e.Seen.Size, e.Seen.Root, e.Err)
+}
+
+func (e *ForkError) Unwrap() error { return e.Err }
+
+// A RollbackError indicates that the ledger has fewer entries than the pin. Either it was restored
+// from an older copy, or the responding node lags.
+type RollbackError struct {
+	Pinned, Seen tlog.Checkpoint
+	Err          error // the server's error
+}
+
+func (e *RollbackError) Error() string {
+	return fmt.Sprintf("the pinned checkpoint has %d entries, but the server has only %d: retry once it has "+
+		"caught up, or use another node: %v", e.Pinned.Size, e.Seen.Size, e.Err)
+}
+
+func (e *RollbackError) Unwrap() error { return e.Err }
+
+// A StaleError indicates that a response may be too old: either the newest entry that its
+// checkpoint is known to cover is older than Options.MaxAge, or its signed time is older than
+// MaxStaleness.
+type StaleError struct {
+	Checkpoint tlog.Checkpoint
+	Newest     time.Time // time of that entry by the ledger's clock; zero if no entry is visible
+	Signed     time.Time // the signed time; zero if the limit is Options.MaxAge
+	MaxAge     time.Duration
+	Err        error // why the client could not look for a newer entry, if it failed to
+}
+
+func (e *StaleError) Error() string {
+	text := fmt.Sprintf("the response may be older than %v: ", e.MaxAge)
+	if !e.Signed.IsZero() {
+		text += "its signed time is " + e.Signed.Format(timeLayout)
+	} else if e.Newest.IsZero() {
+		text += fmt.Sprintf("the checkpoint of %d entries has no visible entry to date it", e.Checkpoint.Size)
+	} else {
+		text += fmt.Sprintf("the newest entry in the checkpoint of %d entries is from %s", e.Checkpoint.Size, e.Newest.Format(timeLayout))
+	}
+	if e.Err != nil {
+		text += ": " + e.Err.Error()
+	}
+	return text
+}
+
+func (e *StaleError) Unwrap() error { return e.Err }
