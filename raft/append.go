@@ -1,61 +1,63 @@
 package raft
 
-// onAppend is the receiver's side of AppendEntries (Raft figure 2).
+// onAppend implements the receiver side of AppendEntries (Raft figure 2).
 func (c *Core) onAppend(m Message) error {
 	c.becomeFollower(m.Term, m.From)
-	reply := c.message(MsgAppendReply, m.From)
+	reply := c.newMessage(MsgAppendReply, m.From)
 	reply.Index = m.Index
 	if m.Index < c.log.commit {
-		// What is committed here equals the leader's log, so the message brings nothing below commit.
+		// The committed prefix already matches the leader's log, so skip the entries in it.
 		skip := min(c.log.commit-m.Index, uint64(len(m.Entries)))
 		m.Index += skip
 		m.Entries = m.Entries[skip:]
 		if m.Index < c.log.commit {
 			reply.Index = c.log.commit
-			c.answer(reply, reply.Index)
+			c.sendWhenDurable(reply, reply.Index)
 			return nil
 		}
-	} else if ok, err := c.matches(m.Index, m.LogTerm); err != nil {
+	} else if ok, err := c.hasEntry(m.Index, m.LogTerm); err != nil {
 		return err
 	} else if !ok {
 		reply.Reject = true
-		if reply.Hint, err = c.log.agree(c.log.commit, m.Index, m.LogTerm); err != nil {
+		if reply.Hint, err = c.log.findMatchHint(c.log.commit, m.Index, m.LogTerm); err != nil {
 			return err
 		}
 		if reply.HintTerm, err = c.log.term(reply.Hint); err != nil {
 			return err
 		}
-		c.answer(reply, 0)
+		c.sendWhenDurable(reply, 0)
 		return nil
 	}
-	if err := c.accept(m.Entries); err != nil {
+	if err := c.appendFromLeader(m.Entries); err != nil {
 		return err
 	}
-	// Only what this message verified may commit: beyond it, entries of a former leader may still stand.
+	// Commit only the prefix that this message verified. Later entries may be left over from a
+	// previous leader.
 	verified := m.Index + uint64(len(m.Entries))
 	c.log.commitTo(min(m.Commit, verified))
 	reply.Index = verified
-	c.answer(reply, verified)
+	c.sendWhenDurable(reply, verified)
 	return nil
 }
 
-// answer sends a reply which promises that the entries up to promised, the term and the vote survive a crash: at once
-// when they do already, else after the sync.
-func (c *Core) answer(reply Message, promised uint64) {
-	if promised <= c.log.durable && c.hardDurable() {
+// sendWhenDurable sends reply once the term, the vote and the entries up to promised are durable:
+// immediately if they already are, otherwise after the next sync.
+func (c *Core) sendWhenDurable(reply Message, promised uint64) {
+	if promised <= c.log.durable && c.isHardStateDurable() {
 		c.messages = append(c.messages, reply)
 	} else {
 		c.afterSync = append(c.afterSync, reply)
 	}
 }
 
-// hardDurable says that a crash would not take away the term or the vote, nor a snapshot that is being installed.
-func (c *Core) hardDurable() bool {
+// isHardStateDurable reports whether the current term and vote are durable and no snapshot
+// installation is pending.
+func (c *Core) isHardStateDurable() bool {
 	return c.durableHard.Term == c.term && c.durableHard.Vote == c.vote && c.installing == 0
 }
 
-// matches says whether the log has that entry.
-func (c *Core) matches(index, term uint64) (bool, error) {
+// hasEntry reports whether the log contains an entry with the given index and term.
+func (c *Core) hasEntry(index, term uint64) (bool, error) {
 	if index > c.log.last() {
 		return false, nil
 	}
@@ -63,11 +65,12 @@ func (c *Core) matches(index, term uint64) (bool, error) {
 	return err == nil && t == term, err
 }
 
-// accept takes entries whose predecessor matches. Those already held are skipped, so that a late or repeated message
-// never removes a suffix; the first one that differs replaces what follows.
-func (c *Core) accept(entries []Entry) error {
+// appendFromLeader appends entries whose predecessor is known to match. It skips entries that the
+// log already contains, so a delayed or duplicated message never truncates the log. The first
+// conflicting entry replaces the rest of the log.
+func (c *Core) appendFromLeader(entries []Entry) error {
 	for i, e := range entries {
-		held, err := c.matches(e.Index, e.Term)
+		held, err := c.hasEntry(e.Index, e.Term)
 		if err != nil {
 			return err
 		}
@@ -75,23 +78,24 @@ func (c *Core) accept(entries []Entry) error {
 			continue
 		}
 		if e.Index <= c.log.commit {
-			return invalid("entry %d of term %d contradicts a committed one", e.Index, e.Term)
+			return invalidStateError("entry %d of term %d conflicts with a committed entry", e.Index, e.Term)
 		}
 		if e.Index <= c.log.last() {
-			c.truncate(e.Index)
+			c.truncateLog(e.Index)
 		}
 		c.withdrawOffer()
 		c.log.append(entries[i:]...)
-		return c.adopt(entries[i:])
+		return c.applyConfigEntries(entries[i:])
 	}
 	return nil
 }
 
-// truncate drops the entries from index i on, the configurations among them, and what the writes under way owe to them.
-func (c *Core) truncate(i uint64) {
+// truncateLog discards the entries from index i onward, rolls back their configurations, and
+// ensures that pending writes do not mark those indexes durable.
+func (c *Core) truncateLog(i uint64) {
 	c.log.truncate(i)
 	for w := range c.writes {
 		c.writes[w].last = min(c.writes[w].last, i-1)
 	}
-	c.rollBack(i)
+	c.rollBackConfigs(i)
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// BenchmarkProposeCommit takes batches of commands of 300 bytes through a cluster of one: proposed, handed to the disk,
-// reported durable, handed out as committed, reported applied.
+// BenchmarkProposeCommit measures batches of 300-byte commands on a single-node cluster, from
+// proposal through persistence and commit to apply.
 func BenchmarkProposeCommit(b *testing.B) {
 	for _, batch := range []int{1, 16, 256} {
 		b.Run(fmt.Sprintf("batch=%d", batch), func(b *testing.B) {
@@ -15,7 +15,7 @@ func BenchmarkProposeCommit(b *testing.B) {
 			c, err := New(Config{ID: 1, ClusterID: testCluster}, HardState{}, Snapshot{Members: members}, &testDisk{})
 			noErr(b, err)
 			noErr(b, c.Tick())
-			finish(b, c)
+			drainReadys(b, c)
 			cmds := make([][]byte, batch)
 			for i := range cmds {
 				cmds[i] = make([]byte, 300)
@@ -25,14 +25,14 @@ func BenchmarkProposeCommit(b *testing.B) {
 			for b.Loop() {
 				_, err := c.Propose(cmds)
 				noErr(b, err)
-				finish(b, c)
+				drainReadys(b, c)
 			}
 			b.ReportMetric(float64(batch)*float64(b.N)/b.Elapsed().Seconds(), "entries/s")
 		})
 	}
 }
 
-func finish(b *testing.B, c *Core) {
+func drainReadys(b *testing.B, c *Core) {
 	for c.HasReady() {
 		rd, err := c.Ready()
 		noErr(b, err)
@@ -44,8 +44,8 @@ func finish(b *testing.B, c *Core) {
 	}
 }
 
-// BenchmarkThreeVoters is the way of a batch of 256 commands through a leader and two followers, without the time of
-// disks and network.
+// BenchmarkThreeVoters measures a batch of 256 commands on a leader and two followers, excluding
+// disk and network time.
 func BenchmarkThreeVoters(b *testing.B) {
 	var nodes []*Core
 	var disks []*testDisk

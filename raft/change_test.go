@@ -8,8 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestTowards: every way from a configuration to another leads there, by one entry or two, and keeps what is recorded.
-func TestTowards(t *testing.T) {
+// TestTransitionTo checks that every change reaches its target in one or two entries and records
+// removed members.
+func TestTransitionTo(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func(name string, ids uint64) Membership {
 			m := Membership{Members: []Member{{ID: 1, Instance: 1, Role: Voter}}}
@@ -22,7 +23,7 @@ func TestTowards(t *testing.T) {
 			return m
 		}
 		from, target := draw("from", 6), draw("target", 6)
-		next, err := from.towards(target)
+		next, err := from.transitionTo(target)
 		if err != nil {
 			for _, mb := range target.Members {
 				old, known := from.Get(mb.ID)
@@ -34,13 +35,13 @@ func TestTowards(t *testing.T) {
 		}
 		check(t, next.Validate())
 		for _, mb := range from.Members {
-			if is, ok := next.Get(mb.ID); mb.Role.outgoing() != (ok && is.Role.outgoing()) && next.Joint() {
+			if is, ok := next.Get(mb.ID); mb.Role.isOutgoing() != (ok && is.Role.isOutgoing()) && next.Joint() {
 				t.Fatalf("%v to %v by %v: node %d", from, target, next, mb.ID)
 			}
 		}
 		final := next
 		if next.Joint() {
-			final = next.settled()
+			final = next.leaveJoint()
 		}
 		if !slices.Equal(final.Members, target.Members) {
 			t.Fatalf("%v to %v by %v ends in %v", from, target, next, final)
@@ -54,60 +55,61 @@ func TestTowards(t *testing.T) {
 	})
 }
 
-func TestTowardsRefuses(t *testing.T) {
+func TestTransitionToRejectsInvalidTargets(t *testing.T) {
 	from := Membership{Members: []Member{{ID: 1, Instance: 7, Role: Voter}, {ID: 2, Role: Voter}}}
 	for name, target := range map[string][]Member{
-		"no one":                {},
-		"no voter":              {{ID: 1, Instance: 7, Role: Learner}},
-		"nothing new":           from.Members,
-		"a passing role":        {{ID: 1, Instance: 7, Role: Voter}, {ID: 2, Role: LeavingVoter}},
-		"a voter that learns":   {{ID: 1, Instance: 7, Role: Voter}, {ID: 2, Role: Learner}},
-		"another instance":      {{ID: 1, Instance: 8, Role: Voter}, {ID: 2, Role: Joining}},
-		"an instance forgotten": {{ID: 1, Role: Voter}, {ID: 2, Role: Joining}},
-		"a vote for who knows":  {{ID: 1, Instance: 7, Role: Voter}, {ID: 2, Role: Voter}, {ID: 3, Role: Voter}},
-		"ids out of order":      {{ID: 2, Role: Voter}, {ID: 1, Instance: 7, Role: Voter}},
+		"no members":             {},
+		"no voter":               {{ID: 1, Instance: 7, Role: Learner}},
+		"nothing new":            from.Members,
+		"transitional role":      {{ID: 1, Instance: 7, Role: Voter}, {ID: 2, Role: LeavingVoter}},
+		"voter to learner":       {{ID: 1, Instance: 7, Role: Voter}, {ID: 2, Role: Learner}},
+		"another instance":       {{ID: 1, Instance: 8, Role: Voter}, {ID: 2, Role: Joining}},
+		"instance cleared":       {{ID: 1, Role: Voter}, {ID: 2, Role: Joining}},
+		"voter without instance": {{ID: 1, Instance: 7, Role: Voter}, {ID: 2, Role: Voter}, {ID: 3, Role: Voter}},
+		"ids out of order":       {{ID: 2, Role: Voter}, {ID: 1, Instance: 7, Role: Voter}},
 	} {
-		if next, err := from.towards(Membership{Members: target}); err == nil {
+		if next, err := from.transitionTo(Membership{Members: target}); err == nil {
 			t.Errorf("%s: %v", name, next)
 		}
 	}
 	recorded := slices.Clone(from.Members)
 	recorded[1].Instance = 9
-	if _, err := from.towards(Membership{Members: recorded}); err != nil {
+	if _, err := from.transitionTo(Membership{Members: recorded}); err != nil {
 		t.Errorf("an instance recorded for the first time: %v", err)
 	}
 }
 
-// TestRemovedIsBounded: the latest are remembered; one that comes back with the same data is refused, with other data
-// not.
+// TestRemovedIsBounded checks that the most recent removals are kept, and that a removed ID can
+// rejoin only with a new instance.
 func TestRemovedIsBounded(t *testing.T) {
 	m := Membership{Members: voters(1)}
-	for id := uint64(2); id < 2+2*MaxDeparted; id++ {
+	for id := uint64(2); id < 2+2*MaxRemoved; id++ {
 		for _, target := range []Membership{
 			{Members: append(voters(1), Member{ID: id, Instance: id, Role: Learner})}, {Members: voters(1)},
 		} {
-			next, err := m.towards(target)
+			next, err := m.transitionTo(target)
 			noErr(t, err)
 			m = next
 		}
 	}
-	last := Departed{ID: 1 + 2*MaxDeparted, Instance: 1 + 2*MaxDeparted}
-	if len(m.Removed) != MaxDeparted || m.Removed[MaxDeparted-1] != last {
+	last := Departed{ID: 1 + 2*MaxRemoved, Instance: 1 + 2*MaxRemoved}
+	if len(m.Removed) != MaxRemoved || m.Removed[MaxRemoved-1] != last {
 		t.Fatalf("%d removed, the last %v", len(m.Removed), m.Removed[len(m.Removed)-1])
 	}
 	back := Membership{Members: append(voters(1), Member{ID: last.ID, Instance: last.Instance, Role: Learner})}
-	if m, err := m.towards(back); err == nil {
-		t.Fatalf("taken back: %v", m)
+	if m, err := m.transitionTo(back); err == nil {
+		t.Fatalf("removed instance was readmitted: %v", m)
 	}
 	back.Members[1].Instance++
-	if m, err := m.towards(back); err != nil || !slices.Contains(m.Removed, last) {
+	if m, err := m.transitionTo(back); err != nil || !slices.Contains(m.Removed, last) {
 		t.Fatalf("%v, %v", m, err)
 	}
 }
 
-// TestChangesWait: for the leader's first commit, for each other, and for a transfer.
+// TestChangesWait checks that a change waits for the leader's first commit, for earlier changes and
+// for a leadership transfer.
 func TestChangesWait(t *testing.T) {
-	n := leading(t)
+	n := newLeader(t)
 	target := Membership{Members: append(voters(1, 2, 3), Member{ID: 4, Role: Learner})}
 	if _, err := n.core.ProposeMembers(target); !errors.Is(err, ErrMembershipPending) {
 		t.Fatalf("before the first commit: %v", err)
@@ -124,16 +126,16 @@ func TestChangesWait(t *testing.T) {
 	}
 	target.Members[3].Role = Joining
 	if _, err := n.core.ProposeMembers(target); !errors.Is(err, ErrMembershipPending) {
-		t.Fatalf("while one is under way: %v", err)
+		t.Fatalf("during another change: %v", err)
 	}
 	if s := n.core.Status(); !s.MembersPending || s.MembersIndex != 2 || len(s.Peers) != 3 {
 		t.Fatalf("%+v", s)
 	}
 }
 
-// TestRemovedNodesAreRefused: by their instance, once that is committed; what they answer to is heard while they are
-// told.
-func TestRemovedNodesAreRefused(t *testing.T) {
+// TestRemovedNodesAreRejected checks that a removed instance is rejected once the removal is
+// committed, except for replies while it is being notified.
+func TestRemovedNodesAreRejected(t *testing.T) {
 	members := voters(1, 2, 3)
 	for i := range members {
 		members[i].Instance = members[i].ID
@@ -168,31 +170,31 @@ func TestRemovedNodesAreRefused(t *testing.T) {
 		noErr(t, n.core.Tick())
 		n.run(t)
 	}
-	if n.core.peer(3) != nil || n.core.Status().Role != Leader {
-		t.Fatalf("node 3 is sent to for ever: %+v", n.core.Status())
+	if n.core.findPeer(3) != nil || n.core.Status().Role != Leader {
+		t.Fatalf("node 3 was never dropped: %+v", n.core.Status())
 	}
 	if err := n.core.Step(from(3, appendReply(3, 3))); !errors.Is(err, ErrRefused) {
 		t.Fatalf("a removed node: %v", err)
 	}
 	other := from(3, vote(3, 1, 9, 1))
-	other.Instance = 33 // its id again, with other data
+	other.Instance = 33 // same ID, new instance
 	noErr(t, n.core.Step(other))
 }
 
-// membersEntry is an entry of term 1 with that configuration.
+// membersEntry returns a configuration entry in term 1.
 func membersEntry(index uint64, m Membership) Entry {
 	return Entry{Index: index, Term: 1, Kind: EntryMembers, Data: AppendMembership(nil, m)}
 }
 
-// TestWhoeverMayBeNeededCampaigns: a node that the last configuration leaves without a vote has one until that is
-// decided. It may be the only one whose log can win.
-func TestWhoeverMayBeNeededCampaigns(t *testing.T) {
+// TestRemovedVoterCampaignsUntilCommit checks that a voter can campaign until its removal is
+// committed, because it may have the only log that can win.
+func TestRemovedVoterCampaignsUntilCommit(t *testing.T) {
 	from := Membership{Members: voters(1, 2, 3)}
-	joint, err := from.towards(Membership{Members: voters(2, 3)})
+	joint, err := from.transitionTo(Membership{Members: voters(2, 3)})
 	noErr(t, err)
 	for commit := uint64(0); commit <= 2; commit++ {
 		n := startNode(t, voters(1, 2, 3)...)
-		m := appendMsg(2, 1, 0, 0, membersEntry(1, joint), membersEntry(2, joint.settled()))
+		m := appendMsg(2, 1, 0, 0, membersEntry(1, joint), membersEntry(2, joint.leaveJoint()))
 		m.Commit = commit
 		noErr(t, n.core.Step(m))
 		n.run(t)
@@ -202,9 +204,9 @@ func TestWhoeverMayBeNeededCampaigns(t *testing.T) {
 	}
 }
 
-// TestReadmittedNodeIsHeard: leaders of earlier versions took removed nodes in again. The removal is committed; the vote
-// of the node may be needed to commit that it is back.
-func TestReadmittedNodeIsHeard(t *testing.T) {
+// TestReadmittedNodeIsAccepted covers logs from earlier versions, whose leaders readmitted removed
+// nodes. The removal is committed, and the node's vote may be needed to commit its readmission.
+func TestReadmittedNodeIsAccepted(t *testing.T) {
 	gone := Membership{Members: voters(1, 2, 3), Removed: []Departed{{ID: 4, Instance: 4}}}
 	joint := mustMembers(t, append(voters(1, 2, 3), Member{ID: 4, Instance: 4, Role: IncomingVoter})...)
 	for _, back := range []bool{false, true} {
@@ -218,7 +220,7 @@ func TestReadmittedNodeIsHeard(t *testing.T) {
 		n.run(t)
 		ask := vote(4, 1, 9, 1)
 		ask.Instance = 4
-		if err := n.core.Step(ask); errors.Is(err, ErrRefused) == back || n.core.departed(4, 4) == back {
+		if err := n.core.Step(ask); errors.Is(err, ErrRefused) == back || n.core.isRemoved(4, 4) == back {
 			t.Errorf("back: %v: %v", back, err)
 		}
 	}

@@ -9,28 +9,28 @@ import (
 	"pgregory.net/rapid"
 )
 
-// history is what an observer of the whole cluster has seen, and what it holds the cluster to (Raft figure 3).
+// history records observations of the whole cluster, to check the safety properties in Raft figure 3.
 type history struct {
-	founders  int
-	leaders   map[uint64]uint64      // election safety. term: the instance that led it
-	stored    map[Position]link      // log matching. entry: what it is and what is before it
-	seen      map[*testNode]sight    // leader append-only
-	committed []decision             // leader completeness, state machine safety. entry i+1
-	reads     uint64                 // contexts given out
-	asked     map[uint64]pendingRead // reads without an answer
-	adjacent  map[string]bool        // pairs of configurations already checked
+	initialVoters int
+	leaders       map[uint64]uint64         // election safety: term to leader instance
+	stored        map[Position]storedEntry  // log matching: each entry's content and predecessor
+	seen          map[*testNode]observation // leader append-only
+	committed     []commitRecord            // leader completeness and state machine safety; element i is entry i+1
+	reads         uint64                    // number of read contexts issued
+	pendingReads  map[uint64]pendingRead    // reads awaiting a result
+	adjacent      map[string]bool           // pairs of configurations already checked
 }
 
-// link is an entry and the term of the one before it.
-type link struct {
+// A storedEntry is an entry's content and the term of its predecessor.
+type storedEntry struct {
 	before uint64
 	kind   EntryKind
 	data   []byte
 }
 
-// sight is how a node was seen last: the entries of its log, where it led.
-type sight struct {
-	life   *Core
+// An observation is the state of a node when it was last checked.
+type observation struct {
+	core   *Core
 	role   Role
 	term   uint64
 	last   uint64
@@ -38,51 +38,52 @@ type sight struct {
 	tail   Position // the entry at last
 }
 
-// decision is a committed entry, and the earliest term in which a node knew.
-type decision struct {
+// A commitRecord is the term of a committed entry and the earliest term in which a node knew it was
+// committed.
+type commitRecord struct {
 	term  uint64
 	known uint64
 }
 
 type pendingRead struct {
 	node  *testNode
-	least uint64 // how much was committed when it came
+	least uint64 // commit index when the read arrived
 }
 
 func newHistory() history {
 	return history{
-		leaders: map[uint64]uint64{}, stored: map[Position]link{}, seen: map[*testNode]sight{},
-		asked: map[uint64]pendingRead{}, adjacent: map[string]bool{},
+		leaders: map[uint64]uint64{}, stored: map[Position]storedEntry{}, seen: map[*testNode]observation{},
+		pendingReads: map[uint64]pendingRead{}, adjacent: map[string]bool{},
 	}
 }
 
-// see looks at a node that has just done something.
-func (m *clusterModel) see(t *rapid.T, n *testNode) {
+// observe checks the invariants after a node has acted.
+func (m *clusterModel) observe(t *rapid.T, n *testNode) {
 	c := n.core
-	now := sight{life: c, role: c.role, term: c.term, last: c.log.last(), commit: c.log.commit}
+	now := observation{core: c, role: c.role, term: c.term, last: c.log.last(), commit: c.log.commit}
 	before := m.seen[n]
-	check(t, m.matching(c, before, now))
+	check(t, m.checkLogMatching(c, before, now))
 	tail, err := c.log.term(now.last)
 	check(t, err)
 	now.tail = Position{Index: now.last, Term: tail}
 	m.seen[n] = now
-	check(t, m.commits(n, before, now))
+	check(t, m.checkCommits(n, before, now))
 	if now.role == Leader {
-		check(t, m.leads(n, before, now))
+		check(t, m.checkLeader(n, before, now))
 	}
-	m.inForce(t, c)
+	m.checkActiveConfig(t, c)
 }
 
-// forget starts over with a node whose data is gone.
+// forget discards the observations of a wiped node.
 func (m *clusterModel) forget(n *testNode) { delete(m.seen, n) }
 
-// leads checks election safety, leader completeness and that a leader only appends.
-func (m *clusterModel) leads(n *testNode, before, now sight) error {
+// checkLeader checks election safety, leader completeness and leader append-only.
+func (m *clusterModel) checkLeader(n *testNode, before, now observation) error {
 	if other, ok := m.leaders[now.term]; ok && other != n.cfg.Instance {
 		return fmt.Errorf("instances %d and %d both lead term %d", other, n.cfg.Instance, now.term)
 	}
 	m.leaders[now.term] = n.cfg.Instance
-	if before.life == now.life && before.role == Leader && before.term == now.term {
+	if before.core == now.core && before.role == Leader && before.term == now.term {
 		if t, err := n.core.log.term(before.last); now.last < before.last || err == nil && t != before.tail.Term {
 			return fmt.Errorf("leader %d of term %d had entry %d/%d and has %d up to %d",
 				n.cfg.ID, now.term, before.last, before.tail.Term, t, now.last)
@@ -102,34 +103,35 @@ func (m *clusterModel) leads(n *testNode, before, now sight) error {
 	return nil
 }
 
-// matching checks that an entry is the same wherever it stands, and what is before it too: by induction, logs that hold
-// the same entry are equal up to it. It looks at what is new in the node's memory.
-func (m *clusterModel) matching(c *Core, before, now sight) error {
+// checkLogMatching checks that an entry and its predecessor's term are the same in every log. By
+// induction, logs that share an entry are identical up to it. Only new entries in the node's tail
+// are examined.
+func (m *clusterModel) checkLogMatching(c *Core, before, now observation) error {
 	from := c.log.offset
-	if before.life == now.life && before.term == now.term && now.last >= before.last && before.last >= from {
-		from = before.last + 1 // within a term nothing below is replaced
+	if before.core == now.core && before.term == now.term && now.last >= before.last && before.last >= from {
+		from = before.last + 1 // earlier entries are not replaced within a term
 	}
 	for i := from; i <= now.last; i++ {
-		if err := m.remember(c, c.log.live()[i-c.log.offset]); err != nil {
+		if err := m.recordEntry(c, c.log.liveEntries()[i-c.log.offset]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (m *clusterModel) remember(c *Core, e Entry) error {
+func (m *clusterModel) recordEntry(c *Core, e Entry) error {
 	prev, err := c.log.term(e.Index - 1)
 	if err != nil {
 		return nil // compacted
 	}
 	at := Position{Index: e.Index, Term: e.Term}
-	is := link{before: prev, kind: e.Kind, data: e.Data}
+	is := storedEntry{before: prev, kind: e.Kind, data: e.Data}
 	was, ok := m.stored[at]
 	switch {
 	case !ok:
 		m.stored[at] = is
 		if e.Kind == EntryMembers {
-			return m.follows(c, at, e)
+			return m.checkQuorumOverlap(c, at, e)
 		}
 	case was.before != is.before || was.kind != is.kind || !bytes.Equal(was.data, is.data):
 		return fmt.Errorf("node %d has entry %d/%d as %v, elsewhere it is %v", c.cfg.ID, e.Index, e.Term, is, was)
@@ -137,12 +139,12 @@ func (m *clusterModel) remember(c *Core, e Entry) error {
 	return nil
 }
 
-// commits checks that committed is the same entry everywhere, and that a leader's disks bear it out: a quorum of the
-// configuration that was in force, or is now, holds what it calls committed.
-func (m *clusterModel) commits(n *testNode, before, now sight) error {
+// checkCommits checks that all nodes commit the same entries, and that each entry a leader commits
+// is on the disks of a quorum of the current or previous configuration.
+func (m *clusterModel) checkCommits(n *testNode, before, now observation) error {
 	c := n.core
 	from := before.commit
-	if before.life != now.life {
+	if before.core != now.core {
 		from = 0
 	}
 	for i := max(from+1, c.log.first(), 1); i <= now.commit; i++ {
@@ -154,9 +156,9 @@ func (m *clusterModel) commits(n *testNode, before, now sight) error {
 			return fmt.Errorf("node %d calls entry %d committed, %d are", c.cfg.ID, i, len(m.committed))
 		}
 		if uint64(len(m.committed)) < i {
-			m.committed = append(m.committed, decision{term: t, known: now.term})
+			m.committed = append(m.committed, commitRecord{term: t, known: now.term})
 			if now.role == Leader || before.role == Leader {
-				if err := m.borne(c, Position{Index: i, Term: t}); err != nil {
+				if err := m.checkQuorumStored(c, Position{Index: i, Term: t}); err != nil {
 					return err
 				}
 			}
@@ -170,13 +172,13 @@ func (m *clusterModel) commits(n *testNode, before, now sight) error {
 	return nil
 }
 
-func (m *clusterModel) borne(c *Core, at Position) error {
+func (m *clusterModel) checkQuorumStored(c *Core, at Position) error {
 	var held map[uint64]bool
 	configs := c.configs[max(0, len(c.configs)-2):]
 	for _, cf := range configs {
 		held = map[uint64]bool{}
 		for _, n := range m.nodes {
-			// A node whose data is gone held it when it said so.
+			// A wiped node had the entry when it acknowledged it.
 			if n == m.wiped || cf.members.Means(n.cfg.ID, n.cfg.Instance) && (n.snap.Index >= at.Index || n.disk.holds(at)) {
 				held[n.cfg.ID] = true
 			}
@@ -189,8 +191,8 @@ func (m *clusterModel) borne(c *Core, at Position) error {
 		c.cfg.ID, at.Index, at.Term, held, configs)
 }
 
-// decide checks state machine safety: no two nodes apply different entries at an index.
-func (m *clusterModel) decide(n *testNode, e Entry) error {
+// checkApplied checks state machine safety: no two nodes apply different entries at an index.
+func (m *clusterModel) checkApplied(n *testNode, e Entry) error {
 	if e.Index > uint64(len(m.committed)) || m.committed[e.Index-1].term != e.Term {
 		return fmt.Errorf("node %d applies %d/%d, which is not what is committed", n.cfg.ID, e.Index, e.Term)
 	}
@@ -201,14 +203,15 @@ func (m *clusterModel) decide(n *testNode, e Entry) error {
 	return nil
 }
 
-// answered checks that reads are answered once, and never with less than was committed when they came.
-func (m *clusterModel) answered(t *rapid.T, n *testNode, states []ReadState) {
+// checkReadStates checks that each read completes once, with an index no lower than the commit
+// index when it arrived.
+func (m *clusterModel) checkReadStates(t *rapid.T, n *testNode, states []ReadState) {
 	for _, s := range states {
-		r, ok := m.asked[s.Context]
+		r, ok := m.pendingReads[s.Context]
 		if !ok || r.node != n {
 			t.Fatalf("node %d answers read %d, which does not wait there", n.cfg.ID, s.Context)
 		}
-		delete(m.asked, s.Context)
+		delete(m.pendingReads, s.Context)
 		if !s.Lost && s.Index < r.least {
 			t.Fatalf("read %d on node %d: index %d, %d entries were committed when it came",
 				s.Context, n.cfg.ID, s.Index, r.least)
@@ -217,16 +220,16 @@ func (m *clusterModel) answered(t *rapid.T, n *testNode, states []ReadState) {
 }
 
 func (m *clusterModel) forgetReads(n *testNode) {
-	for context, r := range m.asked {
+	for context, r := range m.pendingReads {
 		if r.node == n {
-			delete(m.asked, context)
+			delete(m.pendingReads, context)
 		}
 	}
 }
 
-// follows checks the configuration of an entry against the one before it in the same log: any majority of the one and
-// any of the other share a voter.
-func (m *clusterModel) follows(c *Core, at Position, e Entry) error {
+// checkQuorumOverlap checks that every majority of a configuration intersects every majority of the
+// previous one in the same log.
+func (m *clusterModel) checkQuorumOverlap(c *Core, at Position, e Entry) error {
 	next, err := ParseMembership(e.Data)
 	if err != nil {
 		return err
@@ -258,8 +261,9 @@ func votesOf(set uint) map[uint64]bool {
 	return votes
 }
 
-// inForce checks that the configuration in force is the last one in the node's log, or else the snapshot's.
-func (m *clusterModel) inForce(t *rapid.T, c *Core) {
+// checkActiveConfig checks that a node uses the last configuration in its log, or the snapshot's if
+// there is none.
+func (m *clusterModel) checkActiveConfig(t *rapid.T, c *Core) {
 	want, at := c.configs[0].members, c.configs[0].index
 	for i := c.log.last(); i > at; i-- {
 		term, err := c.log.term(i)
@@ -272,13 +276,13 @@ func (m *clusterModel) inForce(t *rapid.T, c *Core) {
 		}
 	}
 	if got := c.members; !got.Equal(want) {
-		t.Fatalf("node %d goes by %v, its log says %v in entry %d", c.cfg.ID, got, want, at)
+		t.Fatalf("node %d uses %v, but its log has %v in entry %d", c.cfg.ID, got, want, at)
 	}
-	uncommitted := slices.IndexFunc(c.configs, func(cf config) bool {
-		return cf.index > c.log.commit && cf.index >= c.ownFirst
+	uncommitted := slices.IndexFunc(c.configs, func(cf configEntry) bool {
+		return cf.index > c.log.commit && cf.index >= c.termStartIndex
 	})
 	if c.role == Leader && uncommitted >= 0 && uncommitted < len(c.configs)-1 {
-		t.Fatalf("leader %d has changes of members from entry %d on under way, up to %d", c.cfg.ID,
+		t.Fatalf("leader %d has concurrent membership changes from entry %d to %d", c.cfg.ID,
 			c.configs[uncommitted].index, c.configs[len(c.configs)-1].index)
 	}
 }

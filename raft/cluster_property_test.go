@@ -6,45 +6,46 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The properties of Raft's figure 3, of reads and of changes of members. All are checked in every run
-// (cluster_check_test.go); each test makes those events frequent that its property fears.
+// These tests cover the properties in Raft figure 3, reads and membership changes. Every run checks
+// all of them (see cluster_check_test.go); each test favors the events most likely to violate its
+// own property.
 
 func TestPropertyElectionSafety(t *testing.T) {
-	property(t, mix{"timeout": 5, "campaign": 3, "crash": 4, "wipe": 1, "propose": 2})
+	checkProperties(t, actionWeights{"timeout": 5, "campaign": 3, "crash": 4, "wipe": 1, "propose": 2})
 }
 
 func TestPropertyLogMatching(t *testing.T) {
-	property(t, mix{"propose": 10, "deliver": 12, "lose": 4, "timeout": 2, "crash": 2})
+	checkProperties(t, actionWeights{"propose": 10, "deliver": 12, "lose": 4, "timeout": 2, "crash": 2})
 }
 
 func TestPropertyLeaderCompleteness(t *testing.T) {
-	property(t, mix{"propose": 6, "timeout": 5, "cut": 3, "crash": 2, "sync": 8})
+	checkProperties(t, actionWeights{"propose": 6, "timeout": 5, "cut": 3, "crash": 2, "sync": 8})
 }
 
 func TestPropertyStateMachineSafety(t *testing.T) {
-	property(t, mix{"propose": 6, "compact": 6, "restore": 4, "timeout": 2, "cut": 2, "crash": 2})
+	checkProperties(t, actionWeights{"propose": 6, "compact": 6, "restore": 4, "timeout": 2, "cut": 2, "crash": 2})
 }
 
 func TestPropertyLeaderAppendOnly(t *testing.T) {
-	property(t, mix{"propose": 8, "campaign": 3, "deliver": 15, "run": 6, "transfer": 1})
+	checkProperties(t, actionWeights{"propose": 8, "campaign": 3, "deliver": 15, "run": 6, "transfer": 1})
 }
 
 func TestPropertyReadIndex(t *testing.T) {
-	property(t, mix{"read": 10, "propose": 6, "timeout": 4, "cut": 3, "transfer": 2, "crash": 2})
+	checkProperties(t, actionWeights{"read": 10, "propose": 6, "timeout": 4, "cut": 3, "transfer": 2, "crash": 2})
 }
 
 func TestPropertyMembership(t *testing.T) {
-	property(t, mix{"change": 6, "propose": 3, "timeout": 4, "cut": 2, "crash": 2, "compact": 1, "restore": 1, "wipe": 1})
+	checkProperties(t, actionWeights{"change": 6, "propose": 3, "timeout": 4, "cut": 2, "crash": 2, "compact": 1, "restore": 1, "wipe": 1})
 }
 
 func TestPropertyRelays(t *testing.T) {
-	property(t, mix{"beat": 6, "propose": 10, "compact": 3, "cut": 2, "crash": 2, "reign": 2})
+	checkProperties(t, actionWeights{"beat": 6, "propose": 10, "compact": 3, "cut": 2, "crash": 2, "partition": 2})
 }
 
-// mix says how often things happen, where it is not as usual.
-type mix map[string]int
+// actionWeights overrides the default weights of actions.
+type actionWeights map[string]int
 
-func property(t *testing.T, weights mix) {
+func checkProperties(t *testing.T, weights actionWeights) {
 	rapid.Check(t, func(t *rapid.T) {
 		regions := weights["beat"] > 0 || rapid.IntRange(0, 3).Draw(t, "regions") == 3
 		m := newClusterModel(t, rapid.SampledFrom([]int{3, 5}).Draw(t, "founders"), regions)
@@ -55,7 +56,7 @@ func property(t *testing.T, weights mix) {
 			{"propose", 4, m.propose},
 			{"run", 10, func(t *rapid.T) { m.run(t, m.pick(t)) }},
 			{"round", 4, m.round},
-			{"reign", 3, m.reign},
+			{"partition", 3, m.partitionAndElect},
 			{"ready", 4, func(t *rapid.T) { m.ready(t, m.pick(t)) }},
 			{"sync", 4, m.sync},
 			{"apply", 2, m.apply},
@@ -69,7 +70,7 @@ func property(t *testing.T, weights mix) {
 			{"change", 1, m.change},
 			{"transfer", 1, m.transfer},
 			{"wipe", 0, m.wipe},
-			{"beat", 0, m.beat},
+			{"beat", 0, m.tickAll},
 		}
 		for i := range actions {
 			if w, ok := weights[actions[i].name]; ok {

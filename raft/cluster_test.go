@@ -8,27 +8,28 @@ import (
 	"pgregory.net/rapid"
 )
 
-// clusterModel is a cluster on a network that loses, repeats, delays and reorders, with disks that lag, crashes,
-// snapshots, changes of members and a node that loses its data. Nodes that are no founders wait for their membership
-// from the start. The id of a removed node goes to a new machine, while the old one still runs, and the network mixes
-// the two up. What must hold is in cluster_check_test.go.
+// clusterModel simulates a cluster with message loss, duplication, delay and reordering, slow
+// disks, crashes, snapshots, membership changes and a node that loses its data. Nodes that are not
+// initial members start out waiting to join. A removed node's ID is reused by a new machine while
+// the old one is still running, and messages may reach either. The invariants are in
+// cluster_check_test.go.
 type clusterModel struct {
-	nodes   []*testNode // node i+1; behind those, the machines that had the id of one before
-	net     []Message
-	next    int // of the commands
-	wiped   *testNode
-	drawn   uint64                  // instances given to data that came later
-	calm    bool                    // the network brings everything to whom it is meant for
-	regions [clusterSize + 1]string // by id
+	nodes    []*testNode // element i is node i+1, followed by machines whose IDs were reused
+	net      []Message
+	next     int // next command number
+	wiped    *testNode
+	drawn    uint64                  // number of instances created after startup
+	reliable bool                    // deliver every message to its intended recipient
+	regions  [clusterSize + 1]string // by id
 	history
 }
 
-// clusterSize is how many nodes there are, members or not.
+// clusterSize is the number of nodes, including non-members.
 const clusterSize = 6
 
 func newClusterModel(t *rapid.T, founders int, regions bool) *clusterModel {
 	m := &clusterModel{history: newHistory()}
-	m.founders = founders
+	m.initialVoters = founders
 	var members []Member
 	for id := uint64(1); id <= clusterSize; id++ {
 		switch {
@@ -47,12 +48,12 @@ func newClusterModel(t *rapid.T, founders int, regions bool) *clusterModel {
 		if id <= uint64(founders) {
 			first.Members = members
 		}
-		m.nodes = append(m.nodes, m.machine(t, id, id, first))
+		m.nodes = append(m.nodes, m.newMachine(t, id, id, first))
 	}
 	return m
 }
 
-func (m *clusterModel) machine(t *rapid.T, id, instance uint64, first Membership) *testNode {
+func (m *clusterModel) newMachine(t *rapid.T, id, instance uint64, first Membership) *testNode {
 	n, err := newTestNode(Config{
 		ID: id, ClusterID: testCluster, Instance: instance, Seed: instance, ElectionTicks: 4,
 		MaxAppendBytes: 6, MaxCommittedBytes: 20, MaxInflightAppends: 3, MaxInflightBytes: 20, MaxPendingReads: 6,
@@ -61,27 +62,27 @@ func (m *clusterModel) machine(t *rapid.T, id, instance uint64, first Membership
 	return m.watch(n)
 }
 
-// renew gives the id of a node that was removed to a new machine.
-func (m *clusterModel) renew(t *rapid.T, id uint64) *testNode {
+// replaceMachine assigns a removed node's ID to a new machine.
+func (m *clusterModel) replaceMachine(t *rapid.T, id uint64) *testNode {
 	old := m.nodes[id-1]
 	m.nodes = append(m.nodes, old)
-	m.nodes[id-1] = m.machine(t, id, m.instance(id), Membership{})
+	m.nodes[id-1] = m.newMachine(t, id, m.newInstance(id), Membership{})
 	return m.nodes[id-1]
 }
 
-func (m *clusterModel) instance(id uint64) uint64 {
+func (m *clusterModel) newInstance(id uint64) uint64 {
 	m.drawn++
 	return 100*m.drawn + id
 }
 
 func (m *clusterModel) watch(n *testNode) *testNode {
-	n.delivered = m.decide
+	n.delivered = m.checkApplied
 	return n
 }
 
 func (m *clusterModel) pick(t *rapid.T) *testNode { return rapid.SampledFrom(m.nodes).Draw(t, "node") }
 
-// pickLeader is any node that leads, or nil.
+// pickLeader returns a random node that considers itself leader, or nil.
 func (m *clusterModel) pickLeader(t *rapid.T) *testNode {
 	var leaders []*testNode
 	for _, n := range m.nodes {
@@ -98,10 +99,10 @@ func (m *clusterModel) pickLeader(t *rapid.T) *testNode {
 func (m *clusterModel) tick(t *rapid.T) {
 	n := m.pick(t)
 	check(t, n.core.Tick())
-	m.see(t, n)
+	m.observe(t, n)
 }
 
-// timeout makes a node lose patience with its leader, and those around it that are to vote.
+// timeout expires the election timer of one node and the leader lease of some others.
 func (m *clusterModel) timeout(t *rapid.T) {
 	n := m.pick(t)
 	for _, other := range m.nodes {
@@ -113,7 +114,7 @@ func (m *clusterModel) timeout(t *rapid.T) {
 		n.core.elapsed = 2 * n.core.cfg.ElectionTicks
 	}
 	check(t, n.core.Tick())
-	m.see(t, n)
+	m.observe(t, n)
 }
 
 func (m *clusterModel) campaign(t *rapid.T) {
@@ -121,7 +122,7 @@ func (m *clusterModel) campaign(t *rapid.T) {
 	if err := n.core.Campaign(); !errors.Is(err, ErrNotVoter) {
 		check(t, err)
 	}
-	m.see(t, n)
+	m.observe(t, n)
 }
 
 func (m *clusterModel) propose(t *rapid.T) {
@@ -136,7 +137,7 @@ func (m *clusterModel) proposeTo(t *rapid.T, n *testNode) {
 	if !errors.Is(err, ErrOverloaded) {
 		check(t, err)
 	}
-	m.see(t, n)
+	m.observe(t, n)
 }
 
 func (m *clusterModel) ready(t *rapid.T, n *testNode) {
@@ -144,8 +145,8 @@ func (m *clusterModel) ready(t *rapid.T, n *testNode) {
 		rd, err := n.ready()
 		check(t, err)
 		m.net = append(m.net, rd.Messages...)
-		m.answered(t, n, rd.ReadStates)
-		m.see(t, n)
+		m.checkReadStates(t, n, rd.ReadStates)
+		m.observe(t, n)
 	}
 }
 
@@ -154,7 +155,7 @@ func (m *clusterModel) syncSome(t *rapid.T, n *testNode, k int) {
 		msgs, err := n.sync(k)
 		check(t, err)
 		m.net = append(m.net, msgs...)
-		m.see(t, n)
+		m.observe(t, n)
 	}
 }
 
@@ -165,12 +166,12 @@ func (m *clusterModel) sync(t *rapid.T) {
 
 func (m *clusterModel) apply(t *rapid.T) {
 	n := m.pick(t)
-	check(t, n.apply(rapid.Uint64Range(n.applied, max(n.applied, n.handed())).Draw(t, "applied")))
+	check(t, n.apply(rapid.Uint64Range(n.applied, max(n.applied, n.lastDispatched())).Draw(t, "applied")))
 }
 
-// reign lets some of the nodes, cut off from the rest, lose patience with whoever led them and elect one that proposes:
-// so logs come to differ. What is sent to the rest arrives later or never.
-func (m *clusterModel) reign(t *rapid.T) {
+// partitionAndElect isolates a subset of the nodes, expires their timers and lets their leader
+// propose, so that logs diverge. Messages to the other nodes arrive later or never.
+func (m *clusterModel) partitionAndElect(t *rapid.T) {
 	among := rapid.UintRange(1, 1<<clusterSize-1).Draw(t, "among")
 	first := true
 	for range rapid.IntRange(2, 6).Draw(t, "rounds") {
@@ -192,17 +193,18 @@ func (m *clusterModel) reign(t *rapid.T) {
 	}
 }
 
-// run lets a node do all its work and the network bring it everything once, so that long runs get somewhere.
+// run performs all of a node's pending work and delivers its messages once, so that long runs make
+// progress.
 func (m *clusterModel) run(t *rapid.T, n *testNode) { m.runAmong(t, n, 1<<clusterSize-1) }
 
 func (m *clusterModel) runAmong(t *rapid.T, n *testNode, among uint) {
 	m.ready(t, n)
 	m.syncSome(t, n, len(n.queue))
-	check(t, n.apply(n.handed()))
+	check(t, n.apply(n.lastDispatched()))
 	arriving := m.net
 	m.net = nil
 	for _, msg := range arriving {
-		if msg.To == n.cfg.ID && among&(1<<(msg.From-1)) != 0 && (!m.calm || n == m.nodes[msg.To-1]) {
+		if msg.To == n.cfg.ID && among&(1<<(msg.From-1)) != 0 && (!m.reliable || n == m.nodes[msg.To-1]) {
 			m.step(t, n, msg)
 		} else {
 			m.net = append(m.net, msg)
@@ -218,19 +220,19 @@ func (m *clusterModel) round(t *rapid.T) {
 	}
 }
 
-// beat lets a few ticks go by for all on a network that works, which it takes to choose relays.
-func (m *clusterModel) beat(t *rapid.T) {
+// tickAll ticks every node a few times on a healthy network, which relay selection requires.
+func (m *clusterModel) tickAll(t *rapid.T) {
 	for range rapid.IntRange(1, 4).Draw(t, "ticks") {
 		for _, n := range m.nodes {
 			check(t, n.core.Tick())
-			m.see(t, n)
+			m.observe(t, n)
 		}
 		m.round(t)
 		m.round(t)
 	}
 }
 
-// deliver takes any message from the network, and leaves it there for another time now and then.
+// deliver delivers a random message and sometimes leaves a duplicate in the network.
 func (m *clusterModel) deliver(t *rapid.T) {
 	if len(m.net) == 0 {
 		return
@@ -256,30 +258,31 @@ func (m *clusterModel) lose(t *rapid.T) {
 	}
 }
 
-// cut loses all that is on its way to or from a node.
+// cut drops all messages in flight to or from a node.
 func (m *clusterModel) cut(t *rapid.T) {
 	id := m.pick(t).cfg.ID
 	m.net = slices.DeleteFunc(m.net, func(msg Message) bool { return msg.From == id || msg.To == id })
 }
 
 func (m *clusterModel) step(t *rapid.T, n *testNode, msg Message) {
-	parsed, err := ParseMessage(AppendMessage(nil, msg)) // the wire takes part in the test
+	parsed, err := ParseMessage(AppendMessage(nil, msg)) // also exercises the codec
 	check(t, err)
 	if err := n.core.Step(parsed); !errors.Is(err, ErrRefused) {
 		check(t, err)
 	}
 	check(t, n.observe())
-	m.see(t, n)
+	m.observe(t, n)
 }
 
 func (m *clusterModel) crash(t *rapid.T) {
 	n := m.pick(t)
 	m.forgetReads(n)
 	check(t, n.crash(rapid.IntRange(0, len(n.queue)).Draw(t, "written")))
-	m.see(t, n)
+	m.observe(t, n)
 }
 
-// wipe takes a node's data away, once in a run, where what is left can still decide. It starts as it was founded.
+// wipe erases a node's data, at most once per run so that a quorum survives. The node restarts from
+// its bootstrap state.
 func (m *clusterModel) wipe(t *rapid.T) {
 	n := m.pick(t)
 	if m.wiped != nil {
@@ -287,12 +290,12 @@ func (m *clusterModel) wipe(t *rapid.T) {
 	}
 	m.forgetReads(n)
 	founded := Membership{}
-	if founders := m.founders; n.cfg.ID <= uint64(founders) {
+	if founders := m.initialVoters; n.cfg.ID <= uint64(founders) {
 		for id := uint64(1); id <= uint64(founders); id++ {
 			founded.Members = append(founded.Members, Member{ID: id, Role: Voter})
 		}
 	}
-	n.cfg.Instance = m.instance(n.cfg.ID)
+	n.cfg.Instance = m.newInstance(n.cfg.ID)
 	n.disk, n.snap = &testDisk{}, Snapshot{Members: founded}
 	check(t, n.start())
 	m.wiped = n
@@ -307,18 +310,18 @@ func (m *clusterModel) read(t *rapid.T) {
 		return
 	}
 	check(t, err)
-	m.asked[m.reads] = pendingRead{node: n, least: uint64(len(m.committed))}
-	m.see(t, n)
+	m.pendingReads[m.reads] = pendingRead{node: n, least: uint64(len(m.committed))}
+	m.observe(t, n)
 }
 
 func (m *clusterModel) transfer(t *rapid.T) {
 	if n := m.pickLeader(t); n != nil {
-		_ = n.core.Transfer(rapid.Uint64Range(0, clusterSize).Draw(t, "to")) // not every node has a vote
-		m.see(t, n)
+		_ = n.core.Transfer(rapid.Uint64Range(0, clusterSize).Draw(t, "to")) // the target may not be a voter
+		m.observe(t, n)
 	}
 }
 
-// compact makes a snapshot and drops some of the log that it covers.
+// compact takes a snapshot and deletes some of the entries that it covers.
 func (m *clusterModel) compact(t *rapid.T) {
 	n := m.pick(t)
 	if n.applied > n.snap.Index && n.core.log.start.Index == n.snap.Index {
@@ -327,17 +330,18 @@ func (m *clusterModel) compact(t *rapid.T) {
 	n.disk.compact(min(rapid.Uint64Range(0, n.snap.Index).Draw(t, "trimmed"), n.disk.LastIndex()))
 }
 
-// restore gives a node the snapshot of any other, asked for or not: it may have begun to fetch it long ago.
+// restore gives a node any other node's snapshot, even without an offer, as if the fetch had
+// started long ago.
 func (m *clusterModel) restore(t *rapid.T) {
 	n, from := m.pick(t), m.pick(t)
 	if from.snap.Index > 0 {
-		check(t, failure(n.core.Restore(from.snap)))
-		m.see(t, n)
+		check(t, errOf(n.core.Restore(from.snap)))
+		m.observe(t, n)
 	}
 }
 
-// change proposes other members: at least three voters of the six nodes, and learners. Some are named by their id alone,
-// as by hand, and introduce themselves later.
+// change proposes a configuration with at least three voters and some learners. Some members are
+// added by ID only, as an operator would, and introduce themselves later.
 func (m *clusterModel) change(t *rapid.T) {
 	n := m.pickLeader(t)
 	if n == nil {
@@ -351,8 +355,8 @@ func (m *clusterModel) change(t *rapid.T) {
 		if old, ok := n.core.members.Get(mb.ID); ok && old.Instance != 0 {
 			mb.Instance = old.Instance
 		} else if !ok && role != 0 {
-			if n.core.departed(mb.ID, mb.Instance) {
-				mb.Instance = m.renew(t, mb.ID).cfg.Instance
+			if n.core.isRemoved(mb.ID, mb.Instance) {
+				mb.Instance = m.replaceMachine(t, mb.ID).cfg.Instance
 			}
 			if role != Voter && rapid.Bool().Draw(t, "by hand") {
 				mb.Instance = 0
@@ -378,62 +382,63 @@ func (m *clusterModel) proposeMembers(t *rapid.T, n *testNode, target Membership
 	}
 	if err == nil {
 		if own, _ := n.core.log.term(before.Commit); own != before.Term {
-			t.Fatalf("leader %d of term %d changes the members, and has committed nothing", before.ID, before.Term)
+			t.Fatalf("leader %d changed the membership before committing an entry of term %d", before.ID, before.Term)
 		}
 		if before.MembersIndex > before.Commit {
 			t.Fatalf("leader %d changes the members while entry %d is not committed", before.ID, before.MembersIndex)
 		}
 	}
-	m.see(t, n)
+	m.observe(t, n)
 }
 
-// heal lets time go by on a network that works. A leader must emerge and everyone it counts as a member must end with
-// its log; a member that lost its data is removed. Reads that wait are answered.
+// heal runs the cluster on a healthy network and removes any wiped member. A leader must emerge,
+// all members must converge on its log, and all pending reads must complete.
 func (m *clusterModel) heal(t *rapid.T) {
-	m.calm = true
+	m.reliable = true
 	for range 300 {
 		for _, n := range m.nodes {
 			check(t, n.core.Tick())
-			m.see(t, n)
+			m.observe(t, n)
 		}
 		for range 3 {
 			m.round(t)
 		}
 		for _, n := range m.nodes {
-			m.takeOffer(t, n)
+			m.restoreOffer(t, n)
 			m.dropWiped(t, n)
 			m.introduce(t, n)
 		}
-		if m.agreed() {
+		if m.hasConverged() {
 			return
 		}
 	}
 	for _, n := range m.nodes {
 		t.Logf("%+v, instance %d", n.core.Status(), n.cfg.Instance)
 	}
-	t.Fatal("the cluster does not come to agree")
+	t.Fatal("the cluster did not converge")
 }
 
-func (m *clusterModel) takeOffer(t *rapid.T, n *testNode) {
+func (m *clusterModel) restoreOffer(t *rapid.T, n *testNode) {
 	if n.offer == nil {
 		return
 	}
-	if snap := m.nodes[n.offer.From-1].snap; snap.Index >= n.offer.Snapshot.Index { // else its data is gone meanwhile
-		check(t, failure(n.core.Restore(snap)))
-		m.see(t, n)
+	// otherwise the sender was wiped in the meantime
+	if snap := m.nodes[n.offer.From-1].snap; snap.Index >= n.offer.Snapshot.Index {
+		check(t, errOf(n.core.Restore(snap)))
+		m.observe(t, n)
 	} else if n.offer.Relayed {
 		return // the relay is still fetching it
 	}
 	n.offer = nil
 }
 
-// dropWiped has a leader remove the member whose data is gone.
+// dropWiped makes a leader remove the wiped member.
 func (m *clusterModel) dropWiped(t *rapid.T, n *testNode) {
 	if m.wiped == nil || n.core.role != Leader {
 		return
 	}
 	mb, ok := n.core.members.Get(m.wiped.cfg.ID)
-	if !ok || mb.Instance == m.wiped.cfg.Instance || n.core.membersPending() {
+	if !ok || mb.Instance == m.wiped.cfg.Instance || n.core.isChangePending() {
 		return
 	}
 	var target Membership
@@ -445,9 +450,9 @@ func (m *clusterModel) dropWiped(t *rapid.T, n *testNode) {
 	m.proposeMembers(t, n, target)
 }
 
-// introduce has a leader record the instances of members that were named by their id alone.
+// introduce makes a leader record the instances of members that were added by ID only.
 func (m *clusterModel) introduce(t *rapid.T, n *testNode) {
-	if n.core.role != Leader || n.core.membersPending() {
+	if n.core.role != Leader || n.core.isChangePending() {
 		return
 	}
 	target := Membership{Members: slices.Clone(n.core.members.Members)}
@@ -461,8 +466,8 @@ func (m *clusterModel) introduce(t *rapid.T, n *testNode) {
 	}
 }
 
-func (m *clusterModel) agreed() bool {
-	if len(m.asked) > 0 {
+func (m *clusterModel) hasConverged() bool {
+	if len(m.pendingReads) > 0 {
 		return false
 	}
 	for _, n := range m.nodes[:clusterSize] {

@@ -7,7 +7,7 @@ import (
 	"runtime"
 )
 
-// A message, all numbers big-endian (docs/reference/format/raft-message.md):
+// Message encoding. All integers are big-endian. See docs/reference/format/raft-message.md.
 //
 //	+0   1  version = 2        +52   8  index
 //	+1   1  kind               +60   8  log term
@@ -19,7 +19,7 @@ import (
 //	+36  8  instance           +104     entries
 //	+44  8  term                        snapshot, when flagged
 //
-//	entry:    term 8, kind 1, length 4, data; the index of the n-th is index+n
+//	entry:    term 8, kind 1, length 4, data; the n-th entry has index index+n
 //	snapshot: index 8, term 8, length 4, membership
 const (
 	messageVersion = 2
@@ -32,21 +32,22 @@ const (
 	flagTransfer = 1 << 2
 	knownFlags   = flagReject | flagSnapshot | flagTransfer
 
-	// MaxMessageEntries bounds the entries of a message, MaxMessageBytes its encoding. Together they bound what a
-	// decoder allocates: entries share the bytes of the input.
+	// MaxMessageEntries limits the number of entries in a message, and MaxMessageBytes its encoded
+	// size. Together they bound the decoder's allocations, because entries alias the input.
 	MaxMessageEntries = 8192
 	MaxMessageBytes   = 160 << 20
-	// LargeBytes is what makes a message or a request between nodes a large one, which must not hold up small ones.
+	// LargeBytes is the size at which a message or request between nodes is considered large. Large
+	// messages must not delay small ones.
 	LargeBytes = 64 << 10
 )
 
 var errMessage = errors.New("raft: malformed message")
 
-func malformed(format string, args ...any) error {
+func malformedError(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", errMessage, fmt.Sprintf(format, args...))
 }
 
-// AppendMessage appends the encoding of m, which is one that a core has made, to b.
+// AppendMessage appends the encoding of m to b. m must have been produced by a Core.
 func AppendMessage(b []byte, m Message) []byte {
 	var flags byte
 	if m.Reject {
@@ -82,30 +83,32 @@ func AppendMessage(b []byte, m Message) []byte {
 	return b
 }
 
-// dataPiece is how much AppendData copies at a time.
-const dataPiece = 1 << 20
+// copyChunkBytes is the number of bytes that AppendData copies between yields.
+const copyChunkBytes = 1 << 20
 
-// AppendData appends data, which b should have room for, and lets others run between one piece and the next. Nothing
-// interrupts a copy, not even the garbage collector, which stops all others while it waits for its end. A value of 32 MiB
-// that goes into new memory in one piece can hold up heartbeats for longer than an election timeout.
+// AppendData appends data to b in chunks, yielding the processor between them. b should have enough
+// capacity. A single copy cannot be preempted, and the garbage collector stops all other goroutines
+// while it waits for the copy to finish. Copying a 32 MiB value into fresh memory in one step can
+// therefore delay heartbeats for longer than an election timeout.
 func AppendData(b, data []byte) []byte {
-	for len(data) > dataPiece {
-		b = append(b, data[:dataPiece]...)
-		data = data[dataPiece:]
+	for len(data) > copyChunkBytes {
+		b = append(b, data[:copyChunkBytes]...)
+		data = data[copyChunkBytes:]
 		runtime.Gosched()
 	}
 	return append(b, data...)
 }
 
-// ParseMessage reads one message that fills b. The entries' Data are slices of b, which the caller gives up. What it
-// returns has its numbers in range; whether it is meant for this node is for Step to judge.
+// ParseMessage decodes the message that occupies all of b and checks that its fields are in range.
+// Entry Data aliases b, so the caller must not reuse b. Step checks that the message is addressed
+// to this node.
 func ParseMessage(b []byte) (Message, error) {
 	if len(b) < messageHeader || len(b) > MaxMessageBytes {
-		return Message{}, malformed("%d bytes", len(b))
+		return Message{}, malformedError("%d bytes", len(b))
 	}
 	flags := b[2]
 	if b[0] != messageVersion || flags&^knownFlags != 0 || b[3] != 0 {
-		return Message{}, malformed("version %d, flags %#x, %#x", b[0], flags, b[3])
+		return Message{}, malformedError("version %d, flags %#x, %#x", b[0], flags, b[3])
 	}
 	m := Message{
 		Kind: MessageKind(b[1]), Reject: flags&flagReject != 0, Transfer: flags&flagTransfer != 0,
@@ -125,25 +128,25 @@ func ParseMessage(b []byte) (Message, error) {
 			return Message{}, err
 		}
 	} else if len(rest) > 0 {
-		return Message{}, malformed("%d bytes after the end", len(rest))
+		return Message{}, malformedError("%d trailing bytes", len(rest))
 	}
 	return m, m.validate()
 }
 
 func (m *Message) parseEntries(b []byte, n uint64) (rest []byte, err error) {
 	if n > MaxMessageEntries || n*entryHeader > uint64(len(b)) || m.Index > MaxIndex {
-		return nil, malformed("%d entries after %d in %d bytes", n, m.Index, len(b))
+		return nil, malformedError("%d entries after %d in %d bytes", n, m.Index, len(b))
 	}
 	if n > 0 {
 		m.Entries = make([]Entry, n)
 	}
 	for i := range m.Entries {
 		if len(b) < entryHeader {
-			return nil, malformed("entry %d of %d is cut off", i+1, n)
+			return nil, malformedError("entry %d of %d is truncated", i+1, n)
 		}
 		size := uint64(binary.BigEndian.Uint32(b[9:]))
 		if size > uint64(len(b)-entryHeader) {
-			return nil, malformed("entry %d of %d has %d bytes, %d are left", i+1, n, size, len(b)-entryHeader)
+			return nil, malformedError("entry %d of %d has %d bytes, but only %d remain", i+1, n, size, len(b)-entryHeader)
 		}
 		end := entryHeader + size
 		m.Entries[i] = Entry{
@@ -161,7 +164,7 @@ func (m *Message) parseEntries(b []byte, n uint64) (rest []byte, err error) {
 
 func parseSnapshot(b []byte) (*Snapshot, error) {
 	if len(b) < snapshotHeader || uint64(binary.BigEndian.Uint32(b[16:])) != uint64(len(b)-snapshotHeader) {
-		return nil, malformed("snapshot of %d bytes", len(b))
+		return nil, malformedError("snapshot of %d bytes", len(b))
 	}
 	members, err := ParseMembership(b[snapshotHeader:])
 	if err != nil {

@@ -102,17 +102,17 @@ func TestMessageRoundTrip(t *testing.T) {
 	})
 }
 
-// TestAppendData copies data of lengths around those of its pieces, and keeps what is there.
+// TestAppendData checks lengths around the chunk size, and that existing contents are preserved.
 func TestAppendData(t *testing.T) {
-	data := make([]byte, 2*dataPiece+1)
+	data := make([]byte, 2*copyChunkBytes+1)
 	for i := range data {
 		data[i] = byte(i % 251)
 	}
-	for _, n := range []int{0, 1, dataPiece - 1, dataPiece, dataPiece + 1, 2 * dataPiece, 2*dataPiece + 1} {
-		room := make([]byte, 0, 3+n)
-		got := AppendData(append(room, "abc"...), data[:n])
-		if string(got[:3]) != "abc" || !bytes.Equal(got[3:], data[:n]) || &got[0] != &room[:1][0] {
-			t.Errorf("%d bytes are not appended, or not where there is room", n)
+	for _, n := range []int{0, 1, copyChunkBytes - 1, copyChunkBytes, copyChunkBytes + 1, 2 * copyChunkBytes, 2*copyChunkBytes + 1} {
+		buf := make([]byte, 0, 3+n)
+		got := AppendData(append(buf, "abc"...), data[:n])
+		if string(got[:3]) != "abc" || !bytes.Equal(got[3:], data[:n]) || &got[0] != &buf[:1][0] {
+			t.Errorf("%d bytes were not appended in place", n)
 		}
 	}
 }
@@ -132,7 +132,8 @@ func TestMembershipRoundTrip(t *testing.T) {
 	})
 }
 
-// goldenMessages have one of everything. Their bytes are committed: a change of the format needs a new version.
+// goldenMessages covers every message field. The encodings are checked in, so a format change
+// requires a new version.
 func goldenMessages() map[string]Message {
 	members := Membership{Members: []Member{
 		{ID: 1, Instance: 77, Role: Voter, RaftAddr: "10.0.0.1:9001", HTTPAddr: "10.0.0.1:8001"},
@@ -184,10 +185,10 @@ func TestGoldenMessages(t *testing.T) {
 	}
 }
 
-// TestWriteCorpus keeps the committed seeds of the fuzz targets in step with the format, under -rewrite.
+// TestWriteCorpus regenerates the fuzz seed corpus when run with -rewrite.
 func TestWriteCorpus(t *testing.T) {
 	if !*rewrite {
-		return // the targets themselves run the corpus
+		return // the fuzz targets run the corpus
 	}
 	write := func(target, name string, b []byte) {
 		dir := filepath.Join("testdata", "fuzz", target)
@@ -216,8 +217,9 @@ func TestWriteCorpus(t *testing.T) {
 	write("FuzzParseMembership", "none", []byte{2, 0, 0})
 }
 
-// TestParseMessageRefusesHostileNumbers: what would make a sum overflow, or an allocation too large.
-func TestParseMessageRefusesHostileNumbers(t *testing.T) {
+// TestParseMessageRejectsHostileNumbers covers values that would overflow or cause a huge
+// allocation.
+func TestParseMessageRejectsHostileNumbers(t *testing.T) {
 	valid := AppendMessage(nil, goldenMessages()["append"])
 	for name, at := range map[string]int{
 		"term": 44, "index": 52, "log term": 60, "commit": 68, "hint": 76, "hint term": 84,

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The commands of the scenarios, which testdata/README.md explains.
+// This file implements the scenario commands, which are documented in testdata/README.md.
 
 func (s *scenario) run(args []string) error {
 	cmd, args := args[0], args[1:]
@@ -29,8 +29,8 @@ func (s *scenario) run(args []string) error {
 			n.core.elapsed = n.core.cfg.ElectionTicks
 		}
 		return nil
-	case "mend":
-		clear(s.off)
+	case "heal":
+		clear(s.partitioned)
 		return nil
 	}
 	if len(args) == 0 {
@@ -62,7 +62,7 @@ func (s *scenario) runOn(cmd string, n *testNode, args []string) error {
 		for _, a := range args {
 			cmds = append(cmds, []byte(a))
 		}
-		return s.from(n.core.Propose(cmds))
+		return s.printPosition(n.core.Propose(cmds))
 	case "members":
 		return s.members(n, args)
 	case "transfer":
@@ -74,11 +74,11 @@ func (s *scenario) runOn(cmd string, n *testNode, args []string) error {
 	case "sync":
 		return s.sync(n, number(args, len(n.queue)))
 	case "apply":
-		return n.apply(n.handed())
+		return n.apply(n.lastDispatched())
 	case "compact":
 		return n.snapshot(uint64(number(args, 0)))
 	case "restore":
-		return failure(n.core.Restore(s.nodes[uint64(number(args, 0))].snap))
+		return errOf(n.core.Restore(s.nodes[uint64(number(args, 0))].snap))
 	case "crash":
 		return n.crash(number(args, 0))
 	case "wipe":
@@ -90,14 +90,14 @@ func (s *scenario) runOn(cmd string, n *testNode, args []string) error {
 		n.disk, n.snap = &testDisk{}, Snapshot{Members: Membership{Members: voters(founders...)}}
 		return n.start()
 	case "cut":
-		s.off[n.cfg.ID] = true
+		s.partitioned[n.cfg.ID] = true
 		s.net = slices.DeleteFunc(s.net, func(m Message) bool { return m.From == n.cfg.ID || m.To == n.cfg.ID })
 	case "given":
-		return s.given(n, args)
+		return s.startWithLog(n, args)
 	case "status":
 		s.status(n.core.Status())
 	case "who":
-		s.who(n.core.Status())
+		s.printMembers(n.core.Status())
 	case "log":
 		s.log(n)
 	default:
@@ -106,7 +106,7 @@ func (s *scenario) runOn(cmd string, n *testNode, args []string) error {
 	return nil
 }
 
-func (s *scenario) from(p Position, err error) error {
+func (s *scenario) printPosition(p Position, err error) error {
 	if err == nil {
 		fmt.Fprintf(&s.out, "from %d/%d\n", p.Index, p.Term)
 	}
@@ -119,13 +119,13 @@ func (s *scenario) status(st Status) {
 	for _, p := range st.Peers {
 		fmt.Fprintf(&s.out, "peer %d: %s, match %d, next %d", p.ID, p.State, p.Match, p.Next)
 		if p.Inflight > 0 {
-			fmt.Fprintf(&s.out, ", %d under way", p.Inflight)
+			fmt.Fprintf(&s.out, ", %d in flight", p.Inflight)
 		}
 		fmt.Fprintln(&s.out)
 	}
 }
 
-func (s *scenario) who(st Status) {
+func (s *scenario) printMembers(st Status) {
 	fmt.Fprintf(&s.out, "%s, by entry %d", describeMembers(st.Members), st.MembersIndex)
 	if st.MembersPending {
 		s.out.WriteString(", pending")
@@ -136,7 +136,7 @@ func (s *scenario) who(st Status) {
 	fmt.Fprintln(&s.out)
 }
 
-// log shows the terms of a node's entries.
+// log prints the terms of a node's entries.
 func (s *scenario) log(n *testNode) {
 	var terms []string
 	for i := n.core.log.first(); i <= n.core.log.last(); i++ {
@@ -149,8 +149,9 @@ func (s *scenario) log(n *testNode) {
 	fmt.Fprintf(&s.out, "from %d: %s\n", n.core.log.first(), strings.Join(terms, " "))
 }
 
-// given starts a node anew from a log whose entries have the terms named, in the term named last as term=N.
-func (s *scenario) given(n *testNode, args []string) error {
+// startWithLog restarts a node from a log with the given entry terms. A final term=N sets the
+// current term.
+func (s *scenario) startWithLog(n *testNode, args []string) error {
 	n.disk = &testDisk{}
 	for _, a := range args {
 		if term, ok := strings.CutPrefix(a, "term="); ok {
@@ -164,7 +165,7 @@ func (s *scenario) given(n *testNode, args []string) error {
 	return n.start()
 }
 
-// pass lets ticks go by for all nodes, with time for everything else between them.
+// pass ticks all nodes and lets the cluster settle after each tick.
 func (s *scenario) pass(ticks int) error {
 	for range ticks {
 		for _, id := range s.ids {
@@ -172,14 +173,15 @@ func (s *scenario) pass(ticks int) error {
 				return err
 			}
 		}
-		if err := s.calm(); err != nil {
+		if err := s.runUntilIdle(); err != nil {
 			return err
 		}
 	}
 	return s.settle()
 }
 
-// members proposes a configuration: ids, with another role than voter behind a colon.
+// members proposes a configuration. Each argument is an ID with an optional ":role"; the default is
+// voter.
 func (s *scenario) members(n *testNode, args []string) error {
 	roles := map[string]MemberRole{"": Voter, "learner": Learner, "joining": Joining}
 	var target Membership
@@ -193,10 +195,10 @@ func (s *scenario) members(n *testNode, args []string) error {
 		}
 		target.Members = append(target.Members, mb)
 	}
-	return s.from(n.core.ProposeMembers(target))
+	return s.printPosition(n.core.ProposeMembers(target))
 }
 
-// cluster makes the nodes: ids, then name=value for bounds of Config.
+// cluster creates the nodes. The arguments are IDs and name=value Config limits.
 func (s *scenario) cluster(args []string) error {
 	cfg := Config{ClusterID: testCluster, Seed: 1}
 	known := false

@@ -7,27 +7,29 @@ import (
 )
 
 const (
-	// MaxIndex bounds indexes and MaxTerm bounds terms. What a peer sends beyond them is refused, so that no sum of an
-	// index and a count that the core forms can overflow.
+	// MaxIndex and MaxTerm are the largest valid index and term. Messages that exceed them are
+	// rejected, so index arithmetic in the Core cannot overflow.
 	MaxIndex uint64 = 1 << 62
 	MaxTerm  uint64 = 1 << 62
 
-	// MaxEntryBytes bounds the Data of an entry.
+	// MaxEntryBytes is the maximum size of an entry's Data.
 	MaxEntryBytes = 128 << 20
 
-	// maxTermStep bounds how far a message may move the term: one hostile message must not use the terms up.
+	// maxTermStep limits how far one message can advance the term, so that a malicious message
+	// cannot exhaust the term space.
 	maxTermStep = 1 << 32
 
-	entryOverhead = 64 // bytes that an entry costs beside its Data; keeps empty entries from being free
+	entryOverhead = 64 // bytes charged per entry in addition to its Data, so that empty entries have a cost
 )
 
-// ClusterID names a cluster; it is drawn at random when the cluster is founded and travels in every message.
+// A ClusterID identifies a cluster. It is generated randomly at bootstrap and included in every
+// message.
 type ClusterID [16]byte
 
 // String returns the id in hex.
 func (id ClusterID) String() string { return hex.EncodeToString(id[:]) }
 
-// ParseClusterID reads what String writes.
+// ParseClusterID parses the output of [ClusterID.String].
 func ParseClusterID(s string) (ClusterID, error) {
 	var id ClusterID
 	if len(s) != hex.EncodedLen(len(id)) {
@@ -39,41 +41,48 @@ func ParseClusterID(s string) (ClusterID, error) {
 	return id, nil
 }
 
-// Config is what a core is told about itself. Zero fields but ID and ClusterID mean the default named beside them.
+// Config configures a Core. ID and ClusterID are required; other zero fields take the documented
+// default.
 type Config struct {
-	ID        uint64    // this node; never 0
-	ClusterID ClusterID // never zero
-	// Instance tells this node's data from what was under its id before: drawn at random when the data directory is
-	// made. A member whose messages carry another instance than the one recorded for it was wiped, and is refused.
+	ID        uint64    // this node's ID; must not be 0
+	ClusterID ClusterID // must not be zero
+	// Instance distinguishes this node's data from earlier data under the same ID. It is generated
+	// randomly when the data directory is created. A member whose messages carry an instance other
+	// than the recorded one has been wiped, and its messages are rejected.
 	Instance uint64
 
-	// ElectionTicks is how long a follower waits for its leader before it campaigns: a random number of ticks in
-	// [ElectionTicks, ElectionMaxTicks). Default 10, and twice ElectionTicks.
+	// ElectionTicks and ElectionMaxTicks bound the election timeout, which is a random number of
+	// ticks in [ElectionTicks, ElectionMaxTicks). The defaults are 10 and 2*ElectionTicks.
 	ElectionTicks    int
 	ElectionMaxTicks int
-	// HeartbeatTicks is how often a leader shows itself. Default 1; less than ElectionTicks.
+	// HeartbeatTicks is the heartbeat interval. It must be less than ElectionTicks. The default is 1.
 	HeartbeatTicks int
-	// Seed of the election timeouts. The same seed and the same calls give the same run. The shell draws it at random.
+	// Seed seeds the election timeouts. The same seed and calls produce the same results. The
+	// caller should choose it randomly.
 	Seed uint64
 
-	// MaxUncommittedBytes bounds the log's tail in memory: entries proposed but not yet committed and handed out.
-	// Propose answers ErrOverloaded when it is used up; one proposal of any size is let through while the tail is
-	// empty. A follower that applies slower than its leader sends keeps to it by reading entries back. Default 64 MiB.
+	// MaxUncommittedBytes limits the in-memory log tail: entries that have been proposed but not
+	// yet committed and dispatched. Propose returns ErrOverloaded at the limit, but accepts a
+	// proposal of any size when the tail is empty. A follower that applies more slowly than it
+	// receives stays within the limit by evicting durable entries and reading them back later. The
+	// default is 64 MiB.
 	MaxUncommittedBytes uint64
-	// MaxCommittedBytes bounds the Data of Ready.Committed; one entry is always let through. Default 4 MiB.
+	// MaxCommittedBytes limits the total Data in Ready.Committed, which may always hold at least
+	// one entry. The default is 4 MiB.
 	MaxCommittedBytes uint64
-	// MaxApplyingBytes bounds what was handed out as committed and is not reported as applied: at this mark, Ready
-	// hands out no more. Default 64 MiB.
+	// MaxApplyingBytes limits the committed entries that have been dispatched but not reported as
+	// applied. At the limit, Ready returns no more of them. The default is 64 MiB.
 	MaxApplyingBytes uint64
-	// MaxAppendBytes bounds the Data of one append message; one entry is always let through. Default 1 MiB,
-	// at most 16 MiB.
+	// MaxAppendBytes limits the total Data in an append message, which may always hold at least one
+	// entry. The default is 1 MiB and the maximum is 16 MiB.
 	MaxAppendBytes uint64
-	// MaxInflightAppends bounds the append messages with entries that are under way to one peer and not answered.
-	// Default 128; to another region 16 times as many.
+	// MaxInflightAppends limits the unacknowledged non-empty appends to one peer. The default is 128.
+	// The limit is 16 times higher for a peer in another region.
 	MaxInflightAppends int
-	// MaxInflightBytes bounds the Data in those; one message is always let through. Default 8 MiB.
+	// MaxInflightBytes limits the total Data in those appends. One message is always allowed. The
+	// default is 8 MiB.
 	MaxInflightBytes uint64
-	// MaxPendingReads bounds the reads that wait to be confirmed. Default 4096.
+	// MaxPendingReads limits the number of reads awaiting confirmation. The default is 4096.
 	MaxPendingReads int
 }
 
@@ -101,7 +110,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// validate checks a Config whose defaults are filled in.
+// validate checks a Config after defaults have been applied.
 func (c Config) validate() error {
 	switch {
 	case c.ID == 0:
@@ -109,7 +118,7 @@ func (c Config) validate() error {
 	case c.ClusterID == ClusterID{}:
 		return errors.New("raft: config: ClusterID is zero")
 	case c.HeartbeatTicks < 0 || c.ElectionTicks < 0 || c.ElectionTicks > 1<<20 || c.ElectionMaxTicks > 1<<21:
-		return errors.New("raft: config: ElectionTicks and HeartbeatTicks are between 1 and 2^20")
+		return errors.New("raft: config: ElectionTicks and HeartbeatTicks must be between 1 and 2^20")
 	case c.ElectionTicks <= c.HeartbeatTicks:
 		return fmt.Errorf("raft: config: ElectionTicks %d is not greater than HeartbeatTicks %d",
 			c.ElectionTicks, c.HeartbeatTicks)
@@ -117,15 +126,16 @@ func (c Config) validate() error {
 		return fmt.Errorf("raft: config: ElectionMaxTicks %d is not greater than ElectionTicks %d",
 			c.ElectionMaxTicks, c.ElectionTicks)
 	case c.MaxAppendBytes > 16<<20:
-		return fmt.Errorf("raft: config: MaxAppendBytes %d is over 16 MiB", c.MaxAppendBytes)
+		return fmt.Errorf("raft: config: MaxAppendBytes %d exceeds 16 MiB", c.MaxAppendBytes)
 	case c.MaxPendingReads < 0 || c.MaxInflightAppends < 0:
 		return errors.New("raft: config: MaxPendingReads or MaxInflightAppends is negative")
 	}
 	return nil
 }
 
-// Snapshot says what a state machine holds: everything up to and with Index, which Term wrote, and the members as of
-// that entry. A cluster is founded by a snapshot with Index 0, Term 0 and its first members.
+// A Snapshot describes a state machine that has applied all entries through Index. Term and Members
+// are the term of that entry and the configuration as of it. A cluster is bootstrapped from a
+// snapshot with Index 0, Term 0 and the initial members.
 type Snapshot struct {
 	Index   uint64
 	Term    uint64

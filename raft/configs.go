@@ -2,16 +2,17 @@ package raft
 
 import "slices"
 
-// config is a configuration and the entry that brought it. The latest in the log is in force, committed or not
-// (Raft §6); when its entry is truncated, the one before it is again.
-type config struct {
-	index   uint64 // for the oldest one known: of the snapshot that it was found in
+// A configEntry is a configuration and the index of its log entry. The latest one in the log is in
+// effect, whether or not it is committed (Raft §6). If its entry is truncated, the previous one
+// takes effect again.
+type configEntry struct {
+	index   uint64 // the snapshot index, for the oldest known configuration
 	members Membership
 }
 
-// loadConfigs takes the configurations that the log holds behind the snapshot.
+// loadConfigs loads the snapshot's configuration and those in the log after it.
 func (c *Core) loadConfigs(snap Snapshot, reader LogReader) error {
-	c.configs = []config{{index: snap.Index, members: snap.Members}}
+	c.configs = []configEntry{{index: snap.Index, members: snap.Members}}
 	c.members = snap.Members
 	entries, err := reader.MembersEntries()
 	if err != nil {
@@ -20,28 +21,28 @@ func (c *Core) loadConfigs(snap Snapshot, reader LogReader) error {
 	for len(entries) > 0 && entries[0].Index <= snap.Index {
 		entries = entries[1:]
 	}
-	return c.adopt(entries)
+	return c.applyConfigEntries(entries)
 }
 
-// adopt puts the configurations among entries, which were just appended, in force.
-func (c *Core) adopt(entries []Entry) error {
+// applyConfigEntries activates the configurations in entries, which were just appended to the log.
+func (c *Core) applyConfigEntries(entries []Entry) error {
 	for i := range entries {
 		if entries[i].Kind != EntryMembers {
 			continue
 		}
 		m, err := ParseMembership(entries[i].Data)
 		if err != nil {
-			return invalid("entry %d: %v", entries[i].Index, err)
+			return invalidStateError("entry %d: %v", entries[i].Index, err)
 		}
-		c.configs = append(c.configs, config{index: entries[i].Index, members: m})
+		c.configs = append(c.configs, configEntry{index: entries[i].Index, members: m})
 		c.members = m
 	}
 	return nil
 }
 
-// rollBack takes the configurations of entries from index i on out of force. The oldest is of a committed entry and
-// stays.
-func (c *Core) rollBack(i uint64) {
+// rollBackConfigs discards the configurations from index i onward. The oldest is committed and is
+// always kept.
+func (c *Core) rollBackConfigs(i uint64) {
 	n := len(c.configs)
 	for n > 1 && c.configs[n-1].index >= i {
 		n--
@@ -50,7 +51,7 @@ func (c *Core) rollBack(i uint64) {
 	c.members = c.configs[n-1].members
 }
 
-// membersAt is the configuration as of entry i, which is not older than the snapshot.
+// membersAt returns the configuration as of entry i, which must not precede the snapshot.
 func (c *Core) membersAt(i uint64) Membership {
 	n := len(c.configs) - 1
 	for n > 0 && c.configs[n].index > i {
@@ -59,17 +60,17 @@ func (c *Core) membersAt(i uint64) Membership {
 	return c.configs[n].members
 }
 
-// forgetConfigs makes snap's members the oldest known, and keeps those behind it.
-func (c *Core) forgetConfigs(snap Snapshot) {
+// compactConfigs replaces the configurations that snap covers with snap's own.
+func (c *Core) compactConfigs(snap Snapshot) {
 	n := 0
 	for n < len(c.configs) && c.configs[n].index <= snap.Index {
 		n++
 	}
-	c.configs = slices.Replace(c.configs, 0, n, config{index: snap.Index, members: snap.Members})
+	c.configs = slices.Replace(c.configs, 0, n, configEntry{index: snap.Index, members: snap.Members})
 	c.members = c.configs[len(c.configs)-1].members
 }
 
-// membersPending says that the configuration in force is not the final one, or not decided.
-func (c *Core) membersPending() bool {
+// isChangePending reports whether the current configuration is joint or uncommitted.
+func (c *Core) isChangePending() bool {
 	return c.configs[len(c.configs)-1].index > c.log.commit || c.members.Joint()
 }

@@ -2,66 +2,69 @@ package raft
 
 import "math/rand/v2"
 
-// Core is one node's consensus state machine. It has one owner and no locks.
+// A Core is the Raft state machine of one node. It is not safe for concurrent use.
 type Core struct {
 	cfg     Config
 	rng     *rand.Rand
-	members Membership // in force: the last of configs
-	configs []config   // that of the newest snapshot, and those of entries behind it
+	members Membership    // current configuration: the last of configs
+	configs []configEntry // configuration of the latest snapshot, then those of later entries
 	log     *raftLog
 
 	term, vote uint64
-	given      ballot // the vote, as long as this life knows whom it went to
+	votedFor   ballot // recipient of the vote, if it was granted since the last restart
 	role       Role
 	leader     uint64
 
 	votes   map[uint64]bool // Candidate and PreCandidate only
-	elapsed int             // ticks since the leader was heard, the campaign or, on a leader, the round began
-	timeout int             // ticks after which a follower campaigns
+	elapsed int             // ticks since the last leader contact, campaign or (on a leader) heartbeat round
+	timeout int             // randomized election timeout, in ticks
 
-	// What follows up to reads is a leader's.
-	peers       []*peer   // every other member, and those that left and are still told so; by id
-	regions     []*region // of the peers, but for its own
-	ownFirst    uint64    // index of the no-op that began the term
-	round       uint64    // the last round of heartbeats begun
-	confirmed   uint64    // the last round that a quorum answered
-	reads       []read    // not answered yet, in the order of their rounds
-	transferee  uint64    // whom leadership goes to; 0 for none
-	transferred int       // ticks since that was asked
+	// The fields from peers through transferElapsed are used only by a leader.
+	peers           []*peer       // other members, and removed members still being notified; sorted by ID
+	regions         []*region     // remote regions that contain peers
+	termStartIndex  uint64        // index of the first entry of this leader's term
+	round           uint64        // latest heartbeat round started
+	confirmed       uint64        // latest heartbeat round acknowledged by a quorum
+	reads           []readRequest // reads awaiting confirmation, ordered by round
+	transferee      uint64        // target of the leadership transfer in progress, or 0
+	transferElapsed int           // ticks since the transfer started
 
-	feed       feed
-	neighbours []*neighbour // that ask this node for entries
-	relayed    uint64       // entries passed on to them
+	upstream     upstream
+	relayTargets []*relayTarget // members that request relayed entries from this node
+	relayed      uint64         // number of entries relayed to them
 
-	asked      []asked // reads passed on to the leader, not answered yet
-	askedReads int     // how many reads they are
-	token      uint64  // of the last group; begins at random, so that no answer to an earlier life fits
+	forwarded      []readBatch // reads forwarded to the leader and awaiting a response
+	forwardedCount int         // total number of reads in forwarded
+	// readToken of the latest batch; starts at a random value so that replies from before a restart
+	// do not match
+	readToken uint64
 
-	snapshot        Snapshot  // the newest durable one, which peers are offered
-	offeredBy       uint64    // who made the last offer, and of what
+	snapshot        Snapshot  // latest durable snapshot, which is offered to lagging peers
+	offeredBy       uint64    // sender and position of the latest snapshot offer
 	offeredAt       Position  //
-	offer           *Offer    // not handed out yet
-	withdrawn       bool      // not handed out yet
-	install         *Snapshot // not handed out yet
+	offer           *Offer    // pending for the next Ready
+	withdrawn       bool      // pending for the next Ready
+	install         *Snapshot // pending for the next Ready
 	installKeepsLog bool
-	installing      int // Installs that are not reported persisted
+	installing      int // number of Installs not yet reported as persisted
 
-	number      uint64    // the last Ready handed out
-	persisted   uint64    // the last Ready reported durable
-	writes      []write   // handed out and not durable, in order
-	handedHard  HardState // as last handed out
-	durableHard HardState // as last reported durable
-	handedSoft  SoftState
-	messages    []Message
-	afterSync   []Message
-	readStates  []ReadState
+	readyNumber    uint64         // readyNumber of the latest Ready
+	persisted      uint64         // number of the latest Ready reported as persisted
+	writes         []pendingWrite // dispatched writes that are not yet durable, oldest first
+	dispatchedHard HardState      // as last returned in a Ready
+	durableHard    HardState      // as last reported persisted
+	dispatchedSoft SoftState
+	messages       []Message
+	afterSync      []Message
+	readStates     []ReadState
 
-	fault error // set once the log could not be read or the shell broke the contract; final
+	fault error // permanent failure: the log was unreadable or the caller violated the contract
 }
 
-// New builds a core from what is durable: the hard state, the snapshot that the state machine starts from, and the log.
-// The state machine must hold exactly the snapshot; the committed entries after it are handed out again.
-// Errors: ErrInvalidState when these contradict each other, and those of the LogReader.
+// New creates a Core from durable state: the hard state, the state machine's snapshot and the log.
+// The state machine must contain exactly the snapshot, because committed entries after it are
+// dispatched again. New returns ErrInvalidState if the three are inconsistent, and passes on errors
+// from the LogReader.
 func New(cfg Config, hs HardState, snap Snapshot, log LogReader) (*Core, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -75,41 +78,42 @@ func New(cfg Config, hs HardState, snap Snapshot, log LogReader) (*Core, error) 
 		return nil, err
 	}
 	c := &Core{
-		cfg:         cfg,
-		rng:         rand.New(rand.NewPCG(cfg.Seed, cfg.ID)),
-		log:         l,
-		snapshot:    snap,
-		term:        hs.Term,
-		vote:        hs.Vote,
-		handedHard:  hs,
-		durableHard: hs,
+		cfg:            cfg,
+		rng:            rand.New(rand.NewPCG(cfg.Seed, cfg.ID)),
+		log:            l,
+		snapshot:       snap,
+		term:           hs.Term,
+		vote:           hs.Vote,
+		dispatchedHard: hs,
+		durableHard:    hs,
 	}
 	if err := c.loadConfigs(snap, log); err != nil {
 		return nil, err
 	}
-	c.handedSoft = c.softState()
-	c.token = c.rng.Uint64()
-	c.drawTimeout()
+	c.dispatchedSoft = c.softState()
+	c.readToken = c.rng.Uint64()
+	c.randomizeTimeout()
 	return c, nil
 }
 
-// Tick tells that one tick of time went by. It fails only as Ready does.
+// Tick advances the logical clock by one tick. As with Ready, any error is permanent.
 func (c *Core) Tick() error {
 	if c.fault != nil {
 		return c.fault
 	}
 	c.elapsed++
-	c.ageReads()
-	c.tickFeed()
-	c.tickNeighbours()
+	c.tickReads()
+	c.tickUpstream()
+	c.tickRelayTargets()
 	switch {
 	case c.role == Leader:
 		c.fault = c.tickLeader()
-	case !c.mayCampaign():
-		if c.leader != 0 && c.elapsed >= c.feed.patience(c.timeout) { // as a voter would no longer count on it
+	case !c.canCampaign():
+		// forget a silent leader, as a voter would
+		if c.leader != 0 && c.elapsed >= c.upstream.scaleTimeout(c.timeout) {
 			c.becomeFollower(c.term, 0)
 		}
-	case c.members.SoleVoter(c.cfg.ID): // no one else to wait for
+	case c.members.SoleVoter(c.cfg.ID): // no other voter to wait for
 		if c.role == Follower {
 			c.fault = c.campaign(false)
 		}
@@ -119,8 +123,8 @@ func (c *Core) Tick() error {
 	return c.fault
 }
 
-// message begins a message of this term.
-func (c *Core) message(kind MessageKind, to uint64) Message {
+// newMessage returns a message from this node in the current term.
+func (c *Core) newMessage(kind MessageKind, to uint64) Message {
 	return Message{
 		Kind: kind, ClusterID: c.cfg.ClusterID, From: c.cfg.ID, To: to, Instance: c.cfg.Instance, Term: c.term,
 	}

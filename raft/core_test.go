@@ -21,8 +21,8 @@ func noErr(t testing.TB, err error) {
 	}
 }
 
-// failure is for calls whose result is not what the test is about.
-func failure[T any](_ T, err error) error { return err }
+// errOf returns only the error of a two-value call.
+func errOf[T any](_ T, err error) error { return err }
 
 func startNode(t testing.TB, members ...Member) *testNode {
 	t.Helper()
@@ -31,7 +31,7 @@ func startNode(t testing.TB, members ...Member) *testNode {
 	return n
 }
 
-// run does all the work there is and returns what was sent.
+// run performs all pending work and returns the messages sent.
 func (n *testNode) run(t testing.TB) []Message {
 	t.Helper()
 	var out []Message
@@ -41,7 +41,7 @@ func (n *testNode) run(t testing.TB) []Message {
 		msgs, err := n.sync(len(n.queue))
 		noErr(t, err)
 		out = append(append(out, rd.Messages...), msgs...)
-		noErr(t, n.apply(n.handed()))
+		noErr(t, n.apply(n.lastDispatched()))
 	}
 	return out
 }
@@ -54,8 +54,9 @@ func entries(first uint64, terms ...uint64) []Entry {
 	return out
 }
 
-// TestNewRefusesContradictions: durable state that no run can leave means damage, and going on could lose entries.
-func TestNewRefusesContradictions(t *testing.T) {
+// TestNewRejectsInconsistentState covers durable state that only corruption can produce. Continuing
+// from it could lose entries.
+func TestNewRejectsInconsistentState(t *testing.T) {
 	disk := func(base Position, e ...Entry) *testDisk { return &testDisk{base: base, entries: e} }
 	snap := func(index, term uint64) Snapshot { return Snapshot{Index: index, Term: term} }
 	for name, c := range map[string]struct {
@@ -95,7 +96,7 @@ func TestNewRefusesContradictions(t *testing.T) {
 	}
 }
 
-func TestNewRefusesBadConfig(t *testing.T) {
+func TestNewRejectsBadConfig(t *testing.T) {
 	good := Config{ID: 1, ClusterID: testCluster}
 	for name, change := range map[string]func(*Config){
 		"no id":               func(c *Config) { c.ID = 0 },
@@ -131,12 +132,13 @@ func TestClusterIDText(t *testing.T) {
 	}
 }
 
-// TestAdvanceRefusesFalseReports: each of these would make the core count what is not there.
-func TestAdvanceRefusesFalseReports(t *testing.T) {
+// TestAdvanceRejectsFalseReports covers reports that would make the Core count work that was not
+// done.
+func TestAdvanceRejectsFalseReports(t *testing.T) {
 	for name, p := range map[string]Progress{
-		"a Ready never handed out": {Persisted: 100},
-		"going back":               {Persisted: 1},
-		"applied beyond commit":    {Applied: 100},
+		"Ready never dispatched": {Persisted: 100},
+		"going back":             {Persisted: 1},
+		"applied beyond commit":  {Applied: 100},
 	} {
 		n := startNode(t, voters(1)...)
 		noErr(t, n.core.Tick())
@@ -144,7 +146,7 @@ func TestAdvanceRefusesFalseReports(t *testing.T) {
 		if err := n.core.Advance(p); !errors.Is(err, ErrInvalidState) {
 			t.Errorf("%s: %v", name, err)
 		}
-		// The error is final: the core does nothing more.
+		// The error is permanent.
 		_, errPropose := n.core.Propose([][]byte{{1}})
 		_, errReady := n.core.Ready()
 		for _, err := range []error{
@@ -152,14 +154,15 @@ func TestAdvanceRefusesFalseReports(t *testing.T) {
 			n.core.Advance(Progress{}), n.core.Compact(Snapshot{}),
 		} {
 			if !errors.Is(err, ErrInvalidState) {
-				t.Errorf("%s: goes on with %v", name, err)
+				t.Errorf("%s: a later call returned %v", name, err)
 			}
 		}
 	}
 }
 
-// TestLogReaderErrorIsFinal: a committed entry that cannot be read stops the node instead of being skipped.
-func TestLogReaderErrorIsFinal(t *testing.T) {
+// TestLogReaderErrorIsPermanent checks that an unreadable committed entry stops the node instead of
+// being skipped.
+func TestLogReaderErrorIsPermanent(t *testing.T) {
 	n := startNode(t, voters(1)...)
 	noErr(t, n.core.Tick())
 	n.run(t)
@@ -181,7 +184,7 @@ func TestLogReaderErrorIsFinal(t *testing.T) {
 	}
 }
 
-func TestCompactOnlyWhatIsApplied(t *testing.T) {
+func TestCompactRequiresAppliedEntry(t *testing.T) {
 	n := startNode(t, voters(1)...)
 	noErr(t, n.core.Tick())
 	n.run(t)
@@ -205,7 +208,7 @@ func TestProposeAndReadNeedALeader(t *testing.T) {
 	}
 }
 
-func TestProposeRefusesNothingAndTooMuch(t *testing.T) {
+func TestProposeRejectsEmptyAndOversized(t *testing.T) {
 	n := startNode(t, voters(1)...)
 	noErr(t, n.core.Tick())
 	n.run(t)
@@ -234,8 +237,8 @@ func TestPendingReadsAreBoundedAndNotForgotten(t *testing.T) {
 	if err := n.core.ReadIndex(3); !errors.Is(err, ErrOverloaded) {
 		t.Fatalf("third read: %v", err)
 	}
-	// Leadership ends before the no-op is durable: whoever waits is told. (No peer of a sole voter can send this; a
-	// later leader of a larger cluster can.)
+	// Leadership ends before the no-op is durable, so pending reads must be reported as lost. (This
+	// cannot happen to a sole voter, but can in a larger cluster.)
 	n.core.becomeFollower(9, 0)
 	n.run(t)
 	if len(n.reads) != 2 || !n.reads[0].Lost || !n.reads[1].Lost {
@@ -243,12 +246,14 @@ func TestPendingReadsAreBoundedAndNotForgotten(t *testing.T) {
 	}
 }
 
-// TestTailLetsGoOfWhatIsHandedOut: the array behind the tail must not keep commands of up to MaxEntryBytes alive.
-func TestTailLetsGoOfWhatIsHandedOut(t *testing.T) {
+// TestTailReleasesDispatchedEntries checks that the tail's backing array does not keep dispatched
+// commands alive.
+func TestTailReleasesDispatchedEntries(t *testing.T) {
 	n := startNode(t, voters(1)...)
 	noErr(t, n.core.Tick())
 	n.run(t)
-	n.core.cfg.MaxCommittedBytes = 2 // hands out in pieces, so that live and free entries share the array
+	// dispatch in small batches, so that live and freed entries share the array
+	n.core.cfg.MaxCommittedBytes = 2
 	_, err := n.core.Propose([][]byte{{1}, {2}, {3}, {4}, {5}})
 	noErr(t, err)
 	_, err = n.ready()
@@ -264,7 +269,7 @@ func TestTailLetsGoOfWhatIsHandedOut(t *testing.T) {
 				held++
 			}
 		}
-		if live := len(n.core.log.live()); held != live {
+		if live := len(n.core.log.liveEntries()); held != live {
 			t.Fatalf("%d entries are live, %d are held", live, held)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// describeReady writes a Ready as the scenarios show it, one line for each part that is there.
+// describeReady formats a Ready for scenario output, with one line per non-empty part.
 func describeReady(rd Ready) string {
 	var b strings.Builder
 	if s := rd.SoftState; s != nil {
@@ -27,7 +27,7 @@ func describeReady(rd Ready) string {
 		fmt.Fprintf(&b, "offered by %d: snapshot up to %d/%d\n", o.From, o.Snapshot.Index, o.Snapshot.Term)
 	}
 	if s := rd.Install; s != nil {
-		keeps := map[bool]string{false: "the log begins anew", true: "the log stays"}[rd.InstallKeepsLog]
+		keeps := map[bool]string{false: "log reset", true: "log kept"}[rd.InstallKeepsLog]
 		fmt.Fprintf(&b, "installs snapshot up to %d/%d, %s\n", s.Index, s.Term, keeps)
 	}
 	if len(rd.Committed) > 0 {
@@ -43,7 +43,7 @@ func describeReady(rd Ready) string {
 	return b.String()
 }
 
-// describeEntries writes entries as index/term and content.
+// describeEntries formats entries as index/term followed by the content.
 func describeEntries(entries []Entry) string {
 	var parts []string
 	for _, e := range entries {
@@ -62,7 +62,7 @@ func describeEntries(entries []Entry) string {
 	return strings.Join(parts, ", ")
 }
 
-// describeMembers writes the voters by id, and other members with their roles.
+// describeMembers formats voters as IDs and other members as ID:role.
 func describeMembers(m Membership) string {
 	s := "members"
 	for _, mb := range m.Members {
@@ -79,7 +79,7 @@ func describeMessage(m Message) string {
 	switch m.Kind {
 	case MsgVote, MsgPreVote:
 		if m.Transfer {
-			s += ", asked for"
+			s += ", transfer"
 		}
 		return s + fmt.Sprintf(", log ends %d/%d", m.Index, m.LogTerm)
 	case MsgHeartbeat:
@@ -90,7 +90,7 @@ func describeMessage(m Message) string {
 		return s
 	case MsgHeartbeatReply:
 		if m.Reject {
-			return s + ", refused"
+			return s + ", rejected"
 		}
 		return s + fmt.Sprintf(", round %d", m.Context)
 	case MsgSnapshot:
@@ -98,11 +98,11 @@ func describeMessage(m Message) string {
 		return s + fmt.Sprintf(", up to %d/%d, %s", m.Snapshot.Index, m.Snapshot.Term, members)
 	case MsgReadIndexReply:
 		if m.Reject {
-			return s + ", refused"
+			return s + ", rejected"
 		}
 		return s + fmt.Sprintf(", at %d", m.Index)
 	case MsgVoteReply, MsgPreVoteReply:
-		return s + map[bool]string{false: ", granted", true: ", refused"}[m.Reject]
+		return s + map[bool]string{false: ", granted", true: ", rejected"}[m.Reject]
 	case MsgAppend:
 		s += fmt.Sprintf(", after %d/%d, commit %d", m.Index, m.LogTerm, m.Commit)
 		if len(m.Entries) > 0 {
@@ -111,7 +111,7 @@ func describeMessage(m Message) string {
 		return s
 	case MsgAppendReply:
 		if m.Reject {
-			return s + fmt.Sprintf(", refused %d, agrees at most at %d/%d", m.Index, m.Hint, m.HintTerm)
+			return s + fmt.Sprintf(", rejected %d, hint %d/%d", m.Index, m.Hint, m.HintTerm)
 		}
 		return s + fmt.Sprintf(", matches %d", m.Index)
 	}

@@ -5,10 +5,11 @@ import (
 	"slices"
 )
 
-// testDisk is the durable state of one node, as the real log keeps it: a hard state and entries, the later write wins.
+// testDisk is a node's durable state: a hard state and entries. As in the real log, later writes
+// overwrite earlier ones.
 type testDisk struct {
 	hard    HardState
-	base    Position // the entry before the first one held
+	base    Position // the entry before the first stored one
 	entries []Entry
 	broken  error // returned by every read when set
 }
@@ -59,7 +60,7 @@ func (d *testDisk) MembersEntries() ([]Entry, error) {
 	return out, d.broken
 }
 
-// write makes one Ready durable. It is as strict as the real log: no gaps, no terms going back.
+// write persists one Ready. Like the real log, it rejects gaps and decreasing terms.
 func (d *testDisk) write(hs *HardState, entries []Entry) error {
 	if hs != nil {
 		if hs.Term < d.hard.Term || (hs.Term == d.hard.Term && d.hard.Vote != 0 && hs.Vote != d.hard.Vote) {
@@ -96,7 +97,7 @@ func (d *testDisk) termBefore(i uint64) uint64 {
 	return d.entries[i-1-d.FirstIndex()].Term
 }
 
-// reset makes the log begin anew behind a snapshot.
+// reset empties the log and restarts it after a snapshot.
 func (d *testDisk) reset(at Position) { d.base, d.entries = at, nil }
 
 // compact drops the entries up to i.
@@ -109,7 +110,7 @@ func (d *testDisk) compact(i uint64) {
 	d.base = Position{Index: i, Term: t}
 }
 
-// holds says whether the entry is durable.
+// holds reports whether the entry is durable.
 func (d *testDisk) holds(p Position) bool {
 	t, err := d.Term(p.Index)
 	return p.Index < d.base.Index || p == d.base || (err == nil && t == p.Term)

@@ -1,92 +1,113 @@
-// Package raft is the consensus core: which entries stand in the log, and which of them are decided.
+// Package raft implements Raft leader election, log replication and membership changes as a
+// deterministic state machine.
 //
-// # Pure
+// # Determinism
 //
-// The core does no I/O, reads no clock, starts no goroutine and takes no lock. Time is Tick, the network is Step and
-// Ready.Messages, the disk is Ready and Advance, randomness is a seed. The same calls give the same run, so a whole
-// cluster runs in one test. One goroutine owns a Core; no other may touch it.
+// A Core performs no I/O, reads no clock, starts no goroutines and takes no locks. Time enters
+// through Tick, the network through Step and Ready.Messages, the disk through Ready and Advance,
+// and randomness through a seed. The same sequence of calls always produces the same results, so a
+// test can run a whole cluster. A Core must be used by a single goroutine.
 //
-// # The loop around it
+// # Event loop
+//
+// The caller drives the Core with a loop like this:
 //
 //	for {
-//	        wait for a tick, a message, a proposal, a read, a report
-//	        c.Tick() / c.Step(m) / c.Propose(cmds) / c.ReadIndex(ctx) / c.Advance(progress)
-//	        for c.HasReady() {
-//	                rd, err := c.Ready()
-//	                send rd.Messages
-//	                hand (rd.Number, rd.Install, rd.HardState, rd.Entries, rd.AfterSync) to the log writer
-//	                hand rd.Committed to the apply loop
-//	                answer rd.ReadStates once they are applied
-//	                begin to fetch rd.Offer; when all of it is here, c.Restore(snapshot)
-//	        }
+//		wait for a tick, a message, a proposal, a read or a progress report
+//		c.Tick() / c.Step(m) / c.Propose(cmds) / c.ReadIndex(ctx) / c.Advance(progress)
+//		for c.HasReady() {
+//			rd, err := c.Ready()
+//			send rd.Messages
+//			pass rd.Number, Install, HardState, Entries and AfterSync to the log writer
+//			pass rd.Committed to the apply loop
+//			serve rd.ReadStates once their indexes are applied
+//			start fetching rd.Offer; when it is complete, call c.Restore(snapshot)
+//		}
 //	}
 //
-// The log writer takes what has queued up, makes it durable with one sync, sends the AfterSync messages and reports
-// Progress{Persisted: number of the last Ready it covered}. The apply loop reports Progress{Applied: index}. Neither
-// makes the loop wait: Readys follow each other while earlier ones are still being written and applied, and the core
-// knows for every entry whether it is in memory, on its way to disk, durable, committed, handed out or applied.
+// The log writer persists all queued Readys with one sync, sends their AfterSync messages, and
+// reports the number of the last one in Progress.Persisted. The apply loop reports
+// Progress.Applied. Neither blocks the event loop: the Core produces new Readys while earlier ones
+// are still being written and applied. It tracks whether each entry is in memory, being written,
+// durable, committed, dispatched to the apply loop, or applied.
 //
-// Appends leave when a Ready is taken: what was proposed since the last one goes to each peer as one message, and the
-// commit index rides on it. To a peer whose log is known to match, they follow each other without waiting for answers
-// (PeerReplicate); after a loss, one at a time finds out where the logs agree (PeerProbe); a peer that needs what is
-// compacted is offered a snapshot, of which only the metadata travel here (PeerSnapshot). Of the learners in another
-// region one is sent the entries, once they are committed, and passes them on to the others (PeerRelayed).
+// # Replication
+//
+// Appends are built when the caller takes a Ready. Each peer gets the entries proposed since the
+// previous Ready in one message, which also carries the commit index. The leader pipelines appends
+// to a peer whose log is known to match (PeerReplicate). After a message is lost, it sends one
+// append at a time until it finds the match point (PeerProbe). A peer that needs compacted entries
+// is offered a snapshot; this package carries only the snapshot's metadata (PeerSnapshot). In each
+// remote region, one member receives committed entries and relays them to the region's learners
+// (PeerRelayed).
 //
 // # Files
 //
-//	core.go, step.go        the state and its ticks; messages admitted and dispatched
-//	election.go             pre-vote, votes, leading and following
-//	replicate.go, peer.go   a leader's view of its peers; appends, their answers, the commit rule
-//	append.go               the follower's side of it
-//	heartbeat.go, read.go   rounds of heartbeats, check-quorum; reads that a round confirms
-//	change.go, configs.go   changes of members; the configurations in the log
-//	region.go               a leader's choice of the relay of each other region
-//	relay.go, feed.go       committed entries passed on within a region; the receiver's side of it
-//	transfer.go             leadership handed over
-//	instance.go, putback.go who is who; members that lost what they had acknowledged
-//	snapshot.go             compaction, offers, restoring
-//	log.go, ready.go        what is where on its way through the log; work handed out, reports taken
+//	core.go, step.go         state and ticks; message validation and dispatch
+//	election.go              pre-vote, voting and role changes
+//	replicate.go, peer.go    leader side of replication: peer progress, appends, commit rule
+//	append.go                follower side of replication
+//	heartbeat.go, read.go    heartbeat rounds, check-quorum and ReadIndex
+//	change.go, configs.go    membership changes and the configurations in the log
+//	region.go                selection of a relay for each remote region
+//	relay.go, upstream.go    sending and receiving relayed entries within a region
+//	transfer.go              leadership transfer
+//	instance.go, dataloss.go member identity; members that lost acknowledged entries
+//	snapshot.go              log compaction, snapshot offers and restores
+//	log.go, ready.go         the in-memory log; Ready and Advance
 //
-// testdata/*.txt tells the protocol in scenarios, to be read in their order.
+// The scenarios in testdata/*.txt illustrate the protocol and are best read in order.
 //
-// # What holds
+// # Invariants
 //
-//   - Terms and the commit index never go back, and neither does a vote within a term, across restarts too.
-//   - A node counts its own copy of an entry, and its own vote, only once it is durable: a leader may send entries to
-//     its followers while its own disk works, but a decision never rests on what a crash could take away.
-//   - Only an entry of the leader's own term commits by counting copies (Raft §5.4.2). A leader therefore begins with
-//     an EntryNoop, and answers no read before that is committed.
-//   - Committed entries are handed out in order, each once in the life of a Core, and only when they are durable on
-//     this node: what the state machine holds, the log held before it.
-//   - A read is answered at the commit index of the moment it came or later, and only when a round of heartbeats that
-//     began after it was answered by a quorum. No read rests on a clock.
-//   - A node votes for no other while it hears its leader, nor asks for votes before it knows that it could win; so
-//     one that was cut off, or was removed, disturbs no one (thesis §4.2.3, §9.6). A leader that a quorum does not
-//     answer steps down.
-//   - A configuration is in force from the moment it is in the log, until its entry is truncated (Raft §6). One
-//     change is under way at a time; voters change through a joint phase, in which both sets must agree.
-//   - A member is an id together with its data, which its instance tells. Answers of other data than the configuration
-//     means are refused, and so is one that was removed, for good. Log and term alone judge a candidate, and a vote names
-//     the data that got it.
-//   - A member that has lost what it had acknowledged counts for nothing.
-//   - What was acknowledged is never thrown away for a snapshot: where the log holds the snapshot's last entry, what
-//     follows it stays.
-//   - Everything is bounded: the tail in memory (MaxUncommittedBytes), each hand-out (MaxCommittedBytes), what is
-//     handed out and not applied (MaxApplyingBytes), what is under way to a peer (MaxInflightAppends,
-//     MaxInflightBytes), waiting reads (MaxPendingReads). Beyond that, callers get ErrOverloaded.
+//   - The term and the commit index never decrease, and a vote never changes within a term, even
+//     across restarts.
+//   - A node counts its own copy of an entry, and its own vote, only once it is durable. A leader
+//     may replicate entries while its own write is in progress, but no decision depends on state
+//     that a crash could lose.
+//   - A leader commits by counting replicas only for entries of its own term (Raft §5.4.2). It
+//     therefore starts its term with an EntryNoop and serves no reads until that entry is
+//     committed.
+//   - Committed entries are dispatched in order, once per Core, and only after they are durable on
+//     this node. The state machine is never ahead of the durable log.
+//   - A read's index is at least the commit index at the time the read arrived. It is released only
+//     after a quorum has acknowledged a heartbeat round that started after that time. Reads do not
+//     depend on clocks.
+//   - A node that is in contact with its leader grants no votes, and a node starts an election only
+//     after winning a pre-vote. A partitioned or removed node therefore cannot disrupt the cluster
+//     (thesis §4.2.3, §9.6). A leader that loses contact with a quorum steps down.
+//   - A configuration takes effect when it is appended to the log and is rolled back if its entry
+//     is truncated (Raft §6). Only one change is in progress at a time. Voter changes go through a
+//     joint configuration, in which decisions need a majority of both voter sets.
+//   - A member is identified by its ID and its instance, which identifies its data directory.
+//     Responses from an instance other than the configured one are rejected, and a removed instance
+//     is rejected permanently. Votes are granted on log and term alone, and name the instance that
+//     received them.
+//   - A member that has lost acknowledged entries does not count toward any quorum.
+//   - A snapshot never discards acknowledged entries: if the log contains the snapshot's last
+//     entry, the entries after it are kept.
+//   - Memory use is bounded. Config limits the in-memory log tail (MaxUncommittedBytes), each batch
+//     of committed entries (MaxCommittedBytes), dispatched but unapplied entries
+//     (MaxApplyingBytes), appends in flight to a peer (MaxInflightAppends, MaxInflightBytes) and
+//     pending reads (MaxPendingReads). Callers that exceed a limit get ErrOverloaded.
 //
-// # What the caller must not do
+// # Caller obligations
 //
-//   - Send an AfterSync message, or report Persisted, before the sync has returned. A sync that failed ends the
-//     process.
-//   - Make Readys durable out of order, or only one of HardState and Entries.
-//   - Drop entries from the log before Compact has told the core that a durable snapshot covers them.
-//   - Change the Data of an entry, proposed or handed out.
-//   - Change the entries of a message: messages to several peers may share them.
-//   - Start two lives of a node with one seed: an answer to a read of the earlier one could fit a read of the later.
-//   - Go on after an error that wraps ErrInvalidState or comes from the LogReader: the log could not be read or the
-//     contract was broken, and the core refuses to do anything more. All other errors leave it as it was.
+// The caller must not:
 //
-// Numbers like "Raft §5.4.2" refer to Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm
-// (extended version); "thesis" is Ongaro's Consensus: Bridging Theory and Practice.
+//   - Send an AfterSync message, or report Persisted, before the sync has returned. A failed sync
+//     must terminate the process.
+//   - Persist Readys out of order, or persist only one of HardState and Entries.
+//   - Delete log entries before calling Compact with a durable snapshot that covers them.
+//   - Modify the Data of an entry that it has proposed or received.
+//   - Modify the entries of a message. Messages to different peers may share them.
+//   - Reuse a seed across restarts of a node. A response to a read from the earlier process could
+//     then match a read of the later one.
+//   - Continue after an error that wraps ErrInvalidState or comes from the LogReader. Either the
+//     log is unreadable or the contract was violated, and the Core fails all further calls. Other
+//     errors leave the Core unchanged.
+//
+// Citations such as "Raft §5.4.2" refer to Ongaro and Ousterhout, "In Search of an Understandable
+// Consensus Algorithm" (extended version). "Thesis" refers to Ongaro, "Consensus: Bridging Theory
+// and Practice".
 package raft

@@ -1,12 +1,12 @@
 package raft
 
-// Campaign starts an election now, without asking first whether it can be won: for sole voters and tests. A leader
-// stays what it is. ErrNotVoter when this node has no vote.
+// Campaign starts an election immediately, without a pre-vote. It is intended for sole voters and
+// tests. It does nothing on a leader and returns ErrNotVoter if this node cannot vote.
 func (c *Core) Campaign() error {
 	switch {
 	case c.fault != nil:
 		return c.fault
-	case !c.mayCampaign():
+	case !c.canCampaign():
 		return ErrNotVoter
 	case c.role == Leader:
 		return nil
@@ -15,11 +15,12 @@ func (c *Core) Campaign() error {
 	return c.fault
 }
 
-// mayCampaign says whether this node has a vote, in the configuration in force or in one before it that may still be
-// the decided one: it may be the only one left whose log can win, and its own vote counts only where it has one
-// (thesis §4.2.2). Once the id is said to be another's there is no way back: this node's data was replaced, or it was
-// removed, and that was decided before anybody else could have the id.
-func (c *Core) mayCampaign() bool {
+// canCampaign reports whether this node is a voter in the current configuration, or in an earlier
+// one that may still be the latest committed. Such a node may have the only log that can win an
+// election, although its own vote counts only in configurations that include it (thesis §4.2.2). A
+// configuration that assigns this ID to another instance is final: the replacement or removal was
+// committed before the ID could be reused.
+func (c *Core) canCampaign() bool {
 	for i := len(c.configs) - 1; i >= 0; i-- {
 		members := c.configs[i].members
 		if mb, ok := members.Get(c.cfg.ID); ok && !members.Means(c.cfg.ID, c.cfg.Instance) {
@@ -28,44 +29,44 @@ func (c *Core) mayCampaign() bool {
 			return true
 		}
 		if c.configs[i].index <= c.log.commit {
-			break // what is before it is over
+			break // earlier configurations are superseded
 		}
 	}
 	return false
 }
 
-// preCampaign asks whether this node would get votes in the next term (thesis §9.6). The term begins only when a
-// majority says so: a node that was cut off comes back with the term it left with, and disturbs no one.
+// preCampaign starts a pre-vote (thesis §9.6). The term advances only if a majority would grant its
+// vote, so a partitioned node rejoins with its old term and does not disrupt the cluster.
 func (c *Core) preCampaign() error {
 	if c.role == Candidate && c.durableHard.Term < c.term {
-		return nil // the vote of the last attempt is still on its way to the disk: one more would not help
+		return nil // the previous attempt's vote is still being written; another would not help
 	}
 	c.becomeFollower(c.term, 0)
 	c.role, c.elapsed = PreCandidate, 0
-	c.drawTimeout()
+	c.randomizeTimeout()
 	c.votes = map[uint64]bool{c.cfg.ID: true}
-	return c.askForVotes(MsgPreVote, false)
+	return c.requestVotes(MsgPreVote, false)
 }
 
-// campaign begins a new term with a vote for oneself (Raft §5.2). The vote counts once it is durable (onDurable), and
-// no one is asked before: a candidate that crashed, forgot its vote and gave another in the same term would vote
-// twice.
+// campaign starts a new term and votes for this node (Raft §5.2). The vote is counted (see
+// onDurable) and requests are sent only once it is durable. Otherwise a candidate that crashed
+// could vote twice in one term.
 func (c *Core) campaign(transfer bool) error {
 	if c.role == Candidate && c.durableHard.Term < c.term {
-		return nil // as in preCampaign
+		return nil // see preCampaign
 	}
 	if c.term >= MaxTerm || c.log.last() >= MaxIndex {
-		return invalid("no term after %d or no index after %d", c.term, c.log.last())
+		return invalidStateError("term or index limit reached: term %d, index %d", c.term, c.log.last())
 	}
 	c.becomeFollower(c.term+1, 0)
 	c.role, c.vote = Candidate, c.cfg.ID
 	c.elapsed = 0
-	c.drawTimeout()
+	c.randomizeTimeout()
 	c.votes = make(map[uint64]bool)
-	return c.askForVotes(MsgVote, transfer)
+	return c.requestVotes(MsgVote, transfer)
 }
 
-func (c *Core) askForVotes(kind MessageKind, transfer bool) error {
+func (c *Core) requestVotes(kind MessageKind, transfer bool) error {
 	last, err := c.log.lastPosition()
 	if err != nil {
 		return err
@@ -74,7 +75,7 @@ func (c *Core) askForVotes(kind MessageKind, transfer bool) error {
 		if mb.Role.Learns() || mb.ID == c.cfg.ID {
 			continue
 		}
-		m := c.message(kind, mb.ID)
+		m := c.newMessage(kind, mb.ID)
 		m.Index, m.LogTerm, m.Transfer = last.Index, last.Term, transfer
 		if kind == MsgVote {
 			c.afterSync = append(c.afterSync, m)
@@ -85,15 +86,17 @@ func (c *Core) askForVotes(kind MessageKind, transfer bool) error {
 	return nil
 }
 
-// hasLeader says that this node leads, or has heard of a leader so lately that it votes for no other.
+// hasLeader reports whether this node is the leader or has had contact with one within the election
+// timeout. Such a node grants no votes.
 func (c *Core) hasLeader() bool {
 	return c.role == Leader || (c.leader != 0 && c.elapsed < c.cfg.ElectionTicks)
 }
 
-// upToDate says whether the candidate's log holds what this one's does: a log that lacks what may be committed gets
-// no vote (Raft §5.4.1). An empty one gets the votes of those who know its node as a founder and no others, not even of
-// one that waits to join: whoever came later got the log first, so this is a founder that has lost its data.
-func (c *Core) upToDate(m Message) (bool, error) {
+// isUpToDate reports whether the candidate's log is at least as up to date as this node's (Raft
+// §5.4.1). A candidate with an empty log qualifies only if the configuration identifies it as a
+// member, so not even a node that is waiting to join votes for it. Members added later receive the
+// log first, so an unrecognized empty log belongs to an initial member that has lost its data.
+func (c *Core) isUpToDate(m Message) (bool, error) {
 	if m.Index == 0 && !c.members.Means(m.From, m.Instance) {
 		return false, nil
 	}
@@ -101,48 +104,49 @@ func (c *Core) upToDate(m Message) (bool, error) {
 	return m.LogTerm > last.Term || (m.LogTerm == last.Term && m.Index >= last.Index), err
 }
 
-// ballot says who has this node's vote, the data with the id. The hard state keeps the id alone: a vote found there was
-// given to data that nobody knows any more, and is renewed to none in that term.
+// A ballot records the ID and instance that received this node's vote. HardState stores only the
+// ID, so after a restart the instance is unknown and the vote is not granted again in that term.
 type ballot struct{ term, id, instance uint64 }
 
-// onVote answers a candidate: one vote a term, kept when this node steps down within it. It does not look whether
-// either has a vote; the candidate counts those that its configuration gives (thesis §4.2.2).
+// onVote handles a vote request. A node grants one vote per term and keeps it if it steps down
+// within the term. It does not check whether either node is a voter; the candidate counts votes
+// against its own configuration (thesis §4.2.2).
 func (c *Core) onVote(m Message) error {
-	reply := c.message(MsgVoteReply, m.From)
+	reply := c.newMessage(MsgVoteReply, m.From)
 	reply.Context = m.Instance
-	complete, err := c.upToDate(m)
+	upToDate, err := c.isUpToDate(m)
 	if err != nil {
 		return err
 	}
-	asks := ballot{term: c.term, id: m.From, instance: m.Instance}
-	free := c.given == asks || (c.vote == 0 && c.leader == 0)
-	reply.Reject = !free || !complete
+	request := ballot{term: c.term, id: m.From, instance: m.Instance}
+	free := c.votedFor == request || (c.vote == 0 && c.leader == 0)
+	reply.Reject = !free || !upToDate
 	if !reply.Reject {
-		c.vote, c.given = m.From, asks
+		c.vote, c.votedFor = m.From, request
 		c.elapsed = 0
 	}
 	c.afterSync = append(c.afterSync, reply)
 	return nil
 }
 
-// onPreVote promises nothing and remembers nothing.
+// onPreVote handles a pre-vote request. It changes no state.
 func (c *Core) onPreVote(m Message) error {
-	reply := c.message(MsgPreVoteReply, m.From)
+	reply := c.newMessage(MsgPreVoteReply, m.From)
 	reply.Context = m.Instance
-	complete, err := c.upToDate(m)
+	upToDate, err := c.isUpToDate(m)
 	if err != nil {
 		return err
 	}
-	reply.Reject = !complete
-	c.answer(reply, 0)
+	reply.Reject = !upToDate
+	c.sendWhenDurable(reply, 0)
 	return nil
 }
 
-// onVoteReply counts a vote; a repeated reply changes nothing. One that was given to this node's id before its data was
-// replaced does not count: whoever gave it would not give it to this data.
+// onVoteReply records a vote, ignoring duplicates. It also ignores a vote granted to an earlier
+// instance of this node, because the voter evaluated a different log.
 func (c *Core) onVoteReply(m Message) error {
-	asked := (c.role == Candidate && m.Kind == MsgVoteReply) || (c.role == PreCandidate && m.Kind == MsgPreVoteReply)
-	if !asked || m.Context != c.cfg.Instance {
+	expected := (c.role == Candidate && m.Kind == MsgVoteReply) || (c.role == PreCandidate && m.Kind == MsgPreVoteReply)
+	if !expected || m.Context != c.cfg.Instance {
 		return nil
 	}
 	if _, counted := c.votes[m.From]; !counted {
@@ -163,7 +167,7 @@ func (c *Core) countVotes() error {
 	return nil
 }
 
-// onDurable acts on what became durable: the own vote, and the own copy of entries.
+// onDurable counts this node's own vote or log entries after they become durable.
 func (c *Core) onDurable() error {
 	switch {
 	case c.role == Candidate && c.durableHard.Term == c.term && c.durableHard.Vote == c.cfg.ID:
@@ -175,21 +179,21 @@ func (c *Core) onDurable() error {
 	return nil
 }
 
-// becomeLeader begins the reign with an empty entry: the entries of earlier terms commit through it (Raft §5.4.2,
-// §8). In a log that does not tell yet who the members are, this entry does: a node that joins is not told of the
-// founding otherwise.
+// becomeLeader starts the term with a no-op entry, which commits the entries of earlier terms (Raft
+// §5.4.2, §8). If the log has no configuration entry yet, it appends one instead, because joining
+// nodes have no other way to learn the initial members.
 func (c *Core) becomeLeader() error {
 	c.role, c.leader = Leader, c.cfg.ID
 	c.votes = nil
 	c.elapsed = 0
-	c.ownFirst = c.log.last() + 1
+	c.termStartIndex = c.log.last() + 1
 	c.round, c.confirmed, c.transferee = 0, 0, 0
-	e := Entry{Index: c.ownFirst, Term: c.term, Kind: EntryNoop}
+	e := Entry{Index: c.termStartIndex, Term: c.term, Kind: EntryNoop}
 	if c.configs[len(c.configs)-1].index == 0 {
 		e.Kind, e.Data = EntryMembers, AppendMembership(nil, c.members)
 	}
 	c.log.append(e)
-	if err := c.adopt([]Entry{e}); err != nil {
+	if err := c.applyConfigEntries([]Entry{e}); err != nil {
 		return err
 	}
 	c.peers = nil
@@ -197,8 +201,8 @@ func (c *Core) becomeLeader() error {
 	return nil
 }
 
-// becomeFollower steps down, or only learns of a new term or leader. The vote is given up with the term, never within
-// it.
+// becomeFollower steps down, or records a new term or leader. The vote is cleared only when the
+// term changes.
 func (c *Core) becomeFollower(term, leader uint64) {
 	if leader != 0 {
 		c.elapsed = 0
@@ -207,7 +211,7 @@ func (c *Core) becomeFollower(term, leader uint64) {
 		return
 	}
 	if term != c.term {
-		c.feed, c.neighbours = feed{}, nil
+		c.upstream, c.relayTargets = upstream{}, nil
 	}
 	if term > c.term {
 		c.term, c.vote = term, 0
@@ -215,14 +219,15 @@ func (c *Core) becomeFollower(term, leader uint64) {
 	if c.role != Follower {
 		c.elapsed = 0
 	}
-	c.drawTimeout()
+	c.randomizeTimeout()
 	c.role, c.leader = Follower, leader
 	c.votes, c.peers, c.transferee = nil, nil, 0
 	c.regions = nil
-	c.loseReads()
+	c.failReads()
 }
 
-// drawTimeout draws from [ElectionTicks, ElectionMaxTicks), so that candidates seldom collide (Raft §5.2).
-func (c *Core) drawTimeout() {
+// randomizeTimeout picks an election timeout in [ElectionTicks, ElectionMaxTicks) to make split
+// votes unlikely (Raft §5.2).
+func (c *Core) randomizeTimeout() {
 	c.timeout = c.cfg.ElectionTicks + c.rng.IntN(c.cfg.ElectionMaxTicks-c.cfg.ElectionTicks)
 }

@@ -2,7 +2,7 @@ package raft
 
 import "testing"
 
-func TestAlone(t *testing.T) {
+func TestWithSoleVoter(t *testing.T) {
 	self := Member{ID: 2, Instance: 12, Role: Learner, RaftAddr: "b:1"}
 	old := Membership{Removed: []Departed{{ID: 9, Instance: 19}, {ID: 2, Instance: 12}}, Members: []Member{
 		{ID: 1, Instance: 11, Role: LeavingVoter}, self, {ID: 3, Role: IncomingVoter}}}

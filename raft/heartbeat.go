@@ -1,18 +1,18 @@
 package raft
 
-// tickLeader is a leader's tick: it steps down without a quorum, and shows itself.
+// tickLeader sends heartbeats, or steps down if the leader has lost contact with a quorum.
 func (c *Core) tickLeader() error {
 	for _, p := range c.peers {
 		p.tick(c.cfg.ElectionTicks)
 	}
 	c.tickTransfer()
-	// Check-quorum (thesis §6.2): a leader that a majority does not answer must not look like one to its clients, nor
-	// turn down the votes for another.
+	// Check-quorum (thesis §6.2): a leader without a majority must not appear to be the leader to
+	// its clients, or keep rejecting votes for other candidates.
 	if c.members.QuorumIndex(c.activeOf) == 0 {
 		c.becomeFollower(c.term, 0)
 		return nil
 	}
-	c.dropDeparted()
+	c.dropRemovedPeers()
 	c.tickRegions()
 	if c.elapsed >= c.cfg.HeartbeatTicks {
 		c.beginRound()
@@ -22,11 +22,11 @@ func (c *Core) tickLeader() error {
 
 func (p *peer) tick(electionTicks int) {
 	p.silent++
-	if p.underWay() {
+	if p.hasInflight() {
 		p.waited++
 	}
-	if p.leaving != 0 {
-		p.gone++
+	if p.removedIndex != 0 {
+		p.removedTicks++
 	}
 	if p.state == PeerSnapshot {
 		if p.offerIn--; p.offerIn <= 0 {
@@ -35,53 +35,55 @@ func (p *peer) tick(electionTicks int) {
 	}
 }
 
-// activeOf is 1 for a node heard within an election timeout, else 0.
+// activeOf returns 1 if the node has been in contact within the election timeout, otherwise 0.
 func (c *Core) activeOf(id uint64) uint64 {
-	if p := c.counted(id); id == c.cfg.ID || (p != nil && p.silent < c.cfg.ElectionTicks) {
+	if p := c.quorumPeer(id); id == c.cfg.ID || (p != nil && p.silent < c.cfg.ElectionTicks) {
 		return 1
 	}
 	return 0
 }
 
-// beginRound sends a heartbeat to every peer. The answers of a quorum confirm that this node still led when the round
-// began, which is what reads wait for.
+// beginRound sends a heartbeat to every peer. Replies from a quorum confirm that this node was
+// still the leader when the round began, which releases pending reads.
 func (c *Core) beginRound() {
 	c.elapsed = 0
 	c.round++
 	for _, p := range c.peers {
-		if p.beaten {
-			continue // no read waits for a replica, so the rounds of reads stay off the line
+		if p.heartbeatSent {
+			continue // reads never wait for a remote learner, so keep extra rounds off the inter-region link
 		}
-		p.beaten = p.replica
+		p.heartbeatSent = p.remoteLearner
 		c.sendHeartbeat(p, c.round)
-		if p.leaving != 0 && p.lastRound == 0 && p.told >= p.leaving {
+		if p.removedIndex != 0 && p.lastRound == 0 && p.sentCommit >= p.removedIndex {
 			p.lastRound = c.round
 		}
 	}
-	c.confirmRounds() // a sole voter has no one to wait for
+	c.confirmRounds() // a sole voter is its own quorum
 }
 
-// sendHeartbeat tells a peer the commit index as far as its log is known to match. Round 0 asks for no answer.
+// sendHeartbeat sends the commit index, capped at the peer's match index. Round 0 requests no
+// reply.
 func (c *Core) sendHeartbeat(p *peer, round uint64) {
-	m := c.message(MsgHeartbeat, p.id)
-	m.Context, m.Hint = round, p.feeder()
+	m := c.newMessage(MsgHeartbeat, p.id)
+	m.Context, m.Hint = round, p.relayHint()
 	known := min(p.match, c.log.commit)
-	p.told = max(p.told, known)
-	if t, err := c.log.term(known); err == nil { // else the entry is compacted; news of later ones will do
+	p.sentCommit = max(p.sentCommit, known)
+	// otherwise the entry is compacted; a later commit index will cover it
+	if t, err := c.log.term(known); err == nil {
 		m.Commit, m.LogTerm = known, t
 	}
 	c.messages = append(c.messages, m)
 }
 
-// onHeartbeat is the follower's side. It commits what it holds only: should its data have been replaced, the leader
-// speaks of a log that this one is not.
+// onHeartbeat handles a heartbeat on a follower. It commits only an entry that it actually has: if
+// its data was replaced, the leader's match index refers to a different log.
 func (c *Core) onHeartbeat(m Message) error {
 	c.becomeFollower(m.Term, m.From)
-	c.setFeeder(m.Hint)
+	c.setRelay(m.Hint)
 	held := true
 	if m.Commit > c.log.commit {
 		var err error
-		if held, err = c.matches(m.Commit, m.LogTerm); err != nil {
+		if held, err = c.hasEntry(m.Commit, m.LogTerm); err != nil {
 			return err
 		}
 		if held {
@@ -89,25 +91,26 @@ func (c *Core) onHeartbeat(m Message) error {
 		}
 	}
 	if m.Context != 0 {
-		reply := c.message(MsgHeartbeatReply, m.From)
+		reply := c.newMessage(MsgHeartbeatReply, m.From)
 		reply.Context, reply.Reject = m.Context, !held
-		c.reportFeed(&reply)
-		c.answer(reply, 0)
+		c.addRelayReport(&reply)
+		c.sendWhenDurable(reply, 0)
 	}
 	return nil
 }
 
-// onHeartbeatReply confirms a round. The answer also tells that the peer lives: if it has left an append unanswered for
-// longer than a round, or from another region for an election timeout, that one or its answer was lost.
+// onHeartbeatReply confirms a heartbeat round. The reply also shows that the peer is alive, so an
+// append that has been unacknowledged for longer than a heartbeat interval (an election timeout for
+// a remote region) is presumed lost.
 func (c *Core) onHeartbeatReply(m Message) error {
-	p := c.answering(m)
+	p := c.respondingPeer(m)
 	if p == nil || m.Context > c.round {
 		return nil
 	}
-	if m.Reject && m.Context > p.born {
-		c.fellBack(p)
+	if m.Reject && m.Context > p.createdRound {
+		c.markDataLost(p)
 	}
-	c.onFeedReport(p, m)
+	c.onRelayReport(p, m)
 	p.round = max(p.round, m.Context)
 	c.confirmRounds()
 	c.tryTransfer()
@@ -115,28 +118,30 @@ func (c *Core) onHeartbeatReply(m Message) error {
 		return nil
 	}
 	p.waited = 0
-	// Entries take as long as the line needs, so they are not sent again on a guess. What is asked instead is refused if an
-	// append before it was lost, or shows that only the one under way can have been.
+	// Entries can take arbitrarily long on a slow link, so do not resend them speculatively. Send
+	// an empty append instead. The peer rejects it if an earlier append was lost; otherwise only
+	// the append in flight can be missing.
 	return c.sendAppend(p, nil)
 }
 
-// Heard tells that a message from a peer, or one to it, is on its way and gets on, though it is not whole yet: on a busy
-// line, heartbeats and their answers may come late beside it. So the peer lives. Nothing else follows: no read is
-// confirmed by it, and no entry counted.
+// ReportActivity records that a partially transferred message to or from a peer is making progress.
+// On a busy link such a message can delay heartbeats and their replies, so the progress counts as
+// contact with the peer. It does not confirm reads or acknowledge entries.
 func (c *Core) Heard(id uint64) {
-	if p := c.peer(id); p != nil {
+	if p := c.findPeer(id); p != nil {
 		p.silent = 0
 	}
 	if c.role == Follower && c.leader == id {
 		c.elapsed = 0
-		c.feed.receiving = true
+		c.upstream.receiving = true
 	}
-	if c.feed.relay == id {
-		c.feed.silent = 0
+	if c.upstream.relay == id {
+		c.upstream.silent = 0
 	}
 }
 
-// confirmRounds finds the latest round that a quorum has answered, and answers the reads that waited for it.
+// confirmRounds finds the latest round acknowledged by a quorum and releases the reads waiting for
+// it.
 func (c *Core) confirmRounds() {
 	confirmed := c.members.QuorumIndex(c.roundOf)
 	if confirmed <= c.confirmed {
@@ -145,7 +150,7 @@ func (c *Core) confirmRounds() {
 	c.confirmed = confirmed
 	c.releaseReads()
 	if n := len(c.reads); n > 0 && c.reads[n-1].round > c.round {
-		c.beginRound() // for the reads that came after the last one began
+		c.beginRound() // for reads that arrived after the last round began
 	}
 }
 
@@ -153,7 +158,7 @@ func (c *Core) roundOf(id uint64) uint64 {
 	if id == c.cfg.ID {
 		return c.round
 	}
-	if p := c.counted(id); p != nil {
+	if p := c.quorumPeer(id); p != nil {
 		return p.round
 	}
 	return 0

@@ -6,8 +6,8 @@ func heartbeatReply(from, round uint64) Message {
 	return Message{Kind: MsgHeartbeatReply, ClusterID: testCluster, From: from, To: 1, Term: 1, Context: round}
 }
 
-// copies is how many large entries there are in the appends to node 2.
-func copies(messages []Message) (n int) {
+// countLargeEntries returns the number of large entries sent to node 2.
+func countLargeEntries(messages []Message) (n int) {
 	for _, m := range messages {
 		for _, e := range m.Entries {
 			if m.To == 2 && len(e.Data) >= LargeBytes {
@@ -18,63 +18,65 @@ func copies(messages []Message) (n int) {
 	return n
 }
 
-// TestLargeEntryIsSentOnce: an entry that takes many rounds on its way is asked after and not sent again, whether the
-// peer's log was known to agree or not; it is sent again once an answer shows that it was lost.
+// TestLargeEntryIsSentOnce checks that an entry in transit for many rounds is probed for but not
+// resent, whether or not the peer's log was known to match. It is resent once a reply shows that it
+// was lost.
 func TestLargeEntryIsSentOnce(t *testing.T) {
-	for _, agreed := range []bool{true, false} {
-		n := leading(t)
-		if agreed {
+	for _, matched := range []bool{true, false} {
+		n := newLeader(t)
+		if matched {
 			noErr(t, n.core.Step(appendReply(2, 1)))
 			n.run(t)
 		}
 		_, err := n.core.Propose([][]byte{make([]byte, LargeBytes)})
 		noErr(t, err)
-		if !agreed { // the first append of the term is refused, as by a peer that has nothing
-			refused := appendReply(2, 0)
-			refused.Reject = true
-			noErr(t, n.core.Step(refused))
+		if !matched { // reject the first append of the term, as a peer with an empty log would
+			rejected := appendReply(2, 0)
+			rejected.Reject = true
+			noErr(t, n.core.Step(rejected))
 		}
-		sent, questions := 0, 0
+		sent, probes := 0, 0
 		for range 50 {
 			noErr(t, n.core.Tick())
 			messages := n.run(t)
-			sent += copies(messages)
+			sent += countLargeEntries(messages)
 			for _, m := range messages {
 				switch {
 				case m.To != 2:
 				case m.Kind == MsgAppend && len(m.Entries) == 0:
-					questions++
+					probes++
 				case m.Kind == MsgHeartbeat && m.Context != 0:
 					noErr(t, n.core.Step(heartbeatReply(2, m.Context)))
 				}
 			}
 		}
-		if want := map[bool]int{true: 1, false: 0}[agreed]; sent != want {
-			t.Errorf("logs agree: %v; the entry was sent %d times, want %d", agreed, sent, want)
+		if want := map[bool]int{true: 1, false: 0}[matched]; sent != want {
+			t.Errorf("logs agree: %v; the entry was sent %d times, want %d", matched, sent, want)
 		}
-		if questions < 5 {
-			t.Errorf("%d questions in 50 rounds whether an append was lost", questions)
+		if probes < 5 {
+			t.Errorf("only %d empty appends in 50 rounds", probes)
 		}
-		if agreed {
+		if matched {
 			lost := appendReply(2, 2)
 			lost.Reject, lost.Hint, lost.HintTerm = true, 1, 1
 			noErr(t, n.core.Step(lost))
-			if copies(n.run(t)) > 0 {
+			if countLargeEntries(n.run(t)) > 0 {
 				t.Error("the entry is sent again before it is known where the logs agree")
 			}
 			noErr(t, n.core.Step(appendReply(2, 1)))
 		} else {
 			noErr(t, n.core.Step(appendReply(2, 0)))
 		}
-		if got := copies(n.run(t)); got != 1 {
-			t.Errorf("logs agree: %v; the lost entry was sent %d times", agreed, got)
+		if got := countLargeEntries(n.run(t)); got != 1 {
+			t.Errorf("logs agree: %v; the lost entry was sent %d times", matched, got)
 		}
 	}
 }
 
-// TestHeardIsLifeAndNoMore: a follower does not campaign while bytes of its leader arrive, and does soon after; other nodes
-// do not count. A leader holds a peer for alive, and confirms no read by it.
-func TestHeardIsLifeAndNoMore(t *testing.T) {
+// TestReportActivityOnlyProvesLiveness checks that a follower does not campaign while bytes arrive
+// from its leader, but does if they arrive only from other nodes. A leader treats such a peer as
+// active but confirms no reads.
+func TestReportActivityOnlyProvesLiveness(t *testing.T) {
 	f := startNode(t, voters(1, 2, 3)...)
 	noErr(t, f.core.Step(appendMsg(2, 1, 0, 0)))
 	wait := func(from uint64) {
@@ -91,7 +93,7 @@ func TestHeardIsLifeAndNoMore(t *testing.T) {
 		t.Fatalf("%+v though only another node's bytes arrive", f.core.SoftState())
 	}
 
-	n := leading(t)
+	n := newLeader(t)
 	noErr(t, n.core.Step(appendReply(2, 1)))
 	n.run(t)
 	noErr(t, n.core.ReadIndex(7))
@@ -104,6 +106,6 @@ func TestHeardIsLifeAndNoMore(t *testing.T) {
 		t.Fatal("a leader steps down though bytes of a majority arrive")
 	}
 	if len(n.reads) > 0 {
-		t.Fatalf("%+v: a read was confirmed by bytes that say nothing", n.reads)
+		t.Fatalf("%+v: a read was confirmed by activity alone", n.reads)
 	}
 }

@@ -2,12 +2,13 @@ package raft
 
 import "slices"
 
-// A member is an id together with its data, which its instance tells from any other: wherever Raft speaks of a server,
-// that pair is meant. Two machines may run under one id, the removed one and its successor. Each has votes, entries and
-// answers of its own, and what the one promised is never counted for the other.
+// A member is identified by its ID and its instance, which identifies its data. That pair is what
+// the Raft paper calls a server. A removed node and its successor may run under the same ID at the
+// same time. Each has its own votes, log and responses, and those of one are never credited to the
+// other.
 
-// Means says whether the configuration means the node with that data by its id. Where it records no instance, that is
-// any node of that id which was not removed.
+// HasInstance reports whether the node with the given ID and instance is a member. If the
+// configuration records no instance for the ID, any instance that has not been removed matches.
 func (m Membership) Means(id, instance uint64) bool {
 	mb, ok := m.Get(id)
 	if !ok || mb.Instance != 0 {
@@ -16,51 +17,53 @@ func (m Membership) Means(id, instance uint64) bool {
 	return instance == 0 || !slices.Contains(m.Removed, Departed{ID: id, Instance: instance})
 }
 
-// HasLeft says whether the node with that data was removed and is no member.
+// HasLeft reports whether the given instance was removed and is not currently a member.
 func (m Membership) HasLeft(id, instance uint64) bool {
 	return slices.Contains(m.Removed, Departed{ID: id, Instance: instance}) && !m.Means(id, instance)
 }
 
-// departed says whether a committed configuration knows the node with that data as removed. One that is only in the
-// log does not count against it: it may be rolled back, and by then that node may lead.
-func (c *Core) departed(id, instance uint64) bool {
+// isRemoved reports whether a committed configuration lists the instance as removed. An uncommitted
+// removal is ignored, because it may be rolled back and the node may then become the leader.
+func (c *Core) isRemoved(id, instance uint64) bool {
 	return c.membersAt(c.log.commit).HasLeft(id, instance) && !c.members.Means(id, instance)
 }
 
-// admitSender refuses who must not be believed.
-func (c *Core) admitSender(m Message) error {
+// checkSender rejects messages from removed or replaced instances.
+func (c *Core) checkSender(m Message) error {
 	switch {
-	case m.fromLeader() && m.Term >= c.term:
-		// A majority that knows better voted for it: this node may lag, and its id be a member's again.
+	case m.isFromLeader() && m.Term >= c.term:
+		// A majority elected the sender. This node may be lagging, and the ID may belong to a
+		// member again.
 	case m.Kind == MsgVote || m.Kind == MsgPreVote:
-		// Whoever lags cannot know who was replaced, so that log and term alone judge a candidate (thesis §4.2.2). That a
-		// node was removed is for good, once it is committed.
-		if c.departed(m.From, m.Instance) {
-			return refused("%s from node %d, which was removed from the cluster", m.Kind, m.From)
+		// A lagging node cannot know which members were replaced, so candidates are evaluated on
+		// log and term alone (thesis §4.2.2). A committed removal, however, is permanent.
+		if c.isRemoved(m.From, m.Instance) {
+			return rejectedError("%s from node %d, which was removed from the cluster", m.Kind, m.From)
 		}
-	case (m.Kind == MsgRelay || m.Kind == MsgRelayAsk) && !c.departed(m.From, m.Instance):
-		// Nothing is counted for the sender, and a node that lags may know other data under its id.
+	case (m.Kind == MsgRelay || m.Kind == MsgRelayAsk) && !c.isRemoved(m.From, m.Instance):
+		// Relay messages do not count toward any quorum, and a lagging node may know a different
+		// instance for the sender's ID.
 	default:
-		return c.admitAnswer(m)
+		return c.checkResponder(m)
 	}
 	return nil
 }
 
-// admitAnswer refuses answers, and questions to a leader, of whom the configuration in force does not mean: the data that
-// was under the id before, or is since. They would be counted for the member.
-func (c *Core) admitAnswer(m Message) error {
+// checkResponder rejects responses, and requests to the leader, from any instance other than the
+// one in the current configuration. They would otherwise be credited to the member.
+func (c *Core) checkResponder(m Message) error {
 	mb, member := c.members.Get(m.From)
-	p := c.peer(m.From)
+	p := c.findPeer(m.From)
 	switch {
 	case member && c.members.Means(m.From, m.Instance):
 		return nil
 	case member:
-		return refused("%s from node %d with the data of instance %x, the member is instance %x", m.Kind, m.From, m.Instance,
+		return rejectedError("%s from node %d with instance %x, but the member is instance %x", m.Kind, m.From, m.Instance,
 			mb.Instance)
-	case p != nil && p.answers(m.Instance) && m.Term <= c.term:
-		return nil // it is still sent to, so that it learns of its removal; its term is nobody's
-	case p != nil || c.departed(m.From, m.Instance):
-		return refused("%s from node %d, which was removed from the cluster", m.Kind, m.From)
+	case p != nil && p.matchesInstance(m.Instance) && m.Term <= c.term:
+		return nil // the peer is still being notified of its removal; its term is ignored
+	case p != nil || c.isRemoved(m.From, m.Instance):
+		return rejectedError("%s from node %d, which was removed from the cluster", m.Kind, m.From)
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// must plays commands of the scenarios, none of which may fail.
+// must runs scenario commands and fails the test if any returns an error.
 func (s *scenario) must(t *testing.T, lines ...string) {
 	t.Helper()
 	for _, line := range lines {
@@ -16,28 +16,31 @@ func (s *scenario) must(t *testing.T, lines ...string) {
 	}
 }
 
-// newcomer starts a new machine under the id of a removed one, which is gone.
-func (s *scenario) newcomer(t *testing.T, id uint64) *testNode {
+// replaceNode starts a new instance under a removed node's ID and discards the old one.
+func (s *scenario) replaceNode(t *testing.T, id uint64) *testNode {
 	t.Helper()
 	n, err := newTestNode(Config{ID: id, ClusterID: testCluster, Instance: 100 + id, Seed: 100 + id}, Membership{})
 	noErr(t, err)
 	s.nodes[id] = n
-	delete(s.off, id)
+	delete(s.partitioned, id)
 	return n
 }
 
-func newScenario() *scenario { return &scenario{nodes: map[uint64]*testNode{}, off: map[uint64]bool{}} }
+func newScenario() *scenario {
+	return &scenario{nodes: map[uint64]*testNode{}, partitioned: map[uint64]bool{}}
+}
 
-// TestAnswersOfTheOldNodeAreNotTheNewOnes: a new machine joins under the id of a removed node, by hand, so that nobody
-// knows its instance yet. An answer of the old node, which was under way or whose process still runs, must not make the
-// leader believe that the new one has its entries: it would get none, could be promoted, and stop all commits.
-func TestAnswersOfTheOldNodeAreNotTheNewOnes(t *testing.T) {
+// TestOldInstanceRepliesAreNotCredited adds a new machine under a removed node's ID, with its
+// instance not yet known. A delayed reply from the old node must not convince the leader that the
+// new one has its entries. The new node would otherwise receive none, could be promoted, and would
+// then block all commits.
+func TestOldInstanceRepliesAreNotCredited(t *testing.T) {
 	for _, named := range []bool{false, true} {
 		s := newScenario()
 		s.must(t, "cluster 1 2 3 known", "campaign 1", "settle", "propose 1 a b c", "settle", "members 1 1 2", "settle")
 		lead := s.nodes[1].core
 		late := Message{Kind: MsgAppendReply, ClusterID: testCluster, From: 3, To: 1, Instance: 3, Term: 1, Index: lead.log.last()}
-		fresh := s.newcomer(t, 3)
+		fresh := s.replaceNode(t, 3)
 		join := Member{ID: 3, Role: Joining}
 		if named {
 			join.Instance = fresh.cfg.Instance
@@ -45,7 +48,7 @@ func TestAnswersOfTheOldNodeAreNotTheNewOnes(t *testing.T) {
 		_, err := lead.ProposeMembers(Membership{Members: append(slices.Clone(lead.members.Members), join)})
 		noErr(t, err)
 		if err := lead.Step(late); err == nil {
-			t.Error("an answer of the removed node is taken")
+			t.Error("a reply from the removed node was accepted")
 		}
 		s.must(t, "settle")
 		if !named {
@@ -64,22 +67,24 @@ func TestAnswersOfTheOldNodeAreNotTheNewOnes(t *testing.T) {
 	}
 }
 
-// TestWhoWasAwayVotesForAReplacement: three of five voters are up and hold all that was committed. One of them was away
-// while another was replaced, and cannot know: it must still vote for that one, whose log alone can win.
-func TestWhoWasAwayVotesForAReplacement(t *testing.T) {
+// TestLaggingVoterVotesForReplacement has three of five voters up, holding all committed entries.
+// One was offline while another was replaced. It must still vote for the replacement, which has the
+// only log that can win.
+func TestLaggingVoterVotesForReplacement(t *testing.T) {
 	s := newScenario()
 	s.must(t, "cluster 1 2 3 4 5 known", "campaign 1", "settle", "cut 5", "cut 2", "members 1 1 3 4 5", "settle")
-	s.newcomer(t, 2)
+	s.replaceNode(t, 2)
 	s.must(t, "members 1 1 2:joining 3 4 5", "settle", "members 1 1 2 3 4 5", "settle")
-	s.must(t, "cut 4", "propose 1 x", "settle") // 1, 2 and 3 have it
-	s.must(t, "mend", "cut 1", "cut 3", "pass 200")
+	s.must(t, "cut 4", "propose 1 x", "settle") // stored on nodes 1, 2 and 3
+	s.must(t, "heal", "cut 1", "cut 3", "pass 200")
 	if s.nodes[2].core.role != Leader {
 		t.Fatalf("no leader though three of five voters are up: %s", s.play("settle"))
 	}
 }
 
-// TestAVoteNamesTheData: the old and the new data of one id never both have a vote of one term.
-func TestAVoteNamesTheData(t *testing.T) {
+// TestVoteIsBoundToInstance checks that two instances of one ID never both receive a node's vote in
+// a term.
+func TestVoteIsBoundToInstance(t *testing.T) {
 	ask := func(n *testNode, instance uint64) bool {
 		t.Helper()
 		m := vote(2, 4, 9, 3)
@@ -94,36 +99,38 @@ func TestAVoteNamesTheData(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	first, again, other := ask(n, 2), ask(n, 2), ask(n, 102)
 	if !first || !again || other {
-		t.Error("a vote is not for the data that asked first, and for it alone")
+		t.Error("the vote was not granted exclusively to the first instance")
 	}
-	noErr(t, n.crash(0)) // it does not know any more which data it was
+	noErr(t, n.crash(0)) // the instance that received the vote is forgotten
 	if ask(n, 2) || ask(n, 102) {
 		t.Error("a vote is renewed after a restart")
 	}
 }
 
-// TestOtherDataBeginAnew: other data may take the place of a member without a vote. What the former had is not theirs.
-func TestOtherDataBeginAnew(t *testing.T) {
+// TestNewInstanceResetsProgress checks that an instance that replaces a non-voter does not inherit
+// its progress.
+func TestNewInstanceResetsProgress(t *testing.T) {
 	s := newScenario()
 	s.must(t, "cluster 1 2 known", "waiting 3", "campaign 1", "settle", "members 1 1 2 3:joining", "settle", "propose 1 a b", "settle")
 	lead := s.nodes[1].core
-	fresh := s.newcomer(t, 3)
+	fresh := s.replaceNode(t, 3)
 	target := Membership{Members: slices.Clone(lead.members.Members)}
 	target.Members[2].Instance = fresh.cfg.Instance
 	_, err := lead.ProposeMembers(target)
 	noErr(t, err)
-	if match := lead.peer(3).match; match != 0 {
-		t.Errorf("new data are believed to have %d entries", match)
+	if match := lead.findPeer(3).match; match != 0 {
+		t.Errorf("the new instance has match index %d", match)
 	}
 	s.must(t, "pass 5")
 	if fresh.core.log.last() != lead.log.last() {
-		t.Errorf("they have %d of %d entries", fresh.core.log.last(), lead.log.last())
+		t.Errorf("the new instance has %d of %d entries", fresh.core.log.last(), lead.log.last())
 	}
 }
 
-// TestWhoNeverIntroducedItselfIsKnownToHaveLeft: a member whose instance was never recorded is removed. It has answered the leader,
-// so the members know it from the next one under its id.
-func TestWhoNeverIntroducedItselfIsKnownToHaveLeft(t *testing.T) {
+// TestRemovalRecordsObservedInstance removes a member whose instance was never recorded. The leader
+// has seen its replies, so the configuration can distinguish it from the next instance with that
+// ID.
+func TestRemovalRecordsObservedInstance(t *testing.T) {
 	for _, role := range []string{"", ":joining"} {
 		s := newScenario()
 		if role == "" {

@@ -8,22 +8,22 @@ import (
 	"strings"
 )
 
-// MemberRole is a member's part in decisions. While a change of voters is under way (joint consensus, Raft §6), two
-// sets of voters exist, the outgoing and the incoming one, and each decision needs a majority of both.
+// A MemberRole determines whether a member votes. During a change of voters (joint consensus, Raft
+// §6) there are two voter sets, outgoing and incoming, and every decision needs a majority of both.
 type MemberRole uint8
 
 const (
-	// Voter votes: in the only set, or in both while the configuration is joint.
+	// Voter votes. In a joint configuration it belongs to both sets.
 	Voter MemberRole = 1
-	// Learner receives the log and has no vote.
+	// Learner receives the log but does not vote.
 	Learner MemberRole = 2
-	// IncomingVoter votes in the incoming set only; it becomes a Voter when the joint phase ends.
+	// IncomingVoter belongs to the incoming set only and becomes a Voter when the joint phase ends.
 	IncomingVoter MemberRole = 3
-	// LeavingVoter votes in the outgoing set only; it is gone when the joint phase ends.
+	// LeavingVoter belongs to the outgoing set only and is removed when the joint phase ends.
 	LeavingVoter MemberRole = 4
-	// DemotedVoter votes in the outgoing set only; it is Joining when the joint phase ends.
+	// DemotedVoter belongs to the outgoing set only and becomes Joining when the joint phase ends.
 	DemotedVoter MemberRole = 5
-	// Joining receives the log and has no vote; it is to become a Voter once it has caught up.
+	// Joining receives the log but does not vote. It is promoted to Voter once it has caught up.
 	Joining MemberRole = 6
 )
 
@@ -46,47 +46,48 @@ func (r MemberRole) String() string {
 	return fmt.Sprintf("role(%d)", uint8(r))
 }
 
-// Learns says whether a member of that role receives the log without a vote.
+// IsNonVoting reports whether the role receives the log without voting.
 func (r MemberRole) Learns() bool { return r == Learner || r == Joining }
 
-func (r MemberRole) incoming() bool { return r == Voter || r == IncomingVoter }
-func (r MemberRole) outgoing() bool { return r == Voter || r == LeavingVoter || r == DemotedVoter }
+func (r MemberRole) isIncoming() bool { return r == Voter || r == IncomingVoter }
+func (r MemberRole) isOutgoing() bool { return r == Voter || r == LeavingVoter || r == DemotedVoter }
 
 const (
-	// MaxMembers bounds a membership.
+	// MaxMembers is the maximum number of members.
 	MaxMembers = 64
-	// MaxDeparted bounds the removed members that a membership remembers.
-	MaxDeparted = 64
-	// MaxAddrBytes bounds each address of a member.
+	// MaxRemoved is the maximum number of removed members that a Membership records.
+	MaxRemoved = 64
+	// MaxAddrBytes is the maximum length of a member's addresses.
 	MaxAddrBytes = 255
-	// MaxRegionBytes bounds the name of a region.
+	// MaxRegionBytes is the maximum length of a region name.
 	MaxRegionBytes = 63
 )
 
-// Member is one node of the cluster. After it has left, its id may be used again by a node with other data, that is
-// with another instance.
+// A Member is one node of the cluster. After it is removed, a node with a different instance may
+// reuse its ID.
 type Member struct {
 	ID       uint64
-	Instance uint64 // tells its data from any other under the same id; 0 until the node has introduced itself
+	Instance uint64 // identifies the node's data; 0 until the node has introduced itself
 	Role     MemberRole
 	RaftAddr string // host:port that peers dial
 	HTTPAddr string // host:port that clients dial
-	Region   string // where it stands; empty when it has named none
+	Region   string // empty if the node has no region
 }
 
-// Membership is one configuration of the cluster: its members by ascending id. It is a value: whoever holds one does
-// not change its members in place. The empty Membership belongs to a node that waits to be told whom it belongs to.
+// A Membership is a cluster configuration, with members sorted by ID. It is a value and must not be
+// modified in place. A node that is waiting to join a cluster has an empty Membership.
 type Membership struct {
 	Members []Member
-	Removed []Departed // the last MaxDeparted that left, the latest at the end; kept by the core
-	// Level is what the shells of all members have agreed to understand, in their count. It never falls.
+	Removed []Departed // the last MaxRemoved removed members, oldest first; maintained by the Core
+	// Level is the feature level that all members have agreed to support. The caller defines its
+	// meaning. It never decreases.
 	Level uint16
 }
 
-// Departed is a member that left. The node with this data is refused for good.
+// A RemovedMember identifies an instance that was removed and is permanently rejected.
 type Departed struct {
 	ID       uint64
-	Instance uint64 // 0 when it never introduced itself
+	Instance uint64 // 0 if the node never introduced itself
 }
 
 // NewMembership sorts the members and validates them.
@@ -96,13 +97,14 @@ func NewMembership(members ...Member) (Membership, error) {
 	return m, m.Validate()
 }
 
-// Validate checks the invariants: ids ascending and not 0, known roles, bounded sizes, and a voter in each set.
+// Validate checks that IDs are nonzero and ascending, roles are known, sizes are within limits, and
+// each voter set is non-empty.
 func (m Membership) Validate() error {
 	if len(m.Members) > MaxMembers {
-		return fmt.Errorf("raft: membership: %d members, at most %d", len(m.Members), MaxMembers)
+		return fmt.Errorf("raft: membership: %d members exceed the limit of %d", len(m.Members), MaxMembers)
 	}
-	if len(m.Removed) > MaxDeparted {
-		return fmt.Errorf("raft: membership: %d removed members, at most %d", len(m.Removed), MaxDeparted)
+	if len(m.Removed) > MaxRemoved {
+		return fmt.Errorf("raft: membership: %d removed members exceed the limit of %d", len(m.Removed), MaxRemoved)
 	}
 	for _, d := range m.Removed {
 		if d.ID == 0 {
@@ -114,7 +116,7 @@ func (m Membership) Validate() error {
 	for _, mb := range m.Members {
 		switch {
 		case mb.ID <= prev:
-			return fmt.Errorf("raft: membership: id %d after %d: ids ascend from 1", mb.ID, prev)
+			return fmt.Errorf("raft: membership: id %d follows %d: ids must be positive and ascending", mb.ID, prev)
 		case mb.Role < Voter || mb.Role > Joining:
 			return fmt.Errorf("raft: membership: node %d: unknown role %d", mb.ID, mb.Role)
 		case len(mb.RaftAddr) > MaxAddrBytes || len(mb.HTTPAddr) > MaxAddrBytes:
@@ -123,10 +125,10 @@ func (m Membership) Validate() error {
 			return fmt.Errorf("raft: membership: node %d: region longer than %d bytes", mb.ID, MaxRegionBytes)
 		}
 		prev = mb.ID
-		if mb.Role.incoming() {
+		if mb.Role.isIncoming() {
 			in++
 		}
-		if mb.Role.outgoing() {
+		if mb.Role.isOutgoing() {
 			out++
 		}
 	}
@@ -134,7 +136,7 @@ func (m Membership) Validate() error {
 		return errors.New("raft: membership: no voter")
 	}
 	if len(m.Members) > 0 && out == 0 {
-		return errors.New("raft: membership: joint, and no voter in the outgoing set")
+		return errors.New("raft: membership: joint configuration has no voter in the outgoing set")
 	}
 	return nil
 }
@@ -148,30 +150,30 @@ func (m Membership) Get(id uint64) (Member, bool) {
 	return m.Members[i], true
 }
 
-// Joint says whether two sets of voters exist.
+// Joint reports whether the configuration has two voter sets.
 func (m Membership) Joint() bool {
 	return slices.ContainsFunc(m.Members, func(mb Member) bool {
 		return mb.Role == IncomingVoter || mb.Role == LeavingVoter || mb.Role == DemotedVoter
 	})
 }
 
-// ValidRegion says whether a node may name this region. The empty name is that of none.
+// ValidRegion reports whether name is a valid region name. The empty name means no region.
 func ValidRegion(name string) bool {
 	return len(name) <= MaxRegionBytes && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_.") == ""
 }
 
-// HasRegions says whether a member has a region.
+// HasRegions reports whether any member has a region.
 func (m Membership) HasRegions() bool {
 	return slices.ContainsFunc(m.Members, func(mb Member) bool { return mb.Region != "" })
 }
 
-// IsVoter says whether the node votes in one of the sets.
+// IsVoter reports whether the node belongs to either voter set.
 func (m Membership) IsVoter(id uint64) bool {
 	mb, ok := m.Get(id)
 	return ok && !mb.Role.Learns()
 }
 
-// SoleVoter says whether the node's own vote decides everything.
+// SoleVoter reports whether the node is the only voter.
 func (m Membership) SoleVoter(id uint64) bool {
 	for _, mb := range m.Members {
 		if !mb.Role.Learns() && mb.ID != id {
@@ -181,7 +183,7 @@ func (m Membership) SoleVoter(id uint64) bool {
 	return m.IsVoter(id)
 }
 
-// Equal says whether both list the same members, and the same that were removed.
+// Equal reports whether m and o have the same members, removed members and feature level.
 func (m Membership) Equal(o Membership) bool {
 	return slices.Equal(m.Members, o.Members) && slices.Equal(m.Removed, o.Removed) && m.Level == o.Level
 }

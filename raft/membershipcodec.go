@@ -6,25 +6,27 @@ import (
 	"fmt"
 )
 
-// A membership, which is the Data of an EntryMembers (docs/reference/format/raft-message.md), all numbers big-endian:
+// Membership encoding, used as the Data of an EntryMembers. All integers are big-endian. See
+// docs/reference/format/raft-message.md.
 //
 //	version       1
-//	level         2, from version 3 on
+//	level         2, since version 3
 //	members       1
-//	then each, by ascending id:
+//	for each member, by ascending id:
 //	  id          8
-//	  instance    8, not in version 1
+//	  instance    8, since version 2
 //	  role        1
 //	  raft addr   1 length, bytes
 //	  http addr   1 length, bytes
-//	  region      1 length, bytes; in version 4 only
-//	removed       1, not in version 1
-//	then each, in the order of leaving:
+//	  region      1 length, bytes; version 4 only
+//	removed       1, since version 2
+//	for each removed member, oldest first:
 //	  id          8
 //	  instance    8
 //
-// The lowest version from 2 on that holds the membership is written: 3 where the level is not 0, 4 where a member has a region.
-// Version 1 is read, in the logs and manifests of one-node ledgers, and no longer written.
+// The encoder uses the lowest version that can represent the membership: 2 by default, 3 if the
+// level is nonzero, and 4 if a member has a region. Version 1 is no longer written, but is still
+// read from the logs and manifests of single-node ledgers.
 const (
 	membershipVersion        = 2
 	membershipVersionLevel   = 3
@@ -34,7 +36,7 @@ const (
 
 var errMembership = errors.New("raft: malformed membership")
 
-func (m Membership) version() byte {
+func (m Membership) encodingVersion() byte {
 	switch {
 	case m.HasRegions():
 		return membershipVersionRegions
@@ -44,9 +46,9 @@ func (m Membership) version() byte {
 	return membershipVersion
 }
 
-// AppendMembership appends the encoding of m, which is valid, to b.
+// AppendMembership appends the encoding of m to b. m must be valid.
 func AppendMembership(b []byte, m Membership) []byte {
-	version := m.version()
+	version := m.encodingVersion()
 	if b = append(b, version); version >= membershipVersionLevel {
 		b = binary.BigEndian.AppendUint16(b, m.Level)
 	}
@@ -70,7 +72,7 @@ func AppendMembership(b []byte, m Membership) []byte {
 	return b
 }
 
-// ParseMembership reads one valid membership that fills b.
+// ParseMembership decodes and validates the membership that occupies all of b.
 func ParseMembership(b []byte) (Membership, error) {
 	if len(b) < 2 || b[0] < membershipVersionOld || b[0] > membershipVersionRegions {
 		return Membership{}, fmt.Errorf("%w: bad header", errMembership)
@@ -78,36 +80,36 @@ func ParseMembership(b []byte) (Membership, error) {
 	version, r := b[0], fieldReader{b: b[1:]}
 	var m Membership
 	if version >= membershipVersionLevel {
-		m.Level = binary.BigEndian.Uint16(r.take(2))
+		m.Level = binary.BigEndian.Uint16(r.readBytes(2))
 	}
-	n := r.byte()
+	n := r.readByte()
 	if n > MaxMembers {
 		return Membership{}, fmt.Errorf("%w: %d members", errMembership, n)
 	}
 	for range n {
-		mb := Member{ID: r.uint64()}
+		mb := Member{ID: r.readUint64()}
 		if version > membershipVersionOld {
-			mb.Instance = r.uint64()
+			mb.Instance = r.readUint64()
 		}
-		mb.Role = MemberRole(r.byte())
-		mb.RaftAddr, mb.HTTPAddr = r.text(), r.text()
+		mb.Role = MemberRole(r.readByte())
+		mb.RaftAddr, mb.HTTPAddr = r.readString(), r.readString()
 		if version >= membershipVersionRegions {
-			mb.Region = r.text()
+			mb.Region = r.readString()
 		}
 		m.Members = append(m.Members, mb)
 	}
 	if version > membershipVersionOld {
-		for range r.byte() {
-			m.Removed = append(m.Removed, Departed{ID: r.uint64(), Instance: r.uint64()})
+		for range r.readByte() {
+			m.Removed = append(m.Removed, Departed{ID: r.readUint64(), Instance: r.readUint64()})
 		}
 	}
 	switch {
 	case r.short:
-		return Membership{}, fmt.Errorf("%w: cut off", errMembership)
+		return Membership{}, fmt.Errorf("%w: truncated", errMembership)
 	case len(r.b) > 0:
-		return Membership{}, fmt.Errorf("%w: %d bytes after the end", errMembership, len(r.b))
-	case version > m.version():
-		return Membership{}, fmt.Errorf("%w: version %d holds nothing that needs it", errMembership, version)
+		return Membership{}, fmt.Errorf("%w: %d trailing bytes", errMembership, len(r.b))
+	case version > m.encodingVersion():
+		return Membership{}, fmt.Errorf("%w: version %d is higher than the contents require", errMembership, version)
 	}
 	if err := m.Validate(); err != nil {
 		return Membership{}, err
@@ -115,13 +117,14 @@ func ParseMembership(b []byte) (Membership, error) {
 	return m, nil
 }
 
-// fieldReader takes fields off the front of b; short tells that one was not there, and it and all after it are zero.
+// A fieldReader consumes fields from the front of b. Once the input runs out, short is set and all
+// further fields are zero.
 type fieldReader struct {
 	b     []byte
 	short bool
 }
 
-func (r *fieldReader) take(n int) []byte {
+func (r *fieldReader) readBytes(n int) []byte {
 	if r.short = r.short || n > len(r.b); r.short {
 		return make([]byte, n)
 	}
@@ -130,6 +133,6 @@ func (r *fieldReader) take(n int) []byte {
 	return out
 }
 
-func (r *fieldReader) byte() byte     { return r.take(1)[0] }
-func (r *fieldReader) uint64() uint64 { return binary.BigEndian.Uint64(r.take(8)) }
-func (r *fieldReader) text() string   { return string(r.take(int(r.byte()))) }
+func (r *fieldReader) readByte() byte     { return r.readBytes(1)[0] }
+func (r *fieldReader) readUint64() uint64 { return binary.BigEndian.Uint64(r.readBytes(8)) }
+func (r *fieldReader) readString() string { return string(r.readBytes(int(r.readByte()))) }

@@ -2,51 +2,62 @@ package raft
 
 import "fmt"
 
-// MessageKind says what a message asks or answers.
+// MessageKind identifies the type of a Message.
 type MessageKind uint8
 
-// The kinds of messages, and the fields each uses beside Kind, ClusterID, From, To and Term.
+// The message kinds. Each comment lists the fields used in addition to Kind, ClusterID, From, To
+// and Term.
 const (
-	// MsgVote asks for a vote (Raft §5.2, §5.4.1). Index, LogTerm: the candidate's last entry.
+	// MsgVote requests a vote (Raft §5.2, §5.4.1). Index and LogTerm identify the candidate's last
+	// entry.
 	MsgVote MessageKind = 1
-	// MsgVoteReply answers MsgVote. Reject; Context: the candidate's instance.
+	// MsgVoteReply responds to MsgVote. It uses Reject, and Context is the candidate's instance.
 	MsgVoteReply MessageKind = 2
-	// MsgPreVote asks whether a vote would be granted (thesis §9.6). Index, LogTerm as MsgVote.
+	// MsgPreVote asks whether a vote would be granted (thesis §9.6). Its fields are those of
+	// MsgVote.
 	MsgPreVote MessageKind = 3
-	// MsgPreVoteReply answers MsgPreVote. Reject; Context as MsgVoteReply.
+	// MsgPreVoteReply responds to MsgPreVote. Its fields are those of MsgVoteReply.
 	MsgPreVoteReply MessageKind = 4
-	// MsgAppend replicates entries (Raft §5.3). Index, LogTerm: the entry before the first one; Entries; Commit.
+	// MsgAppend replicates Entries and carries Commit (Raft §5.3). Index and LogTerm identify the
+	// preceding entry.
 	MsgAppend MessageKind = 5
-	// MsgAppendReply answers MsgAppend. Index: the last entry known to match. Rejected: Index is that of the refused
-	// append, Hint and HintTerm are where the logs may agree.
+	// MsgAppendReply responds to MsgAppend. Index is the last entry known to match. If Reject is
+	// set, Index is copied from the rejected append, and Hint and HintTerm suggest where the logs
+	// may match.
 	MsgAppendReply MessageKind = 6
-	// MsgHeartbeat shows that the leader lives. Commit, LogTerm: the last entry that the receiver holds and is
-	// committed; Context: the round of heartbeats, 0 when no answer is asked for. Hint, to another region: the relay to ask,
-	// or the receiver itself.
+	// MsgHeartbeat asserts leadership. Commit and LogTerm identify the last committed entry that
+	// the receiver is known to have. Context is the heartbeat round, or 0 if no reply is needed.
+	// For a receiver in another region, Hint is the relay to use, or the receiver's own ID for
+	// none.
 	MsgHeartbeat MessageKind = 7
-	// MsgHeartbeatReply answers MsgHeartbeat. Context. From another region also Index: the last entry that is committed and
-	// durable; Hint: the relay, if it is not heard; Transfer: a large message is arriving.
+	// MsgHeartbeatReply responds to MsgHeartbeat and echoes Context. A sender in another region
+	// also sets Index to its last committed and durable entry, Hint to its relay if that is
+	// unreachable, and Transfer if it is receiving a large message.
 	MsgHeartbeatReply MessageKind = 8
-	// MsgSnapshot tells a follower to install a snapshot. Snapshot: its metadata; the content does not travel here.
+	// MsgSnapshot offers a snapshot to a follower. Snapshot holds only the metadata; the content is
+	// fetched separately.
 	MsgSnapshot MessageKind = 9
-	// MsgTimeoutNow tells a follower to campaign at once (leadership transfer, thesis §3.10).
+	// MsgTimeoutNow makes a follower campaign immediately (leadership transfer, thesis §3.10).
 	MsgTimeoutNow MessageKind = 10
-	// MsgReadIndex asks the leader for a read index. Context: the sender's token for the reads that it stands for.
+	// MsgReadIndex requests a read index from the leader. Context is the sender's token for a batch
+	// of reads.
 	MsgReadIndex MessageKind = 11
-	// MsgReadIndexReply answers MsgReadIndex. Index, Context, Reject.
+	// MsgReadIndexReply responds to MsgReadIndex. It uses Index, Context and Reject.
 	MsgReadIndexReply MessageKind = 12
-	// MsgRelay passes committed entries on within a region. Index: the entry before the first one; Entries, or a Snapshot that is
-	// offered, or neither; Context: the relay's epoch.
+	// MsgRelay forwards committed entries within a region. It carries Entries, a Snapshot offer, or
+	// neither. Index is the preceding entry and Context is the relay's epoch.
 	MsgRelay MessageKind = 13
-	// MsgRelayAsk asks for the committed entries behind Index. Reject: a MsgRelay of the epoch in Context has left a gap.
+	// MsgRelayAsk requests the committed entries after Index. Reject indicates that a MsgRelay of
+	// the epoch in Context left a gap.
 	MsgRelayAsk MessageKind = 14
-	// MsgMembers tells the leader's configuration to a member whose log lacks it. Snapshot: its index and members.
+	// MsgMembers announces the leader's configuration to a member whose log does not have it yet.
+	// Snapshot holds its index and members.
 	MsgMembers MessageKind = 15
 
 	lastKind = MsgMembers
 )
 
-// String returns the kind as the tests and logs write it.
+// String returns the name used for the kind in tests and logs.
 func (k MessageKind) String() string {
 	switch k {
 	case MsgVote:
@@ -83,15 +94,16 @@ func (k MessageKind) String() string {
 	return fmt.Sprintf("message(%d)", uint8(k))
 }
 
-// Message travels between the cores of a cluster. Which fields mean something is told by Kind; the others are zero.
+// A Message is sent from one Core to another. Kind determines which fields are used; the rest are
+// zero.
 type Message struct {
 	Kind      MessageKind
 	Reject    bool
-	Transfer  bool // MsgVote, MsgPreVote: the leader itself asked for this campaign, so that its lease does not bar it
+	Transfer  bool // MsgVote, MsgPreVote: the leader requested this election, so its lease does not apply
 	ClusterID ClusterID
 	From      uint64
 	To        uint64
-	Instance  uint64 // the sender's; 0 when it has none
+	Instance  uint64 // the sender's instance, or 0 if it has none
 	Term      uint64 // the sender's term
 	Index     uint64
 	LogTerm   uint64
@@ -99,69 +111,71 @@ type Message struct {
 	Hint      uint64
 	HintTerm  uint64
 	Context   uint64
-	Entries   []Entry   // indexes follow Index without a gap
+	Entries   []Entry   // consecutive, starting at Index+1
 	Snapshot  *Snapshot // MsgSnapshot, MsgRelay and MsgMembers only
 }
 
-// CarriesEntries says whether messages of this kind may have entries. They should arrive in order, also those without any.
+// CarriesEntries reports whether messages of this kind may contain entries. Such messages should be
+// delivered in order, even when they are empty.
 func (k MessageKind) CarriesEntries() bool { return k == MsgAppend || k == MsgRelay }
 
-// partsFit says whether entries and snapshot are what the kind allows.
-func (m *Message) partsFit() bool {
+// hasValidPayload reports whether the presence of Entries and Snapshot is consistent with Kind.
+func (m *Message) hasValidPayload() bool {
 	if len(m.Entries) > 0 {
 		return m.Kind.CarriesEntries() && m.Snapshot == nil
 	}
 	return m.Kind == MsgRelay || (m.Snapshot != nil) == (m.Kind == MsgSnapshot || m.Kind == MsgMembers)
 }
 
-// validate refuses numbers out of range and entries that do not follow each other, whatever the kind.
+// validate performs the checks common to all kinds: fields must be in range and entries
+// consecutive.
 func (m Message) validate() error {
 	if m.Kind == 0 || m.Kind > lastKind {
-		return refused("unknown kind %d", uint8(m.Kind))
+		return rejectedError("unknown kind %d", uint8(m.Kind))
 	}
 	for _, i := range []uint64{m.Index, m.Commit, m.Hint} {
 		if i > MaxIndex {
-			return refused("%s from node %d: index %d out of range", m.Kind, m.From, i)
+			return rejectedError("%s from node %d: index %d out of range", m.Kind, m.From, i)
 		}
 	}
-	asks := m.Kind == MsgPreVote || m.Kind == MsgPreVoteReply // which is done before the first term begins
-	if (m.Term == 0 && !asks) || m.Term > MaxTerm {
-		return refused("%s from node %d: term %d out of range", m.Kind, m.From, m.Term)
+	preVote := m.Kind == MsgPreVote || m.Kind == MsgPreVoteReply // pre-votes may precede the first term
+	if (m.Term == 0 && !preVote) || m.Term > MaxTerm {
+		return rejectedError("%s from node %d: term %d out of range", m.Kind, m.From, m.Term)
 	}
 	if t := max(m.LogTerm, m.HintTerm); t > m.Term {
-		return refused("%s from node %d: log term %d in term %d", m.Kind, m.From, t, m.Term)
+		return rejectedError("%s from node %d: log term %d in term %d", m.Kind, m.From, t, m.Term)
 	}
 	if len(m.Entries) > MaxMessageEntries {
-		return refused("%s from node %d: %d entries, at most %d", m.Kind, m.From, len(m.Entries), MaxMessageEntries)
+		return rejectedError("%s from node %d: %d entries exceed the limit of %d", m.Kind, m.From, len(m.Entries), MaxMessageEntries)
 	}
 	if m.Index+uint64(len(m.Entries)) > MaxIndex {
-		return refused("%s from node %d: %d entries after %d", m.Kind, m.From, len(m.Entries), m.Index)
+		return rejectedError("%s from node %d: %d entries after %d", m.Kind, m.From, len(m.Entries), m.Index)
 	}
 	prev := max(m.LogTerm, 1)
 	for i := range m.Entries {
 		e := &m.Entries[i]
 		if e.Index != m.Index+1+uint64(i) || e.Term < prev || e.Term > m.Term {
-			return refused("%s from node %d: entry %d of term %d is out of order", m.Kind, m.From, e.Index, e.Term)
+			return rejectedError("%s from node %d: entry %d of term %d is out of order", m.Kind, m.From, e.Index, e.Term)
 		}
 		if e.Kind < EntryNormal || e.Kind > EntryMembers || len(e.Data) > MaxEntryBytes {
-			return refused("%s from node %d: entry %d of kind %d, %d bytes", m.Kind, m.From, e.Index, e.Kind, len(e.Data))
+			return rejectedError("%s from node %d: entry %d of kind %d, %d bytes", m.Kind, m.From, e.Index, e.Kind, len(e.Data))
 		}
 		if e.Kind == EntryMembers {
 			if _, err := ParseMembership(e.Data); err != nil {
-				return refused("%s from node %d: entry %d: %v", m.Kind, m.From, e.Index, err)
+				return rejectedError("%s from node %d: entry %d: %v", m.Kind, m.From, e.Index, err)
 			}
 		}
 		prev = e.Term
 	}
-	if !m.partsFit() {
-		return refused("%s from node %d: a part that does not belong to it", m.Kind, m.From)
+	if !m.hasValidPayload() {
+		return rejectedError("%s from node %d: payload does not match the message kind", m.Kind, m.From)
 	}
 	if s := m.Snapshot; s != nil {
 		if s.Index == 0 || s.Index > MaxIndex || s.Term == 0 || s.Term > m.Term || len(s.Members.Members) == 0 {
-			return refused("%s from node %d: snapshot at %d, term %d", m.Kind, m.From, s.Index, s.Term)
+			return rejectedError("%s from node %d: snapshot at %d, term %d", m.Kind, m.From, s.Index, s.Term)
 		}
 		if err := s.Members.Validate(); err != nil {
-			return refused("%s from node %d: %v", m.Kind, m.From, err)
+			return rejectedError("%s from node %d: %v", m.Kind, m.From, err)
 		}
 	}
 	return nil

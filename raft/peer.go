@@ -5,45 +5,46 @@ import (
 	"slices"
 )
 
-// peer is what a leader knows of another member (Raft figure 2, volatile state on leaders). Invariant: match < next,
-// and every entry in between is under way to it in the state PeerReplicate.
+// A peer is the leader's replication state for another member (Raft figure 2, volatile state on
+// leaders). match < next always holds. In PeerReplicate, all entries between them are in flight.
 type peer struct {
 	id uint64
-	// instance names the data that all of this is about. Where the configuration records none, it is that of the first
-	// answer, and 0 until then.
-	instance uint64
-	born     uint64 // the last round of heartbeats that began before it was so
-	lost     bool   // it has lost entries that it had acknowledged
-	state    PeerState
-	match    uint64 // last entry known to be durable there and equal to ours
-	next     uint64 // first entry to send
-	told     uint64 // highest commit index sent
+	// instance is the instance that this state describes. If the configuration records none, it is
+	// 0 until the first response supplies it.
+	instance     uint64
+	createdRound uint64 // last heartbeat round started before this state was created
+	lost         bool   // the peer has lost acknowledged entries
+	state        PeerState
+	match        uint64 // last index known to be durable on the peer and to match the leader's log
+	next         uint64 // next index to send
+	sentCommit   uint64 // highest commit index sent
 
-	paused  bool     // PeerProbe: an append is under way, the next one leaves with its answer
-	flights []flight // PeerReplicate: the appends with entries under way, oldest first
-	bytes   uint64   // Data in them
-	waited  int      // ticks that something has been under way without an answer
+	paused        bool             // PeerProbe: an append is in flight, and the next must wait for its reply
+	inflight      []inflightAppend // PeerReplicate: non-empty appends in flight, oldest first
+	inflightBytes uint64           // total Data in flight
+	waited        int              // ticks spent waiting for an append reply
 
-	silent   int    // ticks since it was last heard
-	round    uint64 // the latest round of heartbeats it answered
-	offerIn  int    // PeerSnapshot: ticks until the offer is repeated
-	offerDue bool   // PeerSnapshot: the offer leaves with the next Ready
+	silent   int    // ticks since the last contact
+	round    uint64 // latest heartbeat round acknowledged
+	offerIn  int    // PeerSnapshot: ticks until the offer is resent
+	offerDue bool   // PeerSnapshot: send the offer in the next Ready
 
-	leaving   uint64 // index of the configuration that removed it; 0 for a member
-	gone      int    // ticks since that was appended
-	lastRound uint64 // a round that tells it of that configuration's commit; 0 before
+	removedIndex uint64 // index of the configuration that removed the peer, or 0 for a member
+	removedTicks int    // ticks since that configuration was appended
+	lastRound    uint64 // round that notifies the peer that its removal is committed, or 0
 
 	route
 }
 
-// flight is one append under way.
-type flight struct {
-	last  uint64
-	bytes uint64
+// An inflightAppend is an append that has not been acknowledged.
+type inflightAppend struct {
+	last          uint64
+	inflightBytes uint64
 }
 
-// peer returns what is known of a peer, nil if this node does not lead or does not send to it.
-func (c *Core) peer(id uint64) *peer {
+// findPeer returns the state for a peer, or nil if this node is not the leader or does not
+// replicate to it.
+func (c *Core) findPeer(id uint64) *peer {
 	i, ok := slices.BinarySearchFunc(c.peers, id, func(p *peer, id uint64) int { return cmp.Compare(p.id, id) })
 	if !ok {
 		return nil
@@ -51,86 +52,90 @@ func (c *Core) peer(id uint64) *peer {
 	return c.peers[i]
 }
 
-// answers says whether what the data of that instance says is about this peer.
-func (p *peer) answers(instance uint64) bool { return p.instance == 0 || p.instance == instance }
+// matchesInstance reports whether a response from the given instance applies to this peer.
+func (p *peer) matchesInstance(instance uint64) bool {
+	return p.instance == 0 || p.instance == instance
+}
 
-// answering returns the peer that a message of the present term is from, nil if there is none. An answer of other data
-// than the one before, which is possible only while the configuration does not say which of them is the member, makes
-// all that is known void.
-func (c *Core) answering(m Message) *peer {
-	p := c.peer(m.From)
+// respondingPeer returns the sender of a current-term message, or nil if it is not a peer. If a
+// different instance responds, which is possible only while the configuration records none, the
+// peer's state is reset.
+func (c *Core) respondingPeer(m Message) *peer {
+	p := c.findPeer(m.From)
 	if p == nil {
 		return nil
 	}
-	if !p.answers(m.Instance) {
-		*p = peer{id: p.id, born: c.round, next: c.log.last()}
+	if !p.matchesInstance(m.Instance) {
+		*p = peer{id: p.id, createdRound: c.round, next: c.log.last()}
 		c.setRegions()
 	}
 	p.instance = m.Instance
 	return p
 }
 
-// probe goes back to finding out where the logs agree, from entry next on.
-func (p *peer) probe(next uint64) {
+// becomeProbe switches to searching for the match point, starting at index next.
+func (p *peer) becomeProbe(next uint64) {
 	p.state, p.next, p.paused = PeerProbe, next, false
-	p.land()
+	p.clearInflight()
 }
 
-// replicate goes on behind what is known to match.
-func (p *peer) replicate() {
+// becomeReplicate switches to pipelining entries after the match index.
+func (p *peer) becomeReplicate() {
 	p.state, p.next, p.paused = PeerReplicate, p.match+1, false
-	p.land()
+	p.clearInflight()
 }
 
-// fly notes that entries from next on are under way.
-func (p *peer) fly(entries []Entry) {
-	f := flight{last: entries[len(entries)-1].Index, bytes: dataBytes(entries)}
-	p.flights, p.bytes, p.next = append(p.flights, f), p.bytes+f.bytes, f.last+1
+// addInflight records that entries, which start at p.next, have been sent.
+func (p *peer) addInflight(entries []Entry) {
+	f := inflightAppend{last: entries[len(entries)-1].Index, inflightBytes: dataBytes(entries)}
+	p.inflight, p.inflightBytes, p.next = append(p.inflight, f), p.inflightBytes+f.inflightBytes, f.last+1
 }
 
-// farAppends is how many times more appends may be under way to another region, whose answers take so much longer.
-const farAppends = 16
+// remoteInflightFactor multiplies the in-flight append limit for a peer in another region, where
+// round trips are much longer.
+const remoteInflightFactor = 16
 
-// hasRoom says whether one more append may be under way to a peer.
-func (c *Core) hasRoom(p *peer) bool {
+// hasInflightCapacity reports whether another append may be sent to the peer.
+func (c *Core) hasInflightCapacity(p *peer) bool {
 	most := c.cfg.MaxInflightAppends
 	if p.region != nil {
-		most *= farAppends
+		most *= remoteInflightFactor
 	}
-	return len(p.flights) < most && p.bytes < c.cfg.MaxInflightBytes
+	return len(p.inflight) < most && p.inflightBytes < c.cfg.MaxInflightBytes
 }
 
-// lastFor is the last entry that a peer may be sent. A replica gets entries once they are committed, so that it applies them, and
-// passes them on, without waiting for a second message.
-func (c *Core) lastFor(p *peer) uint64 {
-	if p.replica {
+// lastSendable returns the last index that may be sent to the peer. A remote learner receives only
+// committed entries, so that it can apply and relay them without waiting for a second message.
+func (c *Core) lastSendable(p *peer) uint64 {
+	if p.remoteLearner {
 		return c.log.commit
 	}
 	return c.log.last()
 }
 
-// toldAhead says whether the commit index follows the entries that are under way to a peer, and does not wait for its answer.
-func (p *peer) toldAhead() bool { return p.region != nil && p.state == PeerReplicate }
+// pipelinesCommit reports whether the commit index is sent directly after in-flight entries,
+// without waiting for their acknowledgement.
+func (p *peer) pipelinesCommit() bool { return p.region != nil && p.state == PeerReplicate }
 
-// land forgets what is under way.
-func (p *peer) land() { p.flights, p.bytes, p.waited = p.flights[:0], 0, 0 }
+// clearInflight forgets all in-flight appends.
+func (p *peer) clearInflight() { p.inflight, p.inflightBytes, p.waited = p.inflight[:0], 0, 0 }
 
-// landTo forgets the appends that are answered by one which brings the peer to index.
-func (p *peer) landTo(index uint64) {
+// ackInflight removes the in-flight appends covered by an acknowledgement of index.
+func (p *peer) ackInflight(index uint64) {
 	n := 0
-	for n < len(p.flights) && p.flights[n].last <= index {
-		p.bytes -= p.flights[n].bytes
+	for n < len(p.inflight) && p.inflight[n].last <= index {
+		p.inflightBytes -= p.inflight[n].inflightBytes
 		n++
 	}
-	p.flights = slices.Delete(p.flights, 0, n)
+	p.inflight = slices.Delete(p.inflight, 0, n)
 }
 
-// underWay says whether an answer to an append is due.
-func (p *peer) underWay() bool { return len(p.flights) > 0 || p.paused }
+// hasInflight reports whether an append is awaiting a reply.
+func (p *peer) hasInflight() bool { return len(p.inflight) > 0 || p.paused }
 
-// status is the peer as Status shows it.
+// status returns the peer's entry for Status.
 func (p *peer) status(electionTicks int) PeerStatus {
-	n := len(p.flights)
+	n := len(p.inflight)
 	if p.paused {
 		n = 1
 	}

@@ -5,12 +5,14 @@ import (
 	"fmt"
 )
 
-var errNothing = errors.New("raft: nothing to propose")
+var errEmptyProposal = errors.New("raft: nothing to propose")
 
-// Propose appends commands as entries of this term and returns the position of the first; the others follow it without
-// a gap. All are taken or none. The core owns the commands' bytes from then on. Whether they commit is told by
-// Ready.Committed: an entry of another term at that index means that the command is lost.
-// Errors: *NotLeaderError, ErrOverloaded; no commands, or one over MaxEntryBytes, is an error of the caller's.
+// Propose appends cmds as consecutive entries and returns the position of the first. It accepts all
+// commands or none, and takes ownership of their bytes. Ready.Committed reveals the outcome: an
+// entry with a different term at a command's index means that the command was lost.
+//
+// Propose may return a *NotLeaderError or ErrOverloaded. It also returns an error if cmds is empty
+// or a command exceeds MaxEntryBytes.
 func (c *Core) Propose(cmds [][]byte) (Position, error) {
 	switch {
 	case c.fault != nil:
@@ -18,15 +20,15 @@ func (c *Core) Propose(cmds [][]byte) (Position, error) {
 	case c.role != Leader:
 		return Position{}, &NotLeaderError{Leader: c.leader}
 	case len(cmds) == 0:
-		return Position{}, errNothing
+		return Position{}, errEmptyProposal
 	}
 	if c.transferee != 0 {
-		return Position{}, fmt.Errorf("%w: leadership goes to node %d", ErrOverloaded, c.transferee)
+		return Position{}, fmt.Errorf("%w: transferring leadership to node %d", ErrOverloaded, c.transferee)
 	}
 	size := uint64(len(cmds)) * entryOverhead
 	for _, cmd := range cmds {
 		if len(cmd) > MaxEntryBytes {
-			return Position{}, fmt.Errorf("raft: a command of %d bytes, at most %d", len(cmd), MaxEntryBytes)
+			return Position{}, fmt.Errorf("raft: command of %d bytes exceeds the limit of %d", len(cmd), MaxEntryBytes)
 		}
 		size += uint64(len(cmd))
 	}

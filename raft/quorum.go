@@ -2,22 +2,23 @@ package raft
 
 import "slices"
 
-// VoteResult is the state of an election or of any other yes-or-no question to the voters.
+// A VoteResult is the outcome of an election or any other poll of the voters.
 type VoteResult uint8
 
 const (
-	// VotePending means that the votes still missing decide.
+	// VotePending means that the outcome depends on missing votes.
 	VotePending VoteResult = iota
-	// VoteWon means that a majority of every set said yes.
+	// VoteWon means that a majority of each voter set voted yes.
 	VoteWon
-	// VoteLost means that a set can no longer reach a majority.
+	// VoteLost means that a voter set can no longer reach a majority.
 	VoteLost
 )
 
-// Tally counts votes, keyed by node. Votes of those who have none are not counted. Without voters nothing is ever won.
+// Tally counts votes, keyed by node ID, ignoring non-voters. A configuration without voters never
+// wins.
 func (m Membership) Tally(votes map[uint64]bool) VoteResult {
-	in := m.tallySet(votes, MemberRole.incoming)
-	out := m.tallySet(votes, MemberRole.outgoing)
+	in := m.tallySet(votes, MemberRole.isIncoming)
+	out := m.tallySet(votes, MemberRole.isOutgoing)
 	switch {
 	case in == VoteLost || out == VoteLost:
 		return VoteLost
@@ -50,14 +51,14 @@ func (m Membership) tallySet(votes map[uint64]bool, inSet func(MemberRole) bool)
 	return VotePending
 }
 
-// QuorumIndex returns the highest index that a majority of every set of voters holds, given the index each node holds
-// durably. Without voters it is 0.
+// QuorumIndex returns the highest index that a majority of each voter set has, given each node's
+// durable index. It returns 0 if there are no voters.
 func (m Membership) QuorumIndex(match func(id uint64) uint64) uint64 {
-	return min(m.quorumIndexSet(match, MemberRole.incoming), m.quorumIndexSet(match, MemberRole.outgoing))
+	return min(m.quorumIndexSet(match, MemberRole.isIncoming), m.quorumIndexSet(match, MemberRole.isOutgoing))
 }
 
 func (m Membership) quorumIndexSet(match func(id uint64) uint64, inSet func(MemberRole) bool) uint64 {
-	var buf [8]uint64 // clusters of up to 8 voters are counted without an allocation
+	var buf [8]uint64 // avoids an allocation for up to 8 voters
 	held := buf[:0]
 	for _, mb := range m.Members {
 		if inSet(mb.Role) {
@@ -68,6 +69,6 @@ func (m Membership) quorumIndexSet(match func(id uint64) uint64, inSet func(Memb
 		return 0
 	}
 	slices.Sort(held)
-	// n/2+1 voters hold at least the element with n/2 others above it or equal to it.
+	// n/2+1 voters have an index at least as high as this element.
 	return held[(len(held)-1)/2]
 }

@@ -8,14 +8,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestQuorumAgainstCounting compares with the definition, for every pair of an outgoing and an incoming set of up to
-// seven nodes: something is decided when more than half of each set says so.
+// TestQuorumAgainstCounting checks Tally against the definition, a majority of each set, for
+// outgoing and incoming sets of up to seven nodes.
 func TestQuorumAgainstCounting(t *testing.T) {
 	const n = 7
 	for out := uint(1); out < 1<<n; out++ {
 		for in := uint(1); in < 1<<n; in++ {
 			if in != out && (in*31+out*17)%7 != 0 {
-				continue // one joint pair of seven is enough; the plain ones are all tried
+				continue // sample one in seven joint pairs; test all non-joint ones
 			}
 			m := jointOf(out, in, n)
 			for yes := uint(0); yes < 1<<n; yes += 3 {
@@ -27,7 +27,8 @@ func TestQuorumAgainstCounting(t *testing.T) {
 	}
 }
 
-// jointOf makes the membership whose outgoing and incoming voters are the bits of two sets; the rest are learners.
+// jointOf builds a membership from bitmasks of outgoing and incoming voters. Other nodes are
+// learners.
 func jointOf(out, in uint, n int) Membership {
 	var m Membership
 	for i := range n {
@@ -70,7 +71,7 @@ func wantTally(t *testing.T, m Membership, out, in, yes, no uint) {
 	}
 }
 
-// TestQuorumIndexIsTheHighestHeldByBoth compares with trying every index.
+// TestQuorumIndexIsTheHighestHeldByBoth compares QuorumIndex with an exhaustive search.
 func TestQuorumIndexIsTheHighestHeldByBoth(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 12).Draw(t, "nodes")
@@ -116,7 +117,7 @@ func TestMembershipRoles(t *testing.T) {
 	}
 }
 
-func TestMembershipRefusesWhatCannotDecide(t *testing.T) {
+func TestNewMembershipRejectsInvalidMembers(t *testing.T) {
 	long := string(make([]byte, MaxAddrBytes+1))
 	tooMany := make([]Member, MaxMembers+1)
 	for i := range tooMany {

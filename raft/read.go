@@ -2,47 +2,51 @@ package raft
 
 import "slices"
 
-// read is one ReadIndex that a leader has not answered yet.
-type read struct {
+// A readRequest is a ReadIndex request waiting on the leader.
+type readRequest struct {
 	context uint64
-	from    uint64 // who asked by MsgReadIndex; 0 for this node
-	index   uint64 // the commit index when it came; 0 before the first commit of the term
-	round   uint64 // the round of heartbeats, begun after it came, that must be confirmed
+	from    uint64 // sender of the MsgReadIndex, or 0 for a local read
+	index   uint64 // commit index on arrival; 0 before the term's first commit
+	round   uint64 // heartbeat round, started after arrival, that must be confirmed
 }
 
-// asked is a group of reads that a follower has passed on with one MsgReadIndex.
-type asked struct {
-	token    uint64 // names the group in messages
+// A readBatch is a group of reads that a follower forwarded in one MsgReadIndex.
+type readBatch struct {
+	token    uint64 // identifies the batch in messages
 	contexts []uint64
-	age      int  // ticks
-	closed   bool // the message is handed out; later reads must not join, for it may be answered already
+	age      int  // in ticks
+	closed   bool // the message has been dispatched and may already be answered, so later reads must not join
 }
 
-// ReadIndex asks for an index at which a linearizable read may be served (Raft §8, thesis §6.4): on the leader, or on
-// any node that knows one. Each call that returns nil is answered by exactly one ReadState with its context: with an
-// index, or as lost when the leader changes or does not answer within an election timeout. Errors: *NotLeaderError
-// when no leader is known, ErrOverloaded.
+// ReadIndex requests an index at which a linearizable read can be served (Raft §8, thesis §6.4). It
+// can be called on the leader or on any node that knows the leader. Each successful call produces
+// exactly one ReadState with the given context. The state is marked Lost if the leader changes or
+// does not respond within an election timeout.
+//
+// ReadIndex returns a *NotLeaderError if no leader is known, and ErrOverloaded if too many reads
+// are pending.
 func (c *Core) ReadIndex(context uint64) error {
 	switch {
 	case c.fault != nil:
 		return c.fault
 	case c.leader == 0:
 		return &NotLeaderError{}
-	case len(c.reads)+c.askedReads+len(c.readStates) >= c.cfg.MaxPendingReads:
+	case len(c.reads)+c.forwardedCount+len(c.readStates) >= c.cfg.MaxPendingReads:
 		return ErrOverloaded
 	case c.role == Leader:
 		c.addRead(0, context)
 	default:
-		c.ask(context)
+		c.forwardRead(context)
 	}
 	return nil
 }
 
-// addRead takes a read on the leader. It shares a round of heartbeats with all that come before the round begins; one
-// that began earlier would not do, for another leader may have taken over and committed since (thesis §6.4).
+// addRead queues a read on the leader. All reads that arrive before a heartbeat round starts share
+// that round. An earlier round is insufficient, because another leader may have been elected and
+// committed entries since (thesis §6.4).
 func (c *Core) addRead(from, context uint64) {
-	r := read{context: context, from: from, round: c.round + 1}
-	if c.log.commit >= c.ownFirst {
+	r := readRequest{context: context, from: from, round: c.round + 1}
+	if c.log.commit >= c.termStartIndex {
 		r.index = c.log.commit
 	}
 	c.reads = append(c.reads, r)
@@ -51,10 +55,11 @@ func (c *Core) addRead(from, context uint64) {
 	}
 }
 
-// releaseReads answers the reads whose round is confirmed, none before an entry of the own term is committed: until
-// then the commit index may lag behind what an earlier leader has acknowledged (Raft §8).
+// releaseReads completes the reads whose round is confirmed. It waits until an entry of the current
+// term is committed, because until then the commit index may be lower than what a previous leader
+// acknowledged (Raft §8).
 func (c *Core) releaseReads() {
-	if c.log.commit < c.ownFirst {
+	if c.log.commit < c.termStartIndex {
 		return
 	}
 	n := 0
@@ -64,13 +69,13 @@ func (c *Core) releaseReads() {
 			r.index = c.log.commit
 		}
 		if r.round > c.confirmed {
-			continue // the rounds ascend; go on only to set the index
+			continue // rounds are ascending; keep iterating only to set the index
 		}
 		n++
 		if r.from == 0 {
 			c.readStates = append(c.readStates, ReadState{Context: r.context, Index: r.index})
 		} else {
-			m := c.message(MsgReadIndexReply, r.from)
+			m := c.newMessage(MsgReadIndexReply, r.from)
 			m.Context, m.Index = r.context, r.index
 			c.messages = append(c.messages, m)
 		}
@@ -78,61 +83,62 @@ func (c *Core) releaseReads() {
 	c.reads = slices.Delete(c.reads, 0, n)
 }
 
-// onReadIndex is the leader's side of a follower's read.
+// onReadIndex handles a read forwarded by a follower.
 func (c *Core) onReadIndex(m Message) {
 	if c.role == Leader && len(c.reads)+len(c.readStates) < c.cfg.MaxPendingReads {
 		c.addRead(m.From, m.Context)
 		return
 	}
-	reply := c.message(MsgReadIndexReply, m.From)
+	reply := c.newMessage(MsgReadIndexReply, m.From)
 	reply.Context, reply.Reject = m.Context, true
 	c.messages = append(c.messages, reply)
 }
 
-// ask passes a read on to the leader. The reads of one Ready share a message.
-func (c *Core) ask(context uint64) {
-	if n := len(c.asked); n == 0 || c.asked[n-1].closed {
-		c.token++
-		c.asked = append(c.asked, asked{token: c.token})
-		c.sendReadIndex(c.token)
+// forwardRead forwards a read to the leader. Reads in the same Ready share one message.
+func (c *Core) forwardRead(context uint64) {
+	if n := len(c.forwarded); n == 0 || c.forwarded[n-1].closed {
+		c.readToken++
+		c.forwarded = append(c.forwarded, readBatch{token: c.readToken})
+		c.sendReadIndex(c.readToken)
 	}
-	group := &c.asked[len(c.asked)-1]
+	group := &c.forwarded[len(c.forwarded)-1]
 	group.contexts = append(group.contexts, context)
-	c.askedReads++
+	c.forwardedCount++
 }
 
 func (c *Core) sendReadIndex(token uint64) {
-	m := c.message(MsgReadIndex, c.leader)
+	m := c.newMessage(MsgReadIndex, c.leader)
 	m.Context = token
 	c.messages = append(c.messages, m)
 }
 
-// onReadIndexReply answers the reads of a group. A token is used once, so that a late reply answers nobody else.
+// onReadIndexReply completes a batch of forwarded reads. Tokens are never reused, so a late reply
+// cannot match another batch.
 func (c *Core) onReadIndexReply(m Message) {
-	for i := range c.asked {
-		if c.asked[i].token == m.Context {
-			c.answerAsked(i, ReadState{Index: m.Index, Lost: m.Reject})
+	for i := range c.forwarded {
+		if c.forwarded[i].token == m.Context {
+			c.completeReadBatch(i, ReadState{Index: m.Index, Lost: m.Reject})
 			return
 		}
 	}
 }
 
-func (c *Core) answerAsked(i int, s ReadState) {
-	for _, context := range c.asked[i].contexts {
+func (c *Core) completeReadBatch(i int, s ReadState) {
+	for _, context := range c.forwarded[i].contexts {
 		s.Context = context
 		c.readStates = append(c.readStates, s)
 	}
-	c.askedReads -= len(c.asked[i].contexts)
-	c.asked = slices.Delete(c.asked, i, i+1)
+	c.forwardedCount -= len(c.forwarded[i].contexts)
+	c.forwarded = slices.Delete(c.forwarded, i, i+1)
 }
 
-// ageReads asks once more halfway through an election timeout, and gives up at its end.
-func (c *Core) ageReads() {
-	for i := 0; i < len(c.asked); {
-		g := &c.asked[i]
+// tickReads resends forwarded reads after half an election timeout and fails them after a full one.
+func (c *Core) tickReads() {
+	for i := 0; i < len(c.forwarded); {
+		g := &c.forwarded[i]
 		g.age++
-		if g.age >= c.feed.patience(c.cfg.ElectionTicks) {
-			c.answerAsked(i, ReadState{Lost: true})
+		if g.age >= c.upstream.scaleTimeout(c.cfg.ElectionTicks) {
+			c.completeReadBatch(i, ReadState{Lost: true})
 			continue
 		}
 		if g.age == (c.cfg.ElectionTicks+1)/2 && c.leader != 0 {
@@ -142,16 +148,16 @@ func (c *Core) ageReads() {
 	}
 }
 
-// loseReads answers all reads as lost: leadership, here or there, has ended. Whoever asked a leader that stepped down
-// finds out by the change of leader.
-func (c *Core) loseReads() {
+// failReads reports all pending reads as lost after a leadership change. Followers that forwarded
+// reads to this node fail them when they observe the change.
+func (c *Core) failReads() {
 	for _, r := range c.reads {
 		if r.from == 0 {
 			c.readStates = append(c.readStates, ReadState{Context: r.context, Lost: true})
 		}
 	}
 	c.reads = nil
-	for len(c.asked) > 0 {
-		c.answerAsked(0, ReadState{Lost: true})
+	for len(c.forwarded) > 0 {
+		c.completeReadBatch(0, ReadState{Lost: true})
 	}
 }

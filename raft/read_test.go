@@ -9,23 +9,24 @@ func beatReply(from, round uint64) Message {
 	return Message{Kind: MsgHeartbeatReply, ClusterID: testCluster, From: from, To: 1, Term: 1, Context: round}
 }
 
-// reign returns node 1 as the leader of term 1, with its first entry committed.
-func reign(t *testing.T) *testNode {
+// establishedLeader returns node 1 as the leader of term 1, with its first entry committed.
+func establishedLeader(t *testing.T) *testNode {
 	t.Helper()
-	n := leading(t)
+	n := newLeader(t)
 	noErr(t, n.core.Step(appendReply(2, 1)))
 	n.run(t)
 	return n
 }
 
-// TestReadNeedsARoundBegunAfterIt: the answer to an earlier heartbeat says nothing of the time since; nor does one to a
-// heartbeat that was never sent.
+// TestReadNeedsARoundBegunAfterIt checks that replies to earlier heartbeats, or to heartbeats never
+// sent, do not confirm a read.
 func TestReadNeedsARoundBegunAfterIt(t *testing.T) {
-	n := reign(t)
+	n := establishedLeader(t)
 	noErr(t, n.core.Tick()) // round 1
 	n.run(t)
 	noErr(t, n.core.ReadIndex(1))
-	for _, round := range []uint64{1, 99, 1} { // the first answer begins round 2; then one that is late, or sent twice
+	// the first reply starts round 2; the others are bogus or duplicates
+	for _, round := range []uint64{1, 99, 1} {
 		noErr(t, n.core.Step(beatReply(2, round)))
 		if n.run(t); len(n.reads) > 0 {
 			t.Fatalf("answered after round %d: %+v", round, n.reads)
@@ -37,9 +38,9 @@ func TestReadNeedsARoundBegunAfterIt(t *testing.T) {
 	}
 }
 
-// TestManyReadsShareARound: those that come while one is under way wait for the next.
+// TestManyReadsShareARound checks that reads arriving during a round all wait for the next one.
 func TestManyReadsShareARound(t *testing.T) {
-	n := reign(t)
+	n := establishedLeader(t)
 	for i := uint64(1); i <= 9; i++ {
 		noErr(t, n.core.ReadIndex(i))
 	}
@@ -57,7 +58,8 @@ func TestManyReadsShareARound(t *testing.T) {
 	}
 }
 
-// TestLearnersConfirmNothing: they do not know who else may lead.
+// TestLearnersConfirmNothing checks that learners, which cannot rule out another leader, do not
+// confirm reads or leadership.
 func TestLearnersConfirmNothing(t *testing.T) {
 	n := startNode(t, Member{ID: 1, Role: Voter}, Member{ID: 2, Role: Voter}, Member{ID: 3, Role: Learner})
 	noErr(t, n.core.Campaign())
@@ -79,16 +81,16 @@ func TestLearnersConfirmNothing(t *testing.T) {
 	}
 }
 
-func readAnswer(context, index uint64, reject bool) Message {
+func readIndexReply(context, index uint64, reject bool) Message {
 	return Message{
 		Kind: MsgReadIndexReply, ClusterID: testCluster, From: 2, To: 1, Term: 1, Context: context, Index: index,
 		Reject: reject,
 	}
 }
 
-// TestFollowerAsksForMany: one message for the reads of a Ready; a later read needs a later question, for the answer
-// may be older than it.
-func TestFollowerAsksForMany(t *testing.T) {
+// TestFollowerBatchesReads checks that the reads of one Ready share a message. A later read needs a
+// new message, because the earlier reply may predate it.
+func TestFollowerBatchesReads(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
 	n.run(t)
@@ -100,20 +102,21 @@ func TestFollowerAsksForMany(t *testing.T) {
 	if len(first) != 1 || len(second) != 1 || first[0].Context == second[0].Context {
 		t.Fatalf("asks %+v and %+v", first, second)
 	}
-	noErr(t, n.core.Step(readAnswer(first[0].Context, 5, false)))
-	noErr(t, n.core.Step(readAnswer(first[0].Context, 6, false))) // once more
+	noErr(t, n.core.Step(readIndexReply(first[0].Context, 5, false)))
+	noErr(t, n.core.Step(readIndexReply(first[0].Context, 6, false))) // duplicate
 	n.run(t)
 	if len(n.reads) != 2 || n.reads[1] != (ReadState{Context: 2, Index: 5}) {
 		t.Fatalf("answers: %+v", n.reads)
 	}
-	noErr(t, n.core.Step(readAnswer(second[0].Context, 0, true)))
+	noErr(t, n.core.Step(readIndexReply(second[0].Context, 0, true)))
 	if n.run(t); len(n.reads) != 3 || !n.reads[2].Lost {
 		t.Fatalf("refused: %+v", n.reads)
 	}
 }
 
-// TestFollowersReadsEnd: asked again once, and lost after an election timeout or with the leader.
-func TestFollowersReadsEnd(t *testing.T) {
+// TestForwardedReadsExpire checks that a forwarded read is resent once, and fails after an election
+// timeout or a leader change.
+func TestForwardedReadsExpire(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
 	n.run(t)
@@ -138,7 +141,8 @@ func TestFollowersReadsEnd(t *testing.T) {
 	}
 }
 
-// TestReadsAreBounded: on a follower, and on a leader whom followers ask.
+// TestReadsAreBounded checks the limit on a follower, and on a leader that receives forwarded
+// reads.
 func TestReadsAreBounded(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	n.core.cfg.MaxPendingReads = 2
@@ -148,7 +152,7 @@ func TestReadsAreBounded(t *testing.T) {
 	if err := n.core.ReadIndex(3); !errors.Is(err, ErrOverloaded) {
 		t.Fatalf("a third on a follower: %v", err)
 	}
-	n = reign(t)
+	n = establishedLeader(t)
 	n.core.cfg.MaxPendingReads = 2
 	for i := uint64(1); i <= 3; i++ {
 		noErr(t, n.core.Step(Message{Kind: MsgReadIndex, ClusterID: testCluster, From: 3, To: 1, Term: 1, Context: i}))
@@ -163,8 +167,9 @@ func TestReadsAreBounded(t *testing.T) {
 	}
 }
 
-// TestNoAnswerFitsAnotherLife: what an earlier life asked is answered after a restart, with what was committed then.
-func TestNoAnswerFitsAnotherLife(t *testing.T) {
+// TestReadReplyFromBeforeRestartIsIgnored delivers, after a restart, a stale reply to a read sent
+// before it.
+func TestReadReplyFromBeforeRestartIsIgnored(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	ask := func() uint64 {
 		noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
@@ -180,7 +185,7 @@ func TestNoAnswerFitsAnotherLife(t *testing.T) {
 	old := ask()
 	noErr(t, n.crash(0))
 	ask()
-	noErr(t, n.core.Step(readAnswer(old, 1, false)))
+	noErr(t, n.core.Step(readIndexReply(old, 1, false)))
 	if n.run(t); len(n.reads) > 0 {
 		t.Fatalf("answered: %+v", n.reads)
 	}

@@ -1,16 +1,17 @@
 package raft
 
-// Role is what a node is at the moment.
+// Role is a node's current Raft role.
 type Role uint8
 
 const (
-	// Follower accepts entries from a leader; every node starts as one. Learners are followers always.
+	// Follower accepts entries from a leader. Every node starts as a follower, and learners always
+	// remain followers.
 	Follower Role = iota
-	// Candidate asks for votes.
+	// Candidate is requesting votes.
 	Candidate
-	// Leader takes proposals and replicates them.
+	// Leader accepts proposals and replicates them.
 	Leader
-	// PreCandidate asks whether it would get votes, before it begins a term (thesis §9.6).
+	// PreCandidate is running a pre-vote before starting a new term (thesis §9.6).
 	PreCandidate
 )
 
@@ -29,112 +30,120 @@ func (r Role) String() string {
 	return "unknown"
 }
 
-// SoftState is what need not survive a restart.
+// SoftState is the volatile state, which need not survive a restart.
 type SoftState struct {
 	Role   Role
 	Leader uint64 // 0 when unknown
 	Term   uint64
 }
 
-// Position names one entry of the log: an index alone does not, because an entry that never committed may be replaced.
+// A Position identifies a log entry. An index alone is ambiguous, because an uncommitted entry can
+// be replaced.
 type Position struct {
 	Index uint64
 	Term  uint64
 }
 
-// ReadState answers one ReadIndex.
+// A ReadState is the result of a ReadIndex call.
 type ReadState struct {
-	Context uint64 // as given to ReadIndex
-	// Index: a state machine that has applied up to here may serve the read. Not valid when Lost.
+	Context uint64 // as passed to ReadIndex
+	// Index is the index that the state machine must apply before serving the read. It is invalid
+	// if Lost is set.
 	Index uint64
-	// Lost: leadership ended before the read could be confirmed; it may be asked again, here or elsewhere.
+	// Lost indicates that leadership ended before the read was confirmed. The read may be retried
+	// on any node.
 	Lost bool
 }
 
-// Offer is a snapshot that a leader or a relay offers.
+// An Offer is a snapshot offered by the leader or a relay.
 type Offer struct {
-	From     uint64 // who offers it; a leader certainly has its content
-	Relayed  bool   // From is this node's relay, which may still be fetching it
+	From     uint64 // the sender; a leader always has the snapshot's content
+	Relayed  bool   // From is this node's relay, which may still be fetching the content
 	Snapshot Snapshot
 }
 
-// Ready is work for the shell. Each piece is handed out exactly once, and several Readys may be outstanding; what
-// must be kept between the pieces is told at the fields. Slices belong to the receiver, the Data of entries to no
-// one: it is never changed.
+// A Ready is a batch of work for the caller. Each item is returned exactly once, and several Readys
+// may be outstanding. The fields document the ordering requirements. The caller owns the slices,
+// but entry Data is shared and must not be modified.
 type Ready struct {
-	// Number counts the Readys of this core from 1. Progress.Persisted refers to it.
+	// Number is the Ready's sequence number, starting at 1. Progress.Persisted refers to it.
 	Number uint64
 
-	// SoftState is set when it changed.
+	// SoftState is non-nil if the soft state changed.
 	SoftState *SoftState
 
-	// HardState (when not nil) and Entries are to be made durable, both or neither, in the order of the Readys; one
-	// sync may cover several Readys. Entries whose indexes the log has already replace those and all that follow.
+	// HardState (if non-nil) and Entries must be persisted atomically and in Ready order. One sync
+	// may cover several Readys. An entry at an existing index replaces that entry and all later
+	// ones.
 	HardState *HardState
 	Entries   []Entry
 
-	// Messages may be sent at once.
+	// Messages may be sent immediately.
 	Messages []Message
-	// AfterSync may be sent once this Ready, and so all before it, is durable: each promises something that must
-	// survive a crash.
+	// AfterSync messages may be sent only once this and all earlier Readys are durable, because
+	// each makes a promise that must survive a crash.
 	AfterSync []Message
 
-	// Committed entries are to be applied in order; they are durable here. They follow those of the Ready before.
+	// Committed holds the next entries to apply, in order. They are already durable on this node.
 	Committed []Entry
 
-	// ReadStates answers reads.
+	// ReadStates holds the results of ReadIndex calls.
 	ReadStates []ReadState
 
-	// Offer, when not nil, is a snapshot that the leader would have this node take over, because the log alone does not
-	// lead there any more. The core goes on as it is. The shell fetches the content beside the loop and calls Restore.
+	// Offer, if non-nil, is a snapshot that this node needs because it can no longer catch up from
+	// the log. The Core continues unchanged. The caller fetches the content in the background and
+	// then calls Restore.
 	Offer *Offer
-	// Withdrawn says that the offers of earlier Readys need not be fetched any more.
+	// Withdrawn indicates that the offers in earlier Readys no longer need to be fetched.
 	Withdrawn bool
 
-	// Install, when not nil, follows a call of Restore: the state machine is to hold this snapshot. The shell puts it
-	// in place durably before anything else of this Ready: then the log begins anew after Install.Index (unless
-	// InstallKeepsLog), together with HardState, then come Entries. Only then is this Ready persisted. Committed
-	// entries follow the snapshot. It counts as applied once the shell reports Applied: Install.Index or more.
+	// Install, if non-nil, is a snapshot accepted by Restore that must replace the state machine.
+	// The caller must, in order, install it durably, restart the log after Install.Index (unless
+	// InstallKeepsLog is set) together with HardState, and write Entries. Only then is this Ready
+	// persisted. Subsequent Committed entries follow the snapshot, which is considered applied once
+	// Progress.Applied reaches Install.Index.
 	Install *Snapshot
-	// InstallKeepsLog says that the log holds the snapshot's last entry, so that what follows it stays.
+	// InstallKeepsLog indicates that the log contains the snapshot's last entry, so the entries
+	// after it are kept.
 	InstallKeepsLog bool
 }
 
-// Progress is what the shell reports back. Zero fields report nothing, so one report may carry either or both.
+// Progress reports completed work to Advance. Zero fields are ignored, so a report may set either
+// or both.
 type Progress struct {
-	// Persisted is the Number of a Ready that is durable together with all before it: their HardState and Entries
-	// survive a crash. A number, not an index, because an index says nothing of a vote, and an entry that was replaced
-	// while its write was under way must not be counted for its successor.
+	// Persisted is the Number of the latest Ready whose HardState and Entries are durable, along
+	// with those of all earlier Readys. It is not a log index, because an index cannot describe a
+	// vote, and because the write of a replaced entry must not be credited to its replacement.
 	Persisted uint64
-	// Applied is the index of the last entry of Ready.Committed that the state machine has taken in.
+	// Applied is the index of the last entry that the state machine has applied.
 	Applied uint64
 }
 
-// write is a Ready that is handed out and not yet durable.
-type write struct {
+// A pendingWrite is a dispatched Ready that is not yet durable.
+type pendingWrite struct {
 	number uint64
 	hard   HardState
-	// last is the last entry that the log as it stands now owes to this write. A conflict cuts it back, so that the
-	// acknowledgement of a replaced entry never counts for the entry in its place.
+	// last is the last index of the current log that this write makes durable. Truncation lowers
+	// it, so that the write of a replaced entry is never credited to its replacement.
 	last     uint64
-	installs bool // it carries an Install
+	installs bool // the Ready includes an Install
 }
 
-// HasReady says whether Ready would hand out anything.
+// HasReady reports whether Ready would return any work.
 func (c *Core) HasReady() bool {
 	return len(c.messages) > 0 || len(c.afterSync) > 0 || len(c.readStates) > 0 ||
 		c.offer != nil || c.withdrawn || c.install != nil ||
-		c.softState() != c.handedSoft || c.hardChanged() || c.log.hasUnwritten() ||
-		c.log.hasCommitted(c.cfg.MaxApplyingBytes) || c.hasSupplies()
+		c.softState() != c.dispatchedSoft || c.hasHardStateChanged() || c.log.hasUnwritten() ||
+		c.log.hasCommitted(c.cfg.MaxApplyingBytes) || c.hasPendingSends()
 }
 
-// Ready takes all work there is. An error comes from the LogReader; it is final, and the core hands out no more.
+// Ready returns all pending work. Errors come from the LogReader and are permanent.
 func (c *Core) Ready() (Ready, error) {
 	if c.fault != nil {
 		return Ready{}, c.fault
 	}
 	var committed []Entry
-	err := c.supply()
+	err := c.sendPending()
 	if err == nil {
 		committed, err = c.log.takeCommitted(c.cfg.MaxCommittedBytes, c.cfg.MaxApplyingBytes)
 	}
@@ -142,9 +151,9 @@ func (c *Core) Ready() (Ready, error) {
 		c.fault = err
 		return Ready{}, err
 	}
-	c.number++
+	c.readyNumber++
 	rd := Ready{
-		Number:     c.number,
+		Number:     c.readyNumber,
 		Messages:   c.messages,
 		AfterSync:  c.afterSync,
 		ReadStates: c.readStates,
@@ -158,42 +167,43 @@ func (c *Core) Ready() (Ready, error) {
 	c.messages, c.afterSync, c.readStates = nil, nil, nil
 	c.offer, c.install, c.installKeepsLog = nil, nil, false
 	c.withdrawn = false
-	for i := range c.asked {
-		c.asked[i].closed = true
+	for i := range c.forwarded {
+		c.forwarded[i].closed = true
 	}
-	if s := c.softState(); s != c.handedSoft {
-		c.handedSoft = s
+	if s := c.softState(); s != c.dispatchedSoft {
+		c.dispatchedSoft = s
 		rd.SoftState = new(s) // &s would allocate in every Ready
 	}
 	rd.Entries = c.log.takeUnwritten()
-	// Commit rides along and never causes a write of its own: it would cost a sync for a hint.
-	if hs := c.hardState(); c.hardChanged() || rd.Install != nil || (len(rd.Entries) > 0 && hs != c.handedHard) {
-		c.handedHard = hs
+	// A change to Commit alone never triggers a write, because a hint is not worth a sync.
+	if hs := c.hardState(); c.hasHardStateChanged() || rd.Install != nil || (len(rd.Entries) > 0 && hs != c.dispatchedHard) {
+		c.dispatchedHard = hs
 		rd.HardState = new(hs)
 	}
 	if rd.HardState != nil || len(rd.Entries) > 0 {
-		w := write{number: rd.Number, hard: c.handedHard, last: c.log.written, installs: rd.Install != nil}
+		w := pendingWrite{number: rd.Number, hard: c.dispatchedHard, last: c.log.written, installs: rd.Install != nil}
 		c.writes = append(c.writes, w)
 	}
 	return rd, nil
 }
 
-// Advance takes a report. ErrInvalidState says that the report cannot be true: something was reported that was never
-// handed out, or reports went backwards. Other errors come from the LogReader. Either is final.
+// Advance records the caller's progress. It returns ErrInvalidState if the report moves backward or
+// refers to work that was never dispatched. Other errors come from the LogReader. All errors are
+// permanent.
 func (c *Core) Advance(p Progress) error {
 	if c.fault != nil {
 		return c.fault
 	}
-	err := c.advance(p)
+	err := c.applyProgress(p)
 	c.fault = err
 	return err
 }
 
-func (c *Core) advance(p Progress) error {
+func (c *Core) applyProgress(p Progress) error {
 	if p.Persisted != 0 {
-		if p.Persisted > c.number || p.Persisted < c.persisted {
-			return invalid("persisted ready %d, with %d handed out and %d persisted before",
-				p.Persisted, c.number, c.persisted)
+		if p.Persisted > c.readyNumber || p.Persisted < c.persisted {
+			return invalidStateError("persisted ready %d is out of range: %d dispatched, %d already persisted",
+				p.Persisted, c.readyNumber, c.persisted)
 		}
 		c.persisted = p.Persisted
 		n := 0
@@ -206,8 +216,8 @@ func (c *Core) advance(p Progress) error {
 			n++
 		}
 		c.writes = append(c.writes[:0], c.writes[n:]...)
-		if c.role != Leader { // a leader keeps to the bound by refusing proposals
-			c.log.relieve(c.cfg.MaxUncommittedBytes)
+		if c.role != Leader { // a leader enforces the limit by rejecting proposals
+			c.log.evictIfOver(c.cfg.MaxUncommittedBytes)
 		}
 		if n > 0 {
 			if err := c.onDurable(); err != nil {
@@ -223,9 +233,12 @@ func (c *Core) advance(p Progress) error {
 
 func (c *Core) softState() SoftState { return SoftState{Role: c.role, Leader: c.leader, Term: c.term} }
 
-// hardState never names a commit index that the durable log might not reach: after a crash the log must hold it.
+// hardState returns the state to persist. Commit is capped at the durable index, because the log
+// must contain that entry after a crash.
 func (c *Core) hardState() HardState {
 	return HardState{Term: c.term, Vote: c.vote, Commit: min(c.log.commit, c.log.durable)}
 }
 
-func (c *Core) hardChanged() bool { return c.term != c.handedHard.Term || c.vote != c.handedHard.Vote }
+func (c *Core) hasHardStateChanged() bool {
+	return c.term != c.dispatchedHard.Term || c.vote != c.dispatchedHard.Vote
+}

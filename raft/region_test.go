@@ -7,7 +7,7 @@ import (
 
 func TestRelayedEntriesCrossOnce(t *testing.T) {
 	w := newRegionNet(t, Learner, Learner, Joining)
-	w.copies(1, 3, 4, 5)
+	w.checkCopies(1, 3, 4, 5)
 	w.tick(100)
 	st := w.core(1).Status()
 	for _, p := range st.Peers {
@@ -19,14 +19,14 @@ func TestRelayedEntriesCrossOnce(t *testing.T) {
 
 func TestVoterRelaysOnlyWhatIsCommitted(t *testing.T) {
 	w := newRegionNet(t, Learner, Voter, Voter)
-	w.copies(2, 3, 4, 5)
+	w.checkCopies(2, 3, 4, 5)
 	w.drop = func(m Message) bool { return m.Kind == MsgAppendReply || m.Kind == MsgRelay }
 	w.write(2)
 	w.must(w.core(1).Step(Message{Kind: MsgAppendReply, ClusterID: testCluster, From: 2, Instance: 2, To: 1, Term: 1, Index: 12}))
 	w.must(w.core(1).Step(Message{Kind: MsgAppendReply, ClusterID: testCluster, From: 5, Instance: 5, To: 1, Term: 1, Index: 12}))
 	w.drop = func(m Message) bool { return m.Kind == MsgAppendReply }
 	w.settle()
-	w.caughtUp(3, 4) // though the answer of node 4 has not arrived
+	w.caughtUp(3, 4) // even though node 4's reply has not arrived
 	if last := w.core(3).log.last(); last != 12 {
 		t.Errorf("the learner has %d entries, and 12 are committed", last)
 	}
@@ -34,20 +34,20 @@ func TestVoterRelaysOnlyWhatIsCommitted(t *testing.T) {
 
 func TestFailingRelayIsReplaced(t *testing.T) {
 	for name, fault := range map[string]func(*regionNet){
-		"dead":           func(w *regionNet) { w.cutOff(3) },
-		"stalled disk":   func(w *regionNet) { w.stalled = 3 },
-		"lost appends":   func(w *regionNet) { w.drop = func(m Message) bool { return m.To == 3 && m.Kind == MsgAppend } },
-		"unheard leader": func(w *regionNet) { w.drop = func(m Message) bool { return m.To == 3 && m.From == 1 } },
+		"dead":               func(w *regionNet) { w.cutOff(3) },
+		"stalled disk":       func(w *regionNet) { w.stalled = 3 },
+		"lost appends":       func(w *regionNet) { w.drop = func(m Message) bool { return m.To == 3 && m.Kind == MsgAppend } },
+		"leader unreachable": func(w *regionNet) { w.drop = func(m Message) bool { return m.To == 3 && m.From == 1 } },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newRegionNet(t, Learner, Learner, Learner)
 			fault(w)
 			w.write(5)
 			w.tick(12)
-			w.copies(1, 4, 5)
+			w.checkCopies(1, 4, 5)
 			w.drop, w.stalled = nil, 0
 			w.tick(20)
-			w.copies(1, 3, 4, 5)
+			w.checkCopies(1, 3, 4, 5)
 			if relay := w.core(3).Status().Relay; relay != 4 {
 				t.Errorf("the former relay is fed by %d", relay)
 			}
@@ -61,14 +61,14 @@ func TestUnreachableRelayIsBypassed(t *testing.T) {
 		w.drop = func(m Message) bool { return lost == [2]uint64{m.From, m.To} }
 		w.write(5)
 		w.tick(20)
-		w.copies(2, 3, 4, 5)
+		w.checkCopies(2, 3, 4, 5)
 		w.drop = nil
 		w.tick(4)
-		w.copies(1, 3, 4, 5)
+		w.checkCopies(1, 3, 4, 5)
 	}
 }
 
-func TestRelayBehindSlowLineStays(t *testing.T) {
+func TestRelayOnSlowLinkIsKept(t *testing.T) {
 	w := newRegionNet(t, Learner, Learner)
 	w.drop = func(m Message) bool { return m.To == 3 && m.Kind == MsgAppend }
 	w.write(1)
@@ -81,7 +81,7 @@ func TestRelayBehindSlowLineStays(t *testing.T) {
 	}
 }
 
-func TestRelayMakesLossGood(t *testing.T) {
+func TestRelayResendsLostEntries(t *testing.T) {
 	w := newRegionNet(t, Learner, Learner)
 	w.cutOff(4)
 	w.write(3)
@@ -106,7 +106,7 @@ func TestRelayIsTheMostAdvanced(t *testing.T) {
 	}
 }
 
-func TestRelayPassesOffersOn(t *testing.T) {
+func TestRelayForwardsOffers(t *testing.T) {
 	w := newRegionNet(t, Learner, Learner, Learner)
 	w.cutOff(3, 4, 5)
 	w.write(5)
@@ -119,7 +119,7 @@ func TestRelayPassesOffersOn(t *testing.T) {
 		if offer == nil || offer.From != from || offer.Relayed != (from != 1) {
 			t.Fatalf("node %d was offered %+v", id, offer)
 		}
-		w.must(failure(w.core(id).Restore(offer.Snapshot)))
+		w.must(errOf(w.core(id).Restore(offer.Snapshot)))
 	}
 	restore(3, 1)
 	restore(4, 3) // offered before the relay had it
@@ -127,7 +127,7 @@ func TestRelayPassesOffersOn(t *testing.T) {
 	w.tick(3)
 	restore(5, 3)
 	w.tick(2)
-	w.copies(1, 3, 4, 5)
+	w.checkCopies(1, 3, 4, 5)
 }
 
 func TestRelayWithdrawsOfferWhenEntriesArrive(t *testing.T) {
@@ -145,12 +145,12 @@ func TestRelayWithdrawsOfferWhenEntriesArrive(t *testing.T) {
 	}
 }
 
-func TestRelayedLearnerIsFedOnceItVotes(t *testing.T) {
+func TestPromotedLearnerIsReplicatedDirectly(t *testing.T) {
 	w := newRegionNet(t, Learner, Learner, Learner)
 	w.drop = func(m Message) bool { return m.To == 2 && m.Index > 1 || m.Kind == MsgRelay }
 	target := Membership{Members: slices.Clone(w.core(1).members.Members)}
 	target.Members[3].Role = Voter
-	w.must(failure(w.core(1).ProposeMembers(target)))
+	w.must(errOf(w.core(1).ProposeMembers(target)))
 	w.settle()
 	if w.core(1).Status().MembersPending {
 		t.Error("the new voter does not count")
@@ -161,7 +161,7 @@ func TestRelayedLearnerIsFedOnceItVotes(t *testing.T) {
 	}
 }
 
-func TestLongLineCarriesManyAppendsAndFewHeartbeats(t *testing.T) {
+func TestRemoteLinkCarriesManyAppendsAndFewHeartbeats(t *testing.T) {
 	w := newRegionNet(t, Learner)
 	others := 0
 	w.drop = func(m Message) bool {

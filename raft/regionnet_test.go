@@ -5,16 +5,17 @@ import (
 	"testing"
 )
 
-// regionNet is a cluster in which node 1 leads in "eu". Messages arrive at once, unless they are dropped.
+// regionNet is a cluster led by node 1 in "eu". Messages are delivered immediately unless dropped.
 type regionNet struct {
 	t       *testing.T
 	nodes   []*testNode
 	drop    func(Message) bool
-	stalled uint64 // the node whose disk makes nothing durable
-	crossed int    // entries that the leader has sent to "us"
+	stalled uint64 // node whose disk never completes a write
+	crossed int    // number of entries that the leader has sent to "us"
 }
 
-// newRegionNet starts two voters in "eu", and from node 3 on members with these roles in "us".
+// newRegionNet starts two voters in "eu" and, from node 3 onward, members with the given roles in
+// "us".
 func newRegionNet(t *testing.T, roles ...MemberRole) *regionNet {
 	w := &regionNet{t: t}
 	members := []Member{{ID: 1, Instance: 1, Role: Voter, Region: "eu"}, {ID: 2, Instance: 2, Role: Voter, Region: "eu"}}
@@ -42,7 +43,7 @@ func (w *regionNet) must(err error) {
 
 func (w *regionNet) core(id uint64) *Core { return w.nodes[id-1].core }
 
-// settle does all work that takes no time.
+// settle performs all work that needs no tick.
 func (w *regionNet) settle() {
 	for slices.ContainsFunc(w.nodes, func(n *testNode) bool { return n.core.HasReady() }) {
 		for _, n := range w.nodes {
@@ -52,7 +53,7 @@ func (w *regionNet) settle() {
 			if n.cfg.ID != w.stalled {
 				synced, err := n.sync(len(n.queue))
 				w.must(err)
-				w.must(n.apply(n.handed()))
+				w.must(n.apply(n.lastDispatched()))
 				w.deliver(synced)
 			}
 		}
@@ -82,7 +83,7 @@ func (w *regionNet) tick(ticks int) {
 
 func (w *regionNet) write(entries int) {
 	for range entries {
-		w.must(failure(w.core(1).Propose([][]byte{{1}})))
+		w.must(errOf(w.core(1).Propose([][]byte{{1}})))
 		w.settle()
 	}
 }
@@ -92,7 +93,7 @@ func (w *regionNet) cutOff(ids ...uint64) {
 	w.drop = func(m Message) bool { return slices.Contains(ids, m.From) || slices.Contains(ids, m.To) }
 }
 
-// caughtUp checks that some nodes have applied all that is committed.
+// caughtUp checks that the nodes have applied all committed entries.
 func (w *regionNet) caughtUp(ids ...uint64) {
 	w.t.Helper()
 	for _, id := range ids {
@@ -102,8 +103,9 @@ func (w *regionNet) caughtUp(ids ...uint64) {
 	}
 }
 
-// copies checks that new entries reach some nodes without a tick, and how often they cross the line.
-func (w *regionNet) copies(want int, ids ...uint64) {
+// checkCopies checks that new entries reach the nodes without a tick and cross the inter-region
+// link want times.
+func (w *regionNet) checkCopies(want int, ids ...uint64) {
 	w.t.Helper()
 	w.crossed = 0
 	w.write(10)

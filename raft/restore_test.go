@@ -13,8 +13,8 @@ func offer(from, term uint64, s Snapshot) Message {
 	return Message{Kind: MsgSnapshot, ClusterID: testCluster, From: from, To: 1, Term: term, Snapshot: &s}
 }
 
-// TestOfferIsPassedOnOnce: for each snapshot and each leader.
-func TestOfferIsPassedOnOnce(t *testing.T) {
+// TestOfferIsReportedOnce checks that Ready reports one offer per snapshot and leader.
+func TestOfferIsReportedOnce(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	for i, m := range []Message{
 		offer(2, 2, snapshotOf(5, 1)), offer(2, 2, snapshotOf(5, 1)), offer(2, 2, snapshotOf(7, 2)),
@@ -34,8 +34,9 @@ func TestOfferIsPassedOnOnce(t *testing.T) {
 	}
 }
 
-// TestOfferOfWhatIsHeldIsAnswered: the log leads there, so nothing is fetched.
-func TestOfferOfWhatIsHeldIsAnswered(t *testing.T) {
+// TestOfferCoveredByLogIsAcknowledged checks that nothing is fetched if the log already contains
+// the snapshot's last entry.
+func TestOfferCoveredByLogIsAcknowledged(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
 	n.run(t)
@@ -49,14 +50,14 @@ func TestOfferOfWhatIsHeldIsAnswered(t *testing.T) {
 	}
 }
 
-// TestOldWritesDoNotCountAfterARestore: a write was under way with entries that the snapshot took the place of. Its
-// report must not count for those that came after the snapshot at the same indexes.
+// TestOldWritesDoNotCountAfterARestore checks that a pending write of entries discarded by a
+// snapshot is not credited to later entries at the same indexes.
 func TestOldWritesDoNotCountAfterARestore(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1, 1, 1)...)))
 	_, err := n.ready()
 	noErr(t, err)
-	noErr(t, failure(n.core.Restore(snapshotOf(3, 2))))
+	noErr(t, errOf(n.core.Restore(snapshotOf(3, 2))))
 	noErr(t, n.core.Step(appendMsg(3, 2, 3, 2, entries(4, 2, 2)...)))
 	_, err = n.ready()
 	noErr(t, err)
@@ -73,8 +74,8 @@ func TestOldWritesDoNotCountAfterARestore(t *testing.T) {
 	}
 }
 
-// TestAcknowledgedSuffixSurvivesARestore: entries behind the snapshot are on their way to the disk with an answer that
-// promises them.
+// TestAcknowledgedSuffixSurvivesARestore restores a snapshot while later entries are being written
+// and acknowledged.
 func TestAcknowledgedSuffixSurvivesARestore(t *testing.T) {
 	for _, durable := range []bool{false, true} {
 		n := startNode(t, voters(1, 2, 3)...)
@@ -85,7 +86,7 @@ func TestAcknowledgedSuffixSurvivesARestore(t *testing.T) {
 			_, err = n.sync(1)
 			noErr(t, err)
 		}
-		noErr(t, failure(n.core.Restore(snapshotOf(3, 1))))
+		noErr(t, errOf(n.core.Restore(snapshotOf(3, 1))))
 		if !durable {
 			_, err = n.sync(1)
 			noErr(t, err)
@@ -97,8 +98,8 @@ func TestAcknowledgedSuffixSurvivesARestore(t *testing.T) {
 	}
 }
 
-// TestNothingIsPromisedWhileInstalling: the answers that rest on the snapshot wait until it is durable, and so do the
-// entries behind it.
+// TestNothingIsPromisedWhileInstalling checks that replies depending on a snapshot, and the entries
+// after it, wait until it is durable.
 func TestNothingIsPromisedWhileInstalling(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(offer(2, 2, snapshotOf(5, 2))))
@@ -130,9 +131,10 @@ func TestNothingIsPromisedWhileInstalling(t *testing.T) {
 	}
 }
 
-// TestRestoreIgnoresWhatIsOld: what the log has reached by itself, or what a leader is given.
-func TestRestoreIgnoresWhatIsOld(t *testing.T) {
-	n := leading(t)
+// TestRestoreIgnoresUnneededSnapshots covers a snapshot that the log has already reached, and one
+// given to a leader.
+func TestRestoreIgnoresUnneededSnapshots(t *testing.T) {
+	n := newLeader(t)
 	if taken, err := n.core.Restore(snapshotOf(9, 1)); taken || err != nil {
 		t.Fatal("a leader takes it", err)
 	}
@@ -148,23 +150,24 @@ func TestRestoreIgnoresWhatIsOld(t *testing.T) {
 	for name, s := range map[string]Snapshot{
 		"no term": snapshotOf(5, 0), "no members": {Index: 5, Term: 1}, "beyond": snapshotOf(MaxIndex+1, 1),
 	} {
-		if err := failure(n.core.Restore(s)); err == nil || errors.Is(err, ErrInvalidState) {
+		if err := errOf(n.core.Restore(s)); err == nil || errors.Is(err, ErrInvalidState) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
-// TestRestoreTakesTheMembers: those of the snapshot, and those that a kept log has behind it.
-func TestRestoreTakesTheMembers(t *testing.T) {
+// TestRestoreAdoptsMembers checks that Restore uses the snapshot's configuration, or a later one in
+// a retained log.
+func TestRestoreAdoptsMembers(t *testing.T) {
 	change := Entry{Index: 4, Term: 1, Kind: EntryMembers, Data: AppendMembership(nil, Membership{Members: voters(1, 2)})}
-	for _, term := range []uint64{1, 2} { // of the snapshot: held or not
+	for _, term := range []uint64{1, 2} { // the snapshot's term determines whether the log is kept
 		n := startNode(t, voters(1, 2, 3)...)
 		log := append(entries(1, 1, 1, 1), change)
 		noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, log...)))
 		n.run(t)
 		s := snapshotOf(3, term)
 		s.Members.Members = append(s.Members.Members, Member{ID: 4, Role: Learner})
-		noErr(t, failure(n.core.Restore(s)))
+		noErr(t, errOf(n.core.Restore(s)))
 		n.run(t)
 		got, want := len(n.core.Status().Members.Members), map[uint64]int{1: 2, 2: 4}[term]
 		if got != want {
@@ -173,22 +176,23 @@ func TestRestoreTakesTheMembers(t *testing.T) {
 	}
 }
 
-// TestCompactWithOtherMembersIsRefused: a state machine that lost track of them would mislead whoever it is given to.
-func TestCompactWithOtherMembersIsRefused(t *testing.T) {
-	n := reign(t)
+// TestCompactRejectsMismatchedMembers guards against a snapshot with the wrong members, which would
+// mislead any node that installs it.
+func TestCompactRejectsMismatchedMembers(t *testing.T) {
+	n := establishedLeader(t)
 	if err := n.core.Compact(Snapshot{Index: 1, Term: 1, Members: Membership{Members: voters(1, 2)}}); !errors.Is(err,
 		ErrInvalidState) {
 		t.Fatalf("got %v", err)
 	}
 }
 
-// TestSnapshotComesBeforeWhatFollowsIt: entries behind it that the log kept are durable and committed at once, and
-// still wait until the state machine has taken the snapshot.
-func TestSnapshotComesBeforeWhatFollowsIt(t *testing.T) {
+// TestSnapshotIsAppliedBeforeLaterEntries checks that retained entries after a snapshot, although
+// durable and committed, wait until the snapshot is applied.
+func TestSnapshotIsAppliedBeforeLaterEntries(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1, 1, 1)...)))
 	n.run(t)
-	noErr(t, failure(n.core.Restore(snapshotOf(3, 1))))
+	noErr(t, errOf(n.core.Restore(snapshotOf(3, 1))))
 	more := appendMsg(2, 1, 5, 1)
 	more.Commit = 5
 	noErr(t, n.core.Step(more))

@@ -11,10 +11,11 @@ import (
 	"testing"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write what the scenarios answer into testdata, to be reviewed")
+var rewrite = flag.Bool("rewrite", false, "rewrite the expected output in testdata")
 
-// TestScenarios plays testdata/*.txt. A file is a list of steps: comment lines, one command, a line of dashes, and what
-// the command answered. testdata/README.md explains the commands.
+// TestScenarios runs testdata/*.txt. Each file is a list of steps, consisting of comment lines, a
+// command, a line of dashes and the expected output. The commands are documented in
+// testdata/README.md.
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -30,7 +31,7 @@ func playFile(t *testing.T, file string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &scenario{nodes: map[uint64]*testNode{}, off: map[uint64]bool{}}
+	s := &scenario{nodes: map[uint64]*testNode{}, partitioned: map[uint64]bool{}}
 	var out []string
 	for step := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n\n") {
 		head, want, isStep := strings.Cut(step+"\n", "----\n")
@@ -52,14 +53,14 @@ func playFile(t *testing.T, file string) {
 	}
 }
 
-// scenario is a cluster whose every move is scripted: nothing is written, applied or delivered unless a command says
-// so.
+// A scenario is a fully scripted cluster. Nothing is written, applied or delivered except by a
+// command.
 type scenario struct {
-	ids   []uint64
-	nodes map[uint64]*testNode
-	net   []Message
-	off   map[uint64]bool // cut off from the others
-	out   strings.Builder
+	ids         []uint64
+	nodes       map[uint64]*testNode
+	net         []Message
+	partitioned map[uint64]bool // partitioned nodes
+	out         strings.Builder
 }
 
 func (s *scenario) play(line string) string {
@@ -113,16 +114,17 @@ func (s *scenario) sync(n *testNode, k int) error {
 	return err
 }
 
-// send hands messages to the network, which loses those from and to a node that is cut off.
+// send adds messages to the network, dropping those to or from a partitioned node.
 func (s *scenario) send(msgs []Message) {
 	for _, m := range msgs {
-		if !s.off[m.From] && !s.off[m.To] {
+		if !s.partitioned[m.From] && !s.partitioned[m.To] {
 			s.net = append(s.net, m)
 		}
 	}
 }
 
-// onRoute says whether the message travels on a route like 1->2, on 1->, on ->2, or on none named, which is any.
+// onRoute reports whether m matches a route such as "1->2", "1->" or "->2". No route matches every
+// message.
 func onRoute(m Message, args []string) bool {
 	if len(args) == 0 {
 		return true
@@ -156,9 +158,9 @@ func (s *scenario) deliver(args []string) error {
 	return nil
 }
 
-// settle lets everything run without a tick until nothing moves, and tells only how the nodes stand.
+// settle runs the cluster without ticks until it is idle, then prints the state of each node.
 func (s *scenario) settle() error {
-	if err := s.calm(); err != nil {
+	if err := s.runUntilIdle(); err != nil {
 		return err
 	}
 	s.out.Reset()
@@ -170,7 +172,7 @@ func (s *scenario) settle() error {
 	return nil
 }
 
-func (s *scenario) calm() error {
+func (s *scenario) runUntilIdle() error {
 	for moved := true; moved; {
 		moved = false
 		for _, id := range s.ids {
@@ -181,7 +183,7 @@ func (s *scenario) calm() error {
 					return err
 				}
 			}
-			if err := errors.Join(s.sync(n, len(n.queue)), n.apply(n.handed())); err != nil {
+			if err := errors.Join(s.sync(n, len(n.queue)), n.apply(n.lastDispatched())); err != nil {
 				return err
 			}
 		}

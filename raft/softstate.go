@@ -1,4 +1,4 @@
 package raft
 
-// SoftState is the state of the moment that need not survive a restart: a cheap part of Status.
+// SoftState returns the current volatile state. It is cheaper than Status.
 func (c *Core) SoftState() SoftState { return c.softState() }

@@ -8,32 +8,33 @@ import (
 	"pgregory.net/rapid"
 )
 
-// soleModel is what a cluster of one must keep over all its lives.
+// soleModel tracks the state that a single-node cluster must preserve across restarts.
 type soleModel struct {
-	node      *testNode
-	next      int               // names the next command
-	position  map[int]Position  // where each proposed command was placed
-	decided   []Entry           // everything ever handed out as committed, from entry 1
-	confirmed int               // as far as a client of this or an earlier life was told
-	reads     uint64            // contexts given out
-	asked     map[uint64]uint64 // unanswered reads: what was acknowledged before they were asked
+	node         *testNode
+	next         int               // next command number
+	position     map[int]Position  // position of each proposed command
+	committed    []Entry           // all entries ever dispatched as committed, starting at 1
+	confirmed    int               // last index acknowledged to a client, across restarts
+	reads        uint64            // number of read contexts issued
+	pendingReads map[uint64]uint64 // pending reads, with the index acknowledged before each was issued
 }
 
 func (m *soleModel) deliver(n *testNode, e Entry) error {
 	i := int(e.Index) - 1
 	switch {
-	case i > len(m.decided):
-		return fmt.Errorf("entry %d is handed out, %d entries are decided", e.Index, len(m.decided))
-	case i == len(m.decided):
-		m.decided = append(m.decided, e)
-	case m.decided[i].Term != e.Term || !bytes.Equal(m.decided[i].Data, e.Data):
-		return fmt.Errorf("entry %d was decided as %v and is handed out as %v", e.Index, m.decided[i], e)
+	case i > len(m.committed):
+		return fmt.Errorf("entry %d was dispatched, but only %d are committed", e.Index, len(m.committed))
+	case i == len(m.committed):
+		m.committed = append(m.committed, e)
+	case m.committed[i].Term != e.Term || !bytes.Equal(m.committed[i].Data, e.Data):
+		return fmt.Errorf("entry %d was committed as %v but dispatched as %v", e.Index, m.committed[i], e)
 	}
 	return nil
 }
 
-// TestSoleVoterUnderAnySchedule drives proposals, reads, hand-outs, late syncs, late applies, snapshots and crashes in
-// any order. testNode checks the order of hand-outs, their durability, and that commit and term never go back.
+// TestSoleVoterUnderAnySchedule runs proposals, reads, Readys, delayed syncs and applies, snapshots
+// and crashes in random order. testNode checks that committed entries are ordered and durable, and
+// that the commit index and term never decrease.
 func TestSoleVoterUnderAnySchedule(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		members, err := NewMembership(Member{ID: 1, Role: Voter})
@@ -42,7 +43,7 @@ func TestSoleVoterUnderAnySchedule(t *testing.T) {
 			ID: 1, ClusterID: testCluster, Seed: rapid.Uint64().Draw(t, "seed"),
 			MaxUncommittedBytes: 1000, MaxCommittedBytes: 10, MaxApplyingBytes: 600, MaxPendingReads: 8,
 		}
-		m := &soleModel{position: map[int]Position{}, asked: map[uint64]uint64{}}
+		m := &soleModel{position: map[int]Position{}, pendingReads: map[uint64]uint64{}}
 		m.node, err = newTestNode(cfg, members)
 		check(t, err)
 		m.node.delivered = m.deliver
@@ -60,15 +61,15 @@ func TestSoleVoterUnderAnySchedule(t *testing.T) {
 	})
 }
 
-// action is one thing that may happen next, as often as its weight says.
+// An action is a possible next step, chosen in proportion to its weight.
 type action struct {
 	name   string
 	weight int
 	do     func(*rapid.T)
 }
 
-// schedule draws a long sequence of actions and checks the invariants after each. rapid's own Repeat ends too early for
-// a cluster to get anywhere.
+// schedule runs a long random sequence of actions and checks the invariants after each. rapid's
+// Repeat produces sequences too short for a cluster to make progress.
 func schedule(t *rapid.T, invariants func(*rapid.T), actions []action) {
 	var bag []action
 	for _, a := range actions {
@@ -76,7 +77,8 @@ func schedule(t *rapid.T, invariants func(*rapid.T), actions []action) {
 			bag = append(bag, a)
 		}
 	}
-	// Without a least length most sequences would be short; the list begins with what is simplest, for shrinking.
+	// Without a minimum length, most sequences would be short. The simplest choice comes first, for
+	// shrinking.
 	least := rapid.SampledFrom([]int{0, 50, 200}).Draw(t, "steps at least")
 	for i, k := range rapid.SliceOfN(rapid.IntRange(0, len(bag)-1), least, 250).Draw(t, "schedule") {
 		t.Logf("step %d: %s", i, bag[k].name)
@@ -130,7 +132,7 @@ func (m *soleModel) read(t *rapid.T) {
 		t.Fatalf("a %s took a read", before.Role)
 	}
 	if err == nil {
-		m.asked[m.reads] = uint64(m.confirmed)
+		m.pendingReads[m.reads] = uint64(m.confirmed)
 	}
 }
 
@@ -145,13 +147,13 @@ func (m *soleModel) ready(t *rapid.T) {
 		t.Fatal("HasReady promised work, and there is none")
 	}
 	for _, r := range rd.ReadStates {
-		since, ok := m.asked[r.Context]
+		since, ok := m.pendingReads[r.Context]
 		if !ok || (!r.Lost && r.Index < since) {
 			t.Fatalf("read %d is answered with %d, %d was acknowledged before it (asked: %v)", r.Context, r.Index, since, ok)
 		}
-		delete(m.asked, r.Context)
+		delete(m.pendingReads, r.Context)
 	}
-	m.confirmed = max(m.confirmed, len(m.decided))
+	m.confirmed = max(m.confirmed, len(m.committed))
 }
 
 func (m *soleModel) sync(t *rapid.T) {
@@ -166,7 +168,7 @@ func (m *soleModel) sync(t *rapid.T) {
 }
 
 func (m *soleModel) apply(t *rapid.T) {
-	check(t, m.node.apply(rapid.Uint64Range(m.node.applied, m.node.handed()).Draw(t, "applied")))
+	check(t, m.node.apply(rapid.Uint64Range(m.node.applied, m.node.lastDispatched()).Draw(t, "applied")))
 }
 
 func (m *soleModel) snapshot(t *rapid.T) {
@@ -177,7 +179,7 @@ func (m *soleModel) snapshot(t *rapid.T) {
 
 func (m *soleModel) crash(t *rapid.T) {
 	check(t, m.node.crash(rapid.IntRange(0, len(m.node.queue)).Draw(t, "written")))
-	clear(m.asked) // those who asked are gone with the process
+	clear(m.pendingReads) // pending reads are lost with the process
 }
 
 func (m *soleModel) invariants(t *rapid.T) {
@@ -196,23 +198,24 @@ func (m *soleModel) invariants(t *rapid.T) {
 	}
 }
 
-// finish lets everything run to the end: nothing may be stuck, and everything proposed in this life is decided.
+// finish runs the node until it is idle. Nothing may be stuck, and every command proposed since the
+// last restart must be committed.
 func (m *soleModel) finish(t *rapid.T) {
 	n := m.node
 	check(t, n.core.Tick())
-	for round := 0; n.core.HasReady() || len(n.queue) > 0 || n.applied < n.handed(); round++ {
+	for round := 0; n.core.HasReady() || len(n.queue) > 0 || n.applied < n.lastDispatched(); round++ {
 		if round > 10000 {
-			t.Fatal("does not come to rest")
+			t.Fatal("the node never became idle")
 		}
 		m.ready(t)
 		if len(n.queue) > 0 {
 			_, err := n.sync(len(n.queue))
 			check(t, err)
 		}
-		check(t, n.apply(n.handed()))
+		check(t, n.apply(n.lastDispatched()))
 	}
-	if len(m.asked) > 0 {
-		t.Fatalf("reads never answered: %v", m.asked)
+	if len(m.pendingReads) > 0 {
+		t.Fatalf("reads never answered: %v", m.pendingReads)
 	}
 	s := n.core.Status()
 	if s.Role != Leader || s.Commit != s.Last || s.Applied != s.Last || s.TailBytes != 0 {
@@ -220,15 +223,15 @@ func (m *soleModel) finish(t *rapid.T) {
 	}
 	for cmd, p := range m.position {
 		e := Entry{}
-		if p.Index <= uint64(len(m.decided)) {
-			e = m.decided[p.Index-1]
+		if p.Index <= uint64(len(m.committed)) {
+			e = m.committed[p.Index-1]
 		}
-		// Another term in its place means that the command was lost with a crash, and it is nowhere else.
+		// A different term at the index means that the command was lost in a crash.
 		if e.Term == p.Term && string(e.Data) != fmt.Sprint(cmd) {
 			t.Fatalf("command %d was placed at %v, where %q was decided", cmd, p, e.Data)
 		}
 		if e.Term != p.Term && p.Term == s.Term {
-			t.Fatalf("command %d of this life, placed at %v, was not decided", cmd, p)
+			t.Fatalf("command %d, proposed at %v since the last restart, was not committed", cmd, p)
 		}
 	}
 }

@@ -5,34 +5,36 @@ import (
 	"slices"
 )
 
-// Status is the core's view of itself.
+// Status describes the state of a Core.
 type Status struct {
 	ID      uint64
 	Term    uint64
 	Vote    uint64
 	Role    Role
 	Leader  uint64 // 0 when unknown
-	First   uint64 // first entry held
-	Last    uint64 // last entry held
-	Durable uint64 // last entry that is durable here
+	First   uint64 // index of the first available entry
+	Last    uint64 // index of the last entry
+	Durable uint64 // last index that is durable on this node
 	Commit  uint64
 	Applied uint64
-	Members Membership // the latest configuration in the log, which is the one in force (Raft §6)
+	Members Membership // the current configuration, which is the latest in the log (Raft §6)
 
-	MembersIndex   uint64 // the entry that brought it, 0 for the founders'; of the snapshot when it is older
-	MembersPending bool   // it is not committed yet, or joint
-	Removed        bool   // a committed configuration does not list this node, and an earlier one did
-	Transferee     uint64 // on a leader: whom it makes leader; proposals wait meanwhile
+	// index of its entry or of the snapshot covering it; 0 for the initial configuration
+	MembersIndex   uint64
+	MembersPending bool   // the configuration is joint or uncommitted
+	Removed        bool   // a committed configuration has removed this node
+	Transferee     uint64 // on a leader, the target of a leadership transfer; proposals are paused meanwhile
 
-	TailBytes uint64       // what MaxUncommittedBytes bounds
-	Peers     []PeerStatus // on a leader: the other members, by id
+	TailBytes uint64       // size of the in-memory tail, limited by MaxUncommittedBytes
+	Peers     []PeerStatus // on a leader, the other members, sorted by ID
 
-	Relay     uint64   // the member that passes entries on to this one; 0 when the leader sends them
-	Relayed   uint64   // entries that this node has passed on
-	Announced []Member // the leader's members, while the log here lacks them; nothing is decided by them
+	Relay     uint64   // member that relays entries to this node; 0 if the leader sends them directly
+	Relayed   uint64   // number of entries that this node has relayed
+	Announced []Member // the leader's members, until the local log has them; never used for quorums
 }
 
-// Known returns the members together with those that are only announced, by ascending id. The caller does not change them.
+// Known returns the members, including those that have only been announced, sorted by ID. The
+// caller must not modify the result.
 func (s *Status) Known() []Member {
 	if len(s.Announced) == 0 {
 		return s.Members.Members
@@ -42,7 +44,8 @@ func (s *Status) Known() []Member {
 	return slices.CompactFunc(all, func(a, b Member) bool { return a.ID == b.ID })
 }
 
-// Locate returns the region of a member, and whether that is another one than this node's. Nobody is far from a node without one.
+// Locate returns a member's region and reports whether it differs from this node's. If this node
+// has no region, far is always false.
 func (s *Status) Locate(id uint64) (region string, far bool) {
 	known := Membership{Members: s.Known()}
 	self, _ := known.Get(s.ID)
@@ -50,32 +53,36 @@ func (s *Status) Locate(id uint64) (region string, far bool) {
 	return other.Region, self.Region != "" && other.Region != self.Region
 }
 
-// PeerStatus is what a leader knows of another member.
+// PeerStatus is the leader's view of another member.
 type PeerStatus struct {
 	ID            uint64
-	Instance      uint64 // of the data that this is about; 0 until it has answered, where the members do not tell it
-	Match         uint64 // last entry known to be durable there
-	Next          uint64 // first entry to send
-	Inflight      int    // append messages with entries that are under way
+	Instance      uint64 // 0 if the configuration records no instance and the peer has not responded
+	Match         uint64 // last index known to be durable on the peer
+	Next          uint64 // next index to send
+	Inflight      int    // number of non-empty appends in flight
 	State         PeerState
-	Active        bool // heard within an election timeout
-	NeedsSnapshot bool // what it needs is compacted here; it cannot follow by entries alone
-	// Lost: it has lost entries that it had acknowledged, as a directory that was put back from an older copy has. It counts for
-	// nothing until the configuration names other data under its id.
+	Active        bool // in contact within the election timeout
+	NeedsSnapshot bool // the entries that the peer needs have been compacted
+	// Lost indicates that the peer has lost acknowledged entries, for example because its directory
+	// was restored from an old copy. It is excluded from quorums until the configuration assigns a
+	// new instance to its ID.
 	Lost bool
 }
 
-// PeerState is how a leader sends to a peer.
+// PeerState is the leader's replication mode for a peer.
 type PeerState uint8
 
 const (
-	// PeerProbe: it is not known where the logs agree; one append at a time finds out.
+	// PeerProbe means that the match point is unknown. The leader sends one append at a time to
+	// find it.
 	PeerProbe PeerState = iota
-	// PeerReplicate: appends follow each other without waiting for answers.
+	// PeerReplicate means that the leader pipelines appends without waiting for replies.
 	PeerReplicate
-	// PeerSnapshot: it was offered a snapshot; no entries are sent until it has it.
+	// PeerSnapshot means that the peer was offered a snapshot and receives no entries until it has
+	// installed it.
 	PeerSnapshot
-	// PeerRelayed: a member of its region passes the entries on to it; the leader sends it heartbeats only.
+	// PeerRelayed means that a member of the peer's region relays entries to it. The leader sends
+	// only heartbeats.
 	PeerRelayed
 )
 
@@ -94,7 +101,7 @@ func (s PeerState) String() string {
 	return "unknown"
 }
 
-// Status returns the state of the moment.
+// Status returns the current state of the Core.
 func (c *Core) Status() Status {
 	return Status{
 		ID:        c.cfg.ID,
@@ -112,21 +119,21 @@ func (c *Core) Status() Status {
 		Peers:     c.peerStatus(),
 
 		MembersIndex:   c.configs[len(c.configs)-1].index,
-		MembersPending: c.membersPending(),
-		Removed:        c.departed(c.cfg.ID, c.cfg.Instance),
+		MembersPending: c.isChangePending(),
+		Removed:        c.isRemoved(c.cfg.ID, c.cfg.Instance),
 		Transferee:     c.transferee,
 
-		Relay:     c.heardRelay(),
+		Relay:     c.activeRelay(),
 		Relayed:   c.relayed,
 		Announced: c.announcedMembers(),
 	}
 }
 
-// peerStatus lists the members among the peers by id.
+// peerStatus returns the status of the peers that are still members, sorted by ID.
 func (c *Core) peerStatus() []PeerStatus {
 	var out []PeerStatus
 	for _, p := range c.peers {
-		if p.leaving == 0 {
+		if p.removedIndex == 0 {
 			out = append(out, p.status(c.cfg.ElectionTicks))
 		}
 	}

@@ -1,35 +1,35 @@
 package raft
 
-// Step takes a message from a peer. ErrRefused leaves the core unchanged; other errors are those of the LogReader or
-// ErrInvalidState, and final.
+// Step processes a message from a peer. ErrRejected leaves the Core unchanged. Other errors are
+// ErrInvalidState or come from the LogReader, and are permanent.
 func (c *Core) Step(m Message) error {
 	if c.fault != nil {
 		return c.fault
 	}
-	if err := c.admit(m); err != nil {
+	if err := c.checkMessage(m); err != nil {
 		return err
 	}
-	c.fault = c.step(m)
+	c.fault = c.dispatchMessage(m)
 	return c.fault
 }
 
-// step acts on an admitted message.
-func (c *Core) step(m Message) error {
-	asksForVote := m.Kind == MsgVote || m.Kind == MsgPreVote
+// dispatchMessage handles a message that has passed checkMessage.
+func (c *Core) dispatchMessage(m Message) error {
+	isVoteRequest := m.Kind == MsgVote || m.Kind == MsgPreVote
 	switch {
 	case m.Kind == MsgRelay || m.Kind == MsgRelayAsk:
 		return c.stepRelayed(m)
 	case m.Term < c.term:
 		c.onStale(m)
 		return nil
-	case asksForVote && !m.Transfer && c.hasLeader():
-		// A node that hears its leader neither votes nor moves to the term of one that does not (Raft §6, thesis
-		// §4.2.3).
+	case isVoteRequest && !m.Transfer && c.hasLeader():
+		// A node that is in contact with its leader neither grants a vote nor adopts the
+		// candidate's term (Raft §6, thesis §4.2.3).
 		return nil
 	case m.Term > c.term:
 		c.becomeFollower(m.Term, 0)
 	}
-	if p := c.peer(m.From); p != nil && p.answers(m.Instance) {
+	if p := c.findPeer(m.From); p != nil && p.matchesInstance(m.Instance) {
 		p.silent = 0
 	}
 	switch m.Kind {
@@ -50,7 +50,7 @@ func (c *Core) step(m Message) error {
 	case MsgSnapshot:
 		return c.onSnapshot(m)
 	case MsgMembers:
-		c.feed.announced = m.Snapshot
+		c.upstream.announced = m.Snapshot
 	case MsgTimeoutNow:
 		return c.onTimeoutNow(m)
 	case MsgReadIndex:
@@ -61,8 +61,9 @@ func (c *Core) step(m Message) error {
 	return nil
 }
 
-// onStale answers a message of an earlier term, so that its sender learns of this one: a leader that was replaced steps
-// down, and so does one that this node cannot follow because it campaigned alone meanwhile. Replies need no answer.
+// onStale rejects a request from an earlier term so that its sender learns the current term. This
+// makes a deposed leader step down, and also a leader that this node cannot follow because it
+// advanced its term on its own. Stale replies are ignored.
 func (c *Core) onStale(m Message) {
 	var kind MessageKind
 	switch m.Kind {
@@ -79,7 +80,7 @@ func (c *Core) onStale(m Message) {
 	default:
 		return
 	}
-	reply := c.message(kind, m.From)
+	reply := c.newMessage(kind, m.From)
 	reply.Reject = true
 	switch m.Kind {
 	case MsgAppend:
@@ -87,11 +88,11 @@ func (c *Core) onStale(m Message) {
 	case MsgReadIndex:
 		reply.Context = m.Context
 	}
-	c.answer(reply, 0)
+	c.sendWhenDurable(reply, 0)
 }
 
-// fromLeader says that only the leader of the message's term sends such a message.
-func (m *Message) fromLeader() bool {
+// isFromLeader reports whether only the leader of m.Term sends this kind of message.
+func (m *Message) isFromLeader() bool {
 	switch m.Kind {
 	case MsgAppend, MsgHeartbeat, MsgSnapshot, MsgTimeoutNow, MsgMembers:
 		return true
@@ -99,25 +100,26 @@ func (m *Message) fromLeader() bool {
 	return false
 }
 
-// admit refuses what must not be acted upon. A sender that is no member here is no reason: a node that lags or joins
-// does not know the newer members, and votes are judged by log and term alone (thesis §4.1, §4.2.2).
-func (c *Core) admit(m Message) error {
+// checkMessage rejects messages that must not be processed. It accepts senders that are not in the
+// local configuration, because a lagging or joining node may not know newer members, and votes
+// depend on log and term alone (thesis §4.1, §4.2.2).
+func (c *Core) checkMessage(m Message) error {
 	switch {
 	case m.ClusterID != c.cfg.ClusterID:
-		return refused("from node %d of cluster %s", m.From, m.ClusterID)
+		return rejectedError("from node %d of cluster %s", m.From, m.ClusterID)
 	case m.To != c.cfg.ID:
-		return refused("for node %d, this is node %d", m.To, c.cfg.ID)
+		return rejectedError("addressed to node %d, but this is node %d", m.To, c.cfg.ID)
 	case m.From == c.cfg.ID || m.From == 0:
-		return refused("from this node's own id %d", m.From)
+		return rejectedError("from this node's own id %d", m.From)
 	}
 	if err := m.validate(); err != nil {
 		return err
 	}
 	if m.Term > c.term && m.Term-c.term > maxTermStep {
-		return refused("%s from node %d: no cluster gets from term %d to %d", m.Kind, m.From, c.term, m.Term)
+		return rejectedError("%s from node %d: implausible term jump from %d to %d", m.Kind, m.From, c.term, m.Term)
 	}
-	if m.fromLeader() && m.Term == c.term && c.role == Leader {
-		return refused("%s from node %d, and this node leads term %d", m.Kind, m.From, m.Term)
+	if m.isFromLeader() && m.Term == c.term && c.role == Leader {
+		return rejectedError("%s from node %d, but this node is the leader of term %d", m.Kind, m.From, m.Term)
 	}
-	return c.admitSender(m)
+	return c.checkSender(m)
 }

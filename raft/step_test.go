@@ -15,8 +15,9 @@ func appendMsg(from, term, index, logTerm uint64, e ...Entry) Message {
 	}
 }
 
-// TestStepRefuses: what is not for this node, or not possible, leaves the core as it was.
-func TestStepRefuses(t *testing.T) {
+// TestStepRejectsInvalidMessages checks that misaddressed or invalid messages leave the Core
+// unchanged.
+func TestStepRejectsInvalidMessages(t *testing.T) {
 	base := appendMsg(2, 5, 0, 0)
 	change := func(f func(*Message)) Message {
 		m := base
@@ -69,7 +70,7 @@ func TestStepRefuses(t *testing.T) {
 	}
 }
 
-// TestVoteIsKeptThroughAStepDown: a vote belongs to the term, not to the role.
+// TestVoteIsKeptThroughAStepDown checks that a vote lasts for the term, regardless of role.
 func TestVoteIsKeptThroughAStepDown(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Campaign()) // votes for itself in term 1
@@ -97,7 +98,7 @@ func TestVoteNeedsACompleteLog(t *testing.T) {
 		n := startNode(t, voters(1, 2, 3)...)
 		noErr(t, n.core.Step(appendMsg(2, 2, 0, 0, entries(1, 1, 2, 2)...)))
 		n.run(t)
-		n.core.elapsed = n.core.cfg.ElectionTicks // else it would not listen
+		n.core.elapsed = n.core.cfg.ElectionTicks // expire the leader lease
 		noErr(t, n.core.Step(vote(3, 5, c.index, c.term)))
 		msgs := n.run(t)
 		if len(msgs) != 1 || msgs[0].Reject == c.granted || msgs[0].Term != 5 {
@@ -106,8 +107,8 @@ func TestVoteNeedsACompleteLog(t *testing.T) {
 	}
 }
 
-// TestRepeatedVoteReplyCountsOnce: of five voters, the own vote and one other are no majority, however often it
-// arrives.
+// TestRepeatedVoteReplyCountsOnce checks that two of five votes are not a majority, however often
+// one is repeated.
 func TestRepeatedVoteReplyCountsOnce(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3, 4, 5)...)
 	noErr(t, n.core.Campaign())
@@ -119,9 +120,9 @@ func TestRepeatedVoteReplyCountsOnce(t *testing.T) {
 	if r := n.core.Status().Role; r != Candidate {
 		t.Fatalf("is %s by two votes of five", r)
 	}
-	refusal := reply
-	refusal.Reject = true
-	noErr(t, n.core.Step(refusal)) // nor can the vote be taken back
+	rejection := reply
+	rejection.Reject = true
+	noErr(t, n.core.Step(rejection)) // a vote cannot be retracted either
 	reply.From = 3
 	noErr(t, n.core.Step(reply))
 	if r := n.core.Status().Role; r != Leader {
@@ -129,7 +130,8 @@ func TestRepeatedVoteReplyCountsOnce(t *testing.T) {
 	}
 }
 
-// TestLateAppendRemovesNothing: a message that brings a part of what is held must not cut off the rest.
+// TestLateAppendRemovesNothing checks that an append of a prefix of the log does not truncate the
+// rest.
 func TestLateAppendRemovesNothing(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
@@ -140,20 +142,22 @@ func TestLateAppendRemovesNothing(t *testing.T) {
 	}
 }
 
-// TestCommitStopsAtWhatWasVerified: entries above what the message speaks of may be those of a former leader.
-func TestCommitStopsAtWhatWasVerified(t *testing.T) {
+// TestCommitStopsAtVerifiedPrefix checks that entries beyond an append, which may come from a
+// previous leader, are not committed.
+func TestCommitStopsAtVerifiedPrefix(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
 	heartbeat := appendMsg(3, 2, 1, 1)
-	heartbeat.Commit = 3 // of node 3's log, whose entries 2 and 3 are others
+	heartbeat.Commit = 3 // refers to node 3's log, which has different entries 2 and 3
 	noErr(t, n.core.Step(heartbeat))
 	if s := n.core.Status(); s.Commit != 1 {
 		t.Fatalf("commit is %d", s.Commit)
 	}
 }
 
-// TestReplyNamesWhatWasVerified: a leader must not count what it has not sent, and what may be replaced.
-func TestReplyNamesWhatWasVerified(t *testing.T) {
+// TestReplyReportsVerifiedPrefix checks that a follower does not acknowledge entries that the
+// leader has not sent and may replace.
+func TestReplyReportsVerifiedPrefix(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
 	n.run(t)
@@ -164,8 +168,9 @@ func TestReplyNamesWhatWasVerified(t *testing.T) {
 	}
 }
 
-// TestHeartbeatCommitsWhatIsHeld: a leader may speak of a log that is not this one, if the data here were replaced.
-func TestHeartbeatCommitsWhatIsHeld(t *testing.T) {
+// TestHeartbeatCommitsOnlyMatchingEntry covers a heartbeat that refers to a different log, as after
+// this node's data was replaced.
+func TestHeartbeatCommitsOnlyMatchingEntry(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
 	for _, c := range []struct{ commit, term, want uint64 }{{9, 2, 0}, {3, 2, 0}, {2, 1, 2}, {1, 1, 2}} {
@@ -177,9 +182,10 @@ func TestHeartbeatCommitsWhatIsHeld(t *testing.T) {
 	}
 }
 
-// TestHeartbeatTellsWhatThePeerHolds: not the leader's own commit index.
-func TestHeartbeatTellsWhatThePeerHolds(t *testing.T) {
-	n := leading(t)
+// TestHeartbeatCommitIsCappedAtMatch checks that a heartbeat does not carry the leader's own commit
+// index.
+func TestHeartbeatCommitIsCappedAtMatch(t *testing.T) {
+	n := newLeader(t)
 	_, err := n.core.Propose([][]byte{{1}, {2}})
 	noErr(t, err)
 	n.run(t)
@@ -193,8 +199,9 @@ func TestHeartbeatTellsWhatThePeerHolds(t *testing.T) {
 	}
 }
 
-// TestContradictedCommitIsFinal: a leader that would replace a committed entry proves that something is badly wrong.
-func TestContradictedCommitIsFinal(t *testing.T) {
+// TestConflictWithCommittedEntryIsFatal checks that an attempt to replace a committed entry is an
+// invalid state.
+func TestConflictWithCommittedEntryIsFatal(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	first := appendMsg(2, 1, 0, 0, entries(1, 1, 1)...)
 	first.Commit = 1
@@ -203,14 +210,14 @@ func TestContradictedCommitIsFinal(t *testing.T) {
 	bad := appendMsg(3, 2, 1, 1, entries(2, 2)...)
 	bad.Commit = 2
 	noErr(t, n.core.Step(bad))
-	if err := n.core.accept(entries(2, 3)); !errors.Is(err, ErrInvalidState) {
+	if err := n.core.appendFromLeader(entries(2, 3)); !errors.Is(err, ErrInvalidState) {
 		t.Fatalf("got %v", err)
 	}
 }
 
-// TestReplacedAndRestoredEntryIsNotCountedEarly: entry 2 is written in term 1, replaced by one of term 2, and brought
-// back by a leader of term 3. The report for the first write must not count for the third, because a crash between the
-// second and the third would leave the second on disk.
+// TestReplacedAndRestoredEntryIsNotCountedEarly writes entry 2 in term 1, replaces it in term 2 and
+// restores it in term 3. The first write must not be credited to the third, because a crash between
+// the second and third would leave the second on disk.
 func TestReplacedAndRestoredEntryIsNotCountedEarly(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1)...)))
@@ -231,9 +238,10 @@ func TestReplacedAndRestoredEntryIsNotCountedEarly(t *testing.T) {
 	}
 }
 
-// TestSlowFollowerKeepsItsMemory: a follower acknowledges what is durable, however slowly it applies; the entries
-// that wait to be applied must not pile up in memory, and must all be applied in the end.
-func TestSlowFollowerKeepsItsMemory(t *testing.T) {
+// TestSlowFollowerBoundsItsMemory checks that a follower acknowledges durable entries however
+// slowly it applies them. Unapplied entries must not accumulate in memory, and must all be applied
+// eventually.
+func TestSlowFollowerBoundsItsMemory(t *testing.T) {
 	cfg := Config{ID: 1, ClusterID: testCluster, MaxUncommittedBytes: 1000, MaxApplyingBytes: 100}
 	n, err := newTestNode(cfg, mustMembers(t, voters(1, 2, 3)...))
 	noErr(t, err)
@@ -249,15 +257,16 @@ func TestSlowFollowerKeepsItsMemory(t *testing.T) {
 			t.Fatalf("%d bytes in memory", s.TailBytes)
 		}
 	}
-	noErr(t, n.apply(n.handed())) // until now the apply loop was stuck, and Ready handed out no more
+	noErr(t, n.apply(n.lastDispatched())) // the apply loop was stalled until now, which paused dispatch
 	n.run(t)
 	if s := n.core.Status(); s.Applied != 99 {
 		t.Fatalf("applied %d of 99 committed", s.Applied)
 	}
 }
 
-// leading returns node 1 as the leader of term 1 over nodes 2 and 3, which have answered nothing but the election.
-func leading(t *testing.T) *testNode {
+// newLeader returns node 1 as the leader of term 1. Nodes 2 and 3 have not responded since the
+// election.
+func newLeader(t *testing.T) *testNode {
 	t.Helper()
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Campaign())
@@ -271,9 +280,9 @@ func appendReply(from, index uint64) Message {
 	return Message{Kind: MsgAppendReply, ClusterID: testCluster, From: from, To: 1, Term: 1, Index: index}
 }
 
-// TestOldRepliesMoveNothing: replies arrive late, twice, and from nodes that claim too much.
+// TestOldRepliesMoveNothing covers replies that are late, duplicated or out of range.
 func TestOldRepliesMoveNothing(t *testing.T) {
-	n := leading(t)
+	n := newLeader(t)
 	_, err := n.core.Propose([][]byte{{1}, {2}, {3}})
 	noErr(t, err)
 	noErr(t, n.core.Step(appendReply(2, 1)))
@@ -288,13 +297,14 @@ func TestOldRepliesMoveNothing(t *testing.T) {
 			t.Fatalf("after %+v: %+v", m, p)
 		}
 	}
-	n.core.peer(3).probe(3) // probed down from 5; a rejection of the append after 4 comes late
+	// probing moved down from 5; a rejection of the append after 4 arrives late
+	n.core.findPeer(3).becomeProbe(3)
 	rejected.From, rejected.Index, rejected.Hint = 3, 4, 0
 	noErr(t, n.core.Step(rejected))
 	if p := n.core.Status().Peers[1]; p.Next != 3 {
 		t.Fatalf("a rejection of another append moved next: %+v", p)
 	}
-	rejected.Index, rejected.Hint, rejected.HintTerm = 2, 9, 1 // a hint that leads nowhere
+	rejected.Index, rejected.Hint, rejected.HintTerm = 2, 9, 1 // a useless hint
 	noErr(t, n.core.Step(rejected))
 	if p := n.core.Status().Peers[1]; p.Next != 2 {
 		t.Fatalf("a rejection did not move next back: %+v", p)
@@ -306,10 +316,11 @@ func TestOldRepliesMoveNothing(t *testing.T) {
 	}
 }
 
-// TestPeerThatNeedsASnapshot: what it lacks is compacted. It is offered the snapshot, again after an election
-// timeout, and gets no entries until it has it; heartbeats go on.
+// TestPeerThatNeedsASnapshot checks that a peer missing compacted entries is offered the snapshot
+// once per election timeout. It receives heartbeats but no entries until it has installed the
+// snapshot.
 func TestPeerThatNeedsASnapshot(t *testing.T) {
-	n := leading(t)
+	n := newLeader(t)
 	_, err := n.core.Propose([][]byte{{1}, {2}, {3}})
 	noErr(t, err)
 	n.run(t)
@@ -317,8 +328,8 @@ func TestPeerThatNeedsASnapshot(t *testing.T) {
 	n.run(t)
 	noErr(t, n.snapshot(3))
 	reject := appendReply(3, 0)
-	n.core.peer(3).probe(4)
-	n.core.peer(3).paused = true
+	n.core.findPeer(3).becomeProbe(4)
+	n.core.findPeer(3).paused = true
 	reject.Reject, reject.Index = true, 3
 	noErr(t, n.core.Step(reject))
 	sent := func() (offers, beats int) {
@@ -356,7 +367,7 @@ func TestPeerThatNeedsASnapshot(t *testing.T) {
 	}
 }
 
-// TestOnlyVotersCampaign: a learner, a node outside the cluster and one that waits for its membership stay quiet.
+// TestOnlyVotersCampaign covers a learner, a non-member and a node that is waiting to join.
 func TestOnlyVotersCampaign(t *testing.T) {
 	for name, members := range map[string][]Member{
 		"learner": {{ID: 1, Role: Learner}, {ID: 2, Role: Voter}},
@@ -373,7 +384,8 @@ func TestOnlyVotersCampaign(t *testing.T) {
 	}
 }
 
-// TestLearnerForgetsASilentLeader: it cannot campaign, but whoever asks it must not be sent to a leader that is gone.
+// TestLearnerForgetsASilentLeader checks that a learner does not redirect clients to a failed
+// leader.
 func TestLearnerForgetsASilentLeader(t *testing.T) {
 	n := startNode(t, Member{ID: 1, Role: Learner}, Member{ID: 2, Role: Voter})
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
@@ -385,13 +397,13 @@ func TestLearnerForgetsASilentLeader(t *testing.T) {
 	}
 }
 
-// TestTimeoutsAreSeeded: the same seed draws the same timeouts, and another seed draws others within the bounds.
+// TestTimeoutsAreSeeded checks that timeouts are determined by the seed and stay within bounds.
 func TestTimeoutsAreSeeded(t *testing.T) {
 	draw := func(seed uint64) (out [20]int) {
 		n, err := newTestNode(Config{ID: 1, ClusterID: testCluster, Seed: seed}, mustMembers(t, voters(1, 2)...))
 		noErr(t, err)
 		for i := range out {
-			for len(n.run(t)) == 0 { // until it asks for votes
+			for len(n.run(t)) == 0 { // until it requests votes
 				noErr(t, n.core.Tick())
 				out[i]++
 			}

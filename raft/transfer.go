@@ -2,9 +2,12 @@ package raft
 
 import "fmt"
 
-// Transfer makes another voter the leader (thesis §3.10); 0 picks the one that has caught up most. Proposals are
-// answered ErrOverloaded until leadership has moved, or for an election timeout. Errors: *NotLeaderError,
-// ErrOverloaded while another transfer is under way; a target without a vote is the caller's.
+// Transfer transfers leadership to another voter (thesis §3.10). If to is 0, it picks the most
+// up-to-date voter. Proposals fail with ErrOverloaded until the transfer completes or an election
+// timeout elapses.
+//
+// Transfer returns a *NotLeaderError on a non-leader, ErrOverloaded if another transfer is in
+// progress, and an error if the target is not a voter.
 func (c *Core) Transfer(to uint64) error {
 	switch {
 	case c.fault != nil:
@@ -14,26 +17,26 @@ func (c *Core) Transfer(to uint64) error {
 	case to == c.cfg.ID || (to != 0 && to == c.transferee):
 		return nil
 	case c.transferee != 0:
-		return fmt.Errorf("%w: leadership goes to node %d", ErrOverloaded, c.transferee)
+		return fmt.Errorf("%w: transferring leadership to node %d", ErrOverloaded, c.transferee)
 	}
 	if to == 0 {
-		to = c.successor()
+		to = c.pickTransferee()
 	}
-	if mb, ok := c.members.Get(to); !ok || !mb.Role.incoming() || c.counted(to) == nil {
-		return fmt.Errorf("raft: leadership cannot go to node %d: it has no vote", to)
+	if mb, ok := c.members.Get(to); !ok || !mb.Role.isIncoming() || c.quorumPeer(to) == nil {
+		return fmt.Errorf("raft: cannot transfer leadership to node %d: not a voter", to)
 	}
-	c.transferee, c.transferred = to, 0
+	c.transferee, c.transferElapsed = to, 0
 	c.tryTransfer()
 	return nil
 }
 
-// successor is the voter that has caught up most, of those heard of late if there is one; 0 when there is no other
-// voter.
-func (c *Core) successor() uint64 {
+// pickTransferee returns the most up-to-date voter, preferring active ones, or 0 if there is no
+// other voter.
+func (c *Core) pickTransferee() uint64 {
 	var best *peer
 	for _, p := range c.peers {
 		mb, ok := c.members.Get(p.id)
-		if !ok || !mb.Role.incoming() || p.lost {
+		if !ok || !mb.Role.isIncoming() || p.lost {
 			continue
 		}
 		if best == nil || c.activeOf(p.id) > c.activeOf(best.id) ||
@@ -47,27 +50,28 @@ func (c *Core) successor() uint64 {
 	return best.id
 }
 
-// tryTransfer tells the transferee to campaign once it has all entries: before that it could not win. It is told again
-// with each of its answers, in case the message was lost; a repeated one comes with a term that is over.
+// tryTransfer sends MsgTimeoutNow once the transferee has all entries and can therefore win. The
+// message is resent after each reply in case it was lost. Duplicates are harmless because their
+// term is stale.
 func (c *Core) tryTransfer() {
-	if p := c.counted(c.transferee); p != nil && p.match == c.log.last() {
-		c.messages = append(c.messages, c.message(MsgTimeoutNow, p.id))
+	if p := c.quorumPeer(c.transferee); p != nil && p.match == c.log.last() {
+		c.messages = append(c.messages, c.newMessage(MsgTimeoutNow, p.id))
 	}
 }
 
-// tickTransfer gives up a transfer that takes longer than an election timeout, so that proposals go on.
+// tickTransfer aborts a transfer after an election timeout so that proposals can resume.
 func (c *Core) tickTransfer() {
 	if c.transferee == 0 {
 		return
 	}
-	if c.transferred++; c.transferred >= c.cfg.ElectionTicks {
+	if c.transferElapsed++; c.transferElapsed >= c.cfg.ElectionTicks {
 		c.transferee = 0
 	}
 }
 
-// onTimeoutNow campaigns without asking first: the leader itself wants to be replaced.
+// onTimeoutNow campaigns without a pre-vote, because the leader requested the election.
 func (c *Core) onTimeoutNow(m Message) error {
-	if c.leader != m.From || !c.mayCampaign() {
+	if c.leader != m.From || !c.canCampaign() {
 		return nil
 	}
 	return c.campaign(true)

@@ -2,19 +2,21 @@ package raft
 
 import "errors"
 
-// EntryKind says who an entry is for.
+// EntryKind identifies the type of an Entry.
 type EntryKind uint8
 
 const (
-	// EntryNormal carries a command of the state machine.
+	// EntryNormal contains a state machine command.
 	EntryNormal EntryKind = 1
-	// EntryNoop is the empty entry with which a leader begins its term (Raft §8).
+	// EntryNoop is the empty entry that a leader appends at the start of its term (Raft §8).
 	EntryNoop EntryKind = 2
-	// EntryMembers carries a configuration of the cluster (Raft §6). The first leader begins its term with one.
+	// EntryMembers contains a cluster configuration (Raft §6). The first leader starts its term
+	// with one.
 	EntryMembers EntryKind = 3
 )
 
-// Entry is one record of the replicated log. Indexes begin at 1. Data is owned by the log once proposed: never changed.
+// An Entry is a record in the replicated log. Indexes start at 1. Data must not be modified once it
+// is proposed.
 type Entry struct {
 	Index uint64
 	Term  uint64
@@ -22,32 +24,35 @@ type Entry struct {
 	Data  []byte
 }
 
-// HardState is what must be durable before any message that depends on it leaves (Raft figure 2, persistent state).
-// Commit is a hint that shortens recovery; it may lag, never lead, the true commit index.
+// HardState is the state that must be durable before any message that depends on it is sent (Raft
+// figure 2, persistent state). Commit is a hint that shortens recovery. It may lag the true commit
+// index but never exceeds it.
 type HardState struct {
 	Term   uint64
 	Vote   uint64
 	Commit uint64
 }
 
-// LogReader is the durable log as the core reads it. The core never reads an entry that it has not been told is durable
-// or still holds itself.
+// A LogReader gives the Core access to the durable log. The Core reads only entries that were
+// reported as durable and that it no longer holds in memory.
 type LogReader interface {
-	// FirstIndex is the index of the first entry held; LastIndex+1 when there is none.
+	// FirstIndex returns the index of the first entry, or LastIndex+1 if the log is empty.
 	FirstIndex() uint64
-	// LastIndex is the index of the last entry held, or the index before the first one when the log is empty.
+	// LastIndex returns the index of the last entry, or FirstIndex-1 if the log is empty.
 	LastIndex() uint64
-	// Term returns the term of an entry. ErrCompacted below FirstIndex, ErrUnavailable above LastIndex.
+	// Term returns the term of an entry. It returns ErrCompacted below FirstIndex and
+	// ErrUnavailable above LastIndex.
 	Term(index uint64) (uint64, error)
-	// Entries returns entries [lo, hi) until their Data exceeds maxBytes, at least one. Errors as Term, and corruption.
+	// Entries returns entries [lo, hi), limited to maxBytes of Data but at least one entry. It
+	// returns the same errors as Term, and also reports corruption.
 	Entries(lo, hi, maxBytes uint64) ([]Entry, error)
-	// MembersEntries returns the entries of kind EntryMembers that the log holds, in order. Asked once, by New.
+	// MembersEntries returns all EntryMembers entries in the log, in order. New calls it once.
 	MembersEntries() ([]Entry, error)
 }
 
 var (
-	// ErrCompacted says that the entry was dropped after a snapshot took its place.
+	// ErrCompacted indicates that the entry was deleted because a snapshot covers it.
 	ErrCompacted = errors.New("raft: entry is compacted")
-	// ErrUnavailable says that the entry is not in the log yet.
+	// ErrUnavailable indicates that the entry is not in the log yet.
 	ErrUnavailable = errors.New("raft: entry is not available")
 )

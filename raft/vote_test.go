@@ -2,10 +2,11 @@ package raft
 
 import "testing"
 
-// TestVoteInAKnownTermIsWritten: the term is durable already when the vote is given; the vote must become so as well.
+// TestVoteInAKnownTermIsWritten checks that a vote is persisted even if its term is already
+// durable.
 func TestVoteInAKnownTermIsWritten(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(vote(3, 4, 0, 0))) // for which it votes; then it learns of a later term from an answer
+	noErr(t, n.core.Step(vote(3, 4, 0, 0))) // grants the vote, then learns a later term from a reply
 	n.run(t)
 	noErr(t, n.core.Step(Message{Kind: MsgAppendReply, ClusterID: testCluster, From: 3, To: 1, Term: 6}))
 	n.run(t)
@@ -27,13 +28,13 @@ func TestVoteInAKnownTermIsWritten(t *testing.T) {
 	}
 }
 
-// TestNoVoteWhileTheLeaderIsHeard: neither the follower of a leader nor the leader itself moves to a candidate's term,
-// unless the leader has asked for the campaign.
-func TestNoVoteWhileTheLeaderIsHeard(t *testing.T) {
+// TestNoVoteWhileLeaderIsActive checks that neither a leader nor its follower adopts a candidate's
+// term, except during a leadership transfer.
+func TestNoVoteWhileLeaderIsActive(t *testing.T) {
 	follower := startNode(t, voters(1, 2, 3)...)
 	noErr(t, follower.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1)...)))
 	follower.run(t)
-	for name, n := range map[string]*testNode{"follower": follower, "leader": leading(t)} {
+	for name, n := range map[string]*testNode{"follower": follower, "leader": newLeader(t)} {
 		for _, kind := range []MessageKind{MsgVote, MsgPreVote} {
 			m := vote(3, 2, 9, 1)
 			m.Kind = kind
@@ -51,12 +52,12 @@ func TestNoVoteWhileTheLeaderIsHeard(t *testing.T) {
 	}
 }
 
-// TestLeaseEnds: an election timeout without a word from the leader, and the node listens again.
+// TestLeaseEnds checks that a node votes again after an election timeout without leader contact.
 func TestLeaseEnds(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
 	n.run(t)
-	n.core.timeout = 1 << 20 // it does not campaign itself
+	n.core.timeout = 1 << 20 // keep it from campaigning
 	for i := range n.core.cfg.ElectionTicks {
 		noErr(t, n.core.Step(vote(3, 2, 0, 0)))
 		if n.core.Status().Term != 1 {
@@ -70,8 +71,8 @@ func TestLeaseEnds(t *testing.T) {
 	}
 }
 
-// TestPreVoteChangesNothing: neither asking nor answering moves the term or the vote, and the answers of a majority are
-// needed before the term begins.
+// TestPreVoteChangesNothing checks that a pre-vote changes neither node's term or vote, and that
+// the new term requires a majority.
 func TestPreVoteChangesNothing(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3, 4, 5)...)
 	n.core.elapsed = 2 * n.core.cfg.ElectionTicks
@@ -84,7 +85,7 @@ func TestPreVoteChangesNothing(t *testing.T) {
 		noErr(t, n.core.Step(reply))
 	}
 	wrong := reply
-	wrong.From, wrong.Kind, wrong.Term = 3, MsgVoteReply, 1 // an answer to another question
+	wrong.From, wrong.Kind, wrong.Term = 3, MsgVoteReply, 1 // a reply of the wrong kind
 	noErr(t, n.core.Step(wrong))
 	other := startNode(t, voters(1, 2, 3)...)
 	ask := vote(2, 1, 0, 0)
@@ -98,7 +99,7 @@ func TestPreVoteChangesNothing(t *testing.T) {
 	}
 }
 
-// TestVoteForAnotherInstanceDoesNotCount: it was given to the data that was here before.
+// TestVoteForAnotherInstanceDoesNotCount covers a vote granted to this node's previous instance.
 func TestVoteForAnotherInstanceDoesNotCount(t *testing.T) {
 	n, err := newTestNode(Config{ID: 1, Instance: 7, ClusterID: testCluster}, mustMembers(t, voters(1, 2, 3)...))
 	noErr(t, err)
@@ -114,8 +115,8 @@ func TestVoteForAnotherInstanceDoesNotCount(t *testing.T) {
 	}
 }
 
-// TestReplacedDataHasNoVote: a node that finds its id recorded with other data does not campaign.
-func TestReplacedDataHasNoVote(t *testing.T) {
+// TestReplacedInstanceDoesNotCampaign covers a node whose ID is recorded with a different instance.
+func TestReplacedInstanceDoesNotCampaign(t *testing.T) {
 	members := voters(1, 2, 3)
 	members[0].Instance = 6
 	n, err := newTestNode(Config{ID: 1, Instance: 7, ClusterID: testCluster}, mustMembers(t, members...))

@@ -7,24 +7,24 @@ import (
 
 var testCluster = ClusterID{0xc1}
 
-// testNode is the shell around one core: a log writer and an apply loop that move only when they are told to.
-// It checks as it goes what the shell may rely on.
+// testNode drives a Core with a manually stepped log writer and apply loop, and checks the Core's
+// guarantees along the way.
 type testNode struct {
 	cfg   Config
 	core  *Core
 	disk  *testDisk
 	snap  Snapshot
-	queue []Ready // handed out and not durable
+	queue []Ready // dispatched but not durable
 
-	log       []Entry // every entry handed out as committed in this life, after the snapshot
-	applied   uint64  // reported as applied in this life
-	commit    uint64  // as last seen in this life
-	number    uint64  // of the last Ready
+	log       []Entry // committed entries after the snapshot, dispatched since the last restart
+	applied   uint64  // last index reported as applied since the last restart
+	commit    uint64  // last commit index observed since the last restart
+	number    uint64  // number of the last Ready
 	reads     []ReadState
 	lastRole  SoftState
-	maxTerm   uint64 // as last seen in this life
-	offer     *Offer // the last one, not taken up yet
-	lives     uint64
+	maxTerm   uint64 // last term observed since the last restart
+	offer     *Offer // latest offer, not yet restored
+	starts    uint64
 	delivered func(n *testNode, e Entry) error
 }
 
@@ -33,11 +33,11 @@ func newTestNode(cfg Config, members Membership) (*testNode, error) {
 	return n, n.start()
 }
 
-// start begins a life from what is durable.
+// start creates a new Core from the durable state.
 func (n *testNode) start() error {
 	cfg := n.cfg
-	cfg.Seed += n.lives << 32 // no life draws what an earlier one drew
-	n.lives++
+	cfg.Seed += n.starts << 32 // use a different seed after each restart
+	n.starts++
 	c, err := New(cfg, n.disk.hard, n.snap, n.disk)
 	if err != nil {
 		return err
@@ -48,7 +48,7 @@ func (n *testNode) start() error {
 	return n.observe()
 }
 
-// observe checks that terms and commit never go back.
+// observe checks that the term and commit index never decrease.
 func (n *testNode) observe() error {
 	s := n.core.Status()
 	switch {
@@ -63,7 +63,7 @@ func (n *testNode) observe() error {
 	return nil
 }
 
-// ready takes one Ready. The messages that may leave at once are returned with it.
+// ready takes one Ready, whose Messages may be sent immediately.
 func (n *testNode) ready() (Ready, error) {
 	rd, err := n.core.Ready()
 	if err != nil {
@@ -75,10 +75,10 @@ func (n *testNode) ready() (Ready, error) {
 	n.number = rd.Number
 	for _, e := range rd.Committed {
 		if want := n.snap.Index + uint64(len(n.log)) + 1; e.Index != want {
-			return rd, fmt.Errorf("node %d: handed out entry %d as committed, %d is next", n.cfg.ID, e.Index, want)
+			return rd, fmt.Errorf("node %d: dispatched entry %d as committed, want %d", n.cfg.ID, e.Index, want)
 		}
 		if !n.disk.holds(Position{Index: e.Index, Term: e.Term}) {
-			return rd, fmt.Errorf("node %d: handed out entry %d as committed, it is not durable", n.cfg.ID, e.Index)
+			return rd, fmt.Errorf("node %d: dispatched entry %d as committed before it was durable", n.cfg.ID, e.Index)
 		}
 		n.log = append(n.log, e)
 		if n.delivered != nil {
@@ -98,7 +98,8 @@ func (n *testNode) ready() (Ready, error) {
 	return rd, n.observe()
 }
 
-// sync makes the first k queued Readys durable with one report, and returns the messages that may leave now.
+// sync persists the first k queued Readys, reports them together, and returns their AfterSync
+// messages.
 func (n *testNode) sync(k int) ([]Message, error) {
 	var out []Message
 	done := Progress{Persisted: n.queue[k-1].Number}
@@ -119,7 +120,7 @@ func (n *testNode) sync(k int) ([]Message, error) {
 	return out, n.observe()
 }
 
-// write makes one Ready durable: the snapshot first, then the log, with nothing between them that a crash could show.
+// write atomically persists one Ready: the snapshot first, then the log.
 func (n *testNode) write(rd Ready) error {
 	if s := rd.Install; s != nil {
 		if at := (Position{Index: s.Index, Term: s.Term}); rd.InstallKeepsLog && !n.disk.holds(at) {
@@ -135,7 +136,8 @@ func (n *testNode) write(rd Ready) error {
 	return nil
 }
 
-// crash ends a life: the first k queued Readys reached the disk, though no one was told; the rest is gone.
+// crash restarts the node. The first k queued Readys reach the disk unreported, and the rest are
+// lost.
 func (n *testNode) crash(k int) error {
 	for _, rd := range n.queue[:k] {
 		if err := n.write(rd); err != nil {
@@ -154,17 +156,17 @@ func (n *testNode) apply(index uint64) error {
 	return n.observe()
 }
 
-// handed is the last index handed out as committed.
-func (n *testNode) handed() uint64 { return n.snap.Index + uint64(len(n.log)) }
+// lastDispatched returns the last index dispatched as committed.
+func (n *testNode) lastDispatched() uint64 { return n.snap.Index + uint64(len(n.log)) }
 
-// snapshot makes the state machine durable up to an applied entry and drops the log below it.
+// snapshot takes a snapshot at an applied index and deletes the entries that it covers.
 func (n *testNode) snapshot(index uint64) error {
 	err := n.makeSnapshot(index)
 	n.disk.compact(index)
 	return err
 }
 
-// makeSnapshot leaves the log as it is.
+// makeSnapshot takes a snapshot without deleting entries.
 func (n *testNode) makeSnapshot(index uint64) error {
 	if index <= n.snap.Index {
 		return nil
@@ -182,7 +184,7 @@ func (n *testNode) makeSnapshot(index uint64) error {
 	return n.observe()
 }
 
-// membersAt finds the members as a state machine does: from what it was given.
+// membersAt derives the configuration from the applied entries, as a state machine would.
 func (n *testNode) membersAt(index uint64) Membership {
 	out := n.snap.Members
 	for _, e := range n.log {
