@@ -15,7 +15,7 @@ func (c *Core) onAppend(m Message) error {
 			c.sendWhenDurable(reply, reply.Index)
 			return nil
 		}
-	} else if ok, err := c.hasEntry(m.Index, m.LogTerm); err != nil {
+	} else if ok, err := c.log.hasEntry(m.Index, m.LogTerm); err != nil {
 		return err
 	} else if !ok {
 		reply.Reject = true
@@ -56,21 +56,12 @@ func (c *Core) isHardStateDurable() bool {
 	return c.durableHard.Term == c.term && c.durableHard.Vote == c.vote && c.installing == 0
 }
 
-// hasEntry reports whether the log contains an entry with the given index and term.
-func (c *Core) hasEntry(index, term uint64) (bool, error) {
-	if index > c.log.last() {
-		return false, nil
-	}
-	t, err := c.log.term(index)
-	return err == nil && t == term, err
-}
-
 // appendFromLeader appends entries whose predecessor is known to match. It skips entries that the
 // log already contains, so a delayed or duplicated message never truncates the log. The first
 // conflicting entry replaces the rest of the log.
 func (c *Core) appendFromLeader(entries []Entry) error {
 	for i, e := range entries {
-		held, err := c.hasEntry(e.Index, e.Term)
+		held, err := c.log.hasEntry(e.Index, e.Term)
 		if err != nil {
 			return err
 		}

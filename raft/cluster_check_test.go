@@ -15,10 +15,11 @@ type history struct {
 	leaders       map[uint64]uint64         // election safety: term to leader instance
 	stored        map[Position]storedEntry  // log matching: each entry's content and predecessor
 	seen          map[*testNode]observation // leader append-only
-	committed     []commitRecord            // leader completeness and state machine safety; element i is entry i+1
-	reads         uint64                    // number of read contexts issued
-	pendingReads  map[uint64]pendingRead    // reads awaiting a result
-	adjacent      map[string]bool           // pairs of configurations already checked
+	// leader completeness and state machine safety; element i is entry i+1
+	committed    []commitRecord
+	reads        uint64                 // number of read contexts issued
+	pendingReads map[uint64]pendingRead // reads awaiting a result
+	adjacent     map[string]bool        // pairs of configurations already checked
 }
 
 // A storedEntry is an entry's content and the term of its predecessor.

@@ -10,10 +10,16 @@ type configEntry struct {
 	members Membership
 }
 
+// A configHistory holds the configuration of the latest snapshot and those of later log entries.
+type configHistory struct {
+	members Membership    // current configuration: the last of configs
+	configs []configEntry // oldest first; never empty
+}
+
 // loadConfigs loads the snapshot's configuration and those in the log after it.
-func (c *Core) loadConfigs(snap Snapshot, reader LogReader) error {
-	c.configs = []configEntry{{index: snap.Index, members: snap.Members}}
-	c.members = snap.Members
+func (h *configHistory) loadConfigs(snap Snapshot, reader LogReader) error {
+	h.configs = []configEntry{{index: snap.Index, members: snap.Members}}
+	h.members = snap.Members
 	entries, err := reader.MembersEntries()
 	if err != nil {
 		return err
@@ -21,11 +27,11 @@ func (c *Core) loadConfigs(snap Snapshot, reader LogReader) error {
 	for len(entries) > 0 && entries[0].Index <= snap.Index {
 		entries = entries[1:]
 	}
-	return c.applyConfigEntries(entries)
+	return h.applyConfigEntries(entries)
 }
 
 // applyConfigEntries activates the configurations in entries, which were just appended to the log.
-func (c *Core) applyConfigEntries(entries []Entry) error {
+func (h *configHistory) applyConfigEntries(entries []Entry) error {
 	for i := range entries {
 		if entries[i].Kind != EntryMembers {
 			continue
@@ -34,40 +40,40 @@ func (c *Core) applyConfigEntries(entries []Entry) error {
 		if err != nil {
 			return invalidStateError("entry %d: %v", entries[i].Index, err)
 		}
-		c.configs = append(c.configs, configEntry{index: entries[i].Index, members: m})
-		c.members = m
+		h.configs = append(h.configs, configEntry{index: entries[i].Index, members: m})
+		h.members = m
 	}
 	return nil
 }
 
 // rollBackConfigs discards the configurations from index i onward. The oldest is committed and is
 // always kept.
-func (c *Core) rollBackConfigs(i uint64) {
-	n := len(c.configs)
-	for n > 1 && c.configs[n-1].index >= i {
+func (h *configHistory) rollBackConfigs(i uint64) {
+	n := len(h.configs)
+	for n > 1 && h.configs[n-1].index >= i {
 		n--
 	}
-	c.configs = slices.Delete(c.configs, n, len(c.configs))
-	c.members = c.configs[n-1].members
+	h.configs = slices.Delete(h.configs, n, len(h.configs))
+	h.members = h.configs[n-1].members
 }
 
 // membersAt returns the configuration as of entry i, which must not precede the snapshot.
-func (c *Core) membersAt(i uint64) Membership {
-	n := len(c.configs) - 1
-	for n > 0 && c.configs[n].index > i {
+func (h *configHistory) membersAt(i uint64) Membership {
+	n := len(h.configs) - 1
+	for n > 0 && h.configs[n].index > i {
 		n--
 	}
-	return c.configs[n].members
+	return h.configs[n].members
 }
 
 // compactConfigs replaces the configurations that snap covers with snap's own.
-func (c *Core) compactConfigs(snap Snapshot) {
+func (h *configHistory) compactConfigs(snap Snapshot) {
 	n := 0
-	for n < len(c.configs) && c.configs[n].index <= snap.Index {
+	for n < len(h.configs) && h.configs[n].index <= snap.Index {
 		n++
 	}
-	c.configs = slices.Replace(c.configs, 0, n, configEntry{index: snap.Index, members: snap.Members})
-	c.members = c.configs[len(c.configs)-1].members
+	h.configs = slices.Replace(h.configs, 0, n, configEntry{index: snap.Index, members: snap.Members})
+	h.members = h.configs[len(h.configs)-1].members
 }
 
 // isChangePending reports whether the current configuration is joint or uncommitted.

@@ -4,11 +4,10 @@ import "math/rand/v2"
 
 // A Core is the Raft state machine of one node. It is not safe for concurrent use.
 type Core struct {
-	cfg     Config
-	rng     *rand.Rand
-	members Membership    // current configuration: the last of configs
-	configs []configEntry // configuration of the latest snapshot, then those of later entries
-	log     *raftLog
+	cfg Config
+	rng *rand.Rand
+	log *raftLog
+	configHistory
 
 	term, vote uint64
 	votedFor   ballot // recipient of the vote, if it was granted since the last restart
@@ -29,26 +28,25 @@ type Core struct {
 	transferee      uint64        // target of the leadership transfer in progress, or 0
 	transferElapsed int           // ticks since the transfer started
 
-	upstream     upstream
-	relayTargets []*relayTarget // members that request relayed entries from this node
-	relayed      uint64         // number of entries relayed to them
+	upstream upstream
+	relay    relaySet
 
 	forwarded      []readBatch // reads forwarded to the leader and awaiting a response
 	forwardedCount int         // total number of reads in forwarded
-	// readToken of the latest batch; starts at a random value so that replies from before a restart
-	// do not match
+	// readToken identifies the latest batch. It starts at a random value so that replies from
+	// before a restart do not match
 	readToken uint64
 
-	snapshot        Snapshot  // latest durable snapshot, which is offered to lagging peers
-	offeredBy       uint64    // sender and position of the latest snapshot offer
-	offeredAt       Position  //
+	snapshot        Snapshot // latest durable snapshot, which is offered to lagging peers
+	offeredBy       uint64   // sender and position of the latest snapshot offer
+	offeredAt       Position
 	offer           *Offer    // pending for the next Ready
 	withdrawn       bool      // pending for the next Ready
 	install         *Snapshot // pending for the next Ready
 	installKeepsLog bool
 	installing      int // number of Installs not yet reported as persisted
 
-	readyNumber    uint64         // readyNumber of the latest Ready
+	readyNumber    uint64         // number of the latest Ready
 	persisted      uint64         // number of the latest Ready reported as persisted
 	writes         []pendingWrite // dispatched writes that are not yet durable, oldest first
 	dispatchedHard HardState      // as last returned in a Ready
@@ -104,7 +102,7 @@ func (c *Core) Tick() error {
 	c.elapsed++
 	c.tickReads()
 	c.tickUpstream()
-	c.tickRelayTargets()
+	c.relay.tick(c.cfg.ElectionTicks)
 	switch {
 	case c.role == Leader:
 		c.fault = c.tickLeader()

@@ -211,7 +211,7 @@ func (c *Core) becomeFollower(term, leader uint64) {
 		return
 	}
 	if term != c.term {
-		c.upstream, c.relayTargets = upstream{}, nil
+		c.upstream, c.relay.targets = upstream{}, nil
 	}
 	if term > c.term {
 		c.term, c.vote = term, 0

@@ -30,7 +30,7 @@ func (m Membership) Only(survivors []Member) Membership {
 // stops relaying, because entries committed by CommitAll must not reach other nodes.
 func (c *Core) Withdraw() {
 	c.becomeFollower(c.term, 0)
-	c.upstream, c.relayTargets = upstream{}, nil
+	c.upstream, c.relay.targets = upstream{}, nil
 }
 
 // TickPassive is like Tick for a node that must not campaign. The node still forgets a silent

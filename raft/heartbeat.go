@@ -83,7 +83,7 @@ func (c *Core) onHeartbeat(m Message) error {
 	held := true
 	if m.Commit > c.log.commit {
 		var err error
-		if held, err = c.hasEntry(m.Commit, m.LogTerm); err != nil {
+		if held, err = c.log.hasEntry(m.Commit, m.LogTerm); err != nil {
 			return err
 		}
 		if held {
@@ -93,7 +93,7 @@ func (c *Core) onHeartbeat(m Message) error {
 	if m.Context != 0 {
 		reply := c.newMessage(MsgHeartbeatReply, m.From)
 		reply.Context, reply.Reject = m.Context, !held
-		c.addRelayReport(&reply)
+		c.upstream.addRelayReport(&reply, c.log.durableCommit(), c.cfg.ElectionTicks)
 		c.sendWhenDurable(reply, 0)
 	}
 	return nil

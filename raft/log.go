@@ -130,6 +130,19 @@ func (l *raftLog) term(i uint64) (uint64, error) {
 	return l.reader.Term(i)
 }
 
+// hasEntry reports whether the log contains an entry with the given index and term.
+func (l *raftLog) hasEntry(index, term uint64) (bool, error) {
+	if index > l.last() {
+		return false, nil
+	}
+	t, err := l.term(index)
+	return err == nil && t == term, err
+}
+
+// durableCommit returns the last index that is both committed and durable on this node. The current
+// leader's log matches up to that index.
+func (l *raftLog) durableCommit() uint64 { return min(l.commit, l.durable) }
+
 // lastPosition returns the position of the last entry.
 func (l *raftLog) lastPosition() (Position, error) {
 	i := l.last()

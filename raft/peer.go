@@ -96,21 +96,21 @@ func (p *peer) addInflight(entries []Entry) {
 const remoteInflightFactor = 16
 
 // hasInflightCapacity reports whether another append may be sent to the peer.
-func (c *Core) hasInflightCapacity(p *peer) bool {
-	most := c.cfg.MaxInflightAppends
+func (p *peer) hasInflightCapacity(cfg *Config) bool {
+	most := cfg.MaxInflightAppends
 	if p.region != nil {
 		most *= remoteInflightFactor
 	}
-	return len(p.inflight) < most && p.inflightBytes < c.cfg.MaxInflightBytes
+	return len(p.inflight) < most && p.inflightBytes < cfg.MaxInflightBytes
 }
 
 // lastSendable returns the last index that may be sent to the peer. A remote learner receives only
 // committed entries, so that it can apply and relay them without waiting for a second message.
-func (c *Core) lastSendable(p *peer) uint64 {
+func (p *peer) lastSendable(log *raftLog) uint64 {
 	if p.remoteLearner {
-		return c.log.commit
+		return log.commit
 	}
-	return c.log.last()
+	return log.last()
 }
 
 // pipelinesCommit reports whether the commit index is sent directly after in-flight entries,

@@ -53,7 +53,7 @@ func (c *Core) setRegions() {
 		mb, _ := c.members.Get(p.id)
 		if mb.Region == "" || mb.Region == self.Region {
 			p.route = route{}
-			c.updateRoute(p)
+			p.updateRoute(c.log)
 			continue
 		}
 		at := slices.IndexFunc(c.regions, func(r *region) bool { return r.name == mb.Region })
@@ -71,7 +71,7 @@ func (c *Core) setRegions() {
 			r.relay = nil
 		}
 		for _, p := range r.peers {
-			c.updateRoute(p)
+			p.updateRoute(c.log)
 		}
 	}
 }
@@ -79,9 +79,9 @@ func (c *Core) setRegions() {
 // tickRegions reevaluates the relay of each region.
 func (c *Core) tickRegions() {
 	for _, r := range c.regions {
-		c.chooseRelay(r)
+		r.chooseRelay(c.log, c.cfg.ElectionTicks)
 		for _, p := range r.peers {
-			c.updateRoute(p)
+			p.updateRoute(c.log)
 			p.receiving, p.heartbeatSent = false, false
 			p.penalty, p.announceIn = max(p.penalty-1, 0), max(p.announceIn-1, 0)
 			if p.announceIn == 0 && p.match < c.configs[len(c.configs)-1].index {
@@ -93,34 +93,34 @@ func (c *Core) tickRegions() {
 
 // chooseRelay replaces the region's relay if it is failing, or if using another member avoids
 // sending entries over the link twice.
-func (c *Core) chooseRelay(r *region) {
-	if r.sinceReplaced++; r.sinceReplaced >= relayPenalty*c.cfg.ElectionTicks {
+func (r *region) chooseRelay(log *raftLog, electionTicks int) {
+	if r.sinceReplaced++; r.sinceReplaced >= relayPenalty*electionTicks {
 		r.doublings = 0
 	}
-	next, relay := c.bestCandidate(r), r.relay
+	next, relay := r.bestCandidate(electionTicks), r.relay
 	if next == nil {
 		r.failing = 0 // the link may be down, which is not the relay's fault
 		return
 	}
-	if relay == nil || !relay.responded || next.penalty == 0 && c.isBetterRelay(next, relay) {
+	if relay == nil || !relay.responded || next.penalty == 0 && next.isBetterRelay(relay, log) {
 		r.setRelay(next)
 		return
 	}
-	timeout := relayTimeout * c.cfg.ElectionTicks
+	timeout := relayTimeout * electionTicks
 	switch {
-	case relay.silent >= c.cfg.ElectionTicks && slices.ContainsFunc(r.peers, func(p *peer) bool { return p.unreachableRelay == relay.id }):
+	case relay.silent >= electionTicks && slices.ContainsFunc(r.peers, func(p *peer) bool { return p.unreachableRelay == relay.id }):
 		r.failing = timeout // replace it now, or each learner that cannot reach it would get its own copy
-	case relay.silent >= c.cfg.ElectionTicks:
+	case relay.silent >= electionTicks:
 		r.failing++
-	case relay.match == r.match && relay.match < c.log.commit && relay.state != PeerSnapshot && !relay.receiving:
+	case relay.match == r.match && relay.match < log.commit && relay.state != PeerSnapshot && !relay.receiving:
 		r.failing++
 		timeout <<= r.doublings
 	default:
 		r.match, r.failing = relay.match, 0
 	}
 	if r.failing >= timeout {
-		relay.penalty = relayPenalty * c.cfg.ElectionTicks
-		if relay.silent < c.cfg.ElectionTicks {
+		relay.penalty = relayPenalty * electionTicks
+		if relay.silent < electionTicks {
 			r.doublings, r.sinceReplaced = min(r.doublings+1, maxDoublings), 0
 		}
 		r.setRelay(next)
@@ -130,9 +130,9 @@ func (c *Core) chooseRelay(r *region) {
 func (r *region) setRelay(p *peer) { r.relay, r.match, r.failing = p, p.match, 0 }
 
 // bestCandidate returns the best replacement for the relay, or nil if no other member is active.
-func (c *Core) bestCandidate(r *region) (best *peer) {
+func (r *region) bestCandidate(electionTicks int) (best *peer) {
 	for _, p := range r.peers {
-		if p != r.relay && p.responded && p.silent < c.cfg.ElectionTicks && (best == nil || p.ranksBefore(best)) {
+		if p != r.relay && p.responded && p.silent < electionTicks && (best == nil || p.ranksBefore(best)) {
 			best = p
 		}
 	}
@@ -153,18 +153,18 @@ func (p *peer) ranksBefore(o *peer) bool {
 
 // isBetterRelay reports whether p already has, or will receive anyway, the entries that relay still
 // needs.
-func (c *Core) isBetterRelay(p, relay *peer) bool {
+func (p *peer) isBetterRelay(relay *peer, log *raftLog) bool {
 	switch {
 	case !p.remoteLearner && relay.remoteLearner:
 		return p.match >= relay.match
 	case relay.state == PeerSnapshot:
-		return p.match > relay.match && p.match+1 >= c.log.first()
+		return p.match > relay.match && p.match+1 >= log.first()
 	}
 	return p.match >= relay.next
 }
 
 // updateRoute switches the peer between direct and relayed replication as needed.
-func (c *Core) updateRoute(p *peer) {
+func (p *peer) updateRoute(log *raftLog) {
 	relayed := p.remoteLearner && (p.region.relay == nil || p.region.relay != p && p.region.relay.id != p.unreachableRelay)
 	switch {
 	case relayed == (p.state == PeerRelayed):
@@ -172,7 +172,7 @@ func (c *Core) updateRoute(p *peer) {
 		p.state, p.paused, p.offerDue = PeerRelayed, false, false
 		p.clearInflight()
 	case p.match == 0:
-		p.becomeProbe(c.log.last())
+		p.becomeProbe(log.last())
 	default:
 		p.becomeProbe(p.match + 1)
 	}

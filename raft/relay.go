@@ -17,16 +17,22 @@ type relayTarget struct {
 	due     bool   // send a message in the next Ready, even if there are no entries
 }
 
+// A relaySet is a node's state as a relay.
+type relaySet struct {
+	targets []*relayTarget // members that request entries from this node
+	sent    uint64         // number of entries relayed to them
+}
+
 // onRelayRequest starts relaying to a member, or records its progress.
-func (c *Core) onRelayRequest(m Message) {
-	at := slices.IndexFunc(c.relayTargets, func(n *relayTarget) bool { return n.id == m.From })
+func (r *relaySet) onRelayRequest(m Message) {
+	at := slices.IndexFunc(r.targets, func(n *relayTarget) bool { return n.id == m.From })
 	if at < 0 {
-		if len(c.relayTargets) == MaxMembers {
+		if len(r.targets) == MaxMembers {
 			return
 		}
-		at, c.relayTargets = len(c.relayTargets), append(c.relayTargets, &relayTarget{peer: peer{id: m.From}, due: true})
+		at, r.targets = len(r.targets), append(r.targets, &relayTarget{peer: peer{id: m.From}, due: true})
 	}
-	n := c.relayTargets[at]
+	n := r.targets[at]
 	n.silent = 0
 	if m.Index >= n.next || m.Reject && m.Context == n.epoch {
 		n.next, n.trimmed = m.Index+1, false
@@ -36,34 +42,36 @@ func (c *Core) onRelayRequest(m Message) {
 	n.ackInflight(m.Index)
 }
 
-// tickRelayTargets drops targets that have stopped requesting entries and schedules a message to
+// tick drops targets that have stopped requesting entries and schedules a message to
 // the rest. The message shows that this node is alive and reveals whether an earlier one was lost.
-func (c *Core) tickRelayTargets() {
-	c.relayTargets = slices.DeleteFunc(c.relayTargets, func(n *relayTarget) bool { return n.silent > c.cfg.ElectionTicks })
-	for _, n := range c.relayTargets {
+func (r *relaySet) tick(electionTicks int) {
+	r.targets = slices.DeleteFunc(r.targets, func(n *relayTarget) bool { return n.silent > electionTicks })
+	for _, n := range r.targets {
 		n.silent++
 		n.due = true
 	}
 }
 
-// hasEntriesFor reports whether entries can be sent to the target now.
-func (c *Core) hasEntriesFor(n *relayTarget) bool {
-	return !n.trimmed && n.next <= c.log.commit && c.hasInflightCapacity(&n.peer)
+// canSendEntries reports whether entries can be sent to the target now.
+func (n *relayTarget) canSendEntries(cfg *Config, log *raftLog) bool {
+	return !n.trimmed && n.next <= log.commit && n.hasInflightCapacity(cfg)
 }
 
-func (c *Core) hasMessageFor(n *relayTarget) bool { return n.due || c.hasEntriesFor(n) }
+func (n *relayTarget) needsMessage(cfg *Config, log *raftLog) bool {
+	return n.due || n.canSendEntries(cfg, log)
+}
 
 // sendRelayMessages builds at most one message for each target.
 func (c *Core) sendRelayMessages() error {
 	var shared entryCache
-	for _, n := range c.relayTargets {
-		if !c.hasMessageFor(n) {
+	for _, n := range c.relay.targets {
+		if !n.needsMessage(&c.cfg, c.log) {
 			continue
 		}
 		n.due = false
 		m := c.newMessage(MsgRelay, n.id)
 		m.Index, m.Context = n.next-1, n.epoch
-		if c.hasEntriesFor(n) {
+		if n.canSendEntries(&c.cfg, c.log) {
 			entries, err := shared.get(c, n.next, c.log.commit)
 			switch {
 			case errors.Is(err, ErrCompacted):
@@ -73,7 +81,7 @@ func (c *Core) sendRelayMessages() error {
 			default:
 				m.Entries = entries
 				n.addInflight(entries)
-				c.relayed += uint64(len(entries))
+				c.relay.sent += uint64(len(entries))
 			}
 		}
 		if len(m.Entries) == 0 {

@@ -57,30 +57,32 @@ func (c *Core) dropRemovedPeers() {
 
 // pendingSends reports whether the next Ready should send the peer entries, a new commit index, or
 // a snapshot offer.
-func (c *Core) pendingSends(p *peer) (entries, commit, offer bool) {
+func (p *peer) pendingSends(cfg *Config, log *raftLog) (entries, commit, offer bool) {
 	switch p.state {
 	case PeerRelayed:
 		return false, false, false
 	case PeerSnapshot:
 		offer = p.offerDue
 	case PeerProbe:
-		entries = !p.paused && p.next <= c.lastSendable(p)
+		entries = !p.paused && p.next <= p.lastSendable(log)
 	case PeerReplicate:
-		entries = p.next <= c.lastSendable(p) && c.hasInflightCapacity(p)
+		entries = p.next <= p.lastSendable(log) && p.hasInflightCapacity(cfg)
 	}
 	if p.pipelinesCommit() {
-		return entries, p.sentCommit < min(p.next-1, c.log.commit), offer
+		return entries, p.sentCommit < min(p.next-1, log.commit), offer
 	}
-	return entries, p.sentCommit < min(p.match, c.log.commit), offer
+	return entries, p.sentCommit < min(p.match, log.commit), offer
 }
 
 func (c *Core) hasPendingSends() bool {
 	for _, p := range c.peers {
-		if entries, commit, offer := c.pendingSends(p); entries || commit || offer {
+		if entries, commit, offer := p.pendingSends(&c.cfg, c.log); entries || commit || offer {
 			return true
 		}
 	}
-	return slices.ContainsFunc(c.relayTargets, c.hasMessageFor)
+	return slices.ContainsFunc(c.relay.targets, func(n *relayTarget) bool {
+		return n.needsMessage(&c.cfg, c.log)
+	})
 }
 
 // sendPending builds at most one message for each peer. Entries proposed since the last Ready go in
@@ -89,7 +91,7 @@ func (c *Core) hasPendingSends() bool {
 func (c *Core) sendPending() error {
 	var shared entryCache
 	for _, p := range c.peers {
-		entries, commit, offer := c.pendingSends(p)
+		entries, commit, offer := p.pendingSends(&c.cfg, c.log)
 		if entries {
 			if err := c.sendAppend(p, &shared); err != nil {
 				return err
@@ -135,7 +137,7 @@ func (c *Core) sendAppend(p *peer, shared *entryCache) error {
 	m.Index, m.Commit = p.next-1, c.log.commit
 	var err error
 	if m.LogTerm, err = c.log.term(m.Index); err == nil && shared != nil {
-		m.Entries, err = shared.get(c, p.next, c.lastSendable(p))
+		m.Entries, err = shared.get(c, p.next, p.lastSendable(c.log))
 		if p.state == PeerProbe && dataBytes(m.Entries) >= LargeBytes {
 			m.Entries = nil // find the match point before sending a large message
 		}

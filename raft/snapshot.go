@@ -68,7 +68,7 @@ func (c *Core) handleOffer(m Message) (needed bool, err error) {
 	if m.Snapshot.Index <= c.log.commit {
 		return false, nil
 	}
-	held, err := c.hasEntry(m.Snapshot.Index, m.Snapshot.Term)
+	held, err := c.log.hasEntry(m.Snapshot.Index, m.Snapshot.Term)
 	if err != nil {
 		return false, err
 	}
@@ -113,7 +113,7 @@ func (c *Core) Restore(snap Snapshot) (taken bool, err error) {
 }
 
 func (c *Core) restoreSnapshot(snap Snapshot) (taken bool, err error) {
-	held, err := c.hasEntry(snap.Index, snap.Term)
+	held, err := c.log.hasEntry(snap.Index, snap.Term)
 	if err != nil {
 		return false, err
 	}

@@ -123,9 +123,9 @@ func (c *Core) Status() Status {
 		Removed:        c.isRemoved(c.cfg.ID, c.cfg.Instance),
 		Transferee:     c.transferee,
 
-		Relay:     c.activeRelay(),
-		Relayed:   c.relayed,
-		Announced: c.announcedMembers(),
+		Relay:     c.upstream.activeRelay(c.cfg.ElectionTicks),
+		Relayed:   c.relay.sent,
+		Announced: c.upstream.announcedMembers(c.log.commit),
 	}
 }
 

@@ -15,8 +15,8 @@ type upstream struct {
 const remoteTimeoutFactor = 2
 
 // scaleTimeout returns ticks, extended if the leader is in another region.
-func (f *upstream) scaleTimeout(ticks int) int {
-	if f.remote {
+func (u *upstream) scaleTimeout(ticks int) int {
+	if u.remote {
 		return remoteTimeoutFactor * ticks
 	}
 	return ticks
@@ -39,7 +39,7 @@ func (c *Core) setRelay(id uint64) {
 func (c *Core) tickUpstream() {
 	if c.upstream.relay != 0 {
 		c.upstream.silent++
-		c.messages = append(c.messages, c.newRelayRequest(c.durableCommit()))
+		c.messages = append(c.messages, c.newRelayRequest(c.log.durableCommit()))
 	}
 }
 
@@ -49,27 +49,23 @@ func (c *Core) newRelayRequest(index uint64) Message {
 	return m
 }
 
-// durableCommit returns the last index that is both committed and durable on this node. The current
-// leader's log matches up to that index.
-func (c *Core) durableCommit() uint64 { return min(c.log.commit, c.log.durable) }
-
 // activeRelay returns the relay's ID if it is responding, otherwise 0.
-func (c *Core) activeRelay() uint64 {
-	if c.upstream.silent > relayTimeout*c.cfg.ElectionTicks {
+func (u *upstream) activeRelay(electionTicks int) uint64 {
+	if u.silent > relayTimeout*electionTicks {
 		return 0
 	}
-	return c.upstream.relay
+	return u.relay
 }
 
 // addRelayReport adds the information that the leader uses to select relays to a heartbeat reply.
-func (c *Core) addRelayReport(reply *Message) {
-	if !c.upstream.remote {
+func (u *upstream) addRelayReport(reply *Message, durableCommit uint64, electionTicks int) {
+	if !u.remote {
 		return
 	}
-	reply.Index, reply.Transfer = c.durableCommit(), c.upstream.receiving
-	c.upstream.receiving = false
-	if c.activeRelay() == 0 {
-		reply.Hint = c.upstream.relay
+	reply.Index, reply.Transfer = durableCommit, u.receiving
+	u.receiving = false
+	if u.activeRelay(electionTicks) == 0 {
+		reply.Hint = u.relay
 	}
 }
 
@@ -80,7 +76,7 @@ func (c *Core) stepRelayed(m Message) error {
 	switch {
 	case m.Term != c.term || c.role == Leader:
 	case m.Kind == MsgRelayAsk:
-		c.onRelayRequest(m)
+		c.relay.onRelayRequest(m)
 	case m.From == c.upstream.relay:
 		return c.onRelay(m)
 	}
@@ -92,7 +88,7 @@ func (c *Core) stepRelayed(m Message) error {
 func (c *Core) onRelay(m Message) error {
 	c.upstream.silent = 0
 	if m.Index > c.log.commit {
-		gap := c.newRelayRequest(c.durableCommit())
+		gap := c.newRelayRequest(c.log.durableCommit())
 		gap.Reject, gap.Context = true, m.Context
 		c.messages = append(c.messages, gap)
 		return nil
@@ -122,8 +118,8 @@ func (c *Core) withdrawOffer() {
 }
 
 // announcedMembers returns the leader's configuration if the local log has not yet committed it.
-func (c *Core) announcedMembers() []Member {
-	if a := c.upstream.announced; a != nil && a.Index > c.log.commit {
+func (u *upstream) announcedMembers(commit uint64) []Member {
+	if a := u.announced; a != nil && a.Index > commit {
 		return a.Members.Members
 	}
 	return nil
