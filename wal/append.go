@@ -10,93 +10,94 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-const keepBuffer = 4 << 20 // a larger batch buffer is not kept for the next batch
+const maxRetainedBuffer = 4 << 20 // larger batch buffers are not reused
 
-// Append writes a hard state, if hs is not nil and differs from the one held, and entries as one batch with one sync and
-// one write, or a few when there is large data, which is not copied. All of it is durable when nil is returned. An entry
-// at or below LastIndex voids the entries from its index on.
+// Append writes entries, and hs if it is non-nil and has changed, as one batch. The batch takes one
+// sync and usually one write; large entry data is written separately to avoid a copy. If Append
+// returns nil, the whole batch is durable. An entry at or below LastIndex replaces the entries from
+// its index onward.
 //
-// ErrOrder refuses a batch and changes nothing. So does an error for which vfs.IsShortage holds and errors.Is
-// ErrPoisoned does not: no new file could be made. After any other error the log is poisoned and it is unknown whether
-// the batch will be found by the next Open; it will be found whole or not at all.
+// ErrOrder rejects the batch and leaves the log unchanged. So does a failure to create a new file,
+// reported by an error that satisfies vfs.IsShortage and does not wrap ErrPoisoned. Any other error
+// poisons the log, and the next Open recovers the batch either completely or not at all.
 func (l *Log) Append(hs *raft.HardState, entries []raft.Entry) error {
 	l.appendMu.Lock()
 	defer l.appendMu.Unlock()
-	if err := l.usable(); err != nil {
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
-	// The appender alone changes the timeline but for Trim, which only takes old files away.
+	// Only the appender modifies the index, apart from Trim, which only removes old files.
 	l.mu.RLock()
-	if hs != nil && *hs == l.line.hard {
+	if hs != nil && *hs == l.index.hard {
 		hs = nil
 	}
 	err := l.checkBatch(hs, entries)
-	f := l.active()
+	f := l.activeFile()
 	l.mu.RUnlock()
 	if err != nil || (hs == nil && len(entries) == 0) {
 		return err
 	}
 	need := BatchBytes(entries)
 	if need > MaxBatchBytes {
-		return fmt.Errorf("wal: a batch of %d bytes is larger than %d", need, MaxBatchBytes)
+		return fmt.Errorf("wal: batch of %d bytes exceeds the limit of %d", need, MaxBatchBytes)
 	}
 	if f == nil || f.sealed || f.end+need > int64(len(f.buf)) {
-		if f, err = l.roll(need, nil); err != nil {
+		if f, err = l.rollFile(need, nil); err != nil {
 			return err
 		}
 	}
 	return l.appendTo(f, hs, entries)
 }
 
-// appendTo writes a batch that was checked and fits into f, the active file.
+// appendTo writes a validated batch to f, the active file, which must have space for it.
 func (l *Log) appendTo(f *logFile, hs *raft.HardState, entries []raft.Entry) error {
-	e := encoder{id: f.hdr.id, origin: f.hdr.sum, base: f.end, prev: f.endSum, buf: l.buf[:0]}
-	l.marks = l.marks[:0]
+	e := encoder{id: f.hdr.id, headerSum: f.hdr.sum, base: f.end, prev: f.endSum, buf: l.buf[:0]}
+	l.batchEntries = l.batchEntries[:0]
 	if hs != nil {
-		e.hard(*hs)
+		e.appendHardState(*hs)
 	}
-	next, first := l.line.next, uint64(0)
+	next, first := l.index.next, uint64(0)
 	for i := range entries {
 		ent := &entries[i]
-		l.marks = append(l.marks, pending{index: ent.Index, term: ent.Term, off: e.at(), prev: e.prev,
+		l.batchEntries = append(l.batchEntries, pendingEntry{index: ent.Index, term: ent.Term, off: e.offset(), prev: e.prev,
 			members: ent.Kind == raft.EntryMembers})
-		e.entry(ent)
+		e.appendEntry(ent)
 		next = ent.Index + 1
 	}
 	if len(entries) > 0 {
 		first = entries[0].Index
 	}
-	e.marker(f.good, first, next-1)
-	batch, size, good, goodSum := len(e.buf), e.at()-f.end, e.at(), e.prev
-	e.note(good, next-1)
-	if l.buf = e.buf; cap(l.buf) > keepBuffer {
+	e.appendMarker(f.batchEnd, first, next-1)
+	batch, size, good, goodSum := len(e.buf), e.offset()-f.end, e.offset(), e.prev
+	e.appendNote(good, next-1)
+	if l.buf = e.buf; cap(l.buf) > maxRetainedBuffer {
 		l.buf = nil
 	}
 
-	if err := f.writeBatch(l.opts.Method, e.buf[:batch], e.pieces, f.end); err != nil {
+	if err := f.writeBatch(l.opts.Method, e.buf[:batch], e.chunks, f.end); err != nil {
 		return l.poison(fmt.Errorf("write %s: %w", f.path, err))
 	}
 	began := time.Now()
-	// From good on: a sync of a mapped range covers its pages alone, and the note in front of the batch, without which
-	// the batch is not found, may stand in the page before.
-	if err := f.sync(l.opts.Method, f.good, f.end-f.good+size); err != nil {
+	// Sync from f.good. Syncing a mapped range covers only its pages, and recovery needs the
+	// preceding note, which may be in the previous page.
+	if err := f.sync(l.opts.Method, f.batchEnd, f.end-f.batchEnd+size); err != nil {
 		return l.poison(fmt.Errorf("sync %s: %w", f.path, err))
 	}
 	l.metrics.sync.Observe(time.Since(began).Seconds())
 	l.metrics.appends.Inc()
-	l.metrics.bytes.Add(float64(int64(len(e.buf)) + e.apart))
+	l.metrics.bytes.Add(float64(int64(len(e.buf)) + e.chunkBytes))
 
-	// The note reaches the disk with the next batch. Its failure does not undo this one.
+	// The note is synced with the next batch. A failure to write it does not undo this batch.
 	noteErr := f.write(l.opts.Method, e.buf[batch:], good)
 
 	l.mu.Lock()
-	for _, p := range l.marks {
-		l.line.add(f, p)
+	for _, p := range l.batchEntries {
+		l.index.add(f, p)
 	}
 	if hs != nil {
-		l.line.hard = *hs
+		l.index.hard = *hs
 	}
-	f.good, f.goodSum, f.end, f.endSum = good, goodSum, e.at(), e.prev
+	f.batchEnd, f.batchSum, f.end, f.endSum = good, goodSum, e.offset(), e.prev
 	l.mu.Unlock()
 	if noteErr != nil {
 		l.poison(fmt.Errorf("write %s: %w", f.path, noteErr))
@@ -104,10 +105,10 @@ func (l *Log) appendTo(f *logFile, hs *raft.HardState, entries []raft.Entry) err
 	return nil
 }
 
-// checkBatch says how a batch fails to continue the log. The caller holds mu.
+// checkBatch returns an error if the batch does not continue the log. The caller must hold mu.
 func (l *Log) checkBatch(hs *raft.HardState, entries []raft.Entry) error {
 	if hs != nil {
-		old := l.line.hard
+		old := l.index.hard
 		if hs.Term < old.Term || (hs.Term == old.Term && old.Vote != 0 && hs.Vote != old.Vote) {
 			return fmt.Errorf("%w: hard state %+v after %+v", ErrOrder, *hs, old)
 		}
@@ -116,36 +117,38 @@ func (l *Log) checkBatch(hs *raft.HardState, entries []raft.Entry) error {
 		return nil
 	}
 	index := entries[0].Index
-	if index < l.line.first() || index > l.line.next {
-		return fmt.Errorf("%w: entry %d, where %d to %d are held", ErrOrder, index, l.line.first(), l.line.next-1)
+	if index < l.index.first() || index > l.index.next {
+		return fmt.Errorf("%w: got entry %d, but the log contains %d to %d", ErrOrder, index, l.index.first(), l.index.next-1)
 	}
-	term := l.line.termBefore(index)
+	term := l.index.termBefore(index)
 	for i := range entries {
 		ent := &entries[i]
 		if ent.Index != index+uint64(i) || ent.Index == 0 || ent.Term < term {
-			return fmt.Errorf("%w: entry %d of term %d, where entry %d of a term from %d is due",
+			return fmt.Errorf("%w: got entry %d of term %d, expected entry %d with a term of at least %d",
 				ErrOrder, ent.Index, ent.Term, index+uint64(i), term)
 		}
 		if len(ent.Data) > MaxEntryBytes {
-			return fmt.Errorf("wal: entry %d has %d bytes, more than %d", ent.Index, len(ent.Data), MaxEntryBytes)
+			return fmt.Errorf("wal: entry %d of %d bytes exceeds the limit of %d", ent.Index, len(ent.Data), MaxEntryBytes)
 		}
 		term = ent.Term
 	}
 	return nil
 }
 
-// restart is what a log that begins anew begins with.
-type restart struct {
+// A restartPoint is the initial state of a log after Reset.
+type restartPoint struct {
 	index, term uint64
 	hard        raft.HardState
 }
 
-// roll makes the next log file and makes it active. It holds need bytes behind its header. The header, with all that
-// this node voted and where the file before ends, is durable before the file gets its name, and the name before
-// anything is appended; so a log file whose header does not verify is damaged, never unfinished.
+// rollFile creates the next log file, with space for need bytes after the header, and makes it
+// active. The header records the hard state and the end of the previous file. It is durable before
+// the file is renamed, and the name is durable before anything is appended. A log file with an
+// invalid header is therefore corrupt, never incomplete.
 //
-// The caller holds appendMu. An error poisons the log, except a want of space or of descriptors before the file has its name.
-func (l *Log) roll(need int64, anew *restart) (*logFile, error) {
+// The caller must hold appendMu. Any error poisons the log, except running out of space or file
+// descriptors before the rename.
+func (l *Log) rollFile(need int64, restart *restartPoint) (*logFile, error) {
 	size := max(l.opts.FileBytes, roundBlock(headerSize+need))
 	sp, recycled := l.spares.take(size)
 	var file vfs.File
@@ -158,7 +161,7 @@ func (l *Log) roll(need int64, anew *restart) (*logFile, error) {
 	if err != nil {
 		return nil, l.poisonUnlessShortage(err)
 	}
-	f := &logFile{path: sp.path, file: file, hdr: l.nextHeader(sp.size, anew)}
+	f := &logFile{path: sp.path, file: file, hdr: l.nextHeader(sp.size, restart)}
 	f.refs.Store(1)
 	if f.mapping, err = file.Map(sp.size, l.opts.Method == ByStores); err == nil {
 		f.buf = f.mapping.Bytes()
@@ -167,9 +170,9 @@ func (l *Log) roll(need int64, anew *restart) (*logFile, error) {
 	if err != nil {
 		f.release()
 		if rerr := l.opts.FS.Remove(sp.path); rerr != nil {
-			l.opts.Logger.Warn("spare log file stays behind", "file", sp.path, "error", rerr)
+			l.opts.Logger.Warn("failed to remove spare log file", "file", sp.path, "error", rerr)
 		}
-		return nil, l.poisonUnlessShortage(fmt.Errorf("wal: begin log file %s: %w", sp.path, err))
+		return nil, l.poisonUnlessShortage(fmt.Errorf("wal: initialize log file %s: %w", sp.path, err))
 	}
 	name := path.Join(l.opts.Dir, logName(f.hdr.id))
 	err = file.Sync()
@@ -180,12 +183,13 @@ func (l *Log) roll(need int64, anew *restart) (*logFile, error) {
 		err = l.opts.FS.SyncDir(l.opts.Dir)
 	}
 	if err != nil {
-		// The name may or may not be taken: going on in the old file could be undone by the new one's header.
+		// The rename may have taken effect, in which case the new header would invalidate further
+		// appends to the old file.
 		f.release()
-		return nil, l.poison(fmt.Errorf("begin log file %s: %w", name, err))
+		return nil, l.poison(fmt.Errorf("initialize log file %s: %w", name, err))
 	}
 	f.path = name
-	f.good, f.goodSum, f.end, f.endSum = headerSize, f.hdr.sum, headerSize, f.hdr.sum
+	f.batchEnd, f.batchSum, f.end, f.endSum = headerSize, f.hdr.sum, headerSize, f.hdr.sum
 	if recycled {
 		l.metrics.recycled.Inc()
 	}
@@ -193,12 +197,12 @@ func (l *Log) roll(need int64, anew *restart) (*logFile, error) {
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if anew != nil {
-		l.line.cut(0)
-		l.line.next, l.line.hard = f.hdr.first, f.hdr.hard
+	if restart != nil {
+		l.index.truncate(0)
+		l.index.next, l.index.hard = f.hdr.first, f.hdr.hard
 	}
-	l.line.files = append(l.line.files, f)
-	l.metrics.files.Set(float64(len(l.line.files)))
+	l.index.files = append(l.index.files, f)
+	l.metrics.files.Set(float64(len(l.index.files)))
 	return f, nil
 }
 
@@ -209,18 +213,18 @@ func (l *Log) poisonUnlessShortage(err error) error {
 	return l.poison(err)
 }
 
-// nextHeader is the header of the file after the active one.
-func (l *Log) nextHeader(size int64, anew *restart) header {
+// nextHeader returns the header for the file after the active one.
+func (l *Log) nextHeader(size int64, restart *restartPoint) header {
 	h := header{id: 1, fileBytes: size &^ (align - 1), owner: l.owner}
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	if f := l.active(); f != nil {
-		h.id, h.prevID, h.prevEnd, h.prevSum = f.hdr.id+1, f.hdr.id, f.good, f.goodSum
+	if f := l.activeFile(); f != nil {
+		h.id, h.prevID, h.prevEnd, h.prevSum = f.hdr.id+1, f.hdr.id, f.batchEnd, f.batchSum
 	}
-	if anew != nil {
-		h.restart, h.first, h.prevTerm, h.hard = true, anew.index+1, anew.term, anew.hard
+	if restart != nil {
+		h.restart, h.first, h.prevTerm, h.hard = true, restart.index+1, restart.term, restart.hard
 		return h
 	}
-	h.first, h.prevTerm, h.hard = l.line.next, l.line.termBefore(l.line.next), l.line.hard
+	h.first, h.prevTerm, h.hard = l.index.next, l.index.termBefore(l.index.next), l.index.hard
 	return h
 }

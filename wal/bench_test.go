@@ -19,12 +19,13 @@ func BenchmarkAppend(b *testing.B) {
 					b.Fatal(err)
 				}
 				defer l.Close()
-				batch := run(1, c.n, 1, c.size)
+				batch := makeEntries(1, c.n, 1, c.size)
 				b.SetBytes(int64(c.n * c.size))
 				b.ResetTimer()
 				for range b.N {
 					if l.Room() < BatchBytes(batch) {
-						// Making files ahead is not the appender's work; with it goes what a state machine would do.
+						// Trimming and preparing files are not the appender's work, so exclude them
+						// from the timing.
 						b.StopTimer()
 						if err := l.Trim(l.LastIndex()); err != nil {
 							b.Fatal(err)
@@ -54,7 +55,7 @@ func BenchmarkOpen(b *testing.B) {
 		b.Fatal(err)
 	}
 	for i := uint64(0); i < n; i += 1024 {
-		mustAppend(b, l, nil, run(i+1, 1024, 1, 1000))
+		mustAppend(b, l, nil, makeEntries(i+1, 1024, 1, 1000))
 	}
 	if err := l.Close(); err != nil {
 		b.Fatal(err)
@@ -78,7 +79,7 @@ func BenchmarkEntries(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer l.Close()
-	mustAppend(b, l, nil, run(1, 1024, 1, 300))
+	mustAppend(b, l, nil, makeEntries(1, 1024, 1, 300))
 	b.SetBytes(1024 * 300)
 	b.ReportAllocs()
 	for b.Loop() {

@@ -1,37 +1,39 @@
 package wal
 
-// Continues says whether the log goes on behind the entry of that index and term, be it with nothing yet. An index alone does
-// not tell: what stands there may be an entry that never committed, and all behind it is of a history that ended with it.
+// Continues reports whether the log, possibly with no further entries, continues from the entry
+// with the given index and term. The index alone is insufficient: the log may have an uncommitted
+// entry there, followed by an abandoned history.
 func (l *Log) Continues(index, term uint64) bool {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.line.continues(index, term)
+	return l.index.continuesFrom(index, term)
 }
 
-// Continues is what Log.Continues would answer.
+// Continues returns what [Log.Continues] would return.
 func (in *Inspection) Continues(index, term uint64) bool {
 	if first := in.line.first(); index < first {
-		return in.line.continues(index, term)
+		return in.line.continuesFrom(index, term)
 	}
-	has, held := in.Term(index) // there may be a hole
+	has, held := in.Term(index) // the log may have a hole
 	return held && has == term
 }
 
-func (t *timeline) continues(index, term uint64) bool {
+func (t *logIndex) continuesFrom(index, term uint64) bool {
 	first := t.first()
 	switch {
 	case index+1 < first || index >= t.next:
 		return false
 	case index >= first:
-		return t.files[t.find(index)].span.term(index) == term
+		return t.files[t.findFile(index)].span.term(index) == term
 	case index == 0:
 		return term == 0
 	}
 	if before := t.termBefore(first); before != 0 {
 		return before == term
 	}
-	// Where a conflict replaced the entry at first, and the file from before it was trimmed, no header tells. Terms never go
-	// back along a log, so one that goes on with a lower term is another history. One that does not is kept: it may hold what was
-	// acknowledged, and if it is another history all the same, no leader has its entries, and the next one replaces them.
-	return first == t.next || t.files[t.find(first)].span.term(first) >= term
+	// No header records the preceding term if a conflict replaced the first entry and the earlier
+	// file was trimmed. Terms never decrease, so a log that continues with a lower term is a
+	// different history. Otherwise keep the log, because it may hold acknowledged entries. If it is
+	// a different history after all, no leader has its entries and the next leader replaces them.
+	return first == t.next || t.files[t.findFile(first)].span.term(first) >= term
 }

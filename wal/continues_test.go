@@ -7,7 +7,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A log continues an entry only if it has that very one, or had it before it was trimmed.
+// A log continues from an entry only if it contains that exact entry, or did before it was trimmed.
 func TestContinues(t *testing.T) {
 	fs := vfs.NewMem()
 	l := open(t, fs, ByPwrite)
@@ -26,8 +26,8 @@ func TestContinues(t *testing.T) {
 	}
 	check("new", 0, 0, true)
 	check("new", 1, 1, false)
-	for i := uint64(1); i <= 8; i++ { // each in a file of its own
-		mustAppend(t, l, &raft.HardState{Term: 9}, run(i, 1, 5, 3900))
+	for i := uint64(1); i <= 8; i++ { // one entry per file
+		mustAppend(t, l, &raft.HardState{Term: 9}, makeEntries(i, 1, 5, 3900))
 	}
 	check("whole", 0, 0, true)
 	check("whole", 8, 5, true)
@@ -43,30 +43,31 @@ func TestContinues(t *testing.T) {
 	if err := l.Reset(20, 9, raft.HardState{Term: 9}); err != nil {
 		t.Fatal(err)
 	}
-	check("begun anew", 20, 9, true)
-	check("begun anew", 20, 8, false)
-	check("begun anew", 8, 5, false)
+	check("reset", 20, 9, true)
+	check("reset", 20, 8, false)
+	check("reset", 8, 5, false)
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// Where no file tells the term before the first entry, a log that goes on with a lower term is another history's.
-func TestContinuesBehindTrimmedConflict(t *testing.T) {
+// If no file records the term before the first entry, a log that continues with a lower term is a
+// different history.
+func TestContinuesAfterTrimmedConflict(t *testing.T) {
 	l := open(t, vfs.NewMem(), ByPwrite)
 	defer l.Close()
-	mustAppend(t, l, nil, run(1, 1, 5, 3900))
-	mustAppend(t, l, nil, run(2, 1, 5, 1900))
-	mustAppend(t, l, nil, run(3, 1, 5, 1500))
-	mustAppend(t, l, nil, run(4, 1, 5, 1000)) // the third file begins at 4, and replaces 3
-	mustAppend(t, l, nil, run(3, 1, 7, 1000))
+	mustAppend(t, l, nil, makeEntries(1, 1, 5, 3900))
+	mustAppend(t, l, nil, makeEntries(2, 1, 5, 1900))
+	mustAppend(t, l, nil, makeEntries(3, 1, 5, 1500))
+	mustAppend(t, l, nil, makeEntries(4, 1, 5, 1000)) // the third file starts at 4 and then replaces 3
+	mustAppend(t, l, nil, makeEntries(3, 1, 7, 1000))
 	if err := l.Trim(2); err != nil {
 		t.Fatal(err)
 	}
-	if first := l.FirstIndex(); first != 3 || l.line.termBefore(first) != 0 {
-		t.Fatalf("the log begins at %d, and the term before is %d", first, l.line.termBefore(first))
+	if first := l.FirstIndex(); first != 3 || l.index.termBefore(first) != 0 {
+		t.Fatalf("the log begins at %d, and the term before is %d", first, l.index.termBefore(first))
 	}
 	if !l.Continues(2, 5) || !l.Continues(2, 7) || l.Continues(2, 8) {
-		t.Error("a log that goes on with term 7 can stand behind terms up to 7 alone")
+		t.Error("a log that continues with term 7 must follow exactly the terms up to 7")
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// copyingFS says for the log's directory, and for its files, whether they are overwritten in place.
+// copyingFS controls whether the log directory and its files report in-place overwrites.
 type copyingFS struct {
 	vfs.FS
 	dir, files bool
@@ -28,18 +28,18 @@ func TestCopyOnWrite(t *testing.T) {
 		"files from before the flag": {dir: true},
 		"no such flag":               {warns: true, recycles: true},
 	} {
-		var said bytes.Buffer
+		var logged bytes.Buffer
 		l, err := Open(Options{FS: copyingFS{vfs.NewMem(), c.dir, c.files}, Dir: "wal", FileBytes: 4096,
-			Logger: slog.New(slog.NewTextHandler(&said, nil))})
+			Logger: slog.New(slog.NewTextHandler(&logged, nil))})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer l.Close()
 		for i := range uint64(10) {
-			mustAppend(t, l, nil, run(i+1, 1, 1, 1000))
+			mustAppend(t, l, nil, makeEntries(i+1, 1, 1, 1000))
 		}
-		if err := l.Trim(10); err != nil || l.Spares() > 0 != c.recycles || strings.Contains(said.String(), "copies on write") != c.warns {
-			t.Errorf("%s: %v, %d spares, and it says %q", name, err, l.Spares(), &said)
+		if err := l.Trim(10); err != nil || l.Spares() > 0 != c.recycles || strings.Contains(logged.String(), "copy-on-write file system") != c.warns {
+			t.Errorf("%s: %v, %d spares, logged %q", name, err, l.Spares(), &logged)
 		}
 	}
 }

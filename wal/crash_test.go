@@ -9,15 +9,15 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// history drives a log through a script and knows what must be found after a crash at any moment: the state that was
-// acknowledged, or the one that the call in progress leads to.
+// history runs a script against a log and tracks the states that are valid after a crash: the
+// acknowledged state, or the result of the call in progress.
 type history struct {
-	opts   Options
-	log    *Log
-	acked  model
-	inwork model
-	rand   *rand.Rand
-	script string // what to do, a letter each: append, trim, prepare, reset, close; by chance when it is used up
+	opts    Options
+	log     *Log
+	acked   model
+	pending model
+	rand    *rand.Rand
+	script  string // one letter per step: append, trim, prepare, reset, close; random once exhausted
 }
 
 func newHistory(fs vfs.FS, m AppendMethod, seed uint64) *history {
@@ -27,9 +27,10 @@ func newHistory(fs vfs.FS, m AppendMethod, seed uint64) *history {
 	}
 }
 
-// step does one thing and returns its error. What it means to do is in inwork before it begins.
+// step performs one operation and returns its error. It records the intended state in pending
+// first.
 func (h *history) step() error {
-	h.inwork = h.acked
+	h.pending = h.acked
 	if h.log == nil {
 		l, err := Open(h.opts)
 		if err != nil {
@@ -40,13 +41,13 @@ func (h *history) step() error {
 	}
 	err := h.change()
 	if err == nil {
-		h.acked = h.inwork
+		h.acked = h.pending
 	}
 	return err
 }
 
 func (h *history) change() error {
-	m := &h.inwork
+	m := &h.pending
 	if h.script == "" {
 		h.script = "aaaaaaaaaaaaatttprcc"[h.rand.IntN(20):][:1]
 	}
@@ -64,7 +65,7 @@ func (h *history) change() error {
 		}
 		term := max(m.term(m.last()), m.hard.Term) + uint64(h.rand.IntN(2))
 		size := []int{5, 60, 300, 700, 1500, 9000}[h.rand.IntN(6)]
-		entries := run(index, h.rand.IntN(4), term, size)
+		entries := makeEntries(index, h.rand.IntN(4), term, size)
 		m.append(hs, entries)
 		return h.log.Append(hs, entries)
 	case 't':
@@ -85,33 +86,34 @@ func (h *history) change() error {
 	}
 }
 
-// recovered opens what a crash left and says how it differs from what must be there.
-func (h *history) recovered(fs vfs.FS) (*Log, *model, error) {
+// recoverLog opens the log after a crash and checks that it is in a valid state.
+func (h *history) recoverLog(fs vfs.FS) (*Log, *model, error) {
 	opts := h.opts
 	opts.FS = fs
 	l, err := Open(opts)
 	if err != nil {
-		return nil, nil, fmt.Errorf("refused to start after a crash: %w", err)
+		return nil, nil, fmt.Errorf("failed to open after a crash: %w", err)
 	}
-	// A trim in progress may have let go what was acknowledged, as it was told to.
+	// A trim in progress may already have removed acknowledged entries, as requested.
 	acked := h.acked
-	if h.inwork.base == acked.base {
-		acked.trimmed = h.inwork.trimmed
+	if h.pending.base == acked.base {
+		acked.trimmed = h.pending.trimmed
 	}
 	errAcked := acked.check(l)
 	if errAcked == nil {
 		return l, &acked, nil
 	}
-	inwork := h.inwork
+	inwork := h.pending
 	if err := inwork.check(l); err != nil {
-		return nil, nil, fmt.Errorf("neither what was acknowledged (%v) nor what was in work (%v)", errAcked, err)
+		return nil, nil, fmt.Errorf("matches neither the acknowledged state (%v) nor the pending state (%v)", errAcked, err)
 	}
 	return l, &inwork, nil
 }
 
-// goOn appends to a recovered log, crashes again and looks once more: bytes of a torn batch must not come back.
-func (h *history) goOn(l *Log, m *model, mem *vfs.Mem, seed uint64) error {
-	entries := run(m.last()+1, 2, max(m.term(m.last()), m.hard.Term), 50+int(seed%400))
+// appendAndCrashAgain appends to a recovered log, crashes again and checks that the bytes of a torn
+// batch do not reappear.
+func (h *history) appendAndCrashAgain(l *Log, m *model, mem *vfs.Mem, seed uint64) error {
+	entries := makeEntries(m.last()+1, 2, max(m.term(m.last()), m.hard.Term), 50+int(seed%400))
 	if err := l.Append(nil, entries); err != nil {
 		return fmt.Errorf("append after recovery: %w", err)
 	}
@@ -121,7 +123,7 @@ func (h *history) goOn(l *Log, m *model, mem *vfs.Mem, seed uint64) error {
 	opts.FS = again
 	l, err := Open(opts)
 	if err != nil {
-		return fmt.Errorf("refused to start after a second crash: %w", err)
+		return fmt.Errorf("failed to open after a second crash: %w", err)
 	}
 	if err := m.check(l); err != nil {
 		return fmt.Errorf("after a second crash: %w", err)
@@ -129,7 +131,7 @@ func (h *history) goOn(l *Log, m *model, mem *vfs.Mem, seed uint64) error {
 	return nil
 }
 
-func (h *history) survive(mem *vfs.Mem, seed uint64) error {
+func (h *history) checkCrashes(mem *vfs.Mem, seed uint64) error {
 	for k := range uint64(6) {
 		keep := vfs.CrashOptions{Keep: vfs.KeepRandom, Rand: rand.New(rand.NewPCG(seed, k))}
 		switch k {
@@ -139,9 +141,9 @@ func (h *history) survive(mem *vfs.Mem, seed uint64) error {
 			keep.Keep = vfs.KeepAll
 		}
 		left := mem.CrashClone(keep)
-		l, m, err := h.recovered(left)
+		l, m, err := h.recoverLog(left)
 		if err == nil {
-			err = h.goOn(l, m, left, seed)
+			err = h.appendAndCrashAgain(l, m, left, seed)
 		}
 		if err != nil {
 			return fmt.Errorf("keeping %d: %w", k, err)
@@ -151,7 +153,7 @@ func (h *history) survive(mem *vfs.Mem, seed uint64) error {
 }
 
 func TestCrashAtEveryOperation(t *testing.T) {
-	methods(t, func(t *testing.T, m AppendMethod) {
+	forEachMethod(t, func(t *testing.T, m AppendMethod) {
 		for seed := range uint64(3) {
 			mem := vfs.NewMem()
 			var h *history
@@ -160,7 +162,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 				if n++; !op.Kind.Mutates() {
 					return
 				}
-				if err := h.survive(mem, n); err != nil {
+				if err := h.checkCrashes(mem, n); err != nil {
 					t.Fatalf("seed %d, crash before %v: %v", seed, op, err)
 				}
 			}))
@@ -169,7 +171,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 				if err := h.step(); err != nil {
 					t.Fatalf("seed %d, step %d: %v", seed, i, err)
 				}
-				if err := h.survive(mem, n<<32); err != nil {
+				if err := h.checkCrashes(mem, n<<32); err != nil {
 					t.Fatalf("seed %d, crash after step %d: %v", seed, i, err)
 				}
 			}
@@ -177,9 +179,9 @@ func TestCrashAtEveryOperation(t *testing.T) {
 	})
 }
 
-// TestCrashInRecovery crashes inside Open, which must be as safe as anything else.
+// TestCrashInRecovery crashes at every operation inside Open.
 func TestCrashInRecovery(t *testing.T) {
-	methods(t, func(t *testing.T, m AppendMethod) {
+	forEachMethod(t, func(t *testing.T, m AppendMethod) {
 		for seed := range uint64(20) {
 			mem := vfs.NewMem()
 			h := newHistory(mem, m, seed)
@@ -194,21 +196,21 @@ func TestCrashInRecovery(t *testing.T) {
 				if n++; !op.Kind.Mutates() {
 					return
 				}
-				if err := h.survive(left, n); err != nil {
+				if err := h.checkCrashes(left, n); err != nil {
 					t.Fatalf("seed %d, crash in Open before %v: %v", seed, op, err)
 				}
 			}))
-			if _, _, err := h.recovered(inject); err != nil {
+			if _, _, err := h.recoverLog(inject); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 		}
 	})
 }
 
-// TestKillThenCrash ends the process at every operation, which leaves its unsynced bytes in the page cache, opens the
-// log on them, and then cuts the power: what Open served must be there still.
+// TestKillThenCrash kills the process at every operation, leaving unsynced bytes in the page cache.
+// It then opens the log and cuts the power. Everything that Open returned must survive.
 func TestKillThenCrash(t *testing.T) {
-	methods(t, func(t *testing.T, m AppendMethod) {
+	forEachMethod(t, func(t *testing.T, m AppendMethod) {
 		for n := int64(0); ; n++ {
 			mem := vfs.NewMem()
 			fault := vfs.FailFrom(n, nil)
@@ -227,12 +229,12 @@ func TestKillThenCrash(t *testing.T) {
 			if fault.Fired() == 0 {
 				return
 			}
-			_, served, err := h.recovered(mem)
+			_, served, err := h.recoverLog(mem)
 			if err != nil {
 				t.Fatalf("killed at call %d: %v", n, err)
 			}
-			h.acked, h.inwork = *served, *served
-			if err := h.survive(mem, uint64(n)); err != nil {
+			h.acked, h.pending = *served, *served
+			if err := h.checkCrashes(mem, uint64(n)); err != nil {
 				t.Fatalf("killed at call %d, then a power cut: %v", n, err)
 			}
 		}

@@ -1,25 +1,31 @@
-// Package wal keeps the raft log on disk: entries and hard states in one stream of checksummed records, in mapped,
-// preallocated files. It is the only write-ahead log of the system and implements raft.LogReader. The format, and what
-// a crash can leave at each point, is in docs/reference/format/wal.md.
+// Package wal stores the Raft log on disk. Entries and hard states form one stream of checksummed
+// records in preallocated, memory-mapped files. It is the system's only write-ahead log and
+// implements raft.LogReader. docs/reference/format/wal.md describes the format and the states that
+// a crash can leave.
 //
 // Invariants:
 //
-//   - Append returns nil only when its whole batch is durable. A batch that was not acknowledged is found whole or not
-//     at all after a crash.
-//   - A batch is begun only when the one before it is durable. Recovery rests on that: bytes that fail to verify are a
-//     torn tail only if nothing behind them proves a later batch or a completed sync; else they are damage, which is
-//     reported as *vfs.CorruptError and never cut.
-//   - Bytes that were durable are never written again while their file is part of the log. Truncation by conflict is
-//     a later record, not an overwrite. After anything but zeros behind the last batch, a new file is begun.
-//   - A log file gets its name when its header is durable; file ids count up by one and are never used twice.
-//   - A log is one member's, and every file of it says whose. Another's is refused with *OwnerError.
-//   - After a failed write or sync nothing is accepted any more (ErrPoisoned).
-//   - In memory an entry costs 12 bytes, and a change of term 16; entries themselves are read from the map.
+//   - Append returns nil only when the whole batch is durable. After a crash, an unacknowledged
+//     batch is recovered either completely or not at all.
+//   - A batch is written only after the previous one is durable. Recovery depends on this: invalid
+//     bytes are a torn tail only if no later record proves that they were synced. Otherwise they
+//     are corruption, which is reported as a *vfs.CorruptError and never truncated.
+//   - Durable bytes are never overwritten while their file is part of the log. A conflicting entry
+//     is a new record that supersedes the old ones. If anything but zeros follows the last batch,
+//     the log continues in a new file.
+//   - A log file receives its name only after its header is durable. File IDs are consecutive and
+//     never reused.
+//   - A log belongs to one member, which is recorded in every file. Opening another member's log
+//     fails with an *OwnerError.
+//   - After a failed write or sync, the log rejects all further writes with ErrPoisoned.
+//   - The in-memory index uses 12 bytes per entry and 16 per term change. Entries are read from the
+//     mapping.
 //
-// The package starts no goroutine. One goroutine appends; readers, Trim and Prepare may run beside it. A caller must
-// not open one directory twice (the node locks its data directory), put other files into it, or go on after
-// ErrPoisoned: it ends the process, and Open looks at the disk anew.
+// The package starts no goroutines. One goroutine appends, while reads, Trim and Prepare may run
+// concurrently. The caller must not open a directory twice (the node locks its data directory) or
+// put other files in it. After ErrPoisoned the caller must exit, so that the next Open verifies the
+// files on disk.
 //
-// What cannot be seen: that the newest files were taken away as a whole, and damage to a sector that the drive was
-// writing when the power failed, if it also held acknowledged bytes.
+// Two failures are undetectable: deletion of the newest files, and corruption of acknowledged bytes
+// in the sector that the drive was writing when the power failed.
 package wal

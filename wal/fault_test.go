@@ -10,9 +10,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestEveryOperationFails lets the n-th file system call fail, for every n: once and from then on, done and not done.
+// TestEveryOperationFails fails each file system call in turn, once or permanently, with or without
+// taking effect.
 func TestEveryOperationFails(t *testing.T) {
-	methods(t, func(t *testing.T, m AppendMethod) {
+	forEachMethod(t, func(t *testing.T, m AppendMethod) {
 		for _, c := range []struct {
 			name string
 			make func(n int64) *vfs.Fault
@@ -49,22 +50,22 @@ func failAt(m AppendMethod, fault *vfs.Fault, seed uint64) error {
 		err := h.step()
 		var corrupt *vfs.CorruptError
 		if errors.As(err, &corrupt) {
-			return fmt.Errorf("a failing call was taken for damage: %w", err)
+			return fmt.Errorf("an I/O error was reported as corruption: %w", err)
 		}
 		if err == nil {
 			continue
 		}
 		if fault.Fired() == 0 {
-			return fmt.Errorf("an error that nobody injected: %w", err)
+			return fmt.Errorf("unexpected error without an injected fault: %w", err)
 		}
 		if h.log != nil && h.log.Err() != nil {
 			if !errors.Is(err, ErrPoisoned) && !errors.Is(err, h.log.Err()) {
 				return fmt.Errorf("the log is poisoned, the call says %w", err)
 			}
-			if err := h.log.Append(nil, run(h.acked.last()+1, 1, 99, 1)); err != h.log.Err() {
+			if err := h.log.Append(nil, makeEntries(h.acked.last()+1, 1, 99, 1)); err != h.log.Err() {
 				return fmt.Errorf("append to a poisoned log: %w", err)
 			}
-			if err := h.acked.check(h.log); err != nil && h.inwork.base == h.acked.base {
+			if err := h.acked.check(h.log); err != nil && h.pending.base == h.acked.base {
 				return fmt.Errorf("a failed append is visible: %w", err)
 			}
 			break
@@ -72,23 +73,24 @@ func failAt(m AppendMethod, fault *vfs.Fault, seed uint64) error {
 		if h.log == nil {
 			break // Open or Close failed
 		}
-		// Refused and usable: nothing changed, but for files that a trim let go, or that a reset could not remove.
-		if h.inwork.base == h.acked.base {
-			h.acked.trimmed = h.inwork.trimmed
+		// The call failed but the log is usable. Nothing changed, except for files that Trim
+		// removed or Reset could not remove.
+		if h.pending.base == h.acked.base {
+			h.acked.trimmed = h.pending.trimmed
 		} else if h.acked.check(h.log) != nil {
-			h.acked = h.inwork
+			h.acked = h.pending
 		}
 		if err := h.acked.check(h.log); err != nil {
 			return fmt.Errorf("after a refused call: %w", err)
 		}
-		h.inwork = h.acked
+		h.pending = h.acked
 	}
-	return h.survive(mem, seed)
+	return h.checkCrashes(mem, seed)
 }
 
-// TestOpenFails lets every call of an Open after a crash fail; the next Open must find everything.
+// TestOpenFails fails each call made by Open after a crash. The next Open must recover everything.
 func TestOpenFails(t *testing.T) {
-	methods(t, func(t *testing.T, m AppendMethod) {
+	forEachMethod(t, func(t *testing.T, m AppendMethod) {
 		for seed := range uint64(12) {
 			mem := vfs.NewMem()
 			h := newHistory(mem, m, seed)
@@ -113,12 +115,12 @@ func TestOpenFails(t *testing.T) {
 				}
 				var corrupt *vfs.CorruptError
 				if errors.As(err, &corrupt) {
-					t.Fatalf("seed %d, call %d: a failing call was taken for damage: %v", seed, n, err)
+					t.Fatalf("seed %d, call %d: an I/O error was reported as corruption: %v", seed, n, err)
 				}
 				if err == nil {
 					l.Close()
 				}
-				if err := h.survive(left, uint64(n)); err != nil {
+				if err := h.checkCrashes(left, uint64(n)); err != nil {
 					t.Fatalf("seed %d, call %d failed in Open: %v", seed, n, err)
 				}
 			}
@@ -126,7 +128,7 @@ func TestOpenFails(t *testing.T) {
 	})
 }
 
-// TestTornOrigin tears every write to the origin file while the log is trimmed again and again.
+// TestTornOrigin tears each write to the origin file during repeated trims.
 func TestTornOrigin(t *testing.T) {
 	for n := int64(0); n < 6; n++ {
 		mem := vfs.NewMem()
@@ -135,7 +137,7 @@ func TestTornOrigin(t *testing.T) {
 		l := open(t, vfs.NewInject(mem, fault.Hook), ByPwrite)
 		var want model
 		for i := uint64(1); fault.Fired() == 0; i++ {
-			batch := run(i, 1, 1, 1500)
+			batch := makeEntries(i, 1, 1, 1500)
 			mustAppend(t, l, nil, batch)
 			want.append(nil, batch)
 			want.trimmed = i
@@ -152,9 +154,10 @@ func TestTornOrigin(t *testing.T) {
 	}
 }
 
-// TestOpenDistrustsTheCache watches the order of the calls by which Open comes to a file's bytes.
+// TestOpenDistrustsTheCache checks that Open syncs each file and drops its cached pages before
+// reading it.
 func TestOpenDistrustsTheCache(t *testing.T) {
-	mem, _ := written(t, ByPwrite, false)
+	mem, _ := writeSampleLog(t, ByPwrite, false)
 	calls := map[string][]vfs.OpKind{}
 	fs := vfs.NewInject(mem, vfs.OnOp(func(op vfs.Op) {
 		switch op.Kind {
@@ -172,16 +175,16 @@ func TestOpenDistrustsTheCache(t *testing.T) {
 	}
 }
 
-// TestFullDisk fills the disk, goes on as far as it goes, makes space and goes on.
+// TestFullDisk appends until the disk is full, frees space and appends again.
 func TestFullDisk(t *testing.T) {
-	methods(t, func(t *testing.T, m AppendMethod) {
+	forEachMethod(t, func(t *testing.T, m AppendMethod) {
 		mem := vfs.NewMem()
 		mem.SetLimit(5 * 4096)
 		l := open(t, mem, m)
 		var want model
 		full := 0
 		for i := 0; full < 3; i++ {
-			batch := run(want.last()+1, 1, 1, 900)
+			batch := makeEntries(want.last()+1, 1, 1, 900)
 			err := l.Append(nil, batch)
 			if err == nil {
 				want.append(nil, batch)
@@ -197,7 +200,7 @@ func TestFullDisk(t *testing.T) {
 				t.Fatal(err)
 			}
 			full++
-			if full == 2 { // a full disk opens, for reading and for trimming
+			if full == 2 { // the log can be opened, read and trimmed on a full disk
 				if err := l.Close(); err != nil {
 					t.Fatal(err)
 				}
@@ -212,7 +215,8 @@ func TestFullDisk(t *testing.T) {
 	})
 }
 
-// TestNoDescriptorPoisonsNothing: an append whose next file cannot be opened changes nothing, and loses no spare.
+// TestNoDescriptorPoisonsNothing checks that an append that cannot open the next file changes
+// nothing and keeps the spare.
 func TestNoDescriptorPoisonsNothing(t *testing.T) {
 	for spares := range 2 {
 		var shortage error
@@ -230,12 +234,12 @@ func TestNoDescriptorPoisonsNothing(t *testing.T) {
 		shortage = syscall.ENFILE
 		var err error
 		for err == nil {
-			err = l.Append(nil, run(l.LastIndex()+1, 1, 1, 500))
+			err = l.Append(nil, makeEntries(l.LastIndex()+1, 1, 1, 500))
 		}
 		if !vfs.IsNoDescriptor(err) || l.Err() != nil || l.Spares() != spares {
 			t.Fatalf("%v, and %d of %d spares are left", err, l.Spares(), spares)
 		}
 		shortage = nil
-		mustAppend(t, l, nil, run(l.LastIndex()+1, 1, 1, 500))
+		mustAppend(t, l, nil, makeEntries(l.LastIndex()+1, 1, 1, 500))
 	}
 }

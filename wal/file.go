@@ -14,8 +14,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// logFile is one mapped log file. path, hdr, buf, file and mapping never change; the other fields are guarded by
-// Log.mu, and the appender alone changes them.
+// A logFile is a memory-mapped log file. path, hdr, buf, file and mapping are immutable. The other
+// fields are guarded by Log.mu and modified only by the appender.
 type logFile struct {
 	path    string
 	hdr     header
@@ -23,17 +23,17 @@ type logFile struct {
 	file    vfs.File
 	mapping vfs.Mapping
 
-	span    span
-	good    int64  // end of the last batch
-	goodSum uint64 // checksum of its marker
-	end     int64  // where the next batch goes: good, or behind the note there
-	endSum  uint64 // checksum of the record that ends at end
-	sealed  bool   // nothing may be appended: bytes of an older life stand behind end
+	span     fileIndex
+	batchEnd int64  // end offset of the last batch
+	batchSum uint64 // checksum of that batch's marker
+	end      int64  // offset of the next batch: batchEnd, or the end of the note there
+	endSum   uint64 // checksum of the record that ends at end
+	sealed   bool   // stale bytes follow end, so the file cannot be appended to
 
-	// refs counts the log itself and every reader between snapshot and copy. The last one to let go unmaps the file
-	// and calls onFree, so no byte under a reader's eyes is unmapped or written again.
+	// refs counts the log and each active reader. The last release unmaps the file and calls
+	// onFree, so bytes are never unmapped or overwritten while they are being read.
 	refs   atomic.Int64
-	onFree func() // set before the log lets go; may be nil
+	onFree func() // set before the log releases its reference; may be nil
 }
 
 func logName(id uint64) string { return fmt.Sprintf("%016x.log", id) }
@@ -48,8 +48,8 @@ func parseLogName(name string) (uint64, bool) {
 	return id, err == nil && logName(id) == name
 }
 
-// openLogFile opens a file that has a name, makes durable what the page cache holds of it, gives the cache up, and
-// reads the header. A page that a failed sync of an earlier process left in the cache as clean is not believed.
+// openLogFile opens a log file, syncs it, drops its cached pages and reads the header. Dropping the
+// cache avoids trusting pages that an earlier process's failed sync left marked as clean.
 func openLogFile(fs vfs.FS, dir string, id uint64, writable bool) (_ *logFile, err error) {
 	f := &logFile{path: path.Join(dir, logName(id))}
 	f.refs.Store(1)
@@ -87,13 +87,13 @@ func openLogFile(fs vfs.FS, dir string, id uint64, writable bool) (_ *logFile, e
 		return nil, err
 	}
 	if f.hdr.id != id {
-		return nil, f.corrupt(16, "the file is named %s and says that it is file %d; %s", logName(id), f.hdr.id, remedy)
+		return nil, f.corruptError(16, "the file is named %s but its header has file id %d; %s", logName(id), f.hdr.id, remedy)
 	}
 	f.buf = f.buf[:f.hdr.fileBytes]
 	return f, nil
 }
 
-// release gives up one reference.
+// release drops one reference.
 func (f *logFile) release() {
 	if f.refs.Add(-1) > 0 {
 		return
@@ -107,7 +107,7 @@ func (f *logFile) release() {
 	}
 }
 
-// write puts b at off, through the map or under it.
+// write writes b at off, through the mapping or with pwrite.
 func (f *logFile) write(m AppendMethod, b []byte, off int64) error {
 	if m == ByStores {
 		return guardFault(&f, func() error {
@@ -122,10 +122,10 @@ func (f *logFile) write(m AppendMethod, b []byte, off int64) error {
 	return err
 }
 
-// writeBatch puts buf at off, with the pieces between its parts.
-func (f *logFile) writeBatch(m AppendMethod, buf []byte, pieces []apart, off int64) error {
+// writeBatch writes buf at off, inserting the external chunks at their positions.
+func (f *logFile) writeBatch(m AppendMethod, buf []byte, chunks []externalChunk, off int64) error {
 	from := 0
-	for _, p := range pieces {
+	for _, p := range chunks {
 		for _, b := range [][]byte{buf[from:p.at], p.data} {
 			if err := f.write(m, b, off); err != nil {
 				return err
@@ -137,10 +137,10 @@ func (f *logFile) writeBatch(m AppendMethod, buf []byte, pieces []apart, off int
 	return f.write(m, buf[from:], off)
 }
 
-// sync makes [off, off+n) durable, in ByPwrite's case the whole file.
+// sync makes [off, off+n) durable. With ByPwrite it syncs the whole file.
 func (f *logFile) sync(m AppendMethod, off, n int64) error {
 	if m == ByStores {
-		// On macOS msync leaves the bytes in the drive's cache, which the sync of the file empties.
+		// On macOS, msync leaves the data in the drive's cache, so the file must be synced as well.
 		if err := f.mapping.Sync(off, n); err != nil || runtime.GOOS != "darwin" {
 			return err
 		}
@@ -148,8 +148,8 @@ func (f *logFile) sync(m AppendMethod, off, n int64) error {
 	return f.file.Sync()
 }
 
-// guardFault runs fn, which touches mapped bytes of *f. A page that the device cannot give or take raises a fault; it
-// becomes an error here instead of ending the process.
+// guardFault runs fn, which accesses the mapping of *f. It converts a memory fault caused by a
+// device error into an error instead of a crash.
 func guardFault(f **logFile, fn func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -162,7 +162,7 @@ func guardFault(f **logFile, fn func() error) (err error) {
 			panic(r)
 		}
 		off := int64(fault.Addr() - uintptr(unsafe.Pointer(unsafe.SliceData((*f).buf))))
-		err = (*f).corrupt(off, "the device does not give or take the page mapped there; %s", remedy)
+		err = (*f).corruptError(off, "I/O error while accessing the mapped page; %s", remedy)
 	}()
 	return fn()
 }

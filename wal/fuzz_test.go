@@ -11,12 +11,12 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// sample is a small log file, written through a Log, with the first bytes that count.
+// sample returns the bytes of a small log file written through a Log.
 func sample(t testing.TB) []byte {
 	mem := vfs.NewMem()
 	l := open(t, mem, ByPwrite)
-	mustAppend(t, l, &raft.HardState{Term: 1, Vote: 1}, run(1, 3, 1, 20))
-	mustAppend(t, l, nil, run(3, 2, 2, 0))
+	mustAppend(t, l, &raft.HardState{Term: 1, Vote: 1}, makeEntries(1, 3, 1, 20))
+	mustAppend(t, l, nil, makeEntries(3, 2, 2, 0))
 	mustAppend(t, l, &raft.HardState{Term: 2, Vote: 3, Commit: 2}, nil)
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
@@ -28,20 +28,21 @@ func sample(t testing.TB) []byte {
 	return b
 }
 
-// replayBytes runs recovery over a file's bytes as the last of its log, and checks what must hold for any bytes.
-func replayBytes(t *testing.T, b []byte) (*logFile, scan, error) {
+// replayBytes replays b as the last file of a log and checks the invariants that hold for any
+// input.
+func replayBytes(t *testing.T, b []byte) (*logFile, scanResult, error) {
 	t.Helper()
 	hdr, err := decodeHeader("f", b)
 	if err != nil {
 		mustBeCorrupt(t, err)
-		return nil, scan{}, err
+		return nil, scanResult{}, err
 	}
 	f := &logFile{path: "f", hdr: hdr, buf: b[:hdr.fileBytes]}
-	line := timeline{next: 1}
+	line := logIndex{next: 1}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	err = line.enter(f)
-	var sc scan
+	err = line.addFile(f)
+	var sc scanResult
 	if err == nil {
 		sc, err = line.replay(f, nil)
 	}
@@ -53,16 +54,16 @@ func replayBytes(t *testing.T, b []byte) (*logFile, scan, error) {
 		mustBeCorrupt(t, err)
 		return f, sc, err
 	}
-	if sc.good < headerSize || sc.end < sc.good || sc.end > int64(len(f.buf)) || sc.end%align != 0 {
+	if sc.batchEnd < headerSize || sc.end < sc.batchEnd || sc.end > int64(len(f.buf)) || sc.end%align != 0 {
 		t.Fatalf("scan %+v of %d bytes", sc, len(f.buf))
 	}
-	p := piece{file: f, first: f.span.first, units: f.span.units, prevs: f.span.prevs}
+	p := fileRange{file: f, first: f.span.first, units: f.span.offsets, prevs: f.span.prevSums}
 	for i := range p.units {
-		rec, err := p.read(i)
-		if err != nil || rec.end > sc.good {
+		rec, err := p.readRecord(i)
+		if err != nil || rec.end > sc.batchEnd {
 			t.Fatalf("entry %d was found and cannot be read: %v", i, err)
 		}
-		if f.span.term(p.first+uint64(i)) != rec.u64(1) {
+		if f.span.term(p.first+uint64(i)) != rec.uint64At(1) {
 			t.Fatalf("entry %d has another term in the index", i)
 		}
 	}
@@ -77,7 +78,7 @@ func mustBeCorrupt(t *testing.T, err error) {
 	}
 }
 
-// FuzzReplay recovers from a file of any bytes.
+// FuzzReplay replays arbitrary bytes.
 func FuzzReplay(f *testing.F) {
 	b := sample(f)
 	f.Add(b)
@@ -91,11 +92,12 @@ func FuzzReplay(f *testing.F) {
 	})
 }
 
-// FuzzRecords recovers from records of any content whose checksums hold: lengths, types, indexes and the positions in
-// markers are the fuzzer's. The input is a row of records without their checksums: length u16, type, kind, payload.
+// FuzzRecords replays arbitrary records with valid checksums. The fuzzer controls lengths, types,
+// indexes and marker offsets. The input is a sequence of records without checksums: length u16,
+// type, kind, payload.
 func FuzzRecords(f *testing.F) {
 	b := sample(f)
-	f.Add(strip(b))
+	f.Add(stripChecksums(b))
 	f.Add([]byte{24, 0, 2, 0, 1, 2, 3})
 	f.Add([]byte{16, 0, 1, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff})
 	hdr, err := decodeHeader("f", b)
@@ -104,7 +106,7 @@ func FuzzRecords(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
 		file := hdr
-		file.fileBytes = headerSize + pad(int64(len(in)))*6 + 4096
+		file.fileBytes = headerSize + alignUp(int64(len(in)))*6 + 4096
 		b := append(file.encode(), make([]byte, file.fileBytes-headerSize)...)
 		off, prev := int64(headerSize), file.sum
 		for len(in) >= 4 {
@@ -113,7 +115,7 @@ func FuzzRecords(f *testing.F) {
 			in = in[4:]
 			body := in[:min(n, int64(len(in)))]
 			in = in[len(body):]
-			end := off + recordHead + pad(n)
+			end := off + recordHead + alignUp(n)
 			if n == 0 || end > int64(len(b)) {
 				break
 			}
@@ -134,8 +136,8 @@ func FuzzRecords(f *testing.F) {
 	})
 }
 
-// strip makes FuzzRecords' input of a file's records.
-func strip(b []byte) []byte {
+// stripChecksums converts a file's records to input for FuzzRecords.
+func stripChecksums(b []byte) []byte {
 	hdr, err := decodeHeader("f", b)
 	if err != nil {
 		return nil
@@ -154,7 +156,7 @@ func strip(b []byte) []byte {
 	}
 }
 
-// FuzzOrigin decodes an origin file of any bytes.
+// FuzzOrigin decodes arbitrary bytes as an origin file.
 func FuzzOrigin(f *testing.F) {
 	slot := encodeOriginSlot(7, testOwner)
 	f.Add(append(slot, encodeOriginSlot(8, testOwner)...))

@@ -7,18 +7,19 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// span finds the live entries of one log file: those that no later record truncated. They are contiguous. It costs 12
-// bytes per entry, 16 per change of term and 8 per change of members.
+// A fileIndex locates the live entries of one log file: the contiguous entries that no later record
+// has superseded. It uses 12 bytes per entry, 16 per term change and 8 per membership change.
 //
-// Readers copy the slice headers under Log.mu and go on without it, so an element that was published never changes:
-// cut gives up the capacity behind it and a later add moves to new memory.
-type span struct {
-	first uint64    // index of the first live entry, when there is one
-	units []uint32  // offset of each entry's record, in units of 8 bytes
-	prevs []uint64  // checksum of the record before it, without which it cannot be verified
-	runs  []termRun // where terms begin, ascending
+// Readers copy the slice headers under Log.mu and use them after unlocking, so published elements
+// must never change. truncate therefore caps the slices' capacity, which makes the next add
+// reallocate.
+type fileIndex struct {
+	first    uint64    // index of the first live entry, if any
+	offsets  []uint32  // offset of each entry's record, in units of 8 bytes
+	prevSums []uint64  // checksum of each entry's preceding record, needed to verify it
+	runs     []termRun // first index of each term, ascending
 
-	members []uint64 // indexes of the entries of kind raft.EntryMembers, ascending
+	members []uint64 // indexes of raft.EntryMembers entries, ascending
 }
 
 type termRun struct {
@@ -26,18 +27,20 @@ type termRun struct {
 	term  uint64
 }
 
-func (s *span) empty() bool   { return len(s.units) == 0 }
-func (s *span) after() uint64 { return s.first + uint64(len(s.units)) }
+func (s *fileIndex) isEmpty() bool    { return len(s.offsets) == 0 }
+func (s *fileIndex) endIndex() uint64 { return s.first + uint64(len(s.offsets)) }
 
-func (s *span) holds(index uint64) bool { return !s.empty() && index >= s.first && index < s.after() }
+func (s *fileIndex) contains(index uint64) bool {
+	return !s.isEmpty() && index >= s.first && index < s.endIndex()
+}
 
-// add appends the entry that follows the last one held.
-func (s *span) add(p pending) {
-	if s.empty() {
+// add appends an entry, which must directly follow the last one.
+func (s *fileIndex) add(p pendingEntry) {
+	if s.isEmpty() {
 		s.first = p.index
 	}
-	s.units = append(s.units, uint32(p.off/align))
-	s.prevs = append(s.prevs, p.prev)
+	s.offsets = append(s.offsets, uint32(p.off/align))
+	s.prevSums = append(s.prevSums, p.prev)
 	if n := len(s.runs); n == 0 || s.runs[n-1].term != p.term {
 		s.runs = append(s.runs, termRun{first: p.index, term: p.term})
 	}
@@ -46,89 +49,90 @@ func (s *span) add(p pending) {
 	}
 }
 
-// cut drops the entries from index on.
-func (s *span) cut(index uint64) {
-	if s.empty() || index >= s.after() {
+// truncate drops the entries from index onward.
+func (s *fileIndex) truncate(index uint64) {
+	if s.isEmpty() || index >= s.endIndex() {
 		return
 	}
 	if index <= s.first {
-		*s = span{}
+		*s = fileIndex{}
 		return
 	}
 	n := int(index - s.first)
-	s.units = s.units[:n:n]
-	s.prevs = s.prevs[:n:n]
+	s.offsets = s.offsets[:n:n]
+	s.prevSums = s.prevSums[:n:n]
 	r := sort.Search(len(s.runs), func(i int) bool { return s.runs[i].first >= index })
 	s.runs = s.runs[:r:r]
 	m, _ := slices.BinarySearch(s.members, index)
 	s.members = s.members[:m:m]
 }
 
-// term returns the term of an entry that is held.
-func (s *span) term(index uint64) uint64 {
+// term returns the term of an entry, which must be in the file.
+func (s *fileIndex) term(index uint64) uint64 {
 	r := sort.Search(len(s.runs), func(i int) bool { return s.runs[i].first > index })
 	return s.runs[r-1].term
 }
 
-// timeline is the log that the files' records tell, in order: a later entry voids what stood at its index and behind.
-type timeline struct {
+// A logIndex is the logical log that results from replaying the files in order. Each entry
+// supersedes earlier records at its index and above.
+type logIndex struct {
 	files []*logFile
 	hard  raft.HardState
-	next  uint64 // index of the entry that may come next
+	next  uint64 // index of the next entry
 }
 
-// add makes the entry at the end of f's records the last one of the log.
-func (t *timeline) add(f *logFile, p pending) {
-	t.cut(p.index)
+// add makes p, the latest record in f, the last entry of the log.
+func (t *logIndex) add(f *logFile, p pendingEntry) {
+	t.truncate(p.index)
 	f.span.add(p)
 	t.next = p.index + 1
 }
 
-// cut drops the entries from index on, in all files.
-func (t *timeline) cut(index uint64) {
+// truncate drops the entries from index onward in all files.
+func (t *logIndex) truncate(index uint64) {
 	if index >= t.next {
 		return
 	}
 	for i := len(t.files) - 1; i >= 0; i-- {
 		s := &t.files[i].span
-		if !s.empty() && s.after() <= index {
+		if !s.isEmpty() && s.endIndex() <= index {
 			break
 		}
-		s.cut(index)
+		s.truncate(index)
 	}
 	t.next = index
 }
 
-// first is the index of the oldest live entry, or next when there is none.
-func (t *timeline) first() uint64 {
+// first returns the index of the oldest live entry, or next if there is none.
+func (t *logIndex) first() uint64 {
 	for _, f := range t.files {
-		if !f.span.empty() {
+		if !f.span.isEmpty() {
 			return f.span.first
 		}
 	}
 	return t.next
 }
 
-// find returns the position in files of the file that holds index; the caller knows that one does.
-func (t *timeline) find(index uint64) int {
-	i := sort.Search(len(t.files), func(i int) bool { return t.tail(i) > index })
+// findFile returns the position in files of the file that contains index, which must be live.
+func (t *logIndex) findFile(index uint64) int {
+	i := sort.Search(len(t.files), func(i int) bool { return t.endIndexAt(i) > index })
 	return i
 }
 
-// tail is the index after the last live entry of files[i] and those before it; 0 when they hold none.
-func (t *timeline) tail(i int) uint64 {
+// endIndexAt returns the index after the last live entry in files[:i+1], or 0 if there is none.
+func (t *logIndex) endIndexAt(i int) uint64 {
 	for ; i >= 0; i-- {
-		if s := &t.files[i].span; !s.empty() {
-			return s.after()
+		if s := &t.files[i].span; !s.isEmpty() {
+			return s.endIndex()
 		}
 	}
 	return 0
 }
 
-// termBefore returns the term of entry index-1, 0 when it is not known.
-func (t *timeline) termBefore(index uint64) uint64 {
+// termBefore returns the term of entry index-1, or 0 if it is unknown.
+func (t *logIndex) termBefore(index uint64) uint64 {
 	if index-1 >= t.first() && index <= t.next {
-		return t.files[t.find(index-1)].span.term(index - 1)
+		return t.files[t.findFile(index-1)].span.term(index - 1)
 	}
 	for i := len(t.files) - 1; i >= 0; i-- {
 		if t.files[i].hdr.first == index {

@@ -7,68 +7,70 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// InspectOptions say what Inspect looks at.
+// InspectOptions configures Inspect.
 type InspectOptions struct {
-	// FS holds the files. Required.
+	// FS is the file system. It is required.
 	FS vfs.FS
-	// Dir is the directory of the log. Required.
+	// Dir is the log directory. It is required.
 	Dir string
-	// Owner is whose log it should be; nil believes the origin file, or the first header.
+	// Owner is the expected owner. If nil, the owner in the origin file or the first header is
+	// used.
 	Owner *Owner
-	// Visit is given every record, in the order of the log, as far as it can be read. Its Data is valid during the call
-	// only. An error of it ends the inspection and is returned. Default none.
+	// Visit, if set, is called for every readable record in log order. Record.Data is valid only
+	// during the call. If Visit returns an error, Inspect stops and returns it.
 	Visit func(*Record) error
-	// Progress is told how many more bytes were looked at. Default nobody.
+	// Progress, if set, is called with the number of additional bytes inspected.
 	Progress func(bytes int64)
 }
 
-// Inspection is what a log's directory holds, read without changing anything of it.
+// An Inspection describes the contents of a log directory.
 type Inspection struct {
 	Owner   Owner
-	Origin  uint64       // the oldest file in use, as the origin file says; 0 when it does not
-	Files   []FileReport // in use, by ascending id
-	Trimmed []string     // names of log files that are older than Origin: waiting to be recycled
+	Origin  uint64       // oldest file in use according to the origin file, or 0 if unknown
+	Files   []FileReport // files in use, by ascending ID
+	Trimmed []string     // log files older than Origin, waiting to be recycled
 	Spares  []string
-	Foreign []string // names that are not the log's
+	Foreign []string // files that do not belong to the log
 
-	First uint64 // index of the oldest live entry; Last+1 when there is none
+	First uint64 // index of the oldest live entry, or Last+1 if there is none
 	Last  uint64
 	Hard  raft.HardState
-	// Tail says how the last file ends. No tail is damage.
+	// Tail describes how the last file ends. None of its values indicates corruption.
 	Tail   Tail
 	Faults []Fault
 
-	line timeline
+	line logIndex
 }
 
-// FileReport is one log file.
+// A FileReport describes one log file.
 type FileReport struct {
 	Name      string
 	ID        uint64
 	Bytes     int64
-	Restart   bool   // the log begins anew here; older files are void
-	FirstNext uint64 // index of the entry that comes first in this file
-	Entries   uint64 // live ones
-	First     uint64 // of the live ones; 0 when there is none
+	Restart   bool   // the log restarts here and older files are obsolete
+	FirstNext uint64 // index of the first entry to be written to this file
+	Entries   uint64 // number of live entries
+	First     uint64 // first live entry, or 0 if there is none
 	Last      uint64
-	Used      int64 // where its last batch ends
+	Used      int64 // end offset of the last batch
 	Hard      raft.HardState
 	Damaged   bool
 }
 
-// Tail is the state of a log behind its last batch.
+// Tail describes the bytes after the last batch of a log.
 type Tail uint8
 
 const (
-	// TailClean is a last batch with nothing but zeros behind it.
+	// TailClean means that only zeros follow the last batch.
 	TailClean Tail = iota
-	// TailOld is a last batch with bytes behind it that no batch claims: of a recycled file's former life, or torn.
+	// TailOld means that the last batch is followed by bytes that belong to no batch, left by a
+	// recycled file's earlier use or by a torn write.
 	TailOld
-	// TailTorn is the beginning of a batch that was never acknowledged.
+	// TailTorn means that the last batch is followed by the start of an unacknowledged batch.
 	TailTorn
 )
 
-// String names the tail.
+// String returns a description of the tail.
 func (t Tail) String() string {
 	switch t {
 	case TailOld:
@@ -79,36 +81,37 @@ func (t Tail) String() string {
 	return "clean"
 }
 
-// Fault is one thing that is wrong with a log.
+// A Fault is a problem found in a log.
 type Fault struct {
 	File      string
 	Offset    int64
 	Reason    string
-	FirstLost uint64 // entries that cannot be read; 0 when none, or not known
+	FirstLost uint64 // first unreadable entry; 0 if none or unknown
 	LastLost  uint64
-	Err       error // why the file could not be looked at; nil when what it holds is the fault
+	Err       error // error accessing the file; nil if the fault is in its contents
 }
 
-// Inspect reads a log's directory as Open does, and reports instead of repairing. It goes on behind what is damaged. It
-// writes nothing. Beside running appends it may see a torn tail, or a file that was just recycled.
+// Inspect reads a log directory as Open does, but reports problems instead of repairing them and
+// continues past corruption. It writes nothing. If appends are running concurrently, it may see a
+// torn tail or a file that was just recycled.
 //
-// It holds 12 bytes for each entry, as the log does, and one file mapped at a time.
+// Like an open log, it uses 12 bytes of memory per entry. It maps one file at a time.
 func Inspect(o InspectOptions) (*Inspection, error) {
 	in := &inspector{opts: o, out: &Inspection{}}
 	names, err := o.FS.List(o.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("wal: list %s: %w", o.Dir, err)
 	}
-	used, haveOrigin := in.sort(names)
+	used, haveOrigin := in.classifyNames(names)
 	if haveOrigin {
 		used = in.readOrigin(used)
 	}
 	in.checkNames(used, haveOrigin)
-	files := in.headers(used)
+	files := in.readHeaders(used)
 	in.checkOwners(files)
 	in.out.line.next = 1
 	for i, f := range files {
-		if err := in.file(files, i, f); err != nil {
+		if err := in.inspectFile(files, i, f); err != nil {
 			return nil, err
 		}
 	}
@@ -118,11 +121,11 @@ func Inspect(o InspectOptions) (*Inspection, error) {
 
 // Term returns the term of a live entry.
 func (in *Inspection) Term(index uint64) (uint64, bool) {
-	if in.line.within(index, index+1) != nil {
+	if in.line.checkRange(index, index+1) != nil {
 		return 0, false
 	}
-	i := in.line.find(index)
-	if i == len(in.line.files) || !in.line.files[i].span.holds(index) {
+	i := in.line.findFile(index)
+	if i == len(in.line.files) || !in.line.files[i].span.contains(index) {
 		return 0, false // in a hole
 	}
 	return in.line.files[i].span.term(index), true

@@ -13,8 +13,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// inspected is what Inspect finds in a log, and the live entries that its records come to.
-func inspected(t testing.TB, mem *vfs.Mem) (*Inspection, []raft.Entry) {
+// inspectLog returns the result of Inspect and the live entries derived from the visited records.
+func inspectLog(t testing.TB, mem *vfs.Mem) (*Inspection, []raft.Entry) {
 	t.Helper()
 	before := contents(t, mem)
 	var entries []raft.Entry
@@ -41,7 +41,7 @@ func inspected(t testing.TB, mem *vfs.Mem) (*Inspection, []raft.Entry) {
 	return in, entries
 }
 
-// contents are the names and bytes of all files.
+// contents returns the names and contents of all files.
 func contents(t testing.TB, mem *vfs.Mem) (all [][]byte) {
 	t.Helper()
 	names, err := mem.List(testDir)
@@ -58,10 +58,10 @@ func contents(t testing.TB, mem *vfs.Mem) (all [][]byte) {
 	return all
 }
 
-// agrees holds an inspection against what Open makes of the same files.
-func agrees(t testing.TB, mem *vfs.Mem) error {
+// compareWithOpen checks that Inspect and Open agree on the same files.
+func compareWithOpen(t testing.TB, mem *vfs.Mem) error {
 	t.Helper()
-	in, entries := inspected(t, mem)
+	in, entries := inspectLog(t, mem)
 	l, err := Open(Options{FS: crashAll(mem), Dir: testDir, Owner: testOwner, FileBytes: 4096})
 	var corrupt *vfs.CorruptError
 	if errors.As(err, &corrupt) {
@@ -86,7 +86,7 @@ func agrees(t testing.TB, mem *vfs.Mem) error {
 		return fmt.Errorf("entries %d to %d, %+v, %v; Open has %d to %d, %+v, %v", in.First, in.Last, in.Hard, in.Owner,
 			l.FirstIndex(), l.LastIndex(), l.HardState(), l.Owner())
 	}
-	want, err := all(l)
+	want, err := allEntries(l)
 	if err != nil {
 		return err
 	}
@@ -95,18 +95,18 @@ func agrees(t testing.TB, mem *vfs.Mem) error {
 			return fmt.Errorf("entry %d has term %d, %v; Open has %d", e.Index, term, ok, e.Term)
 		}
 	}
-	if n := len(entries) - len(want); n >= 0 { // records of trimmed entries may still stand in the first file
+	if n := len(entries) - len(want); n >= 0 { // the first file may still contain records of trimmed entries
 		entries = entries[n:]
 	}
 	return sameEntries(entries, want)
 }
 
-// TestInspectAgreesWithOpen flips a bit of every byte of every file: what Open refuses Inspect names, at the same place,
-// and what Open accepts Inspect finds whole, with the same entries.
+// TestInspectAgreesWithOpen flips bits throughout every file. If Open rejects the log, Inspect must
+// report a fault at the same offset. Otherwise Inspect must report no faults and the same entries.
 func TestInspectAgreesWithOpen(t *testing.T) {
 	for _, closed := range []bool{true, false} {
-		mem, _ := written(t, ByPwrite, closed)
-		if err := agrees(t, mem); err != nil {
+		mem, _ := writeSampleLog(t, ByPwrite, closed)
+		if err := compareWithOpen(t, mem); err != nil {
 			t.Fatalf("undamaged: %v", err)
 		}
 		for _, file := range append(logFiles(t, mem), originName) {
@@ -119,9 +119,9 @@ func TestInspectAgreesWithOpen(t *testing.T) {
 				step = 13
 			}
 			for off := int64(0); off < info.Size; off += step {
-				damaged := crashAll(mem)
-				flip(t, damaged, file, off, 1<<(off%8))
-				if err := agrees(t, damaged); err != nil {
+				corrupted := crashAll(mem)
+				flip(t, corrupted, file, off, 1<<(off%8))
+				if err := compareWithOpen(t, corrupted); err != nil {
 					t.Fatalf("closed %v, %s at %d: %v", closed, file, off, err)
 				}
 			}
@@ -129,21 +129,22 @@ func TestInspectAgreesWithOpen(t *testing.T) {
 	}
 }
 
-// TestInspectAfterCrash: whatever a crash leaves, Inspect and Open see the same log in it, and no damage.
+// TestInspectAfterCrash checks that Inspect and Open find the same log, and no corruption, after
+// any crash.
 func TestInspectAfterCrash(t *testing.T) {
-	mem, _ := written(t, ByPwrite, false)
+	mem, _ := writeSampleLog(t, ByPwrite, false)
 	for seed := range uint64(50) {
 		crashed := mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepRandom, Rand: rand.New(rand.NewPCG(seed, 1))})
-		if err := agrees(t, crashed); err != nil {
+		if err := compareWithOpen(t, crashed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
 }
 
-// TestInspectGoesOn damages two entries of one file, and one of the next: each is told, with what is lost, and all other
-// entries are shown.
-func TestInspectGoesOn(t *testing.T) {
-	mem, _ := written(t, ByPwrite, true)
+// TestInspectContinuesAfterCorruption corrupts three entries in two files. Inspect must report each
+// lost entry and visit all others.
+func TestInspectContinuesAfterCorruption(t *testing.T) {
+	mem, _ := writeSampleLog(t, ByPwrite, true)
 	var places []Record
 	if _, err := Inspect(InspectOptions{FS: mem, Dir: testDir, Visit: func(r *Record) error {
 		if r.Type == "entry" {
@@ -154,13 +155,13 @@ func TestInspectGoesOn(t *testing.T) {
 	}}); err != nil {
 		t.Fatal(err)
 	}
-	_, whole := inspected(t, mem)
+	_, whole := inspectLog(t, mem)
 	hit := map[uint64]bool{}
 	for _, r := range []Record{places[0], places[2], places[len(places)-1]} {
 		flip(t, mem, r.File[len(testDir)+1:], r.Offset+recordHead+entryHead+3, 1)
 		hit[r.Index] = true
 	}
-	in, entries := inspected(t, mem)
+	in, entries := inspectLog(t, mem)
 	if len(in.Faults) != 3 {
 		t.Fatalf("%d faults: %+v", len(in.Faults), in.Faults)
 	}
@@ -180,7 +181,8 @@ func TestInspectGoesOn(t *testing.T) {
 	}
 }
 
-// TestInspectFindsFiles: what is missing, foreign, swapped, short or another's is named.
+// TestInspectFindsFiles checks that missing, foreign, swapped, truncated and wrongly owned files
+// are reported.
 func TestInspectFindsFiles(t *testing.T) {
 	at := func(name string) string { return testDir + "/" + name }
 	for name, tc := range map[string]struct {
@@ -220,22 +222,22 @@ func TestInspectFindsFiles(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			mem, _ := written(t, ByPwrite, true)
+			mem, _ := writeSampleLog(t, ByPwrite, true)
 			file := tc.change(t, mem, logFiles(t, mem))
-			in, _ := inspected(t, mem)
+			in, _ := inspectLog(t, mem)
 			if !slices.ContainsFunc(in.Faults, func(f Fault) bool { return f.File == at(file) }) {
 				t.Errorf("%s is not named: %+v", file, in.Faults)
 			}
-			if err := agrees(t, mem); err != nil {
+			if err := compareWithOpen(t, mem); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-	mem, _ := written(t, ByPwrite, true)
+	mem, _ := writeSampleLog(t, ByPwrite, true)
 	f, err := mem.Create(at("notes.txt"))
 	must(t, err)
 	f.Close()
-	if in, _ := inspected(t, mem); len(in.Faults) > 0 || len(in.Foreign) != 1 || in.Foreign[0] != "notes.txt" {
+	if in, _ := inspectLog(t, mem); len(in.Faults) > 0 || len(in.Foreign) != 1 || in.Foreign[0] != "notes.txt" {
 		t.Errorf("a foreign file: %+v, %v", in.Faults, in.Foreign)
 	}
 	other := testOwner
@@ -256,9 +258,9 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// TestInspectTorn: the entries of a batch whose marker never reached the disk are shown as torn, and are no fault.
+// TestInspectTorn checks that a batch without its marker is reported as torn and not as a fault.
 func TestInspectTorn(t *testing.T) {
-	mem, _ := written(t, ByPwrite, true)
+	mem, _ := writeSampleLog(t, ByPwrite, true)
 	var last Record
 	if _, err := Inspect(InspectOptions{FS: mem, Dir: testDir, Visit: func(r *Record) error {
 		if r.Type == "marker" {
@@ -283,14 +285,14 @@ func TestInspectTorn(t *testing.T) {
 	if err != nil || torn == 0 || in.Tail != TailTorn || len(in.Faults) > 0 {
 		t.Fatalf("%d torn records, tail %v, %+v, %v", torn, in.Tail, in.Faults, err)
 	}
-	if err := agrees(t, mem); err != nil {
+	if err := compareWithOpen(t, mem); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestInspectStranger: one file of another member's log, with a header that verifies.
-func TestInspectStranger(t *testing.T) {
-	mem, _ := written(t, ByPwrite, true)
+// TestInspectFileOfOtherOwner covers a file with a valid header from another member's log.
+func TestInspectFileOfOtherOwner(t *testing.T) {
+	mem, _ := writeSampleLog(t, ByPwrite, true)
 	name := testDir + "/" + logFiles(t, mem)[1]
 	f, err := mem.OpenRW(name)
 	must(t, err)
@@ -305,11 +307,11 @@ func TestInspectStranger(t *testing.T) {
 	h.owner.Node++
 	_, err = f.WriteAt(h.encode(), 0)
 	must(t, err)
-	in, _ := inspected(t, mem)
+	in, _ := inspectLog(t, mem)
 	if !slices.ContainsFunc(in.Faults, func(f Fault) bool { return f.File == name && f.Offset == ownerOffset }) {
 		t.Errorf("%+v", in.Faults)
 	}
-	if err := agrees(t, mem); err != nil {
+	if err := compareWithOpen(t, mem); err != nil {
 		t.Error(err)
 	}
 }

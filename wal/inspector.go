@@ -10,16 +10,18 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// inspector is an inspection under way.
+// An inspector holds the state of a running inspection.
 type inspector struct {
 	opts InspectOptions
 	out  *Inspection
-	// broken: what the files before led to is not known, so that the next header is believed.
+	// broken indicates that the state after the preceding files is unknown, so the next header must
+	// be trusted.
 	broken bool
 }
 
-// fault notes what is wrong with a file, and the entries [from, to] that it costs: none when from is above to.
-func (in *inspector) fault(file string, err error, from, to uint64) {
+// addFault records a problem in a file and the entries [from, to] that are lost to it. from > to
+// means none.
+func (in *inspector) addFault(file string, err error, from, to uint64) {
 	f := Fault{File: file, Err: err}
 	var corrupt *vfs.CorruptError
 	if errors.As(err, &corrupt) {
@@ -31,8 +33,9 @@ func (in *inspector) fault(file string, err error, from, to uint64) {
 	in.out.Faults = append(in.out.Faults, f)
 }
 
-// sort parts the names in the directory.
-func (in *inspector) sort(names []string) (ids []uint64, origin bool) {
+// classifyNames sorts the directory's files into log files, spares, the origin file and foreign
+// files.
+func (in *inspector) classifyNames(names []string) (ids []uint64, origin bool) {
 	for _, name := range names {
 		if id, ok := parseLogName(name); ok {
 			ids = append(ids, id)
@@ -48,12 +51,12 @@ func (in *inspector) sort(names []string) (ids []uint64, origin bool) {
 	return ids, origin
 }
 
-// readOrigin reads the origin file, and drops the ids of files before it.
+// readOrigin reads the origin file and returns the IDs of the files that have not been trimmed.
 func (in *inspector) readOrigin(ids []uint64) (used []uint64) {
 	name := path.Join(in.opts.Dir, originName)
 	o, err := readOriginFile(in.opts.FS, name)
 	if err != nil {
-		in.fault(name, err, 1, 0)
+		in.addFault(name, err, 1, 0)
 		return ids
 	}
 	in.out.Origin, in.out.Owner = o.id, o.owner
@@ -66,31 +69,31 @@ func (in *inspector) readOrigin(ids []uint64) (used []uint64) {
 
 // checkNames finds missing files.
 func (in *inspector) checkNames(ids []uint64, haveOrigin bool) {
-	due := max(in.out.Origin, 1)
+	expected := max(in.out.Origin, 1)
 	switch {
-	case haveOrigin && in.out.Origin == 0 && len(ids) > 0: // it is damaged, and told nothing
-		due = ids[0]
+	case haveOrigin && in.out.Origin == 0 && len(ids) > 0: // the origin file is corrupt
+		expected = ids[0]
 	case !haveOrigin && len(ids) == 0:
 		return
 	}
 	missing := func(through uint64) {
-		if due <= through {
-			name := path.Join(in.opts.Dir, logName(due))
-			in.fault(name, &vfs.CorruptError{File: name, Reason: fmt.Sprintf(
-				"the file is missing, and its entries with it (files %d to %d)", due, through)}, 1, 0)
+		if expected <= through {
+			name := path.Join(in.opts.Dir, logName(expected))
+			in.addFault(name, &vfs.CorruptError{File: name, Reason: fmt.Sprintf(
+				"the file is missing and its entries are lost (files %d to %d)", expected, through)}, 1, 0)
 		}
 	}
 	for _, id := range ids {
 		missing(id - 1)
-		due = id + 1
+		expected = id + 1
 	}
 	if len(ids) == 0 {
-		missing(due)
+		missing(expected)
 	}
 }
 
-// headers opens each file for its header. A file whose header cannot be read has none.
-func (in *inspector) headers(ids []uint64) []*logFile {
+// readHeaders reads the header of each file. A file whose header is unreadable gets a zero header.
+func (in *inspector) readHeaders(ids []uint64) []*logFile {
 	files := make([]*logFile, len(ids))
 	for i, id := range ids {
 		f, err := openReadOnly(in.opts.FS, in.opts.Dir, id)
@@ -100,7 +103,7 @@ func (in *inspector) headers(ids []uint64) []*logFile {
 			in.out.Files[i].Bytes = info.Size
 		}
 		if err != nil {
-			in.fault(f.path, err, 1, 0)
+			in.addFault(f.path, err, 1, 0)
 			continue
 		}
 		f.unmap()
@@ -110,7 +113,7 @@ func (in *inspector) headers(ids []uint64) []*logFile {
 	return files
 }
 
-// checkOwners finds files of another member's log.
+// checkOwners reports files that belong to another member's log.
 func (in *inspector) checkOwners(files []*logFile) {
 	want := in.opts.Owner
 	if want == nil && in.out.Origin > 0 {
@@ -118,7 +121,7 @@ func (in *inspector) checkOwners(files []*logFile) {
 	}
 	if in.out.Origin > 0 && in.out.Owner != *want {
 		f := &logFile{path: path.Join(in.opts.Dir, originName)}
-		in.fault(f.path, f.corrupt(originOwnerOffset, "the file is from the log of %s, and stands in that of %s",
+		in.addFault(f.path, f.corruptError(originOwnerOffset, "the file belongs to the log of %s, but is in the log of %s",
 			in.out.Owner, *want), 1, 0)
 	}
 	for i, f := range files {
@@ -128,7 +131,7 @@ func (in *inspector) checkOwners(files []*logFile) {
 			want = &f.hdr.owner
 		case f.hdr.owner != *want:
 			in.out.Files[i].Damaged = true
-			in.fault(f.path, f.corrupt(ownerOffset, "the file is from the log of %s, and stands in that of %s", f.hdr.owner,
+			in.addFault(f.path, f.corruptError(ownerOffset, "the file belongs to the log of %s, but is in the log of %s", f.hdr.owner,
 				*want), 1, 0)
 		}
 	}
@@ -137,8 +140,8 @@ func (in *inspector) checkOwners(files []*logFile) {
 	}
 }
 
-// file reads one file, as Open does, and then its records.
-func (in *inspector) file(files []*logFile, i int, f *logFile) error {
+// inspectFile replays one file as Open does, then visits its records.
+func (in *inspector) inspectFile(files []*logFile, i int, f *logFile) error {
 	t, r := &in.out.line, &in.out.Files[i]
 	if in.opts.Progress != nil {
 		defer in.opts.Progress(r.Bytes)
@@ -148,11 +151,11 @@ func (in *inspector) file(files []*logFile, i int, f *logFile) error {
 		return nil
 	}
 	if in.broken || (i > 0 && files[i-1].hdr.id != f.hdr.id-1) {
-		t.cut(f.hdr.first) // what a hole truncated is not known; the header tells where it led
+		t.truncate(f.hdr.first) // the missing part may have truncated the log; trust the header
 		t.next, t.hard, in.broken = f.hdr.first, f.hdr.hard, false
 	}
-	if err := f.remap(in.opts.FS); err != nil {
-		in.fault(f.path, err, 1, 0)
+	if err := f.mapReadOnly(in.opts.FS); err != nil {
+		in.addFault(f.path, err, 1, 0)
 		r.Damaged, in.broken = true, true
 		return nil
 	}
@@ -162,33 +165,33 @@ func (in *inspector) file(files []*logFile, i int, f *logFile) error {
 	if !last && files[i+1].hdr.id == f.hdr.id+1 {
 		successor = &files[i+1].hdr
 	}
-	enterErr := t.enter(f)
-	if enterErr != nil { // it is said, and the header believed
-		in.fault(f.path, enterErr, 1, 0)
+	enterErr := t.addFile(f)
+	if enterErr != nil { // report the mismatch and trust the header
+		in.addFault(f.path, enterErr, 1, 0)
 		r.Damaged = true
-		t.cut(f.hdr.first)
+		t.truncate(f.hdr.first)
 		t.next, t.hard = f.hdr.first, f.hdr.hard
 		t.files = append(t.files, f)
 	}
-	var sc scan
+	var sc scanResult
 	err := guardFault(&f, func() (err error) {
 		sc, err = t.replay(f, successor)
 		return err
 	})
-	r.Used = sc.good
+	r.Used = sc.batchEnd
 	if err != nil {
 		r.Damaged, in.broken = true, !last
 	}
-	return in.records(f, &sc, err, successor, last)
+	return in.visitRecords(f, &sc, err, successor, last)
 }
 
-// finish tells what the files came to.
+// finish fills in the summary fields and runs the checks that span files.
 func (in *inspector) finish() {
 	out := in.out
 	for _, f := range out.line.files {
 		for i := range out.Files {
-			if r := &out.Files[i]; r.ID == f.hdr.id && !f.span.empty() {
-				r.Entries, r.First, r.Last = uint64(len(f.span.units)), f.span.first, f.span.after()-1
+			if r := &out.Files[i]; r.ID == f.hdr.id && !f.span.isEmpty() {
+				r.Entries, r.First, r.Last = uint64(len(f.span.offsets)), f.span.first, f.span.endIndex()-1
 			}
 		}
 	}
@@ -196,22 +199,23 @@ func (in *inspector) finish() {
 	in.checkTerms()
 	if n := len(out.line.files); n > 0 && len(out.Faults) == 0 && out.Hard.Commit > out.Last {
 		f := out.line.files[n-1]
-		in.fault(f.path, f.corrupt(0, "the log says that entry %d is committed, and ends at %d", out.Hard.Commit, out.Last),
+		in.addFault(f.path, f.corruptError(0, "entry %d is recorded as committed, but the log ends at %d", out.Hard.Commit, out.Last),
 			out.Last+1, out.Hard.Commit)
 	}
 }
 
-// checkTerms: along the log terms never go back, and none is above the term that the node knows (Raft §5.1, §5.4.1).
+// checkTerms checks that terms never decrease and never exceed the hard state's term (Raft §5.1,
+// §5.4.1).
 func (in *inspector) checkTerms() {
 	last := uint64(0)
 	for _, f := range in.out.line.files {
 		for _, run := range f.span.runs {
-			off := int64(f.span.units[run.first-f.span.first]) * align
+			off := int64(f.span.offsets[run.first-f.span.first]) * align
 			switch {
 			case run.term < last:
-				in.fault(f.path, f.corrupt(off, "entry %d is of term %d and follows one of term %d", run.first, run.term, last), 1, 0)
+				in.addFault(f.path, f.corruptError(off, "entry %d has term %d but follows an entry of term %d", run.first, run.term, last), 1, 0)
 			case run.term > in.out.Hard.Term && len(in.out.Faults) == 0:
-				in.fault(f.path, f.corrupt(off, "entry %d is of term %d, and the log says that the node knows no term above %d",
+				in.addFault(f.path, f.corruptError(off, "entry %d has term %d, but the hard state has term %d",
 					run.first, run.term, in.out.Hard.Term), 1, 0)
 			}
 			last = max(last, run.term)

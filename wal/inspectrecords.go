@@ -6,40 +6,41 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Record is one record of a log file, as Inspect shows it.
+// A Record is a log file record, as passed to InspectOptions.Visit.
 type Record struct {
 	File   string
 	Offset int64
-	Bytes  int64  // with head and padding
+	Bytes  int64  // including header and padding
 	Type   string // entry, hard, marker, note
-	Batch  uint64 // number of its batch in the file, from 0
-	Torn   bool   // of a batch that was never finished: it does not count
+	Batch  uint64 // batch number within the file, starting at 0
+	Torn   bool   // part of an incomplete batch, and ignored by recovery
 
-	Index uint64 // of an entry; of a marker the first one of its batch, 0 for none
-	Term  uint64 // of an entry
+	Index uint64 // entry: its index; marker: the batch's first index, or 0
+	Term  uint64 // entries only
 	Kind  raft.EntryKind
-	Data  []byte         // of an entry
-	Last  uint64         // of a marker or note: the log's last index then
-	Hard  raft.HardState // of a hard state
+	Data  []byte         // entries only
+	Last  uint64         // marker or note: the log's last index at that point
+	Hard  raft.HardState // hard states only
 }
 
-// gap is a stretch of a file in which no record verifies.
+// A gap is a range of a file that contains no valid record.
 type gap struct {
-	from, to    int64  // to is the end of what was looked at when nothing follows
-	before      uint64 // index of the last entry before it, 0 when there is none
-	after       uint64 // index of the first entry behind it, 0 when there is none
-	fromMarkers uint64 // the last index that a marker or note behind it speaks of
+	from, to    int64  // to is the end of the inspected range if no valid record follows
+	before      uint64 // index of the last entry before the gap, or 0
+	after       uint64 // index of the first entry after the gap, or 0
+	fromMarkers uint64 // highest index mentioned by a marker or note after the gap
 }
 
-// records shows the records of f and says what replay's error, damage, costs.
-func (in *inspector) records(f *logFile, sc *scan, damage error, successor *header, last bool) error {
+// visitRecords visits the records of f and reports the entries lost to replayErr, the error from
+// replay.
+func (in *inspector) visitRecords(f *logFile, sc *scanResult, replayErr error, successor *header, last bool) error {
 	limit := int64(len(f.buf))
 	if successor != nil && successor.prevEnd <= limit {
 		limit = max(successor.prevEnd, headerSize)
 	}
-	w := &walker{f: f, good: sc.good, limit: limit, damaged: damage != nil, visit: in.opts.Visit}
-	if damage == nil && !last && successor == nil {
-		w.limit = sc.good // the file behind is missing: what counts here is not known
+	w := &walker{f: f, batchEnd: sc.batchEnd, limit: limit, corrupt: replayErr != nil, visit: in.opts.Visit}
+	if replayErr == nil && !last && successor == nil {
+		w.limit = sc.batchEnd // the next file is missing, so the valid length of this one is unknown
 	}
 	var visitErr error
 	err := guardFault(&f, func() error {
@@ -49,10 +50,10 @@ func (in *inspector) records(f *logFile, sc *scan, damage error, successor *head
 	if visitErr != nil {
 		return visitErr
 	}
-	if err != nil && damage == nil {
-		in.fault(f.path, err, 1, 0)
+	if err != nil && replayErr == nil {
+		in.addFault(f.path, err, 1, 0)
 	}
-	if damage == nil {
+	if replayErr == nil {
 		if last {
 			in.out.Tail = tailOf(sc, w)
 		}
@@ -62,8 +63,8 @@ func (in *inspector) records(f *logFile, sc *scan, damage error, successor *head
 	if successor != nil {
 		end = successor.first - 1
 	}
-	if len(w.gaps) == 0 { // every record verifies, and what they say does not fit
-		in.fault(f.path, damage, next, end)
+	if len(w.gaps) == 0 { // all records are valid, but they are inconsistent
+		in.addFault(f.path, replayErr, next, end)
 	}
 	for i, g := range w.gaps {
 		from, to := g.before+1, g.after-1
@@ -73,18 +74,18 @@ func (in *inspector) records(f *logFile, sc *scan, damage error, successor *head
 		switch {
 		case g.after == 0:
 			to = max(g.fromMarkers, end)
-		case g.after <= g.before: // what is lost truncated the log before it went on
+		case g.after <= g.before: // the lost records truncated the log
 			from = g.after - 1
 		}
 		if i > 0 {
-			damage = f.corrupt(g.from, "no record verifies from here to %d", g.to)
+			replayErr = f.corruptError(g.from, "no valid record from here to offset %d", g.to)
 		}
-		in.fault(f.path, damage, from, to)
+		in.addFault(f.path, replayErr, from, to)
 	}
 	return nil
 }
 
-func tailOf(sc *scan, w *walker) Tail {
+func tailOf(sc *scanResult, w *walker) Tail {
 	switch {
 	case w.torn > 0:
 		return TailTorn
@@ -94,17 +95,17 @@ func tailOf(sc *scan, w *walker) Tail {
 	return TailClean
 }
 
-// walker shows the records of one mapped file.
+// A walker visits the records of one mapped file.
 type walker struct {
-	f       *logFile
-	good    int64 // end of the last batch that replay took up
-	limit   int64
-	damaged bool // replay found damage: what does not verify is passed over, instead of ending the walk
-	visit   func(*Record) error
+	f        *logFile
+	batchEnd int64 // end of the last batch accepted by replay
+	limit    int64
+	corrupt  bool // replay found corruption, so skip invalid records instead of stopping
+	visit    func(*Record) error
 
 	batch uint64
-	index uint64 // of the last entry shown
-	torn  int    // records of an unfinished batch
+	index uint64 // last entry visited
+	torn  int    // number of records in an incomplete batch
 	gaps  []gap
 }
 
@@ -116,15 +117,15 @@ func (w *walker) walk() error {
 			why = rec.checkShape(w.f.hdr.sum, w.f.hdr.id)
 		}
 		if why != "" {
-			if !w.damaged || len(w.gaps) == maxGaps || w.onlyZeros(off) {
+			if !w.corrupt || len(w.gaps) == maxGaps || w.isZeroFrom(off) {
 				return nil
 			}
 			w.gaps = append(w.gaps, gap{from: off, before: w.index})
-			off, prev = w.resume(off)
+			off, prev = w.skipGap(off)
 			w.gaps[len(w.gaps)-1].to = off
 			continue
 		}
-		if err := w.show(&rec); err != nil {
+		if err := w.visitRecord(&rec); err != nil {
 			return err
 		}
 		off, prev = rec.end, rec.sum
@@ -132,10 +133,10 @@ func (w *walker) walk() error {
 	return nil
 }
 
-// maxGaps bounds the damaged stretches of one file that are told one by one.
+// maxGaps limits the number of corrupt ranges reported for one file.
 const maxGaps = 64
 
-func (w *walker) onlyZeros(off int64) bool {
+func (w *walker) isZeroFrom(off int64) bool {
 	for ; off+align <= w.limit; off += align {
 		if binary.LittleEndian.Uint64(w.f.buf[off:]) != 0 {
 			return false
@@ -144,13 +145,13 @@ func (w *walker) onlyZeros(off int64) bool {
 	return true
 }
 
-// resume finds where records go on behind one that does not verify, and the checksum to which the next one chains. Where
-// only the payload is damaged the record's length and checksum still lead to the next one; else a marker or note that
-// verifies by itself does.
-func (w *walker) resume(off int64) (next int64, prev uint64) {
+// skipGap returns the offset of the next valid record after an invalid one, and the checksum that
+// it chains to. If only the payload is corrupt, the record's length and checksum still lead to the
+// next record. Otherwise skipGap searches for a self-verifying marker or note.
+func (w *walker) skipGap(off int64) (next int64, prev uint64) {
 	buf, id := w.f.buf[:w.limit], w.f.hdr.id
 	if off+recordHead <= w.limit {
-		size := recordHead + pad(int64(binary.LittleEndian.Uint32(buf[off:])))
+		size := recordHead + alignUp(int64(binary.LittleEndian.Uint32(buf[off:])))
 		sum := binary.LittleEndian.Uint64(buf[off+8:])
 		if size <= w.limit-off {
 			if _, why := recordAt(buf, id, off+size, sum); why == "" {
@@ -164,10 +165,10 @@ func (w *walker) resume(off int64) (next int64, prev uint64) {
 			continue
 		}
 		sum := binary.LittleEndian.Uint64(buf[at+8:])
-		if _, why := recordAt(buf, id, rec.end, sum); why != "" && !w.onlyZeros(rec.end) {
-			continue // its own chain is damaged too, or it was torn
+		if _, why := recordAt(buf, id, rec.end, sum); why != "" && !w.isZeroFrom(rec.end) {
+			continue // its chain checksum is corrupt too, or the write was torn
 		}
-		w.tell(&rec)
+		w.boundGaps(&rec)
 		if rec.typ == typeMarker {
 			w.batch++
 		}
@@ -176,29 +177,29 @@ func (w *walker) resume(off int64) (next int64, prev uint64) {
 	return w.limit, 0
 }
 
-// tell notes what a marker or note says of the entries in the gaps before it.
-func (w *walker) tell(rec *record) {
+// boundGaps records the last index that a marker or note reports in the gaps before it.
+func (w *walker) boundGaps(rec *record) {
 	last := uint64(0)
 	switch rec.typ {
 	case typeMarker:
-		last = rec.u64(2)
+		last = rec.uint64At(2)
 	case typeNote:
-		last = rec.u64(1)
+		last = rec.uint64At(1)
 	}
 	for i := range w.gaps {
 		w.gaps[i].fromMarkers = max(w.gaps[i].fromMarkers, last)
 	}
 }
 
-func (w *walker) show(rec *record) error {
+func (w *walker) visitRecord(rec *record) error {
 	r := Record{File: w.f.path, Offset: rec.off, Bytes: rec.end - rec.off, Batch: w.batch,
-		Torn: !w.damaged && rec.off >= w.good && rec.typ != typeNote}
+		Torn: !w.corrupt && rec.off >= w.batchEnd && rec.typ != typeNote}
 	if r.Torn {
 		w.torn++
 	}
 	switch rec.typ {
 	case typeEntry:
-		r.Type, r.Index, r.Term, r.Kind = "entry", rec.u64(0), rec.u64(1), raft.EntryKind(rec.kind)
+		r.Type, r.Index, r.Term, r.Kind = "entry", rec.uint64At(0), rec.uint64At(1), raft.EntryKind(rec.kind)
 		r.Data = rec.payload[entryHead:]
 		w.index = r.Index
 		for i := range w.gaps {
@@ -209,12 +210,12 @@ func (w *walker) show(rec *record) error {
 	case typeHard:
 		r.Type, r.Hard = "hard", rec.hardState()
 	case typeMarker:
-		r.Type, r.Index, r.Last = "marker", rec.u64(1), rec.u64(2)
+		r.Type, r.Index, r.Last = "marker", rec.uint64At(1), rec.uint64At(2)
 		w.batch++
-		w.tell(rec)
+		w.boundGaps(rec)
 	case typeNote:
-		r.Type, r.Last = "note", rec.u64(1)
-		w.tell(rec)
+		r.Type, r.Last = "note", rec.uint64At(1)
+		w.boundGaps(rec)
 	}
 	if w.visit == nil {
 		return nil

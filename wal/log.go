@@ -9,49 +9,53 @@ import (
 )
 
 var (
-	// ErrPoisoned is in every error of a log in which a write or sync failed. Nothing more is accepted; the process
-	// should end, and Open verifies the files anew.
+	// ErrPoisoned is wrapped by every error after a failed write or sync. The log accepts no more
+	// writes. The process should exit so that the next Open verifies the files.
 	ErrPoisoned = errors.New("wal: the log is poisoned by an earlier failure")
 	// ErrClosed is returned by a log after Close.
 	ErrClosed = errors.New("wal: the log is closed")
-	// ErrOrder says that a batch does not continue the log: a gap, a term that goes back, a vote that changes within
-	// its term, or an index that was trimmed. The caller is wrong; the log is unchanged and usable.
+	// ErrOrder indicates that a batch does not continue the log, because of a gap, a decreasing
+	// term, a changed vote within a term, or a trimmed index. It is a caller error; the log is
+	// unchanged and usable.
 	ErrOrder = errors.New("wal: the batch does not continue the log")
 )
 
-// Log is an open log. One goroutine appends; all methods may be called from any number of others meanwhile.
+// A Log is an open write-ahead log. One goroutine appends, and any number of others may call the
+// remaining methods concurrently.
 //
-// Locks are taken in the order appendMu, trimMu, mu and prepareMu, mu. The pool's own is taken last of all.
+// The lock orders are appendMu, trimMu, mu and prepareMu, mu. The spare pool's lock is always taken
+// last.
 type Log struct {
 	opts    Options
 	metrics *metrics
-	spares  pool
+	spares  sparePool
 	owner   Owner // set by Open
 	inPlace bool  // new files are overwritten in place; set by Open
 
-	prepareMu sync.Mutex // one Prepare at a time
-	appendMu  sync.Mutex // held through Append, Reset and Close; owns buf, marks
-	buf       []byte
-	marks     []pending  // positions of the batch's entries
-	trimMu    sync.Mutex // held through Trim; whoever takes files out of line.files holds it. Owns origin
-	origin    origin     // what the origin file says; id 0 when there is none
+	prepareMu    sync.Mutex // serializes Prepare
+	appendMu     sync.Mutex // held during Append, Reset and Close; guards buf and batchEntries
+	buf          []byte
+	batchEntries []pendingEntry // positions of the batch's entries
+	trimMu       sync.Mutex     // held during Trim and any other removal from index.files; guards origin
+	origin       origin         // content of the origin file; id is 0 if the file does not exist
 
-	mu     sync.RWMutex // guards what follows; never held across I/O
-	line   timeline
+	mu     sync.RWMutex // guards the fields below; never held during I/O
+	index  logIndex
 	err    error
 	closed bool
 }
 
-// active is the file that is appended to, nil before the first. The caller holds mu or appendMu.
-func (l *Log) active() *logFile {
-	if n := len(l.line.files); n > 0 {
-		return l.line.files[n-1]
+// activeFile returns the file being appended to, or nil if there is none yet. The caller must hold
+// mu or appendMu.
+func (l *Log) activeFile() *logFile {
+	if n := len(l.index.files); n > 0 {
+		return l.index.files[n-1]
 	}
 	return nil
 }
 
-// usable returns why the log takes no more, or nil.
-func (l *Log) usable() error {
+// checkWritable returns an error if the log is closed or poisoned.
+func (l *Log) checkWritable() error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.closed {
@@ -67,7 +71,8 @@ func (l *Log) Err() error {
 	return l.err
 }
 
-// poison makes err the answer of every later Append, unless there is one already, and returns it.
+// poison makes all later appends fail with err, unless the log is already poisoned, and returns the
+// stored error.
 func (l *Log) poison(err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -78,57 +83,58 @@ func (l *Log) poison(err error) error {
 	return l.err
 }
 
-// HardState returns the last hard state that is durable.
+// HardState returns the latest durable hard state.
 func (l *Log) HardState() raft.HardState {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.line.hard
+	return l.index.hard
 }
 
-// FirstIndex is the index of the first entry held, LastIndex()+1 when there is none.
+// FirstIndex returns the index of the first entry, or LastIndex()+1 if the log is empty.
 func (l *Log) FirstIndex() uint64 {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.line.first()
+	return l.index.first()
 }
 
-// LastIndex is the index of the last entry held, or the one before the first that may come.
+// LastIndex returns the index of the last entry, or FirstIndex()-1 if the log is empty.
 func (l *Log) LastIndex() uint64 {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.line.next - 1
+	return l.index.next - 1
 }
 
-// Room is how large a batch, in BatchBytes, can be appended without making a new file: into the rest of the file, or
-// into a spare that is ready, whichever holds more.
-func (l *Log) Room() int64 { return max(l.spares.largest()-headerSize, l.Rest()) }
+// Capacity returns the size, in BatchBytes, of the largest batch that can be appended without
+// creating a file, using either the active file or a ready spare.
+func (l *Log) Room() int64 { return max(l.spares.largestSize()-headerSize, l.Rest()) }
 
-// Rest is how large a batch, in BatchBytes, can be appended to the file that is appended to now.
+// ActiveCapacity returns the size, in BatchBytes, of the largest batch that fits in the active
+// file.
 func (l *Log) Rest() int64 {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	if f := l.active(); f != nil && !f.sealed {
+	if f := l.activeFile(); f != nil && !f.sealed {
 		return max(int64(len(f.buf))-f.end, 0)
 	}
 	return 0
 }
 
-// DiskBytes is what the log files and the spares that are ready take on disk.
+// DiskBytes returns the disk space used by the log files and ready spares.
 func (l *Log) DiskBytes() int64 {
-	sum := l.spares.bytes()
+	sum := l.spares.totalSize()
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	for _, f := range l.line.files {
+	for _, f := range l.index.files {
 		sum += int64(len(f.buf))
 	}
 	return sum
 }
 
-// FileBytes is the length of a log file. A batch that does not fit into one gets a file of its own length.
+// FileBytes returns the size of a log file. A larger batch gets a file sized to fit it.
 func (l *Log) FileBytes() int64 { return l.opts.FileBytes }
 
-// Close makes the last note durable and lets go of the files once no reader holds them. It returns the error that
-// poisoned the log, if one did. Later calls return nil.
+// Close syncs the last note and closes each file once no reader is using it. It returns the error
+// that poisoned the log, if any. Later calls return nil.
 func (l *Log) Close() error {
 	l.appendMu.Lock()
 	defer l.appendMu.Unlock()
@@ -138,23 +144,24 @@ func (l *Log) Close() error {
 		return nil
 	}
 	l.closed = true
-	err, f := l.err, l.active()
+	err, f := l.err, l.activeFile()
 	l.mu.Unlock()
-	if err == nil && f != nil && f.end > f.good {
-		if serr := f.sync(l.opts.Method, f.good, f.end-f.good); serr != nil {
+	if err == nil && f != nil && f.end > f.batchEnd {
+		if serr := f.sync(l.opts.Method, f.batchEnd, f.end-f.batchEnd); serr != nil {
 			err = l.poison(fmt.Errorf("sync %s: %w", f.path, serr))
 		}
 	}
-	l.letGo()
+	l.releaseResources()
 	return err
 }
 
-// letGo gives up the files and the metrics. The log is closed, or was never open.
-func (l *Log) letGo() {
+// releaseResources releases the files and unregisters the metrics of a log that is closed or failed
+// to open.
+func (l *Log) releaseResources() {
 	l.trimMu.Lock()
 	defer l.trimMu.Unlock()
 	l.mu.RLock()
-	files := l.line.files
+	files := l.index.files
 	l.mu.RUnlock()
 	for _, f := range files {
 		f.release()

@@ -12,10 +12,10 @@ import (
 
 const testDir = "data/wal"
 
-// testOwner is whose logs the tests write.
+// testOwner is the owner of the test logs.
 var testOwner = Owner{Cluster: raft.ClusterID{0: 0xc1, 15: 0x5c}, Node: 7}
 
-// open opens a small log in fs and fails the test when it cannot.
+// open opens a log with small files in fs, or fails the test.
 func open(t testing.TB, fs vfs.FS, m AppendMethod) *Log {
 	t.Helper()
 	l, err := Open(Options{FS: fs, Dir: testDir, Owner: testOwner, FileBytes: 4096, Method: m})
@@ -29,8 +29,8 @@ func entry(index, term uint64, data string) raft.Entry {
 	return raft.Entry{Index: index, Term: term, Kind: raft.EntryNormal, Data: []byte(data)}
 }
 
-// run makes entries from first on, with contents that tell them apart.
-func run(first uint64, n int, term uint64, size int) []raft.Entry {
+// makeEntries returns n entries with distinct contents, starting at index first.
+func makeEntries(first uint64, n int, term uint64, size int) []raft.Entry {
 	entries := make([]raft.Entry, n)
 	for i := range entries {
 		index := first + uint64(i)
@@ -50,12 +50,12 @@ func mustAppend(t testing.TB, l *Log, hs *raft.HardState, entries []raft.Entry) 
 	}
 }
 
-// all returns what a log holds.
-func all(l *Log) ([]raft.Entry, error) {
+// allEntries returns all entries in the log.
+func allEntries(l *Log) ([]raft.Entry, error) {
 	return l.Entries(l.FirstIndex(), l.LastIndex()+1, 1<<40)
 }
 
-// sameEntries says how two runs of entries differ.
+// sameEntries returns an error describing the first difference between got and want.
 func sameEntries(got, want []raft.Entry) error {
 	if len(got) != len(want) {
 		return fmt.Errorf("%d entries, want %d", len(got), len(want))
@@ -70,7 +70,7 @@ func sameEntries(got, want []raft.Entry) error {
 	return nil
 }
 
-func methods(t *testing.T, test func(*testing.T, AppendMethod)) {
+func forEachMethod(t *testing.T, test func(*testing.T, AppendMethod)) {
 	for _, m := range []AppendMethod{ByPwrite, ByStores} {
 		t.Run(m.String(), func(t *testing.T) {
 			t.Parallel()
@@ -80,7 +80,7 @@ func methods(t *testing.T, test func(*testing.T, AppendMethod)) {
 }
 
 func TestAppendReadReopen(t *testing.T) {
-	methods(t, func(t *testing.T, m AppendMethod) {
+	forEachMethod(t, func(t *testing.T, m AppendMethod) {
 		for name, fs := range map[string]vfs.FS{"mem": vfs.NewMem(), "os": vfs.NewOS()} {
 			t.Run(name, func(t *testing.T) {
 				dir := testDir
@@ -101,12 +101,12 @@ func TestAppendReadReopen(t *testing.T) {
 				hs := raft.HardState{Term: 3, Vote: 7, Commit: 1}
 				var want []raft.Entry
 				for i := range 40 {
-					e := run(uint64(len(want)+1), i%4+1, 3, i*17)
+					e := makeEntries(uint64(len(want)+1), i%4+1, 3, i*17)
 					mustAppend(t, l, &hs, e)
 					want = append(want, e...)
 				}
 				for range 3 {
-					got, err := all(l)
+					got, err := allEntries(l)
 					if err == nil {
 						err = sameEntries(got, want)
 					}

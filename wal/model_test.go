@@ -12,12 +12,13 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// model is what a log is: a slice of entries, of which the oldest may have been let go, and a hard state.
+// model is the reference model of a log: a hard state and a slice of entries, the oldest of which
+// may be trimmed.
 type model struct {
 	hard    raft.HardState
 	entries []raft.Entry // entries[0] has index base+1
 	base    uint64
-	trimmed uint64 // the log may begin anywhere up to trimmed+1
+	trimmed uint64 // the log may start at any index up to trimmed+1
 }
 
 func (m *model) last() uint64 { return m.base + uint64(len(m.entries)) }
@@ -39,7 +40,7 @@ func (m *model) append(hs *raft.HardState, entries []raft.Entry) {
 	}
 }
 
-// check compares everything a log can be asked with the model.
+// check compares the results of all read methods with the model.
 func (m *model) check(l *Log) error {
 	first := l.FirstIndex()
 	if l.LastIndex() != m.last() || first > max(m.trimmed, m.base)+1 || first <= m.base {
@@ -60,7 +61,7 @@ func (m *model) check(l *Log) error {
 	if _, err := l.Term(first - 1); !errors.Is(err, raft.ErrCompacted) {
 		return fmt.Errorf("term before the beginning: %v", err)
 	}
-	got, err := all(l)
+	got, err := allEntries(l)
 	if err != nil {
 		return err
 	}
@@ -76,7 +77,7 @@ func (m *model) check(l *Log) error {
 }
 
 func TestModel(t *testing.T) {
-	methods(t, func(t *testing.T, method AppendMethod) {
+	forEachMethod(t, func(t *testing.T, method AppendMethod) {
 		rapid.Check(t, func(t *rapid.T) {
 			fs := vfs.NewMem()
 			opts := Options{FS: fs, Dir: testDir, FileBytes: 4096, Method: method,
@@ -156,7 +157,7 @@ func TestModel(t *testing.T) {
 	})
 }
 
-// bounded is the longest prefix with at most limit bytes of data, at least one entry.
+// bounded returns the longest prefix with at most limit bytes of data, but at least one entry.
 func bounded(entries []raft.Entry, limit uint64) []raft.Entry {
 	size := uint64(0)
 	for i, e := range entries {
@@ -167,7 +168,7 @@ func bounded(entries []raft.Entry, limit uint64) []raft.Entry {
 	return entries
 }
 
-// drawBatch draws a batch that continues m, or cuts it anywhere from first on.
+// drawBatch draws a batch that extends m or conflicts with it at or after first.
 func drawBatch(t *rapid.T, m *model, first uint64) (*raft.HardState, []raft.Entry) {
 	var hs *raft.HardState
 	if rapid.Bool().Draw(t, "hard") {
@@ -188,7 +189,7 @@ func drawBatch(t *rapid.T, m *model, first uint64) (*raft.HardState, []raft.Entr
 	entries := make([]raft.Entry, rapid.IntRange(0, 6).Draw(t, "n"))
 	for i := range entries {
 		size := rapid.OneOf(rapid.IntRange(0, 40), rapid.IntRange(0, 900), rapid.Just(5000)).Draw(t, "size")
-		entries[i] = run(index+uint64(i), 1, term, size)[0]
+		entries[i] = makeEntries(index+uint64(i), 1, term, size)[0]
 		entries[i].Kind = raft.EntryKind(rapid.IntRange(1, 3).Draw(t, "kind"))
 	}
 	return hs, entries

@@ -8,39 +8,41 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Open opens the log in Options.Dir, or begins one. What an earlier process left is synced before it is read, verified
-// to the last byte that counts, and pinned: by a durable note behind the last batch, or, when anything but zeros
-// follows it, by a new file whose header says where the old one ends. Open returns *vfs.CorruptError when acknowledged
-// bytes are damaged or missing, and *OwnerError when it is another's log; the files are left as they are. On a full
-// disk it makes do with the files that there are.
+// Open opens or creates the log in Options.Dir. It syncs existing files before reading them and
+// verifies every record. It then pins the end of the log, either with a durable note after the last
+// batch or, if nonzero bytes follow that batch, with a new file whose header records where the old
+// one ends. On a full disk it reuses the existing files.
 //
-// The caller has made sure that no other process or Log has the directory open.
+// Open returns a *vfs.CorruptError if acknowledged bytes are corrupt or missing, and an *OwnerError
+// if the log belongs to another member. In both cases the files are left unchanged.
+//
+// The caller must ensure that no other process or Log has the directory open.
 func Open(o Options) (*Log, error) {
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
 	l := &Log{opts: o, metrics: newMetrics()}
-	if err = l.recover(); err == nil {
+	if err = l.recoverFiles(); err == nil {
 		if err = l.metrics.Register(o.Registerer); err != nil {
 			err = fmt.Errorf("wal: register metrics: %w", err)
 		}
 	}
 	if err != nil {
-		l.letGo()
+		l.releaseResources()
 		return nil, err
 	}
 	return l, nil
 }
 
-// listing is what stands in the directory.
+// A listing is the content of the log directory.
 type listing struct {
 	logs   []uint64 // ascending
 	spares []uint64
 	origin bool
 }
 
-func (l *Log) list() (ls listing, err error) {
+func (l *Log) listDir() (ls listing, err error) {
 	names, err := l.opts.FS.List(l.opts.Dir)
 	if err != nil {
 		return ls, fmt.Errorf("wal: list %s: %w", l.opts.Dir, err)
@@ -53,29 +55,31 @@ func (l *Log) list() (ls listing, err error) {
 			l.spares.next = max(l.spares.next, n)
 		} else if name == originName {
 			ls.origin = true
-		} else if name != originName+".tmp" { // which vfs.WriteFileAtomic leaves in a crash, and replaces
+		} else if name != originName+".tmp" {
+			// left by a crash in vfs.WriteFileAtomic, which overwrites it next time
 
-			l.opts.Logger.Warn("file in the log's directory is not the log's", "dir", l.opts.Dir, "name", name)
+			l.opts.Logger.Warn("unexpected file in the log directory", "dir", l.opts.Dir, "name", name)
 		}
 	}
 	slices.Sort(ls.logs)
 	return ls, nil
 }
 
-func (l *Log) recover() error {
+func (l *Log) recoverFiles() error {
 	fs, dir := l.opts.FS, l.opts.Dir
 	if err := fs.MkdirAll(dir); err != nil {
-		return fmt.Errorf("wal: make %s: %w", dir, err)
+		return fmt.Errorf("wal: create %s: %w", dir, err)
 	}
 	if l.inPlace = fs.DisableCopyOnWrite(dir); !l.inPlace {
-		l.opts.Logger.Warn("this file system copies on write, so the log's space is not reserved: if something else fills the disk, "+
-			"the node ends; give it a volume of its own, or use ext4 or XFS", "dir", dir)
+		l.opts.Logger.Warn("copy-on-write file system: log space cannot be reserved, so the node exits if the disk "+
+			"fills up; use a dedicated volume, or ext4 or XFS", "dir", dir)
 	}
-	// Names that an earlier process changed and did not sync must not change back once they are believed.
+	// Sync the directory so that an earlier process's unsynced renames cannot be undone after
+	// recovery has relied on them.
 	if err := fs.SyncDir(dir); err != nil {
 		return fmt.Errorf("wal: sync %s: %w", dir, err)
 	}
-	ls, err := l.list()
+	ls, err := l.listDir()
 	if err != nil {
 		return err
 	}
@@ -91,18 +95,18 @@ func (l *Log) recover() error {
 	if err := l.openFiles(used); err != nil {
 		return err
 	}
-	if err := l.clear(trimmed, ls.spares); err != nil {
+	if err := l.loadSpares(trimmed, ls.spares); err != nil {
 		return err
 	}
-	if err := l.pin(); err != nil {
+	if err := l.pinEnd(); err != nil {
 		return err
 	}
-	if l.origin.id == 0 && len(l.line.files) > 0 {
+	if l.origin.id == 0 && len(l.index.files) > 0 {
 		if err := l.writeOrigin(1); err != nil && !vfs.IsNoSpace(err) {
 			return err
 		}
 	}
-	l.metrics.files.Set(float64(len(l.line.files)))
+	l.metrics.files.Set(float64(len(l.index.files)))
 	return nil
 }
 
@@ -123,38 +127,39 @@ func (l *Log) readOrigin() error {
 	return err
 }
 
-// splitTrimmed parts the log files that were trimmed, and not taken away yet, from those in use.
+// splitTrimmed separates the files that were trimmed but not yet removed from those in use.
 func splitTrimmed(ids []uint64, origin uint64) (trimmed, used []uint64) {
 	i, _ := slices.BinarySearch(ids, origin)
 	return ids[:i], ids[i:]
 }
 
-// checkNames finds missing files. Ids count up by one, from 1 or from what the origin file says.
+// checkNames checks for missing files. IDs are consecutive, starting at 1 or at the ID in the
+// origin file.
 func (l *Log) checkNames(ids []uint64) error {
-	due := max(l.origin.id, 1)
+	expected := max(l.origin.id, 1)
 	if len(ids) == 0 && l.origin.id == 0 {
 		return nil
 	}
 	for _, id := range ids {
-		if id != due {
+		if id != expected {
 			break
 		}
-		due++
+		expected++
 	}
-	if n := uint64(len(ids)); n > 0 && due == ids[n-1]+1 {
+	if n := uint64(len(ids)); n > 0 && expected == ids[n-1]+1 {
 		return nil
 	}
-	return &vfs.CorruptError{File: path.Join(l.opts.Dir, logName(due)), Offset: 0,
-		Reason: "the file is missing and its entries with it; " + remedy}
+	return &vfs.CorruptError{File: path.Join(l.opts.Dir, logName(expected)), Offset: 0,
+		Reason: "the file is missing and its entries are lost; " + remedy}
 }
 
 // openFiles opens and replays the files in use.
 func (l *Log) openFiles(ids []uint64) error {
-	l.line.next = 1
+	l.index.next = 1
 	var files []*logFile
 	defer func() {
-		for _, f := range files[len(l.line.files):] {
-			f.release() // the others go with the log
+		for _, f := range files[len(l.index.files):] {
+			f.release() // the others are released with the log
 		}
 	}()
 	for _, id := range ids {
@@ -173,11 +178,11 @@ func (l *Log) openFiles(ids []uint64) error {
 			successor = &files[i+1].hdr
 		}
 		err := guardFault(&f, func() error {
-			if err := l.line.enter(f); err != nil {
+			if err := l.index.addFile(f); err != nil {
 				return err
 			}
-			sc, err := l.line.replay(f, successor)
-			f.good, f.goodSum, f.end, f.endSum, f.sealed = sc.good, sc.goodSum, sc.end, sc.endSum, !sc.clean
+			sc, err := l.index.replay(f, successor)
+			f.batchEnd, f.batchSum, f.end, f.endSum, f.sealed = sc.batchEnd, sc.batchSum, sc.end, sc.endSum, !sc.clean
 			return err
 		})
 		if err != nil {
@@ -187,8 +192,9 @@ func (l *Log) openFiles(ids []uint64) error {
 	return l.checkAdopted()
 }
 
-// clear makes spares of trimmed files, and takes up the spares that are whole, as many as are to be kept.
-func (l *Log) clear(trimmed, spares []uint64) error {
+// loadSpares adopts complete spares and recycles trimmed files, up to the configured limit, and
+// removes the rest.
+func (l *Log) loadSpares(trimmed, spares []uint64) error {
 	var ready []spare
 	for _, n := range spares {
 		name := path.Join(l.opts.Dir, spareName(n))
@@ -196,7 +202,7 @@ func (l *Log) clear(trimmed, spares []uint64) error {
 		if err != nil {
 			return fmt.Errorf("wal: size of spare: %w", err)
 		}
-		if info.Size == l.opts.FileBytes && l.spares.reserve(max(l.opts.SpareFiles, 1)) {
+		if info.Size == l.opts.FileBytes && l.spares.reserveSlot(max(l.opts.SpareFiles, 1)) {
 			ready = append(ready, spare{path: name, size: info.Size})
 		} else if err := l.opts.FS.Remove(name); err != nil {
 			return fmt.Errorf("wal: remove spare: %w", err)
@@ -208,7 +214,7 @@ func (l *Log) clear(trimmed, spares []uint64) error {
 		if err != nil {
 			return fmt.Errorf("wal: size of log file: %w", err)
 		}
-		sp, kept, err := l.retire(name, info.Size)
+		sp, kept, err := l.retireFile(name, info.Size)
 		if err != nil {
 			return err
 		}
@@ -227,49 +233,50 @@ func (l *Log) clear(trimmed, spares []uint64) error {
 	return nil
 }
 
-// pin makes durable where the log ends, before anybody relies on it: else damage to the last batch, later on, would
-// look like a torn tail.
-func (l *Log) pin() error {
-	f := l.active()
+// pinEnd durably records the end of the log before any caller relies on it. Otherwise, later
+// corruption of the last batch would look like a torn tail.
+func (l *Log) pinEnd() error {
+	f := l.activeFile()
 	fits := f != nil && f.end+noteSize <= int64(len(f.buf))
 	if fits && !f.sealed {
-		return l.pinIn(f)
+		return l.pinEndIn(f)
 	}
-	_, err := l.roll(0, nil)
+	_, err := l.rollFile(0, nil)
 	if err == nil || !vfs.IsNoSpace(err) || l.err != nil {
 		return err
 	}
 	if !fits {
-		l.opts.Logger.Warn("no space for a log file: entries can be read, not appended", "dir", l.opts.Dir, "error", err)
+		l.opts.Logger.Warn("no space for a log file: entries can be read but not appended", "dir", l.opts.Dir, "error", err)
 		return nil
 	}
-	if err := l.scrub(f); err != nil {
+	if err := l.zeroTail(f); err != nil {
 		return err
 	}
-	return l.pinIn(f)
+	return l.pinEndIn(f)
 }
 
-// pinIn pins the end of f, which may be appended to.
-func (l *Log) pinIn(f *logFile) error {
-	if f.end > f.good || f.good == headerSize {
+// pinEndIn pins the end of the log in f, which must not be sealed.
+func (l *Log) pinEndIn(f *logFile) error {
+	if f.end > f.batchEnd || f.batchEnd == headerSize {
 		return nil
 	}
-	e := encoder{id: f.hdr.id, origin: f.hdr.sum, base: f.end, prev: f.endSum}
-	e.note(f.good, l.line.next-1)
+	e := encoder{id: f.hdr.id, headerSum: f.hdr.sum, base: f.end, prev: f.endSum}
+	e.appendNote(f.batchEnd, l.index.next-1)
 	if err := f.write(l.opts.Method, e.buf, f.end); err != nil {
 		return fmt.Errorf("wal: write %s: %w", f.path, err)
 	}
 	if err := f.sync(l.opts.Method, f.end, int64(len(e.buf))); err != nil {
 		return fmt.Errorf("wal: sync %s: %w", f.path, err)
 	}
-	f.end, f.endSum = e.at(), e.prev
+	f.end, f.endSum = e.offset(), e.prev
 	return nil
 }
 
-// scrub puts zeros behind the end of f, so that it can be appended to though an older life's bytes or a torn batch stood
-// there. They do not count, by what replay found, and none of it needs space: the file has its blocks. A crash on the way
-// leaves fewer of them. It is slower than a new file, and for disks that have no space for one.
-func (l *Log) scrub(f *logFile) error {
+// zeroTail overwrites the bytes after the end of f with zeros, so that the file can be appended to.
+// Replay has shown that those bytes are stale or torn. Zeroing needs no disk space, because the
+// blocks are already allocated, and a crash midway only leaves fewer stale bytes. It is slower than
+// creating a file and is used only when the disk is full.
+func (l *Log) zeroTail(f *logFile) error {
 	zeros := make([]byte, zeroChunk)
 	for off := f.end; off < int64(len(f.buf)); off += zeroChunk {
 		if err := f.write(l.opts.Method, zeros[:min(zeroChunk, int64(len(f.buf))-off)], off); err != nil {
@@ -280,6 +287,6 @@ func (l *Log) scrub(f *logFile) error {
 		return fmt.Errorf("wal: sync %s: %w", f.path, err)
 	}
 	f.sealed = false
-	l.opts.Logger.Warn("no space for a log file: the log goes on in the last one", "file", f.path)
+	l.opts.Logger.Warn("no space for a log file: continuing in the last file", "file", f.path)
 	return nil
 }

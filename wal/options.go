@@ -10,17 +10,17 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// AppendMethod is the way in which batches get into a file. The bytes on disk are the same.
+// AppendMethod selects how batches are written. It does not affect the bytes on disk.
 type AppendMethod uint8
 
 const (
-	// ByPwrite writes under the map and syncs the file's data.
+	// ByPwrite writes with pwrite and syncs the file's data.
 	ByPwrite AppendMethod = iota
-	// ByStores stores into the map and syncs the mapped range.
+	// ByStores writes through the mapping and syncs the mapped range.
 	ByStores
 )
 
-// String names the method.
+// String returns the name of the method.
 func (m AppendMethod) String() string {
 	if m == ByStores {
 		return "stores"
@@ -28,52 +28,57 @@ func (m AppendMethod) String() string {
 	return "pwrite"
 }
 
-// Options say how a log is kept. Zero fields stand for the defaults.
+// Options configures a Log. Zero fields take their defaults.
 type Options struct {
-	// FS holds the files. Required. A log that is to outlast a want of file descriptors needs one of vfs.RetrySyncs.
+	// FS is the file system. It is required. To survive running out of file descriptors, wrap it
+	// with vfs.RetrySyncs.
 	FS vfs.FS
-	// Dir is the directory of the log, which holds nothing else; it is made when missing. Required.
+	// Dir is the log directory. It is required, is created if missing, and must contain nothing
+	// else.
 	Dir string
-	// Owner is whose log it is. An existing log of another owner is refused with *OwnerError. The zero owner is an owner
-	// like any other.
+	// Owner is the member that the log belongs to. Opening another owner's log fails with an
+	// *OwnerError. The zero Owner is not treated specially.
 	Owner Owner
-	// Adopt takes over another owner's log, if it was never used: what a first start leaves that was cut short before
-	// its owner was noted elsewhere. The log stays that owner's, and Log.Owner tells it.
+	// Adopt allows opening another owner's log if it was never used, as happens when a first start
+	// is interrupted before the owner is recorded elsewhere. The log keeps its owner, which
+	// Log.Owner returns.
 	Adopt bool
-	// FileBytes is the length of a log file. Default 32 MiB, at least 4 KiB, at most 8 GiB, rounded up to 4 KiB. A
-	// batch that does not fit gets a file of its own length.
+	// FileBytes is the size of a log file, from 4 KiB to 8 GiB, rounded up to a multiple of 4 KiB.
+	// The default is 32 MiB. A larger batch gets a file sized to fit it.
 	FileBytes int64
-	// Method is the way of appending. Default ByPwrite, the faster one where it was measured (docs/reference/format/wal.md).
+	// Method selects how batches are written. The default is ByPwrite, which was faster in
+	// measurements (see docs/reference/format/wal.md).
 	Method AppendMethod
-	// SpareFiles is how many trimmed files are kept for use again. Default 4, of which a sealed memtable of 64 MiB takes
-	// two or three, so that no new ones are filled with zeros once it runs; negative keeps none.
+	// SpareFiles is the number of trimmed files to keep for reuse. A negative value keeps none. The
+	// default is 4: a sealed 64 MiB memtable accounts for two or three files, so no new files need
+	// to be zero-filled in steady state.
 	SpareFiles int
-	// Logger takes warnings. Default: none are written.
+	// Logger receives warnings. By default they are discarded.
 	Logger *slog.Logger
-	// Registerer takes the metrics. Default: they are not exported.
+	// Registerer registers the metrics. By default they are not exported.
 	Registerer prometheus.Registerer
 }
 
 const (
 	defaultFileBytes  = 32 << 20
-	maxFileBytes      = 8 << 30 // offsets are kept as uint32 units of 8 bytes
+	maxFileBytes      = 8 << 30 // offsets are stored as uint32 multiples of 8 bytes
 	defaultSpareFiles = 4
 	blockBytes        = 4096
 )
 
 func (o Options) withDefaults() (Options, error) {
 	if o.FS == nil || o.Dir == "" {
-		return o, errors.New("wal: Options need FS and Dir")
+		return o, errors.New("wal: Options.FS and Options.Dir are required")
 	}
 	if o.FileBytes == 0 {
 		o.FileBytes = defaultFileBytes
 	}
 	if o.FileBytes < minFileBytes || o.FileBytes > maxFileBytes {
-		return o, fmt.Errorf("wal: FileBytes is %d, outside %d to %d", o.FileBytes, minFileBytes, int64(maxFileBytes))
+		return o, fmt.Errorf("wal: FileBytes is %d, must be between %d and %d", o.FileBytes, minFileBytes, int64(maxFileBytes))
 	}
 	o.FileBytes = roundBlock(o.FileBytes)
 	if o.Method > ByStores {
-		return o, fmt.Errorf("wal: append method %d is not known", o.Method)
+		return o, fmt.Errorf("wal: unknown append method %d", o.Method)
 	}
 	switch {
 	case o.SpareFiles == 0:

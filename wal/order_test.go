@@ -10,11 +10,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-func TestRefusals(t *testing.T) {
+func TestAppendRejectsOutOfOrderBatches(t *testing.T) {
 	l := open(t, vfs.NewMem(), ByPwrite)
 	defer l.Close()
 	hs := raft.HardState{Term: 5, Vote: 2}
-	mustAppend(t, l, &hs, run(1, 10, 5, 600))
+	mustAppend(t, l, &hs, makeEntries(1, 10, 5, 600))
 	if err := l.Trim(4); err != nil {
 		t.Fatal(err)
 	}
@@ -22,11 +22,11 @@ func TestRefusals(t *testing.T) {
 		hs      *raft.HardState
 		entries []raft.Entry
 	}{
-		"gap":              {nil, run(12, 1, 5, 10)},
-		"index zero":       {nil, run(0, 1, 5, 10)},
-		"largest index":    {nil, run(math.MaxUint64, 1, 5, 10)},
+		"gap":              {nil, makeEntries(12, 1, 5, 10)},
+		"index zero":       {nil, makeEntries(0, 1, 5, 10)},
+		"largest index":    {nil, makeEntries(math.MaxUint64, 1, 5, 10)},
 		"gap inside":       {nil, []raft.Entry{entry(11, 5, ""), entry(13, 5, "")}},
-		"term back":        {nil, run(11, 1, 4, 10)},
+		"term back":        {nil, makeEntries(11, 1, 4, 10)},
 		"term back inside": {nil, []raft.Entry{entry(11, 6, ""), entry(12, 5, "")}},
 		"hard term back":   {&raft.HardState{Term: 4, Vote: 2}, nil},
 		"second vote":      {&raft.HardState{Term: 5, Vote: 3}, nil},
@@ -42,14 +42,14 @@ func TestRefusals(t *testing.T) {
 	if err := l.Append(nil, nil); err != nil {
 		t.Fatal(err)
 	}
-	mustAppend(t, l, &hs, run(11, 1, 5, 10))
+	mustAppend(t, l, &hs, makeEntries(11, 1, 5, 10))
 }
 
-func TestTrimmedIndexIsRefused(t *testing.T) {
+func TestTrimmedIndexIsRejected(t *testing.T) {
 	l := open(t, vfs.NewMem(), ByPwrite)
 	defer l.Close()
 	for i := uint64(1); i <= 20; i++ {
-		mustAppend(t, l, nil, run(i, 1, 1, 1000))
+		mustAppend(t, l, nil, makeEntries(i, 1, 1, 1000))
 	}
 	if err := l.Trim(10); err != nil {
 		t.Fatal(err)
@@ -58,7 +58,7 @@ func TestTrimmedIndexIsRefused(t *testing.T) {
 	if first == 1 || first > 11 {
 		t.Fatalf("log begins at %d after Trim(10)", first)
 	}
-	if err := l.Append(nil, run(first-1, 1, 2, 10)); !errors.Is(err, ErrOrder) {
+	if err := l.Append(nil, makeEntries(first-1, 1, 2, 10)); !errors.Is(err, ErrOrder) {
 		t.Fatalf("append below the beginning: %v", err)
 	}
 	if _, err := l.Entries(first-1, first+1, 100); !errors.Is(err, raft.ErrCompacted) {
@@ -72,7 +72,7 @@ func TestTrimmedIndexIsRefused(t *testing.T) {
 	}
 }
 
-// TestMethodsWriteTheSame compares the two ways of appending byte for byte, after every step.
+// TestMethodsWriteTheSame checks after each step that both append methods produce identical files.
 func TestMethodsWriteTheSame(t *testing.T) {
 	a, b := vfs.NewMem(), vfs.NewMem()
 	la, lb := open(t, a, ByPwrite), open(t, b, ByStores)
@@ -80,7 +80,7 @@ func TestMethodsWriteTheSame(t *testing.T) {
 	defer lb.Close()
 	for i := range 60 {
 		index := uint64(i/3*2 + 1)
-		batch := run(index, i%3+2, uint64(i+1), i*29)
+		batch := makeEntries(index, i%3+2, uint64(i+1), i*29)
 		mustAppend(t, la, &raft.HardState{Term: uint64(i + 1)}, batch)
 		mustAppend(t, lb, &raft.HardState{Term: uint64(i + 1)}, batch)
 		if i%10 == 9 {
@@ -117,9 +117,10 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// TestManyReaders runs readers and Trim beside an appender that also truncates; the race detector watches.
+// TestManyReaders runs readers and Trim concurrently with an appender that also truncates. It is
+// meant for the race detector.
 func TestManyReaders(t *testing.T) {
-	methods(t, func(t *testing.T, m AppendMethod) {
+	forEachMethod(t, func(t *testing.T, m AppendMethod) {
 		l := open(t, vfs.NewMem(), m)
 		defer l.Close()
 		done := make(chan struct{})
@@ -127,13 +128,13 @@ func TestManyReaders(t *testing.T) {
 		for range 2 {
 			go func() {
 				for {
-					got, err := all(l)
+					got, err := allEntries(l)
 					if err != nil && !errors.Is(err, raft.ErrCompacted) && !errors.Is(err, raft.ErrUnavailable) {
 						errs <- err
 						return
 					}
 					for i, e := range got {
-						if want := run(e.Index, 1, e.Term, 700)[0]; string(e.Data) != string(want.Data) ||
+						if want := makeEntries(e.Index, 1, e.Term, 700)[0]; string(e.Data) != string(want.Data) ||
 							i > 0 && (e.Index != got[i-1].Index+1 || e.Term < got[i-1].Term) {
 							errs <- errors.New("entries do not fit together")
 							return
@@ -167,7 +168,7 @@ func TestManyReaders(t *testing.T) {
 			if i%7 == 6 {
 				index -= 3
 			}
-			mustAppend(t, l, nil, run(index, 2, uint64(i+1), 700))
+			mustAppend(t, l, nil, makeEntries(index, 2, uint64(i+1), 700))
 		}
 		close(done)
 		for range 3 {

@@ -9,18 +9,18 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// strangers differ from testOwner in one thing or both.
-func strangers() []Owner {
+// otherOwners returns owners that differ from testOwner in the cluster, the node, or both.
+func otherOwners() []Owner {
 	other := raft.ClusterID{1}
 	return []Owner{{testOwner.Cluster, 8}, {other, testOwner.Node}, {other, 8}, {}}
 }
 
-// openAs opens a small log as another owner would.
+// openAs opens a small log as the given owner.
 func openAs(fs vfs.FS, owner Owner, adopt bool) (*Log, error) {
 	return Open(Options{FS: fs, Dir: testDir, FileBytes: 4096, Owner: owner, Adopt: adopt})
 }
 
-// mustBelongTo wants a log to be refused because it is has's and not want's.
+// mustBelongTo checks that err is an *OwnerError with the given owners.
 func mustBelongTo(t *testing.T, err error, has, want Owner) {
 	t.Helper()
 	var refused *OwnerError
@@ -29,10 +29,11 @@ func mustBelongTo(t *testing.T, err error, has, want Owner) {
 	}
 }
 
-// TestForeignLog opens a log under every other owner: it is refused, whose it is told, and nothing is touched.
+// TestForeignLog checks that opening another owner's log fails, reports the owner and changes
+// nothing.
 func TestForeignLog(t *testing.T) {
-	mem, want := written(t, ByPwrite, true)
-	for _, owner := range strangers() {
+	mem, want := writeSampleLog(t, ByPwrite, true)
+	for _, owner := range otherOwners() {
 		for _, adopt := range []bool{false, true} {
 			left := crashAll(mem)
 			before, writes := logFiles(t, left), 0
@@ -46,24 +47,25 @@ func TestForeignLog(t *testing.T) {
 			if after := logFiles(t, left); writes > 0 || fmt.Sprint(after) != fmt.Sprint(before) {
 				t.Errorf("%s changed the log in %d operations, from %v to %v", owner, writes, before, after)
 			}
-			if refused, err := openDamaged(left, ByPwrite, want); refused || err != nil {
+			if refused, err := openCorrupted(left, ByPwrite, want); refused || err != nil {
 				t.Errorf("its owner cannot open it any more: %v", err)
 			}
 		}
 	}
 }
 
-// TestForeignLogWithoutOrigin: the headers alone tell whose a log is, also where its records are damaged.
+// TestForeignLogWithoutOrigin checks that the headers alone identify the owner, even if the records
+// are corrupt.
 func TestForeignLogWithoutOrigin(t *testing.T) {
 	mem := vfs.NewMem()
 	l := open(t, mem, ByPwrite)
-	mustAppend(t, l, nil, run(1, 3, 1, 100))
-	mustAppend(t, l, nil, run(4, 3, 1, 100))
+	mustAppend(t, l, nil, makeEntries(1, 3, 1, 100))
+	mustAppend(t, l, nil, makeEntries(4, 3, 1, 100))
 	if err := errors.Join(l.Close(), mem.Remove(testDir+"/"+originName)); err != nil {
 		t.Fatal(err)
 	}
 	flip(t, mem, logName(1), headerSize+20, 1)
-	for _, owner := range strangers() {
+	for _, owner := range otherOwners() {
 		_, err := openAs(mem, owner, false)
 		mustBelongTo(t, err, testOwner, owner)
 	}
@@ -71,21 +73,22 @@ func TestForeignLogWithoutOrigin(t *testing.T) {
 	mustBeCorrupt(t, err)
 }
 
-// TestAdopt takes over a log that was made and never used, through several files, but not one that holds a vote.
+// TestAdopt checks that an unused log can be adopted and keeps its owner in new files, but a log
+// with a vote cannot.
 func TestAdopt(t *testing.T) {
-	for _, owner := range strangers() {
+	for _, owner := range otherOwners() {
 		mem := vfs.NewMem()
 		if err := open(t, mem, ByPwrite).Close(); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := openAs(mem, owner, false); err == nil {
-			t.Fatal("an empty log changed hands without being adopted")
+			t.Fatal("another owner's empty log was opened without Adopt")
 		}
 		l, err := openAs(mem, owner, true)
 		if err != nil || l.Owner() != testOwner {
 			t.Fatalf("an empty log is adopted: %v", err)
 		}
-		mustAppend(t, l, nil, run(1, 1, 1, 4096)) // into a second file
+		mustAppend(t, l, nil, makeEntries(1, 1, 1, 4096)) // starts a second file
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -93,7 +96,7 @@ func TestAdopt(t *testing.T) {
 			t.Fatalf("%d files", n)
 		}
 		if l = open(t, mem, ByPwrite); l.Owner() != testOwner {
-			t.Fatalf("the log has become that of %s", l.Owner())
+			t.Fatalf("the log's owner changed to %s", l.Owner())
 		}
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
@@ -110,10 +113,9 @@ func TestAdopt(t *testing.T) {
 	}
 }
 
-// TestFilesOfTwoOwners puts into a log a file that differs from its own in nothing but the owner. It is damage, which
-// names that file.
+// TestFilesOfTwoOwners changes only the owner of one file. Open must report that file as corrupt.
 func TestFilesOfTwoOwners(t *testing.T) {
-	mem, _ := written(t, ByPwrite, true)
+	mem, _ := writeSampleLog(t, ByPwrite, true)
 	names := logFiles(t, mem)
 	for i, name := range append(names, originName) {
 		file := testDir + "/" + name
@@ -126,13 +128,13 @@ func TestFilesOfTwoOwners(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			copy(b[o.slot*originSlot:], encodeOriginSlot(o.id, strangers()[0]))
+			copy(b[o.slot*originSlot:], encodeOriginSlot(o.id, otherOwners()[0]))
 		} else {
 			h, err := decodeHeader(file, b)
 			if err != nil {
 				t.Fatal(err)
 			}
-			h.owner = strangers()[0]
+			h.owner = otherOwners()[0]
 			copy(b, h.encode())
 		}
 		left := crashAll(mem)

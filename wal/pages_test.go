@@ -8,19 +8,20 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestNotesAcrossPages: a note that stands across a page's end is durable as a whole with the batch behind it. By stores,
-// a sync that begins behind the note leaves its first half to chance, and the log then looks damaged.
+// TestNotesAcrossPages checks that a note spanning a page boundary is synced completely with the
+// next batch. With ByStores, a sync that started after the note could lose its first half and make
+// the log look corrupt.
 func TestNotesAcrossPages(t *testing.T) {
 	const page = 4096
 	for _, method := range []AppendMethod{ByPwrite, ByStores} {
-		for at := page - noteSize - 2*align; at <= page+2*align; at += align { // where the note begins
+		for at := page - noteSize - 2*align; at <= page+2*align; at += align { // offset of the note
 			mem := vfs.NewMem()
 			opts := Options{FS: mem, Dir: testDir, FileBytes: 4 * page, Method: method}
 			l, err := Open(opts)
 			if err != nil {
 				t.Fatal(err)
 			}
-			// The first batch is an entry and its marker, and ends where the note is to begin.
+			// The first batch, an entry and its marker, ends at the desired offset.
 			size := at - headerSize - int(entrySize(0)) - markerSize
 			var m model
 			for i, n := range []int{size, 10, 700} {
@@ -28,12 +29,12 @@ func TestNotesAcrossPages(t *testing.T) {
 				if err := l.Append(nil, entries); err != nil {
 					t.Fatal(err)
 				}
-				if i == 0 && l.active().good != int64(at) {
-					t.Fatalf("the note begins at %d, not at %d", l.active().good, at)
+				if i == 0 && l.activeFile().batchEnd != int64(at) {
+					t.Fatalf("the note begins at %d, not at %d", l.activeFile().batchEnd, at)
 				}
 				m.append(nil, entries)
 				for _, s := range []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom} {
-					name := fmt.Sprintf("%v, note at %d, power cut behind batch %d, keep %d", method, at, i+1, s)
+					name := fmt.Sprintf("%v, note at %d, power cut after batch %d, keep %d", method, at, i+1, s)
 					left := opts
 					left.FS = mem.CrashClone(vfs.CrashOptions{Keep: s})
 					again, err := Open(left)

@@ -7,21 +7,22 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Term returns the term of an entry: raft.ErrCompacted below FirstIndex, raft.ErrUnavailable above LastIndex.
+// Term returns the term of an entry. It returns raft.ErrCompacted below FirstIndex and
+// raft.ErrUnavailable above LastIndex.
 func (l *Log) Term(index uint64) (uint64, error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.closed {
 		return 0, ErrClosed
 	}
-	if err := l.line.within(index, index+1); err != nil {
+	if err := l.index.checkRange(index, index+1); err != nil {
 		return 0, err
 	}
-	return l.line.files[l.line.find(index)].span.term(index), nil
+	return l.index.files[l.index.findFile(index)].span.term(index), nil
 }
 
-// within says whether entries [lo, hi) are held.
-func (t *timeline) within(lo, hi uint64) error {
+// checkRange returns an error unless the log contains entries [lo, hi).
+func (t *logIndex) checkRange(lo, hi uint64) error {
 	if lo < t.first() {
 		return fmt.Errorf("%w: entry %d, the log begins at %d", raft.ErrCompacted, lo, t.first())
 	}
@@ -31,35 +32,35 @@ func (t *timeline) within(lo, hi uint64) error {
 	return nil
 }
 
-// piece is the part of a reading that stands in one file.
-type piece struct {
+// A fileRange is the part of a read that is in one file.
+type fileRange struct {
 	file  *logFile
 	first uint64
 	units []uint32
 	prevs []uint64
 }
 
-// Entries returns copies of entries [lo, hi), as many as have at most maxBytes of Data together, at least one. Every
-// record's checksum is verified. Errors: as Term, and *vfs.CorruptError.
+// Entries returns copies of entries [lo, hi), limited to maxBytes of Data but at least one entry.
+// It verifies every record's checksum. It returns the same errors as Term, or a *vfs.CorruptError.
 func (l *Log) Entries(lo, hi, maxBytes uint64) ([]raft.Entry, error) {
-	pieces, err := l.snapshot(lo, hi)
+	ranges, err := l.acquireRanges(lo, hi)
 	if err != nil {
 		return nil, err
 	}
 	defer func() {
-		for _, p := range pieces {
+		for _, p := range ranges {
 			p.file.release()
 		}
 	}()
 	var entries []raft.Entry
-	var file *logFile // under the reader's eyes
+	var file *logFile // the file being read
 	err = guardFault(&file, func() error {
-		var recs []placed
+		var recs []fileRecord
 		size := uint64(0)
-		for _, p := range pieces {
+		for _, p := range ranges {
 			file = p.file
 			for i := range p.units {
-				rec, err := p.read(i)
+				rec, err := p.readRecord(i)
 				if err != nil {
 					return err
 				}
@@ -69,7 +70,7 @@ func (l *Log) Entries(lo, hi, maxBytes uint64) ([]raft.Entry, error) {
 					return nil
 				}
 				size += n
-				recs = append(recs, placed{file: p.file, record: rec})
+				recs = append(recs, fileRecord{file: p.file, record: rec})
 			}
 		}
 		entries = copyEntries(&file, recs, size)
@@ -78,11 +79,12 @@ func (l *Log) Entries(lo, hi, maxBytes uint64) ([]raft.Entry, error) {
 	return entries, err
 }
 
-// MembersEntries returns copies of the entries of kind raft.EntryMembers that are held, in order. Errors: as Entries.
+// MembersEntries returns copies of all raft.EntryMembers entries, in order. It returns the same
+// errors as Entries.
 func (l *Log) MembersEntries() ([]raft.Entry, error) {
 	l.mu.RLock()
 	var at []uint64
-	for _, f := range l.line.files {
+	for _, f := range l.index.files {
 		at = append(at, f.span.members...)
 	}
 	l.mu.RUnlock()
@@ -90,7 +92,7 @@ func (l *Log) MembersEntries() ([]raft.Entry, error) {
 	for _, index := range at {
 		entries, err := l.Entries(index, index+1, 0)
 		if errors.Is(err, raft.ErrCompacted) {
-			continue // trimmed meanwhile
+			continue // trimmed concurrently
 		}
 		if err != nil {
 			return nil, err
@@ -100,14 +102,15 @@ func (l *Log) MembersEntries() ([]raft.Entry, error) {
 	return out, nil
 }
 
-// placed is a verified record and the file that it stands in.
-type placed struct {
+// A fileRecord is a verified record and the file that contains it.
+type fileRecord struct {
 	file *logFile
 	record
 }
 
-// copyEntries copies entries out of the maps, their size bytes of data into one piece of memory.
-func copyEntries(file **logFile, recs []placed, size uint64) []raft.Entry {
+// copyEntries copies entries out of the mappings, using one allocation of size bytes for all their
+// data.
+func copyEntries(file **logFile, recs []fileRecord, size uint64) []raft.Entry {
 	entries := make([]raft.Entry, len(recs))
 	data := make([]byte, 0, size)
 	for i := range recs {
@@ -115,7 +118,7 @@ func copyEntries(file **logFile, recs []placed, size uint64) []raft.Entry {
 		*file = r.file
 		at := len(data)
 		data = append(data, r.payload[entryHead:]...)
-		entries[i] = raft.Entry{Index: r.u64(0), Term: r.u64(1), Kind: raft.EntryKind(r.kind)}
+		entries[i] = raft.Entry{Index: r.uint64At(0), Term: r.uint64At(1), Kind: raft.EntryKind(r.kind)}
 		if len(data) > at {
 			entries[i].Data = data[at:len(data):len(data)]
 		}
@@ -123,41 +126,42 @@ func copyEntries(file **logFile, recs []placed, size uint64) []raft.Entry {
 	return entries
 }
 
-// snapshot finds entries [lo, hi) and holds their files, all at one moment: a truncation meanwhile does not mix.
-func (l *Log) snapshot(lo, hi uint64) ([]piece, error) {
+// acquireRanges locates entries [lo, hi) and takes references to their files atomically, so a
+// concurrent truncation cannot produce a mixed result.
+func (l *Log) acquireRanges(lo, hi uint64) ([]fileRange, error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.closed {
 		return nil, ErrClosed
 	}
-	if err := l.line.within(lo, hi); err != nil {
+	if err := l.index.checkRange(lo, hi); err != nil {
 		return nil, err
 	}
-	var pieces []piece
-	for i := l.line.find(lo); lo < hi; i++ {
-		f := l.line.files[i]
+	var ranges []fileRange
+	for i := l.index.findFile(lo); lo < hi; i++ {
+		f := l.index.files[i]
 		s := &f.span
-		if !s.holds(lo) {
+		if !s.contains(lo) {
 			continue
 		}
-		end := min(hi, s.after())
+		end := min(hi, s.endIndex())
 		from, to := lo-s.first, end-s.first
 		f.refs.Add(1)
-		pieces = append(pieces, piece{file: f, first: lo, units: s.units[from:to], prevs: s.prevs[from:to]})
+		ranges = append(ranges, fileRange{file: f, first: lo, units: s.offsets[from:to], prevs: s.prevSums[from:to]})
 		lo = end
 	}
-	return pieces, nil
+	return ranges, nil
 }
 
-// read verifies the i-th entry of a piece where it stands.
-func (p *piece) read(i int) (record, error) {
+// readRecord verifies the i'th entry of the range in place.
+func (p *fileRange) readRecord(i int) (record, error) {
 	off, index := int64(p.units[i])*align, p.first+uint64(i)
 	rec, why := recordAt(p.file.buf, p.file.hdr.id, off, p.prevs[i])
-	if why == "" && (rec.typ != typeEntry || len(rec.payload) < entryHead || rec.u64(0) != index) {
-		why = "another record stands there"
+	if why == "" && (rec.typ != typeEntry || len(rec.payload) < entryHead || rec.uint64At(0) != index) {
+		why = "found a different record"
 	}
 	if why != "" {
-		return rec, p.file.corrupt(off, "entry %d: %s; %s", index, why, remedy)
+		return rec, p.file.corruptError(off, "entry %d: %s; %s", index, why, remedy)
 	}
 	return rec, nil
 }

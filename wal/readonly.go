@@ -7,10 +7,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// openReadOnly maps a log file and reads its header. The file that it returns has a path and no header when that fails.
+// openReadOnly maps a log file and reads its header. On error, the returned file has a path but no
+// header.
 func openReadOnly(fs vfs.FS, dir string, id uint64) (*logFile, error) {
 	f := &logFile{path: path.Join(dir, logName(id))}
-	if err := f.remap(fs); err != nil {
+	if err := f.mapReadOnly(fs); err != nil {
 		return f, err
 	}
 	var hdr header
@@ -19,7 +20,7 @@ func openReadOnly(fs vfs.FS, dir string, id uint64) (*logFile, error) {
 		return err
 	})
 	if err == nil && hdr.id != id {
-		err = f.corrupt(16, "the file is named %s and says that it is file %d", logName(id), hdr.id)
+		err = f.corruptError(16, "the file is named %s but its header has file id %d", logName(id), hdr.id)
 	}
 	if err != nil {
 		f.unmap()
@@ -29,14 +30,14 @@ func openReadOnly(fs vfs.FS, dir string, id uint64) (*logFile, error) {
 	return f, nil
 }
 
-// remap maps a file for reading, as far as its header says that it is in use.
-func (f *logFile) remap(fs vfs.FS) error {
+// mapReadOnly maps the file for reading, up to the size recorded in its header.
+func (f *logFile) mapReadOnly(fs vfs.FS) error {
 	file, err := fs.Open(f.path)
 	if err != nil {
 		return fmt.Errorf("wal: open log file: %w", err)
 	}
-	defer file.Close() // the mapping outlives it
-	// A page that was read long ago says nothing of the disk. Pages that are not written yet stay.
+	defer file.Close() // the mapping remains valid
+	// Cached pages may not reflect the disk. Dirty pages are not dropped.
 	if err := file.DropCache(); err != nil {
 		return fmt.Errorf("wal: drop cached pages of %s: %w", f.path, err)
 	}

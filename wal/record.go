@@ -8,33 +8,36 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// A record, 8-byte aligned in its file, little-endian:
+// Record format, little-endian and 8-byte aligned:
 //
-//	 0        4    5    6     8                16                       16+length, then zeros up to 8 bytes
+//	 0        4    5    6     8                16                       16+length
 //	+--------+----+----+-----+----------------+------------------------+-----+
 //	| length |type|kind|  0  |    checksum    |        payload         | pad |
 //	+--------+----+----+-----+----------------+------------------------+-----+
 //
-// length counts the payload without its padding. checksum is xxhash64 over (file id, offset of the record, checksum of
-// the record before it, bytes 0 to 7, payload, padding), so a record verifies only where it was written, in the file
-// for which it was written, after the record it was written after. The first record of a file chains to the checksum
-// of the file's header. Zero is never a length and never a checksum.
+// length is the size of the payload, which is padded with zeros to a multiple of 8 bytes. checksum
+// is the xxhash64 of the file ID, the record's offset, the previous record's checksum, bytes 0 to
+// 7, the payload and the padding. A record is therefore valid only in its original file, at its
+// original offset, and after its original predecessor. The first record chains to the checksum of
+// the file header. Neither length nor checksum is ever zero.
 //
 //	entry       index u64, term u64, data            kind is the entry's kind
 //	hard state  term u64, vote u64, commit u64
 //	marker      start u64, first u64, last u64, self u64
 //	note        through u64, last u64, self u64
 //
-// Markers and notes verify a second time on their own: self is xxhash64 over (checksum of the file's header, file id,
-// offset, type, the payload before self), so they can be believed beyond damaged bytes.
+// Markers and notes can also be verified on their own, so they can be trusted after corrupt bytes.
+// self is the xxhash64 of the file header's checksum, the file ID, the offset, the type and the
+// preceding payload.
 
 type recordType uint8
 
 const (
-	typeEntry  recordType = 1 // one raft entry
-	typeHard   recordType = 2 // a hard state, replacing the one before
-	typeMarker recordType = 3 // ends a batch: what stands between start and here was written and synced as one
-	typeNote   recordType = 4 // follows a marker: the batch that ends at through was durable when this was written
+	typeEntry  recordType = 1 // a Raft entry
+	typeHard   recordType = 2 // a hard state, which replaces the previous one
+	typeMarker recordType = 3 // ends a batch: the records from start to here were written and synced together
+	// follows a marker: the batch ending at through was durable when the note was written
+	typeNote recordType = 4
 )
 
 const (
@@ -50,17 +53,18 @@ const (
 	noteSize   = recordHead + noteBytes
 )
 
-// MaxEntryBytes bounds Data of one entry, MaxBatchBytes what one Append may write.
+// MaxEntryBytes limits the Data of one entry, and MaxBatchBytes the size of one Append.
 const (
 	MaxEntryBytes = 256 << 20
 	MaxBatchBytes = 1 << 30
 )
 
-func pad(n int64) int64 { return (n + align - 1) &^ (align - 1) }
+func alignUp(n int64) int64 { return (n + align - 1) &^ (align - 1) }
 
-func entrySize(data int) int64 { return recordHead + pad(entryHead+int64(data)) }
+func entrySize(data int) int64 { return recordHead + alignUp(entryHead+int64(data)) }
 
-// BatchBytes is what Append writes for entries together with a hard state: the figure to compare with Room.
+// BatchBytes returns the number of bytes that Append writes for entries and a hard state. Compare
+// it with Log.Capacity.
 func BatchBytes(entries []raft.Entry) int64 {
 	n := int64(hardSize + markerSize + noteSize)
 	for i := range entries {
@@ -69,7 +73,7 @@ func BatchBytes(entries []raft.Entry) int64 {
 	return n
 }
 
-// chainSum is the checksum of a record: its head, and all behind it with the padding, in as many parts as it stands in.
+// chainSum returns a record's checksum, given its header and the parts of its padded payload.
 func chainSum(id uint64, off int64, prev uint64, recHead []byte, parts ...[]byte) uint64 {
 	var head [32]byte
 	binary.LittleEndian.PutUint64(head[0:], id)
@@ -85,7 +89,7 @@ func chainSum(id uint64, off int64, prev uint64, recHead []byte, parts ...[]byte
 	return nonZero(d.Sum64())
 }
 
-// selfSum is the checksum by which a marker or note verifies without the records before it.
+// selfSum returns the checksum that verifies a marker or note independently of earlier records.
 func selfSum(origin, id uint64, off int64, t recordType, payload []byte) uint64 {
 	var head [32]byte
 	binary.LittleEndian.PutUint64(head[0:], origin)
@@ -106,31 +110,31 @@ func nonZero(sum uint64) uint64 {
 	return sum
 }
 
-// encoder appends records to buf, which will stand at offset base of file id. What is large is not copied there: it
-// stands between two parts of buf, as a piece.
+// An encoder appends records to buf, which will be written at offset base of file id. Large entry
+// data is not copied into buf but referenced as an external chunk.
 type encoder struct {
-	id     uint64
-	origin uint64 // checksum of the file's header
-	base   int64
-	prev   uint64 // checksum of the record before the next one
-	buf    []byte
-	pieces []apart
-	apart  int64 // bytes of all pieces
+	id         uint64
+	headerSum  uint64 // checksum of the file header
+	base       int64
+	prev       uint64 // checksum of the last record encoded
+	buf        []byte
+	chunks     []externalChunk
+	chunkBytes int64 // total size of chunks
 }
 
-// apart is data that follows the first at bytes of an encoder's buf.
-type apart struct {
+// An externalChunk is data to be written after the first at bytes of an encoder's buf.
+type externalChunk struct {
 	at   int
 	data []byte
 }
 
-// apartBytes is from which size on a write of its own costs less than a copy.
-const apartBytes = 64 << 10
+// minExternalBytes is the size at which a separate write is cheaper than a copy.
+const minExternalBytes = 64 << 10
 
-// at is the file offset of the next record.
-func (e *encoder) at() int64 { return e.base + int64(len(e.buf)) + e.apart }
+// offset returns the file offset of the next record.
+func (e *encoder) offset() int64 { return e.base + int64(len(e.buf)) + e.chunkBytes }
 
-func (e *encoder) open(t recordType, kind byte, length int) int {
+func (e *encoder) beginRecord(t recordType, kind byte, length int) int {
 	start := len(e.buf)
 	e.buf = binary.LittleEndian.AppendUint32(e.buf, uint32(length))
 	e.buf = append(e.buf, byte(t), kind, 0, 0)
@@ -138,10 +142,10 @@ func (e *encoder) open(t recordType, kind byte, length int) int {
 	return start
 }
 
-func (e *encoder) u64(v uint64) { e.buf = binary.LittleEndian.AppendUint64(e.buf, v) }
+func (e *encoder) appendUint64(v uint64) { e.buf = binary.LittleEndian.AppendUint64(e.buf, v) }
 
-func (e *encoder) seal(start int) {
-	off := e.base + e.apart + int64(start)
+func (e *encoder) finishRecord(start int) {
+	off := e.base + e.chunkBytes + int64(start)
 	for (len(e.buf)-start)%align != 0 {
 		e.buf = append(e.buf, 0)
 	}
@@ -150,26 +154,27 @@ func (e *encoder) seal(start int) {
 	binary.LittleEndian.PutUint64(rec[8:], e.prev)
 }
 
-func (e *encoder) entry(ent *raft.Entry) {
-	if len(ent.Data) >= apartBytes {
-		e.largeEntry(ent)
+func (e *encoder) appendEntry(ent *raft.Entry) {
+	if len(ent.Data) >= minExternalBytes {
+		e.appendLargeEntry(ent)
 		return
 	}
-	start := e.open(typeEntry, byte(ent.Kind), entryHead+len(ent.Data))
-	e.u64(ent.Index)
-	e.u64(ent.Term)
+	start := e.beginRecord(typeEntry, byte(ent.Kind), entryHead+len(ent.Data))
+	e.appendUint64(ent.Index)
+	e.appendUint64(ent.Term)
 	e.buf = append(e.buf, ent.Data...)
-	e.seal(start)
+	e.finishRecord(start)
 }
 
-// largeEntry leaves the data where it is, which nobody changes until it is written.
-func (e *encoder) largeEntry(ent *raft.Entry) {
-	off, start := e.at(), e.open(typeEntry, byte(ent.Kind), entryHead+len(ent.Data))
-	e.u64(ent.Index)
-	e.u64(ent.Term)
+// appendLargeEntry encodes an entry without copying its data, which must not change until it is
+// written.
+func (e *encoder) appendLargeEntry(ent *raft.Entry) {
+	off, start := e.offset(), e.beginRecord(typeEntry, byte(ent.Kind), entryHead+len(ent.Data))
+	e.appendUint64(ent.Index)
+	e.appendUint64(ent.Term)
 	split := len(e.buf)
-	e.pieces = append(e.pieces, apart{at: split, data: ent.Data})
-	e.apart += int64(len(ent.Data))
+	e.chunks = append(e.chunks, externalChunk{at: split, data: ent.Data})
+	e.chunkBytes += int64(len(ent.Data))
 	for n := len(ent.Data); n%align != 0; n++ {
 		e.buf = append(e.buf, 0)
 	}
@@ -178,38 +183,39 @@ func (e *encoder) largeEntry(ent *raft.Entry) {
 	binary.LittleEndian.PutUint64(head[8:], e.prev)
 }
 
-func (e *encoder) hard(hs raft.HardState) {
-	start := e.open(typeHard, 0, hardBytes)
-	e.u64(hs.Term)
-	e.u64(hs.Vote)
-	e.u64(hs.Commit)
-	e.seal(start)
+func (e *encoder) appendHardState(hs raft.HardState) {
+	start := e.beginRecord(typeHard, 0, hardBytes)
+	e.appendUint64(hs.Term)
+	e.appendUint64(hs.Vote)
+	e.appendUint64(hs.Commit)
+	e.finishRecord(start)
 }
 
-// marker ends the batch that began at offset begin. first is the index of its first entry (0 when it has none), last
-// the log's last index after it.
-func (e *encoder) marker(begin int64, first, last uint64) {
-	start := e.open(typeMarker, 0, markerBytes)
-	e.u64(uint64(begin))
-	e.u64(first)
-	e.u64(last)
-	e.self(typeMarker, start)
+// appendMarker ends the batch that started at offset begin. first is the index of the batch's first
+// entry, or 0 if it has none, and last is the log's last index after the batch.
+func (e *encoder) appendMarker(begin int64, first, last uint64) {
+	start := e.beginRecord(typeMarker, 0, markerBytes)
+	e.appendUint64(uint64(begin))
+	e.appendUint64(first)
+	e.appendUint64(last)
+	e.finishSelfVerifying(typeMarker, start)
 }
 
-// note says that the batch ending at offset through, which left the log at index last, is durable.
-func (e *encoder) note(through int64, last uint64) {
-	start := e.open(typeNote, 0, noteBytes)
-	e.u64(uint64(through))
-	e.u64(last)
-	e.self(typeNote, start)
+// appendNote records that the batch ending at offset through is durable. last is the log's last
+// index after that batch.
+func (e *encoder) appendNote(through int64, last uint64) {
+	start := e.beginRecord(typeNote, 0, noteBytes)
+	e.appendUint64(uint64(through))
+	e.appendUint64(last)
+	e.finishSelfVerifying(typeNote, start)
 }
 
-func (e *encoder) self(t recordType, start int) {
-	e.u64(selfSum(e.origin, e.id, e.base+e.apart+int64(start), t, e.buf[start+recordHead:]))
-	e.seal(start)
+func (e *encoder) finishSelfVerifying(t recordType, start int) {
+	e.appendUint64(selfSum(e.headerSum, e.id, e.base+e.chunkBytes+int64(start), t, e.buf[start+recordHead:]))
+	e.finishRecord(start)
 }
 
-// record is a record as it stands in a file. Payload points into the file's bytes.
+// A record is a decoded record. Its payload aliases the file's bytes.
 type record struct {
 	off     int64
 	end     int64
@@ -220,27 +226,27 @@ type record struct {
 	payload []byte
 }
 
-func (r *record) u64(i int) uint64 { return binary.LittleEndian.Uint64(r.payload[8*i:]) }
+func (r *record) uint64At(i int) uint64 { return binary.LittleEndian.Uint64(r.payload[8*i:]) }
 
-// recordAt reads the record at off without trust in any byte of it. why is empty when its checksum holds; it then says
-// nothing yet of the record's shape (see checkShape).
+// recordAt decodes the record at off from untrusted bytes. why is empty if the checksum matches.
+// The record's structure is checked separately by checkShape.
 func recordAt(buf []byte, id uint64, off int64, prev uint64) (rec record, why string) {
 	rest := int64(len(buf)) - off
 	if off < 0 || off%align != 0 || rest < recordHead {
-		return rec, "the file ends before the record's head"
+		return rec, "the file ends within the record header"
 	}
 	b := buf[off:]
 	length := int64(binary.LittleEndian.Uint32(b))
 	if length == 0 {
 		return rec, "the record's length is zero"
 	}
-	if length > rest-recordHead || pad(length) > rest-recordHead {
-		return rec, "the record's length goes beyond the file"
+	if length > rest-recordHead || alignUp(length) > rest-recordHead {
+		return rec, "the record extends beyond the end of the file"
 	}
-	size := recordHead + pad(length)
+	size := recordHead + alignUp(length)
 	sum := binary.LittleEndian.Uint64(b[8:])
 	if sum == 0 || sum != chainSum(id, off, prev, b[:recordHead], b[recordHead:size]) {
-		return rec, "the record's checksum does not hold"
+		return rec, "record checksum mismatch"
 	}
 	return record{
 		off: off, end: off + size, prev: prev, sum: sum,
@@ -248,14 +254,14 @@ func recordAt(buf []byte, id uint64, off int64, prev uint64) (rec record, why st
 	}, ""
 }
 
-// checkShape says what is wrong with a record whose checksum holds. Such a record was written so, by a fault or by a
-// later version; it is never a torn one.
+// checkShape describes any structural problem in a record whose checksum matches. Such a record was
+// written that way, by a bug or a later version, and is never a torn write.
 func (r *record) checkShape(origin, id uint64) string {
 	want := 0
 	switch r.typ {
 	case typeEntry:
 		if len(r.payload) < entryHead {
-			return "the entry is shorter than its head"
+			return "the entry is shorter than its header"
 		}
 		return ""
 	case typeHard:
@@ -265,20 +271,20 @@ func (r *record) checkShape(origin, id uint64) string {
 	case typeNote:
 		want = noteBytes
 	default:
-		return "the record's type is unknown"
+		return "unknown record type"
 	}
 	if len(r.payload) != want || r.kind != 0 {
-		return "the record's length or kind does not fit its type"
+		return "the record's length or kind does not match its type"
 	}
 	if r.typ == typeMarker || r.typ == typeNote {
 		body := r.payload[:want-8]
-		if r.u64(want/8-1) != selfSum(origin, id, r.off, r.typ, body) {
-			return "the record's own checksum does not hold"
+		if r.uint64At(want/8-1) != selfSum(origin, id, r.off, r.typ, body) {
+			return "record self-checksum mismatch"
 		}
 	}
 	return ""
 }
 
 func (r *record) hardState() raft.HardState {
-	return raft.HardState{Term: r.u64(0), Vote: r.u64(1), Commit: r.u64(2)}
+	return raft.HardState{Term: r.uint64At(0), Vote: r.uint64At(1), Commit: r.uint64At(2)}
 }

@@ -12,19 +12,19 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A spare is a preallocated file without a place in the log: new, or trimmed. What it holds is of no account, because
-// its records carry the id of the file they were written for.
+// A spare is a preallocated file, new or recycled, that is not part of the log. Its contents are
+// irrelevant, because record checksums include the ID of the file that they were written for.
 type spare struct {
 	path string
 	size int64
 }
 
-// pool keeps the spares that nobody reads any more.
-type pool struct {
+// A sparePool holds the spares that no reader is using.
+type sparePool struct {
 	mu    sync.Mutex
 	ready []spare
-	held  int    // ready ones and those that readers still hold
-	next  uint64 // number of the next spare's name
+	held  int    // ready spares plus those still in use by readers
+	next  uint64 // number in the most recent spare name
 }
 
 func spareName(n uint64) string { return fmt.Sprintf("spare-%016x.log", n) }
@@ -38,15 +38,15 @@ func parseSpareName(name string) (uint64, bool) {
 	return n, err == nil && spareName(n) == name
 }
 
-func (p *pool) name() string {
+func (p *sparePool) nextName() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.next++
 	return spareName(p.next)
 }
 
-// reserve makes room for one more spare among keep.
-func (p *pool) reserve(keep int) bool {
+// reserveSlot reserves a slot for one more spare, unless keep slots are already taken.
+func (p *sparePool) reserveSlot(keep int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.held >= keep {
@@ -56,22 +56,22 @@ func (p *pool) reserve(keep int) bool {
 	return true
 }
 
-// put adds a spare for which room was reserved.
-func (p *pool) put(s spare) {
+// put adds a spare for which a slot was reserved.
+func (p *sparePool) put(s spare) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.ready = append(p.ready, s)
 }
 
-// forget gives reserved room back.
-func (p *pool) forget() {
+// releaseSlot cancels a reservation.
+func (p *sparePool) releaseSlot() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.held--
 }
 
-// take removes a spare of at least size bytes.
-func (p *pool) take(size int64) (spare, bool) {
+// take removes and returns a spare of at least size bytes.
+func (p *sparePool) take(size int64) (spare, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, s := range p.ready {
@@ -84,8 +84,9 @@ func (p *pool) take(size int64) (spare, bool) {
 	return spare{}, false
 }
 
-// surplus returns the spares that are ready, but for the first one of at least size bytes, and takes them out if so told.
-func (p *pool) surplus(size int64, take bool) (out []spare) {
+// surplusSpares returns all ready spares except the first one of at least size bytes. If take is
+// set, it also removes them from the pool.
+func (p *sparePool) surplusSpares(size int64, take bool) (out []spare) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next := slices.IndexFunc(p.ready, func(s spare) bool { return s.size >= size })
@@ -101,8 +102,8 @@ func (p *pool) surplus(size int64, take bool) (out []spare) {
 	return out
 }
 
-// largest is the size of the largest spare that is ready.
-func (p *pool) largest() int64 {
+// largestSize returns the size of the largest ready spare.
+func (p *sparePool) largestSize() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := int64(0)
@@ -112,8 +113,8 @@ func (p *pool) largest() int64 {
 	return n
 }
 
-// bytes is the size of all spares that are ready.
-func (p *pool) bytes() int64 {
+// totalSize returns the total size of the ready spares.
+func (p *sparePool) totalSize() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := int64(0)
@@ -125,18 +126,19 @@ func (p *pool) bytes() int64 {
 
 const (
 	zeroChunk = 256 << 10
-	// pacedBytes is how much of a spare is written before it is synced, when nobody waits for it: that is what a sync of
-	// the log may find before it in the device's queue.
+	// pacedBytes is the number of bytes written to a spare between syncs when it is prepared in the
+	// background. It bounds the data that a log sync can find ahead of it in the device queue.
 	pacedBytes = 1 << 20
 )
 
-// makeSpare makes a new file of size bytes, with real blocks under it and zeros in them: a block that was written once
-// is overwritten without a change to the file's extents, which a sync would have to journal. A paced one is durable.
+// makeSpare creates a file of size bytes and fills it with zeros. Overwriting a block that has
+// already been written does not change the file's extents, so a sync has no metadata to journal. If
+// paced is set, the file is also synced.
 func (l *Log) makeSpare(size int64, paced bool) (spare, vfs.File, error) {
-	sp := spare{path: path.Join(l.opts.Dir, l.spares.name()), size: size}
+	sp := spare{path: path.Join(l.opts.Dir, l.spares.nextName()), size: size}
 	f, err := l.opts.FS.Create(sp.path)
 	if err != nil {
-		return sp, nil, fmt.Errorf("wal: make log file: %w", err)
+		return sp, nil, fmt.Errorf("wal: create log file: %w", err)
 	}
 	err = f.Preallocate(size)
 	zeros := make([]byte, min(size, zeroChunk))
@@ -147,38 +149,39 @@ func (l *Log) makeSpare(size int64, paced bool) (spare, vfs.File, error) {
 		}
 	}
 	if err != nil {
-		l.discard(sp, f)
+		l.discardSpare(sp, f)
 		return sp, nil, fmt.Errorf("wal: preallocate %d bytes of %s: %w", size, sp.path, err)
 	}
 	return sp, f, nil
 }
 
-// openSpare opens a spare and makes sure of its blocks again: a crash may have come before they were reserved.
+// openSpare opens a spare and preallocates it again, in case a crash interrupted the allocation.
 func (l *Log) openSpare(sp spare) (vfs.File, error) {
 	f, err := l.opts.FS.OpenRW(sp.path)
-	if vfs.IsNoDescriptor(err) { // the spare is as good as before
-		l.spares.reserve(math.MaxInt)
+	if vfs.IsNoDescriptor(err) { // the spare is still usable
+		l.spares.reserveSlot(math.MaxInt)
 		l.spares.put(sp)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("wal: open spare: %w", err)
 	}
 	if err := f.Preallocate(sp.size); err != nil {
-		l.discard(sp, f)
+		l.discardSpare(sp, f)
 		return nil, fmt.Errorf("wal: preallocate %d bytes of %s: %w", sp.size, sp.path, err)
 	}
 	return f, nil
 }
 
-// discard gives up a file that did not become a log file. What cannot be removed is found again at the next Open.
-func (l *Log) discard(sp spare, f vfs.File) {
+// discardSpare closes and removes a file that did not become a log file. If the removal fails, the
+// next Open finds the file.
+func (l *Log) discardSpare(sp spare, f vfs.File) {
 	f.Close()
 	if err := l.opts.FS.Remove(sp.path); err != nil {
-		l.opts.Logger.Warn("spare log file stays behind", "file", sp.path, "error", err)
+		l.opts.Logger.Warn("failed to remove spare log file", "file", sp.path, "error", err)
 	}
 }
 
-// Spares is how many files are ready to be used as the next log file.
+// Spares returns the number of spares that are ready to become the next log file.
 func (l *Log) Spares() int {
 	p := &l.spares
 	p.mu.Lock()
@@ -192,20 +195,20 @@ func (l *Log) Spares() int {
 	return n
 }
 
-// Surplus is how many bytes GiveBack would free.
+// Surplus returns the number of bytes that RemoveSurplus would free.
 func (l *Log) Surplus() (bytes int64) {
-	for _, sp := range l.spares.surplus(l.opts.FileBytes, false) {
+	for _, sp := range l.spares.surplusSpares(l.opts.FileBytes, false) {
 		bytes += sp.size
 	}
 	return bytes
 }
 
-// GiveBack removes the spares that the log does not need, which are all but the next log file, and returns how many bytes that
-// has freed. It may run beside all other methods.
+// RemoveSurplus removes all spares except the one needed for the next log file and returns the
+// number of bytes freed. It may run concurrently with all other methods.
 func (l *Log) GiveBack() (bytes int64) {
-	for _, sp := range l.spares.surplus(l.opts.FileBytes, true) {
-		if err := l.opts.FS.Remove(sp.path); err != nil { // it is found again at the next Open
-			l.opts.Logger.Warn("spare log file stays behind", "file", sp.path, "error", err)
+	for _, sp := range l.spares.surplusSpares(l.opts.FileBytes, true) {
+		if err := l.opts.FS.Remove(sp.path); err != nil { // the next Open finds the file
+			l.opts.Logger.Warn("failed to remove spare log file", "file", sp.path, "error", err)
 			continue
 		}
 		bytes += sp.size
@@ -213,15 +216,15 @@ func (l *Log) GiveBack() (bytes int64) {
 	return bytes
 }
 
-// Prepared says whether a spare is ready, so that Prepare has nothing to do.
-func (l *Log) Prepared() bool { return l.spares.largest() >= l.opts.FileBytes }
+// Prepared reports whether a spare is ready, in which case Prepare does nothing.
+func (l *Log) Prepared() bool { return l.spares.largestSize() >= l.opts.FileBytes }
 
-// Prepare makes a spare ready, so that the next Append that fills the file does not wait for one. It may run beside
-// all other methods. An error for which vfs.IsNoSpace holds, like any other it returns, changes nothing.
+// Prepare creates a spare so that the Append that fills the active file does not have to. It may
+// run concurrently with all other methods. Errors, including a full disk, leave the log unchanged.
 func (l *Log) Prepare() error {
 	l.prepareMu.Lock()
 	defer l.prepareMu.Unlock()
-	if err := l.usable(); err != nil {
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
 	if l.Prepared() {
@@ -232,13 +235,13 @@ func (l *Log) Prepare() error {
 		return err
 	}
 	if err = l.opts.FS.SyncDir(l.opts.Dir); err != nil {
-		l.discard(sp, f)
+		l.discardSpare(sp, f)
 		return fmt.Errorf("wal: sync spare %s: %w", sp.path, err)
 	}
 	if err := f.Close(); err != nil {
-		l.opts.Logger.Warn("close of a spare log file", "file", sp.path, "error", err)
+		l.opts.Logger.Warn("failed to close spare log file", "file", sp.path, "error", err)
 	}
-	l.spares.reserve(math.MaxInt)
+	l.spares.reserveSlot(math.MaxInt)
 	l.spares.put(sp)
 	return nil
 }

@@ -9,35 +9,37 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Trim drops the oldest files as far as all their live entries have index <= index, but never the active one. The
-// caller has made durable elsewhere what those entries did. It may run beside all other methods. An error leaves the
-// log as it was or trimmed, and usable.
+// Trim removes the oldest files whose live entries are all at or below index. It never removes the
+// active file. The effects of those entries must already be durable elsewhere. Trim may run
+// concurrently with all other methods. After an error the log is still usable, and is either
+// unchanged or trimmed.
 func (l *Log) Trim(index uint64) error {
 	l.trimMu.Lock()
 	defer l.trimMu.Unlock()
-	if err := l.usable(); err != nil {
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
 	l.mu.RLock()
 	n := 0
-	for n < len(l.line.files)-1 {
-		s := &l.line.files[n].span
-		if !s.empty() && s.after()-1 > index {
+	for n < len(l.index.files)-1 {
+		s := &l.index.files[n].span
+		if !s.isEmpty() && s.endIndex()-1 > index {
 			break
 		}
 		n++
 	}
 	l.mu.RUnlock()
-	return l.drop(n)
+	return l.dropFiles(n)
 }
 
-// Reset drops every entry: the log goes on after entry index of that term, which a snapshot installed on this node
-// stands for. The new beginning and hs become durable together. Errors: as Append; one that is returned after the new
-// beginning is durable only means that older files are still there.
+// Reset discards all entries and restarts the log after the given index and term, which identify a
+// snapshot installed on this node. The new start and hs become durable atomically. Reset returns
+// the same errors as Append. An error after the new start is durable only means that the older
+// files were not removed.
 func (l *Log) Reset(index, term uint64, hs raft.HardState) error {
 	l.appendMu.Lock()
 	defer l.appendMu.Unlock()
-	if err := l.usable(); err != nil {
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
 	l.mu.RLock()
@@ -49,34 +51,34 @@ func (l *Log) Reset(index, term uint64, hs raft.HardState) error {
 	if index+1 == 0 {
 		return fmt.Errorf("%w: no entry can follow %d", ErrOrder, index)
 	}
-	if _, err := l.roll(0, &restart{index: index, term: term, hard: hs}); err != nil {
+	if _, err := l.rollFile(0, &restartPoint{index: index, term: term, hard: hs}); err != nil {
 		return err
 	}
 	l.trimMu.Lock()
 	defer l.trimMu.Unlock()
-	return l.drop(len(l.line.files) - 1)
+	return l.dropFiles(len(l.index.files) - 1)
 }
 
-// drop takes the n oldest files out of the log. The caller holds trimMu. Before the first one goes, the origin file
-// says durably that the log begins behind it.
-func (l *Log) drop(n int) error {
+// dropFiles removes the n oldest files from the log, after durably recording the new oldest file in
+// the origin file. The caller must hold trimMu.
+func (l *Log) dropFiles(n int) error {
 	if n == 0 {
 		return nil
 	}
 	l.mu.RLock()
-	keep := l.line.files[n].hdr.id
+	keep := l.index.files[n].hdr.id
 	l.mu.RUnlock()
 	if err := l.writeOrigin(keep); err != nil {
 		return err
 	}
 	l.mu.Lock()
-	gone := l.line.files[:n]
-	l.line.files = append([]*logFile(nil), l.line.files[n:]...)
-	l.metrics.files.Set(float64(len(l.line.files)))
+	gone := l.index.files[:n]
+	l.index.files = append([]*logFile(nil), l.index.files[n:]...)
+	l.metrics.files.Set(float64(len(l.index.files)))
 	l.mu.Unlock()
 	var errs []error
 	for _, f := range gone {
-		sp, kept, err := l.retire(f.path, int64(len(f.buf)))
+		sp, kept, err := l.retireFile(f.path, int64(len(f.buf)))
 		if err != nil {
 			errs = append(errs, err)
 		}
@@ -84,7 +86,8 @@ func (l *Log) drop(n int) error {
 			f.onFree = func() { l.spares.put(sp) }
 		}
 	}
-	// A spare is used again only when its new name is durable; else a crash might show it under the old one too.
+	// Reuse a spare only once its new name is durable. Otherwise a crash could leave it under the
+	// old name too.
 	if err := l.opts.FS.SyncDir(l.opts.Dir); err != nil {
 		errs = append(errs, fmt.Errorf("wal: sync directory: %w", err))
 		for _, f := range gone {
@@ -97,24 +100,27 @@ func (l *Log) drop(n int) error {
 	return errors.Join(errs...)
 }
 
-// retire renames a log file that is no longer part of the log to a spare, or removes it. The spare is not yet ready.
-func (l *Log) retire(name string, size int64) (sp spare, kept bool, err error) {
-	copies := l.inPlace && !l.opts.FS.DisableCopyOnWrite(name) // it is older than the directory's flag
-	if size != l.opts.FileBytes || copies || !l.spares.reserve(l.opts.SpareFiles) {
+// retireFile renames a trimmed log file to a spare, or removes it. It does not add the spare to the
+// pool.
+func (l *Log) retireFile(name string, size int64) (sp spare, kept bool, err error) {
+	// the file predates the directory's no-copy-on-write flag
+	copies := l.inPlace && !l.opts.FS.DisableCopyOnWrite(name)
+	if size != l.opts.FileBytes || copies || !l.spares.reserveSlot(l.opts.SpareFiles) {
 		if err := l.opts.FS.Remove(name); err != nil {
 			return sp, false, fmt.Errorf("wal: remove log file: %w", err)
 		}
 		return sp, false, nil
 	}
-	sp = spare{path: path.Join(l.opts.Dir, l.spares.name()), size: size}
+	sp = spare{path: path.Join(l.opts.Dir, l.spares.nextName()), size: size}
 	if err := l.opts.FS.Rename(name, sp.path); err != nil {
-		l.spares.forget()
+		l.spares.releaseSlot()
 		return sp, false, fmt.Errorf("wal: recycle log file: %w", err)
 	}
 	return sp, true, nil
 }
 
-// writeOrigin makes durable that file id is the oldest of the log. The caller holds trimMu, or opens the log.
+// writeOrigin durably records id as the oldest log file. The caller must hold trimMu or be opening
+// the log.
 func (l *Log) writeOrigin(id uint64) error {
 	slot := encodeOriginSlot(id, l.owner)
 	if l.origin.id == 0 {

@@ -11,21 +11,21 @@ import (
 )
 
 func TestReaderOutlivesTrim(t *testing.T) {
-	methods(t, func(t *testing.T, m AppendMethod) {
+	forEachMethod(t, func(t *testing.T, m AppendMethod) {
 		l := open(t, vfs.NewMem(), m)
 		defer l.Close()
 		for i := uint64(1); i <= 12; i++ {
-			mustAppend(t, l, nil, run(i, 1, 1, 1000))
+			mustAppend(t, l, nil, makeEntries(i, 1, 1, 1000))
 		}
-		pieces, err := l.snapshot(1, 4) // a reader that has found its entries and not copied them yet
+		pieces, err := l.acquireRanges(1, 4) // a reader that has located its entries but not yet copied them
 		if err != nil {
 			t.Fatal(err)
 		}
 		if err := l.Trim(12); err != nil {
 			t.Fatal(err)
 		}
-		for i := uint64(13); i <= 40; i++ { // would write into the trimmed files, were they free
-			mustAppend(t, l, nil, run(i, 1, 1, 1000))
+		for i := uint64(13); i <= 40; i++ { // would overwrite the trimmed files if they were free
+			mustAppend(t, l, nil, makeEntries(i, 1, 1, 1000))
 			if i%4 == 0 {
 				if err := l.Trim(i); err != nil {
 					t.Fatal(err)
@@ -34,7 +34,7 @@ func TestReaderOutlivesTrim(t *testing.T) {
 		}
 		for _, p := range pieces {
 			for i := range p.units {
-				if _, err := p.read(i); err != nil {
+				if _, err := p.readRecord(i); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -46,16 +46,16 @@ func TestReaderOutlivesTrim(t *testing.T) {
 func TestReaderOutlivesTruncation(t *testing.T) {
 	l := open(t, vfs.NewMem(), ByPwrite)
 	defer l.Close()
-	mustAppend(t, l, nil, run(1, 9, 1, 100))
-	pieces, err := l.snapshot(1, 10)
+	mustAppend(t, l, nil, makeEntries(1, 9, 1, 100))
+	pieces, err := l.acquireRanges(1, 10)
 	if err != nil {
 		t.Fatal(err)
 	}
-	mustAppend(t, l, nil, run(4, 3, 2, 100))
+	mustAppend(t, l, nil, makeEntries(4, 3, 2, 100))
 	for _, p := range pieces {
 		for i := range p.units {
-			if rec, err := p.read(i); err != nil || rec.u64(1) != 1 {
-				t.Fatalf("a reader from before the truncation finds term %d, %v", rec.u64(1), err)
+			if rec, err := p.readRecord(i); err != nil || rec.uint64At(1) != 1 {
+				t.Fatalf("a reader from before the truncation finds term %d, %v", rec.uint64At(1), err)
 			}
 		}
 		p.file.release()
@@ -70,7 +70,7 @@ func TestRecycling(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := uint64(1); i <= 100; i++ {
-		mustAppend(t, l, nil, run(i, 1, 1, 1000))
+		mustAppend(t, l, nil, makeEntries(i, 1, 1, 1000))
 		if err := l.Trim(i); err != nil {
 			t.Fatal(err)
 		}
@@ -83,15 +83,16 @@ func TestRecycling(t *testing.T) {
 	if got < 25 {
 		t.Fatalf("%v files recycled in 100 appends of a quarter file", got)
 	}
-	// Every file has lived before and is full of valid records of its former lives; only the live one counts.
-	want, err := all(l)
+	// Every file is recycled and full of valid records from earlier uses. Only the current ones
+	// must be recovered.
+	want, err := allEntries(l)
 	if err != nil {
 		t.Fatal(err)
 	}
 	l.Close()
 	l = open(t, fs, ByPwrite)
 	defer l.Close()
-	found, err := all(l)
+	found, err := allEntries(l)
 	if err == nil {
 		err = sameEntries(found, want)
 	}
@@ -103,10 +104,10 @@ func TestRecycling(t *testing.T) {
 	}
 }
 
-// TestSpareIsNamedFirst: a trimmed file is written to only under a name that is durable. A file system may show it under both
-// names after a crash otherwise, and what is no longer part of the log is overwritten.
+// TestSpareIsNamedFirst checks that a recycled file is written only after its new name is durable.
+// Otherwise a crash could leave the overwritten file under its old name too.
 func TestSpareIsNamedFirst(t *testing.T) {
-	methods(t, func(t *testing.T, m AppendMethod) {
+	forEachMethod(t, func(t *testing.T, m AppendMethod) {
 		unsynced, reused := map[string]bool{}, 0
 		fs := vfs.NewInject(vfs.NewMem(), vfs.OnOp(func(op vfs.Op) {
 			switch {
@@ -126,7 +127,7 @@ func TestSpareIsNamedFirst(t *testing.T) {
 		}
 		defer l.Close()
 		for i := uint64(1); i <= 40; i++ {
-			mustAppend(t, l, nil, run(i, 1, 1, 1000))
+			mustAppend(t, l, nil, makeEntries(i, 1, 1, 1000))
 			if err := l.Trim(i); err != nil {
 				t.Fatal(err)
 			}
@@ -152,14 +153,14 @@ func metric(t *testing.T, reg *prometheus.Registry, name string) float64 {
 	return 0
 }
 
-// TestSparesMakeRoom: a batch that needs a larger file than the spares are gets it in the space that they take, on a disk without
-// any other. The next log file stays.
-func TestSparesMakeRoom(t *testing.T) {
+// TestSurplusSparesAreFreedForLargeBatch checks that, on a full disk, surplus spares are removed to
+// make space for an oversized batch. One spare is kept.
+func TestSurplusSparesAreFreedForLargeBatch(t *testing.T) {
 	mem := vfs.NewMem()
 	l := open(t, mem, ByPwrite)
 	defer l.Close()
 	for i := uint64(1); i <= 20; i++ {
-		mustAppend(t, l, nil, run(i, 1, 1, 1000))
+		mustAppend(t, l, nil, makeEntries(i, 1, 1, 1000))
 	}
 	if err := l.Trim(20); err != nil {
 		t.Fatal(err)
@@ -169,7 +170,7 @@ func TestSparesMakeRoom(t *testing.T) {
 		t.Fatalf("%d spares, of which %d bytes are not needed", spares, surplus)
 	}
 	mem.SetLimit(mem.Used())
-	mustAppend(t, l, nil, run(21, 1, 1, 6000))
+	mustAppend(t, l, nil, makeEntries(21, 1, 1, 6000))
 	if l.Spares() != 1 || l.Surplus() != 0 || l.GiveBack() != 0 {
 		t.Fatalf("%d spares are left", l.Spares())
 	}

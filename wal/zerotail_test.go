@@ -7,19 +7,19 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestGoesOnInTheLastFile: where a recycled file, or a torn batch, would have the log begin a new file, and the disk has no
-// space for one, it goes on in the last one. The power may go at any moment on the way there, again and again.
-func TestGoesOnInTheLastFile(t *testing.T) {
-	methods(t, func(t *testing.T, m AppendMethod) {
+// TestContinuesInLastFileOnFullDisk checks that the log continues in the last file if stale or torn
+// bytes would require a new one and the disk is full. It also cuts the power at every step.
+func TestContinuesInLastFileOnFullDisk(t *testing.T) {
+	forEachMethod(t, func(t *testing.T, m AppendMethod) {
 		mem := vfs.NewMem()
 		l := open(t, mem, m)
 		var want model
 		add := func(l *Log, want *model, size int) error {
-			batch := run(want.last()+1, 2, 1, size)
+			batch := makeEntries(want.last()+1, 2, 1, size)
 			want.append(nil, batch)
 			return l.Append(nil, batch)
 		}
-		for l.spares.bytes() == 0 { // until there is a file to recycle
+		for l.spares.totalSize() == 0 { // until a file can be recycled
 			if err := add(l, &want, 600); err != nil {
 				t.Fatal(err)
 			}
@@ -28,7 +28,7 @@ func TestGoesOnInTheLastFile(t *testing.T) {
 			}
 			want.trimmed = want.last()
 		}
-		for l.spares.bytes() > 0 { // it is in use
+		for l.spares.totalSize() > 0 { // until the recycled file is in use
 			if err := add(l, &want, 600); err != nil {
 				t.Fatal(err)
 			}
@@ -48,11 +48,11 @@ func TestGoesOnInTheLastFile(t *testing.T) {
 		if err := add(crashed, &grown, 100); err != nil {
 			t.Fatalf("append on a full disk: %v", err)
 		}
-		// Nothing of an older life stands behind the end, where a later batch could lead up to it.
-		last := crashed.active()
+		// No stale bytes may remain after the end, where a later batch could connect to them.
+		last := crashed.activeFile()
 		for i, b := range last.buf[last.end:] {
 			if b != 0 {
-				t.Fatalf("%d bytes behind the end stands %#x", i, b)
+				t.Fatalf("byte %d after the end is %#x", i, b)
 			}
 		}
 		if err := grown.check(crashed); err != nil {
@@ -62,7 +62,7 @@ func TestGoesOnInTheLastFile(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		// The same with the power cut before each call.
+		// Repeat with a power cut before each call.
 		for n := 0; ; n++ {
 			disk := full()
 			seen := 0

@@ -10,9 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestLargeDataStandsInPlace: a batch with data that is written apart has the bytes that a copy of all would have, and
-// is found again.
-func TestLargeDataStandsInPlace(t *testing.T) {
+// TestLargeDataIsWrittenInPlace checks that a batch with external chunks has the same bytes as a
+// fully copied one and can be read back.
+func TestLargeDataIsWrittenInPlace(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		method := rapid.SampledFrom([]AppendMethod{ByPwrite, ByStores}).Draw(t, "method")
 		o := Options{FS: vfs.NewMem(), Dir: "log", FileBytes: 1 << 20, Method: method}
@@ -24,12 +24,12 @@ func TestLargeDataStandsInPlace(t *testing.T) {
 		for range rapid.IntRange(1, 3).Draw(t, "batches") {
 			var batch []raft.Entry
 			for range rapid.IntRange(1, 4).Draw(t, "entries") {
-				size := rapid.SampledFrom([]int{0, 1, 300, apartBytes - 1, apartBytes, apartBytes + 3, 2*apartBytes + 8}).Draw(t, "size")
+				size := rapid.SampledFrom([]int{0, 1, 300, minExternalBytes - 1, minExternalBytes, minExternalBytes + 3, 2*minExternalBytes + 8}).Draw(t, "size")
 				index := uint64(len(all) + 1)
 				e := raft.Entry{Index: index, Term: 1, Data: bytes.Repeat([]byte{byte(index), 7, byte(size)}, size/3+1)[:size]}
 				all, batch = append(all, e), append(batch, e)
 			}
-			checkApart(t, batch)
+			checkExternalChunks(t, batch)
 			if err := l.Append(&raft.HardState{Term: 1, Vote: 1, Commit: uint64(len(all))}, batch); err != nil {
 				t.Fatal(err)
 			}
@@ -47,28 +47,28 @@ func TestLargeDataStandsInPlace(t *testing.T) {
 		}
 		for i := range got {
 			if got[i].Index != all[i].Index || !bytes.Equal(got[i].Data, all[i].Data) {
-				t.Fatalf("entry %d is another", all[i].Index)
+				t.Fatalf("entry %d differs", all[i].Index)
 			}
 		}
 	})
 }
 
-// checkApart compares the pieces with what a record looks like to whoever reads it.
-func checkApart(t *rapid.T, batch []raft.Entry) {
-	e := encoder{id: 3, origin: 5, base: 4096, prev: 9}
+// checkExternalChunks assembles the encoder's output and checks that it decodes to the batch.
+func checkExternalChunks(t *rapid.T, batch []raft.Entry) {
+	e := encoder{id: 3, headerSum: 5, base: 4096, prev: 9}
 	for i := range batch {
-		e.entry(&batch[i])
+		e.appendEntry(&batch[i])
 	}
-	e.marker(4096, batch[0].Index, batch[len(batch)-1].Index)
+	e.appendMarker(4096, batch[0].Index, batch[len(batch)-1].Index)
 	file := make([]byte, 4096)
 	from := 0
-	for _, p := range e.pieces {
+	for _, p := range e.chunks {
 		file = append(append(file, e.buf[from:p.at]...), p.data...)
 		from = p.at
 	}
 	file = append(file, e.buf[from:]...)
-	if int64(len(file)) != e.at() {
-		t.Fatalf("%d bytes, and the next record would stand at %d", len(file), e.at())
+	if int64(len(file)) != e.offset() {
+		t.Fatalf("%d bytes written, but the next record's offset is %d", len(file), e.offset())
 	}
 	off, prev := int64(4096), uint64(9)
 	for i := range len(batch) + 1 {
@@ -84,7 +84,7 @@ func checkApart(t *rapid.T, batch []raft.Entry) {
 		}
 		off, prev = rec.end, rec.sum
 	}
-	if off != e.at() || prev != e.prev {
-		t.Fatalf("the last record ends at %d, not %d", off, e.at())
+	if off != e.offset() || prev != e.prev {
+		t.Fatalf("the last record ends at %d, not %d", off, e.offset())
 	}
 }

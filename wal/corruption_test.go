@@ -12,8 +12,9 @@ import (
 
 var errNoSpace = fmt.Errorf("injected: %w", syscall.ENOSPC)
 
-// written makes a log of several files, with a truncated suffix, hard states and trimmed files, and closes it or not.
-func written(t testing.TB, m AppendMethod, closed bool) (*vfs.Mem, *model) {
+// writeSampleLog creates a multi-file log with a truncated suffix, hard states and trimmed files,
+// and optionally closes it.
+func writeSampleLog(t testing.TB, m AppendMethod, closed bool) (*vfs.Mem, *model) {
 	t.Helper()
 	mem := vfs.NewMem()
 	l := open(t, mem, m)
@@ -24,9 +25,9 @@ func written(t testing.TB, m AppendMethod, closed bool) (*vfs.Mem, *model) {
 	}
 	add(&raft.HardState{Term: 1, Vote: 1}, nil)
 	for i := range uint64(7) {
-		add(nil, run(2*i+1, 2, 1, 700))
+		add(nil, makeEntries(2*i+1, 2, 1, 700))
 	}
-	add(&raft.HardState{Term: 2, Vote: 3, Commit: 9}, run(12, 2, 2, 500))
+	add(&raft.HardState{Term: 2, Vote: 3, Commit: 9}, makeEntries(12, 2, 2, 500))
 	if err := l.Trim(4); err != nil {
 		t.Fatal(err)
 	}
@@ -44,13 +45,13 @@ func written(t testing.TB, m AppendMethod, closed bool) (*vfs.Mem, *model) {
 
 func crashAll(mem *vfs.Mem) *vfs.Mem { return mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}) }
 
-// openDamaged wants a damaged log to be refused, or to hold everything. Never anything between.
-func openDamaged(mem *vfs.Mem, m AppendMethod, want *model) (refused bool, err error) {
+// openCorrupted checks that a corrupted log is either rejected or complete.
+func openCorrupted(mem *vfs.Mem, m AppendMethod, want *model) (rejected bool, err error) {
 	l, err := Open(Options{FS: mem, Dir: testDir, Owner: testOwner, FileBytes: 4096, Method: m})
 	var corrupt *vfs.CorruptError
 	if errors.As(err, &corrupt) {
 		if corrupt.File == "" || corrupt.Reason == "" {
-			return true, fmt.Errorf("the error does not say where or what: %+v", corrupt)
+			return true, fmt.Errorf("the error lacks a file or a reason: %+v", corrupt)
 		}
 		return true, nil
 	}
@@ -93,26 +94,26 @@ func logFiles(t testing.TB, fs vfs.FS) []string {
 	return logs
 }
 
-// TestFlippedBit flips a bit of every byte of every file.
+// TestFlippedBit flips one bit in each byte of each file.
 func TestFlippedBit(t *testing.T) {
 	for name, prepare := range map[string]func() (*vfs.Mem, *model){
-		"closed": func() (*vfs.Mem, *model) { return written(t, ByPwrite, true) },
-		"killed": func() (*vfs.Mem, *model) { return written(t, ByPwrite, false) },
+		"closed": func() (*vfs.Mem, *model) { return writeSampleLog(t, ByPwrite, true) },
+		"killed": func() (*vfs.Mem, *model) { return writeSampleLog(t, ByPwrite, false) },
 		"crashed and opened": func() (*vfs.Mem, *model) {
-			mem, want := written(t, ByPwrite, false)
+			mem, want := writeSampleLog(t, ByPwrite, false)
 			mem = mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
-			open(t, mem, ByPwrite) // serves entries from now on, so their loss must be seen
+			open(t, mem, ByPwrite) // the entries have now been served, so their loss must be detected
 			return mem, want
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			mem, want := prepare()
-			refused := 0
+			rejected := 0
 			files := append(logFiles(t, mem), originName)
 			if len(files) < 4 {
 				t.Fatalf("too few files: %v", files)
 			}
-			if name != "closed" { // the files before the last are the same
+			if name != "closed" { // the earlier files are identical in all cases
 				files = files[len(files)-2:]
 			}
 			for _, file := range files {
@@ -123,28 +124,29 @@ func TestFlippedBit(t *testing.T) {
 				for off := range info.Size {
 					left := crashAll(mem)
 					flip(t, left, file, off, 1<<(off*5%8))
-					bad, err := openDamaged(left, ByPwrite, want)
+					bad, err := openCorrupted(left, ByPwrite, want)
 					if err != nil {
 						t.Fatalf("bit of %s byte %d: %v", file, off, err)
 					}
 					if bad {
-						refused++
+						rejected++
 					}
 				}
 			}
-			if refused < 1000 {
-				t.Fatalf("only %d flips were seen", refused)
+			if rejected < 1000 {
+				t.Fatalf("only %d flips were seen", rejected)
 			}
 		})
 	}
 }
 
-// TestLostSectors zeroes every sector but those of the last note, which alone proves that the last batch was durable.
+// TestLostSectors zeroes each sector except those of the last note, which is the only proof that
+// the last batch was durable.
 func TestLostSectors(t *testing.T) {
-	mem, want := written(t, ByPwrite, true)
+	mem, want := writeSampleLog(t, ByPwrite, true)
 	files := logFiles(t, mem)
 	l := open(t, crashAll(mem), ByPwrite)
-	note := l.active().good
+	note := l.activeFile().batchEnd
 	for i, file := range files {
 		for off := int64(0); off < 4096; off += 512 {
 			if i == len(files)-1 && off+512 > note && off < note+noteSize {
@@ -159,20 +161,20 @@ func TestLostSectors(t *testing.T) {
 				t.Fatal(err)
 			}
 			f.Close()
-			refused, err := openDamaged(left, ByPwrite, want)
-			if err != nil || off == 0 && !refused {
-				t.Fatalf("sector at %d of %s: refused %v, %v", off, file, refused, err)
+			rejected, err := openCorrupted(left, ByPwrite, want)
+			if err != nil || off == 0 && !rejected {
+				t.Fatalf("sector at %d of %s: refused %v, %v", off, file, rejected, err)
 			}
 		}
 	}
 }
 
 func TestMissingAndMisplacedFiles(t *testing.T) {
-	mem, want := written(t, ByPwrite, true)
+	mem, want := writeSampleLog(t, ByPwrite, true)
 	files := logFiles(t, mem)
 	at := func(i int) string { return testDir + "/" + files[i] }
 	last := len(files) - 1
-	for name, hurt := range map[string]func(*vfs.Mem) error{
+	for name, corrupt := range map[string]func(*vfs.Mem) error{
 		"first removed":  func(m *vfs.Mem) error { return m.Remove(at(0)) },
 		"middle removed": func(m *vfs.Mem) error { return m.Remove(at(1)) },
 		"all removed": func(m *vfs.Mem) error {
@@ -219,12 +221,12 @@ func TestMissingAndMisplacedFiles(t *testing.T) {
 		},
 	} {
 		left := crashAll(mem)
-		if err := hurt(left); err != nil {
+		if err := corrupt(left); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		before := logFiles(t, left)
-		if refused, err := openDamaged(left, ByPwrite, want); !refused || err != nil {
-			t.Errorf("%s: refused %v, %v", name, refused, err)
+		if rejected, err := openCorrupted(left, ByPwrite, want); !rejected || err != nil {
+			t.Errorf("%s: refused %v, %v", name, rejected, err)
 		}
 		if after := logFiles(t, left); fmt.Sprint(after) != fmt.Sprint(before) {
 			t.Errorf("%s: a refused log was changed from %v to %v", name, before, after)
@@ -232,14 +234,15 @@ func TestMissingAndMisplacedFiles(t *testing.T) {
 	}
 }
 
-// TestFileOfAnotherLog puts in the place of a file one of the same id and indexes with other entries.
+// TestFileOfAnotherLog replaces a file with one that has the same ID and indexes but different
+// entries.
 func TestFileOfAnotherLog(t *testing.T) {
 	var logs [2]*vfs.Mem
 	for i := range logs {
 		logs[i] = vfs.NewMem()
 		l := open(t, logs[i], ByPwrite)
 		for index := uint64(1); index < 20; index++ {
-			e := run(index, 1, 1, 700)
+			e := makeEntries(index, 1, 1, 700)
 			e[0].Kind = raft.EntryKind(i + 1)
 			mustAppend(t, l, nil, e)
 		}
@@ -256,27 +259,27 @@ func TestFileOfAnotherLog(t *testing.T) {
 		if err := vfs.WriteFileAtomic(left, testDir, name, other); err != nil {
 			t.Fatal(err)
 		}
-		if refused, err := openDamaged(left, ByPwrite, &model{}); !refused {
+		if rejected, err := openCorrupted(left, ByPwrite, &model{}); !rejected {
 			t.Errorf("%s of another log was accepted (%v)", name, err)
 		}
 	}
 }
 
-// TestDamageUnderAnOpenLog reads entries whose bytes went bad after Open.
-func TestDamageUnderAnOpenLog(t *testing.T) {
-	mem, want := written(t, ByPwrite, true)
+// TestCorruptionAfterOpen reads entries that were corrupted after Open.
+func TestCorruptionAfterOpen(t *testing.T) {
+	mem, want := writeSampleLog(t, ByPwrite, true)
 	l := open(t, mem, ByPwrite)
 	defer l.Close()
 	seen := 0
 	for _, file := range logFiles(t, mem) {
 		for off := int64(headerSize); off < 4096; off += 3 {
 			flip(t, mem, file, off, 0x10)
-			got, err := all(l)
+			got, err := allEntries(l)
 			var corrupt *vfs.CorruptError
 			if errors.As(err, &corrupt) {
 				seen++
 				if corrupt.File != testDir+"/"+file {
-					t.Fatalf("damage in %s is told of %s", file, corrupt.File)
+					t.Fatalf("corruption in %s was reported for %s", file, corrupt.File)
 				}
 			} else if err == nil {
 				err = sameEntries(got, want.entries[l.FirstIndex()-1:])
