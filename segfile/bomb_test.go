@@ -7,8 +7,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// TestBombs: a block that decompresses to far more than it says it does is refused, and costs no memory for it. Its
-// checksum holds: it may come from whoever the file was fetched from.
+// TestBombs checks that a block that decompresses to far more than its declared size is rejected
+// without a large allocation. Its checksum is valid, as it could be in a file from a malicious
+// source.
 func TestBombs(t *testing.T) {
 	zeros := make([]byte, 32<<20)
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
@@ -19,13 +20,13 @@ func TestBombs(t *testing.T) {
 		for _, rawLen := range []uint32{0, 100, MaxBlockBytes, uint32(len(zeros))} {
 			block := make([]byte, blockHeaderLen, blockHeaderLen+len(stored))
 			head := blockHeader{method: m, rawLen: rawLen, storedLen: uint32(len(stored))}
-			head.put(block)
+			head.encode(block)
 			block = append(block, stored...)
 			head.checksum = blockSum(0, 0, block)
-			head.put(block)
+			head.encode(block)
 			r := &Reader{src: NewBytesSource("f", block), blocksEnd: uint64(len(block))}
 			r.slicer = r.src.(Slicer)
-			bounded(t, len(block), func() {
+			checkAllocBound(t, len(block), func() {
 				if b, err := r.Block(Handle{0, uint64(len(block))}, nil); !isCorrupt(err) {
 					t.Errorf("method %d, %d bytes stored, %d declared: %d bytes, %v", m, len(stored), rawLen, len(b), err)
 				}

@@ -9,22 +9,22 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Compression picks how a Writer compresses blocks. The zero value is the default.
+// Compression selects how a Writer compresses blocks. The zero value is the default.
 type Compression uint8
 
 const (
-	// DefaultCompression is S2: a cold point read takes the time of an uncompressed one, where zstd takes 1.7 times it
-	// for files a third smaller.
+	// DefaultCompression is S2. A cold point read is as fast as without compression, whereas zstd
+	// takes 1.7 times as long and makes files a third smaller.
 	DefaultCompression Compression = iota
-	// NoCompression stores every block as it is.
+	// NoCompression stores blocks uncompressed.
 	NoCompression
-	// S2 is the fast method.
+	// S2 favors speed.
 	S2
-	// Zstd is the dense method.
+	// Zstd favors compression ratio.
 	Zstd
 )
 
-// method is how one block is stored; its values are part of the format.
+// A method is the compression of one stored block. Its values are part of the file format.
 type method uint8
 
 const (
@@ -47,7 +47,7 @@ func newEncoder(c Compression) (*encoder, error) {
 	case DefaultCompression, S2:
 		return &encoder{method: methodS2}, nil
 	case Zstd:
-		// Single segments: the window is the frame's size, which bounds what a reader needs.
+		// In single-segment mode the window is the frame size, which bounds the reader's memory.
 		z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false),
 			zstd.WithLowerEncoderMem(true), zstd.WithSingleSegment(true))
 		if err != nil {
@@ -55,11 +55,11 @@ func newEncoder(c Compression) (*encoder, error) {
 		}
 		return &encoder{method: methodZstd, zstd: z}, nil
 	}
-	return nil, fmt.Errorf("segfile: no compression %d", c)
+	return nil, fmt.Errorf("segfile: unknown compression %d", c)
 }
 
-// encode returns the stored form of raw, valid until the next call. A block that does not shrink by an eighth is
-// stored as it is: reading it back then costs no decompression.
+// encode returns the stored form of raw, which is valid until the next call. A block that does not
+// shrink by at least an eighth is stored uncompressed, which saves decompression on reads.
 func (e *encoder) encode(raw []byte) (method, []byte) {
 	switch e.method {
 	case methodS2:
@@ -78,18 +78,19 @@ func (e *encoder) encode(raw []byte) (method, []byte) {
 	return e.method, e.buf
 }
 
-// decoder decompresses verified blocks for one Reader. The zstd decoder is made when the first such block is met: most
-// files have none. decode is safe for concurrent use.
+// A decoder decompresses verified blocks for one Reader. It is safe for concurrent use. The zstd
+// decoder is created lazily, because most files have no zstd blocks.
 type decoder struct {
 	once sync.Once
 	zstd *zstd.Decoder
 	err  error
 }
 
-var errLength = errors.New("declared and real length differ")
+var errLength = errors.New("declared and actual lengths differ")
 
-// decode fills dst, which has the declared raw length, from stored. Whatever lengths the compressed form states itself,
-// nothing is written beyond dst and no more is allocated, so that a bomb comes to nothing.
+// decode decompresses stored into dst, which has the declared raw length. It never writes or
+// allocates beyond dst, whatever lengths the compressed data claims, so decompression bombs are
+// harmless.
 func (d *decoder) decode(m method, dst, stored []byte) error {
 	switch m {
 	case methodNone:

@@ -7,56 +7,56 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// copyBytes is how much CopyTo reads at a time. A block that is larger is read in one piece.
+// copyBytes is the size of CopyTo's reads. A larger block is read all at once.
 const copyBytes = 1 << 20
 
-// CopyTo gives w the whole file, front to back, each byte read once, and holds every block, every section, their table and
-// the footer against their checksums. Only after it has returned nil is what w was given known to be the file as it was
-// written. Damage is a *vfs.CorruptError; w's own error is returned as it is.
+// CopyTo copies the whole file to w in one pass, verifying the checksums of all blocks, sections,
+// the section table and the footer. The copy is known to be intact only if CopyTo returns nil.
+// Corruption is reported as a *vfs.CorruptError, and errors from w are returned unwrapped.
 func (r *Reader) CopyTo(w io.Writer) (err error) {
 	c := copier{r: r, w: w}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer guard(r.Name(), 0, &err)
+	defer recoverFault(r.Name(), 0, &err)
 	for c.off < r.blocksEnd {
-		if err := c.block(); err != nil {
+		if err := c.copyBlock(); err != nil {
 			return err
 		}
 	}
 	for i := range r.sections {
 		s := &r.sections[i]
-		sum, err := c.pieces(r.foot.salt^uint64(s.kind), s.length)
+		sum, err := c.copyAndSum(r.foot.salt^uint64(s.kind), s.length)
 		if err != nil {
 			return err
 		}
 		if sum != s.checksum {
-			return corrupt(r.Name(), int64(s.offset), "section %d (%d bytes): checksum is %016x, computed %016x", s.kind,
+			return corruptError(r.Name(), int64(s.offset), "section %d (%d bytes): checksum is %016x, computed %016x", s.kind,
 				s.length, s.checksum, sum)
 		}
 	}
-	sum, err := c.pieces(r.foot.salt, uint64(r.foot.tableLen))
+	sum, err := c.copyAndSum(r.foot.salt, uint64(r.foot.tableLen))
 	if err != nil {
 		return err
 	}
 	if sum != r.foot.tableSum {
-		return corrupt(r.Name(), int64(r.foot.tableOffset), "section table checksum is %016x, computed %016x",
+		return corruptError(r.Name(), int64(r.foot.tableOffset), "section table checksum is %016x, computed %016x",
 			r.foot.tableSum, sum)
 	}
-	return c.footer()
+	return c.copyFooter()
 }
 
-// copier is one call of CopyTo.
+// A copier holds the state of one CopyTo call.
 type copier struct {
 	r    *Reader
 	w    io.Writer
-	off  uint64 // of what comes next
-	room []byte
-	read []byte // what was read and not taken, from off on
+	off  uint64 // offset of the next byte to copy
+	buf  []byte
+	read []byte // bytes read but not yet written, starting at off
 }
 
-// peek returns the next n bytes, which lie within the file.
+// peek returns the next n bytes, which must be within the file.
 func (c *copier) peek(n uint64) ([]byte, error) {
 	if uint64(len(c.read)) < n {
-		b, err := c.r.bytesInto(&c.room, c.off, min(max(n, copyBytes), c.r.foot.fileLen-c.off))
+		b, err := c.r.readRangeInto(&c.buf, c.off, min(max(n, copyBytes), c.r.foot.fileLen-c.off))
 		if err != nil {
 			return nil, err
 		}
@@ -65,8 +65,8 @@ func (c *copier) peek(n uint64) ([]byte, error) {
 	return c.read[:n], nil
 }
 
-// give passes the next n bytes on, which were peeked at.
-func (c *copier) give(n uint64) error {
+// emit writes the next n bytes, which must have been returned by peek.
+func (c *copier) emit(n uint64) error {
 	if _, err := c.w.Write(c.read[:n]); err != nil {
 		return err
 	}
@@ -74,10 +74,10 @@ func (c *copier) give(n uint64) error {
 	return nil
 }
 
-func (c *copier) block() error {
+func (c *copier) copyBlock() error {
 	r := c.r
 	if r.blocksEnd-c.off < blockHeaderLen {
-		return corrupt(r.Name(), int64(c.off), "%d bytes are too few for a block", r.blocksEnd-c.off)
+		return corruptError(r.Name(), int64(c.off), "%d bytes are too few for a block", r.blocksEnd-c.off)
 	}
 	b, err := c.peek(blockHeaderLen)
 	if err != nil {
@@ -85,7 +85,7 @@ func (c *copier) block() error {
 	}
 	n := blockHeaderLen + uint64(parseBlockHeader(b).storedLen)
 	if n > r.blocksEnd-c.off {
-		return corrupt(r.Name(), int64(c.off), "a block of %d bytes is out of bounds", n)
+		return corruptError(r.Name(), int64(c.off), "a block of %d bytes is out of bounds", n)
 	}
 	if b, err = c.peek(n); err != nil {
 		return err
@@ -93,11 +93,11 @@ func (c *copier) block() error {
 	if _, err := r.verifyBlock(c.off, b); err != nil {
 		return err
 	}
-	return c.give(n)
+	return c.emit(n)
 }
 
-// pieces passes the next n bytes on and returns their checksum.
-func (c *copier) pieces(seed, n uint64) (sum uint64, err error) {
+// copyAndSum copies the next n bytes and returns their checksum.
+func (c *copier) copyAndSum(seed, n uint64) (sum uint64, err error) {
 	var d xxhash.Digest
 	d.ResetWithSeed(seed)
 	for n > 0 {
@@ -107,7 +107,7 @@ func (c *copier) pieces(seed, n uint64) (sum uint64, err error) {
 			return 0, err
 		}
 		d.Write(b)
-		if err := c.give(piece); err != nil {
+		if err := c.emit(piece); err != nil {
 			return 0, err
 		}
 		n -= piece
@@ -115,7 +115,7 @@ func (c *copier) pieces(seed, n uint64) (sum uint64, err error) {
 	return d.Sum64(), nil
 }
 
-func (c *copier) footer() error {
+func (c *copier) copyFooter() error {
 	b, err := c.peek(footerLen)
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (c *copier) footer() error {
 		return err
 	}
 	if f != c.r.foot {
-		return corrupt(c.r.Name(), int64(c.off), "the footer has changed since the file was opened")
+		return corruptError(c.r.Name(), int64(c.off), "the footer has changed since the file was opened")
 	}
-	return c.give(footerLen)
+	return c.emit(footerLen)
 }

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestCopyTo: what is copied is the file, and no byte of it can change without being found.
+// TestCopyTo checks that the copy is identical and that a change to any byte is detected.
 func TestCopyTo(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		var buf bytes.Buffer
@@ -61,7 +61,7 @@ func TestCopyTo(t *testing.T) {
 	})
 }
 
-// TestCopyToLarge: blocks and sections that are larger than what is read at a time; and the writer's own error.
+// TestCopyToLarge covers data larger than the read size, and an error from the writer.
 func TestCopyToLarge(t *testing.T) {
 	var buf bytes.Buffer
 	w, err := NewWriter(&buf, WriterOptions{Compression: NoCompression})
@@ -89,18 +89,18 @@ func TestCopyToLarge(t *testing.T) {
 		t.Fatalf("%d bytes of %d: %v", got.Len(), buf.Len(), err)
 	}
 	full := errors.New("full")
-	if err := r.CopyTo(&limited{left: 2 << 20, err: full}); !errors.Is(err, full) {
+	if err := r.CopyTo(&limitedWriter{left: 2 << 20, err: full}); !errors.Is(err, full) {
 		t.Fatal(err)
 	}
 }
 
-// limited takes so many bytes.
-type limited struct {
+// limitedWriter fails after accepting a given number of bytes.
+type limitedWriter struct {
 	left int
 	err  error
 }
 
-func (l *limited) Write(p []byte) (int, error) {
+func (l *limitedWriter) Write(p []byte) (int, error) {
 	if l.left -= len(p); l.left < 0 {
 		return 0, l.err
 	}

@@ -1,19 +1,21 @@
-// Package segfile is the container of a sealed segment: checksummed, compressed blocks, then sections, then a footer.
-// It knows blocks and sections, not keys; package sstable gives them meaning. docs/reference/format/segment.md has the bytes.
+// Package segfile implements the container format of a sealed segment: checksummed, compressed
+// blocks, followed by sections and a footer. It has no notion of keys; package sstable interprets
+// the contents. docs/reference/format/segment.md describes the format.
 //
 // Invariants:
-//   - A file is written once, front to back, and never changed.
-//   - Every byte of a file is under a checksum: blocks each under their own, sections and the section table under one
-//     each, the footer under its own. A checksum is seeded with the file's salt and, for blocks, the file offset, so
-//     bytes of another file or another place never pass.
-//   - A checksum is compared before the bytes under it are interpreted or decompressed, and nothing is allocated by a
-//     declared length before that length was held against the file's size and [MaxBlockBytes].
-//   - From [Reader.MetaOffset] to the end the file is one contiguous piece that holds all that is not data, so one
-//     range request fetches it.
+//   - A file is written once, sequentially, and never modified.
+//   - Every byte is covered by a checksum. Each block, each section, the section table and the
+//     footer has its own. Checksums are seeded with the file's salt and, for blocks, the offset, so
+//     bytes from another file or position never verify.
+//   - Checksums are verified before data is interpreted or decompressed. Declared lengths are
+//     checked against the file size and [MaxBlockBytes] before any allocation.
+//   - All metadata is contiguous, from [Reader.MetaOffset] to the end of the file, so one range
+//     request can fetch it.
 //
-// Bytes that fail are reported as *vfs.CorruptError; an error of the source itself is passed on wrapped.
+// Invalid bytes are reported as a *vfs.CorruptError. Errors from the source are wrapped and
+// returned.
 //
-// The package starts no goroutines of its own. A [Writer] is for one goroutine, a [Reader] for any number. A caller
-// must not close a source or unmap its memory while a Reader's call is under way; what a Reader returned is on the heap
-// and outlives the source.
+// The package starts no goroutines. A [Writer] must be used by one goroutine; a [Reader] is safe
+// for concurrent use. The caller must not close or unmap a source during a Reader call. Returned
+// data is on the heap and remains valid after the source is closed.
 package segfile

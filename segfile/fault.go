@@ -1,13 +1,14 @@
 package segfile
 
-// guard makes the error of a page that the device cannot give. A source that is looked at in place may be a mapped
-// file, and touching such a page raises a fault, which would end the process. It is used as
+// recoverFault converts a memory fault into an error. A source that is read in place may be a
+// mapped file, and accessing a page that the device cannot read would otherwise crash the process.
+// Use it as follows:
 //
 //	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-//	defer guard(name, offset, &err)
+//	defer recoverFault(name, offset, &err)
 //
-// where offset is where the bytes being read begin.
-func guard(name string, offset uint64, err *error) {
+// offset is the start of the range being read.
+func recoverFault(name string, offset uint64, err *error) {
 	r := recover()
 	if r == nil {
 		return
@@ -15,5 +16,5 @@ func guard(name string, offset uint64, err *error) {
 	if _, ok := r.(interface{ Addr() uintptr }); !ok {
 		panic(r)
 	}
-	*err = corrupt(name, int64(offset), "the device does not give the bytes that begin here")
+	*err = corruptError(name, int64(offset), "I/O error while reading the mapped bytes at this offset")
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestPageThatCannotBeRead maps a file and cuts it, so that touching its pages raises SIGBUS, as a page does that the
-// device fails to read. It must be an error that names the file, not the end of the process.
+// TestPageThatCannotBeRead truncates a mapped file so that accessing it raises SIGBUS, as a device
+// read error would. The result must be an error that names the file, not a crash.
 func TestPageThatCannotBeRead(t *testing.T) {
 	fsys := vfs.NewOS()
 	name := filepath.Join(t.TempDir(), "segment")
@@ -57,12 +57,12 @@ func TestPageThatCannotBeRead(t *testing.T) {
 	} {
 		var corrupt *vfs.CorruptError
 		if err := read(); !errors.As(err, &corrupt) || corrupt.File != name {
-			t.Errorf("%s: error %v does not say that %s is damaged", what, err, name)
+			t.Errorf("%s: error %v does not report %s as corrupt", what, err, name)
 		}
 	}
 }
 
-// fileWriter writes a file from its beginning.
+// fileWriter writes a file sequentially.
 type fileWriter struct {
 	f   vfs.File
 	off int64

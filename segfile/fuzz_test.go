@@ -9,8 +9,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// bounded runs f, which reads input of the given length, and fails when it allocates over that and 1 MiB.
-func bounded(t *testing.T, input int, f func()) {
+// checkAllocBound runs f and fails if it allocates more than the input size plus 1 MiB.
+func checkAllocBound(t *testing.T, input int, f func()) {
 	t.Helper()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -21,7 +21,8 @@ func bounded(t *testing.T, input int, f func()) {
 	}
 }
 
-// reseal makes the checksums of footer and table right, so that what they cover is met by the checks behind them.
+// reseal recomputes the footer and table checksums, so that the fuzzer reaches the checks after
+// them.
 func reseal(file []byte) []byte {
 	if len(file) < footerLen {
 		return file
@@ -38,14 +39,14 @@ func reseal(file []byte) []byte {
 	return file
 }
 
-// FuzzOpen reads footer and table of anything, as it is and with right checksums.
+// FuzzOpen opens arbitrary bytes, both unchanged and with valid checksums.
 func FuzzOpen(f *testing.F) {
 	f.Add(smallFile(f, NoCompression))
 	f.Add(smallFile(f, Zstd))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, file []byte) {
 		for _, file := range [][]byte{file, reseal(bytes.Clone(file))} {
-			bounded(t, len(file), func() {
+			checkAllocBound(t, len(file), func() {
 				r, err := Open(NewBytesSource("f", file))
 				if err != nil {
 					if !isCorrupt(err) {
@@ -66,7 +67,7 @@ func FuzzOpen(f *testing.F) {
 	})
 }
 
-// FuzzBlock decodes anything as a stored block whose checksum holds.
+// FuzzBlock decodes arbitrary bytes as a stored block with a valid checksum.
 func FuzzBlock(f *testing.F) {
 	for _, c := range []Compression{NoCompression, S2, Zstd} {
 		e, err := newEncoder(c)
@@ -85,20 +86,20 @@ func FuzzBlock(f *testing.F) {
 		}
 		block := make([]byte, blockHeaderLen, blockHeaderLen+len(stored))
 		head := blockHeader{method: method(m), rawLen: rawLen, storedLen: uint32(len(stored))}
-		head.put(block)
+		head.encode(block)
 		block = append(block, stored...)
 		head.checksum = blockSum(0, 0, block)
-		head.put(block)
+		head.encode(block)
 		r := &Reader{src: NewBytesSource("f", block), blocksEnd: uint64(len(block))}
 		r.slicer = r.src.(Slicer)
 		h := Handle{0, uint64(len(block))}
-		bounded(t, len(block), func() {
+		checkAllocBound(t, len(block), func() {
 			b, err := r.Block(h, nil)
 			if err != nil && !isCorrupt(err) || err == nil && uint32(len(b)) != rawLen {
 				t.Fatalf("Block: %d bytes of %d, %v", len(b), rawLen, err)
 			}
 		})
-		bounded(t, len(block), func() {
+		checkAllocBound(t, len(block), func() {
 			run, err := r.OpenRun(h, uint64(rawLen))
 			if err == nil {
 				_, err = run.All()
@@ -110,7 +111,7 @@ func FuzzBlock(f *testing.F) {
 	})
 }
 
-// FuzzRun opens anything as a run, its pieces' lengths from a directory whose checksum holds.
+// FuzzRun opens a run with an arbitrary directory that has a valid checksum.
 func FuzzRun(f *testing.F) {
 	f.Add([]byte("aaa"), []byte{20, 0, 0, 0, 20, 0, 0, 0}, uint64(PieceBytes+3))
 	f.Add([]byte("aaa"), []byte{255, 255, 255, 255, 20, 0, 0, 0}, uint64(PieceBytes+3))
@@ -132,7 +133,7 @@ func FuzzRun(f *testing.F) {
 		if _, err := w.Finish(); err != nil {
 			t.Fatal(err)
 		}
-		bounded(t, buf.Len(), func() {
+		checkAllocBound(t, buf.Len(), func() {
 			r, err := Open(NewBytesSource("f", buf.Bytes()))
 			if err != nil {
 				t.Fatal(err)

@@ -12,43 +12,45 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Reader reads a finished file. It is immutable and safe for concurrent use. What it returns is on the heap.
+// A Reader reads a finished file. It is immutable and safe for concurrent use. Returned data is on
+// the heap.
 type Reader struct {
 	src       Source
-	slicer    Slicer // src, when it can be looked at in place
+	slicer    Slicer // src, if it can be read in place
 	foot      footer
 	sections  []section
-	blocksEnd uint64 // blocks lie in [0, blocksEnd)
-	lender    Lender // src, when it lends
+	blocksEnd uint64 // blocks occupy [0, blocksEnd)
+	lender    Lender // src, if it is a Lender
 	dec       decoder
-	room      sync.Pool // of *[]byte: blocks as they are stored, on the way from a source that is no Slicer
+	bufPool   sync.Pool // *[]byte buffers for reading stored blocks from a source that is not a Slicer
 }
 
-// Open verifies the footer and the section table of src. Blocks and sections are verified as they are read.
+// Open verifies the footer and the section table of src. Blocks and sections are verified as they
+// are read.
 func Open(src Source) (_ *Reader, err error) {
 	r := &Reader{src: src}
-	r.room.New = func() any { return new([]byte) }
+	r.bufPool.New = func() any { return new([]byte) }
 	r.slicer, _ = src.(Slicer)
 	r.lender, _ = src.(Lender)
 	size := src.Size()
 	if size < footerLen {
-		return nil, corrupt(src.Name(), 0, "%d bytes are too few for a segment file; it was truncated", size)
+		return nil, corruptError(src.Name(), 0, "%d bytes are too few for a segment file; it was truncated", size)
 	}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer guard(src.Name(), uint64(size-footerLen), &err)
-	b, err := r.bytes(uint64(size-footerLen), footerLen)
+	defer recoverFault(src.Name(), uint64(size-footerLen), &err)
+	b, err := r.readRange(uint64(size-footerLen), footerLen)
 	if err != nil {
 		return nil, err
 	}
 	if r.foot, err = parseFooter(src.Name(), b, size); err != nil {
 		return nil, err
 	}
-	table, err := r.bytes(r.foot.tableOffset, uint64(r.foot.tableLen))
+	table, err := r.readRange(r.foot.tableOffset, uint64(r.foot.tableLen))
 	if err != nil {
 		return nil, err
 	}
 	if got := seededSum(r.foot.salt, table); got != r.foot.tableSum {
-		return nil, corrupt(src.Name(), int64(r.foot.tableOffset), "section table checksum is %016x, computed %016x",
+		return nil, corruptError(src.Name(), int64(r.foot.tableOffset), "section table checksum is %016x, computed %016x",
 			r.foot.tableSum, got)
 	}
 	if r.sections, err = parseTable(src.Name(), table, r.foot); err != nil {
@@ -61,22 +63,22 @@ func Open(src Source) (_ *Reader, err error) {
 	return r, nil
 }
 
-// Name is the source's name.
+// Name returns the source's name.
 func (r *Reader) Name() string { return r.src.Name() }
 
-// Size is the file's length in bytes.
+// Size returns the file's length in bytes.
 func (r *Reader) Size() uint64 { return r.foot.fileLen }
 
-// Salt is what WriterOptions.Salt was.
+// Salt returns the WriterOptions.Salt that the file was written with.
 func (r *Reader) Salt() uint64 { return r.foot.salt }
 
-// MetaOffset is where the meta tail begins, and the blocks of data end.
+// MetaOffset returns the offset at which the data blocks end and the meta tail begins.
 func (r *Reader) MetaOffset() uint64 { return r.foot.metaOffset }
 
-// BlocksEnd is where the last block ends, those of the meta tail included.
+// BlocksEnd returns the end offset of the last block, including blocks in the meta tail.
 func (r *Reader) BlocksEnd() uint64 { return r.blocksEnd }
 
-// SectionAt says where a section lies; false when the file has none of this kind.
+// SectionAt returns the location of a section and reports whether the file has one of that kind.
 func (r *Reader) SectionAt(kind uint32) (Handle, bool) {
 	for i := range r.sections {
 		if s := &r.sections[i]; s.kind == kind {
@@ -86,41 +88,41 @@ func (r *Reader) SectionAt(kind uint32) (Handle, bool) {
 	return Handle{}, false
 }
 
-// Section reads and verifies a section. A missing one is a *vfs.CorruptError: who asks needs it.
+// Section reads and verifies a required section. A missing section is a *vfs.CorruptError.
 func (r *Reader) Section(kind uint32) ([]byte, error) {
 	for i := range r.sections {
 		if s := &r.sections[i]; s.kind == kind {
-			return r.section(s)
+			return r.readSection(s)
 		}
 	}
-	return nil, corrupt(r.Name(), int64(r.foot.tableOffset), "section %d is missing", kind)
+	return nil, corruptError(r.Name(), int64(r.foot.tableOffset), "section %d is missing", kind)
 }
 
-func (r *Reader) section(s *section) (_ []byte, err error) {
+func (r *Reader) readSection(s *section) (_ []byte, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer guard(r.Name(), s.offset, &err)
-	b, err := r.bytes(s.offset, s.length)
+	defer recoverFault(r.Name(), s.offset, &err)
+	b, err := r.readRange(s.offset, s.length)
 	if err != nil {
 		return nil, err
 	}
 	if r.slicer != nil {
-		b = bytes.Clone(b) // verified below, so it is the copy that is trusted
+		b = bytes.Clone(b) // verify the copy that is returned
 	}
 	if got := seededSum(r.foot.salt^uint64(s.kind), b); got != s.checksum {
-		return nil, corrupt(r.Name(), int64(s.offset), "section %d (%d bytes): checksum is %016x, computed %016x",
+		return nil, corruptError(r.Name(), int64(s.offset), "section %d (%d bytes): checksum is %016x, computed %016x",
 			s.kind, s.length, s.checksum, got)
 	}
 	return b, nil
 }
 
-// Block reads the block at h, verifies it, and returns its bytes, in dst's memory when that is large enough.
+// Block reads, verifies and decompresses the block at h. It reuses dst if it is large enough.
 func (r *Reader) Block(h Handle, dst []byte) (_ []byte, err error) {
 	if err := r.checkHandle(h); err != nil {
 		return nil, err
 	}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer guard(r.Name(), h.Offset, &err)
-	// What is returned is decoded, or copied, out of what follows.
+	defer recoverFault(r.Name(), h.Offset, &err)
+	// The result is decoded or copied from stored, so stored can be released on return.
 	var stored []byte
 	if r.lender != nil {
 		b, loan := r.lender.Lend(int64(h.Offset), int64(h.Length))
@@ -130,18 +132,18 @@ func (r *Reader) Block(h Handle, dst []byte) (_ []byte, err error) {
 		stored = b
 	}
 	if stored == nil {
-		var room *[]byte
+		var buf *[]byte
 		if r.slicer == nil {
-			room = r.room.Get().(*[]byte)
-			defer r.room.Put(room)
+			buf = r.bufPool.Get().(*[]byte)
+			defer r.bufPool.Put(buf)
 		}
-		if stored, err = r.bytesInto(room, h.Offset, h.Length); err != nil {
+		if stored, err = r.readRangeInto(buf, h.Offset, h.Length); err != nil {
 			return nil, err
 		}
 	}
 	head, err := r.verifyBlock(h.Offset, stored)
 	if err != nil {
-		if head, stored, err = r.again(h, err); err != nil {
+		if head, stored, err = r.rereadBlock(h, err); err != nil {
 			return nil, err
 		}
 	}
@@ -151,22 +153,23 @@ func (r *Reader) Block(h Handle, dst []byte) (_ []byte, err error) {
 	return r.decode(head, h.Offset, stored, dst[:0])
 }
 
-// storedBlock reads the block at h as it stands in the file, in dst's memory if that is large enough, and verifies it.
+// storedBlock reads and verifies the block at h without decompressing it. It reuses dst if it is
+// large enough.
 func (r *Reader) storedBlock(h Handle, dst []byte) (head blockHeader, stored []byte, err error) {
 	if err := r.checkHandle(h); err != nil {
 		return head, nil, err
 	}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer guard(r.Name(), h.Offset, &err)
-	b, err := r.bytesInto(&dst, h.Offset, h.Length)
+	defer recoverFault(r.Name(), h.Offset, &err)
+	b, err := r.readRangeInto(&dst, h.Offset, h.Length)
 	if err != nil {
 		return head, nil, err
 	}
 	if r.slicer != nil {
-		b = append(dst[:0], b...) // what is verified below is this copy
+		b = append(dst[:0], b...) // verify the copy that is returned
 	}
 	if head, err = r.verifyBlock(h.Offset, b); err != nil {
-		if head, b, err = r.again(h, err); err != nil {
+		if head, b, err = r.rereadBlock(h, err); err != nil {
 			return head, nil, err
 		}
 	}
@@ -176,11 +179,12 @@ func (r *Reader) storedBlock(h Handle, dst []byte) (head blockHeader, stored []b
 	return head, b[blockHeaderLen:], nil
 }
 
-// again reads a damaged block once more, if the source may have given a bad copy of it, and verifies it.
-func (r *Reader) again(h Handle, damage error) (head blockHeader, stored []byte, err error) {
+// rereadBlock reads and verifies a corrupt block again if the source may have returned a bad cached
+// copy.
+func (r *Reader) rereadBlock(h Handle, verifyErr error) (head blockHeader, stored []byte, err error) {
 	src, ok := r.src.(Refresher)
 	if !ok {
-		return head, nil, damage
+		return head, nil, verifyErr
 	}
 	stored = make([]byte, h.Length)
 	if n, err := src.ReadFresh(stored, int64(h.Offset)); uint64(n) != h.Length {
@@ -192,55 +196,57 @@ func (r *Reader) again(h Handle, damage error) (head blockHeader, stored []byte,
 
 func (r *Reader) checkLength(head blockHeader, h Handle) error {
 	if n := blockHeaderLen + uint64(head.storedLen); n != h.Length {
-		return corrupt(r.Name(), int64(h.Offset), "block is %d bytes long, its reference says %d", n, h.Length)
+		return corruptError(r.Name(), int64(h.Offset), "block is %d bytes long, but its handle records %d", n, h.Length)
 	}
 	return nil
 }
 
 func (r *Reader) checkHandle(h Handle) error {
 	if h.Length < blockHeaderLen || h.Offset > r.blocksEnd || h.Length > r.blocksEnd-h.Offset {
-		return corrupt(r.Name(), int64(min(h.Offset, r.blocksEnd)),
+		return corruptError(r.Name(), int64(min(h.Offset, r.blocksEnd)),
 			"reference to a block at %d, %d bytes, is out of bounds", h.Offset, h.Length)
 	}
 	return nil
 }
 
-// verifyBlock checks the block that b begins with: bounds first, then the checksum.
+// verifyBlock checks the bounds and then the checksum of the block at the start of b.
 func (r *Reader) verifyBlock(offset uint64, b []byte) (blockHeader, error) {
 	if len(b) < blockHeaderLen {
-		return blockHeader{}, corrupt(r.Name(), int64(offset), "%d bytes are too few for a block", len(b))
+		return blockHeader{}, corruptError(r.Name(), int64(offset), "%d bytes are too few for a block", len(b))
 	}
 	head := parseBlockHeader(b)
 	if head.rawLen > MaxBlockBytes || uint64(head.storedLen) > uint64(len(b)-blockHeaderLen) {
-		return blockHeader{}, corrupt(r.Name(), int64(offset), "block of %d bytes, %d stored, is out of bounds",
+		return blockHeader{}, corruptError(r.Name(), int64(offset), "block of %d bytes, %d stored, is out of bounds",
 			head.rawLen, head.storedLen)
 	}
 	got := blockSum(r.foot.salt, offset, b[:blockHeaderLen+int(head.storedLen)])
 	if got != head.checksum {
-		return blockHeader{}, corrupt(r.Name(), int64(offset), "block checksum is %016x, computed %016x",
+		return blockHeader{}, corruptError(r.Name(), int64(offset), "block checksum is %016x, computed %016x",
 			head.checksum, got)
 	}
 	return head, nil
 }
 
-// decode appends the bytes of a verified block to dst.
+// decode appends the decompressed contents of a verified block to dst.
 func (r *Reader) decode(head blockHeader, offset uint64, b, dst []byte) ([]byte, error) {
 	at, n := len(dst), int(head.rawLen)
 	dst = slices.Grow(dst, n)[:at+n]
 	if err := r.dec.decode(head.method, dst[at:at+n:at+n], b[blockHeaderLen:]); err != nil {
-		return nil, corrupt(r.Name(), int64(offset), "block does not decompress: %v", err)
+		return nil, corruptError(r.Name(), int64(offset), "block does not decompress: %v", err)
 	}
 	return dst, nil
 }
 
-// bytes returns [off, off+n), in place where the source allows it. The caller has checked the bounds.
-func (r *Reader) bytes(off, n uint64) ([]byte, error) {
-	var room []byte
-	return r.bytesInto(&room, off, n)
+// readRange returns bytes [off, off+n), in place if the source allows it. The caller must check the
+// bounds.
+func (r *Reader) readRange(off, n uint64) ([]byte, error) {
+	var buf []byte
+	return r.readRangeInto(&buf, off, n)
 }
 
-// bytesInto is bytes, which takes room for what cannot be looked at in place, and makes it larger if need be.
-func (r *Reader) bytesInto(room *[]byte, off, n uint64) ([]byte, error) {
+// readRangeInto is like readRange, but reads into *buf, growing it as needed, if the source cannot
+// be read in place.
+func (r *Reader) readRangeInto(buf *[]byte, off, n uint64) ([]byte, error) {
 	if r.slicer != nil {
 		b, err := r.slicer.Slice(int64(off), int64(n))
 		if err != nil {
@@ -248,10 +254,10 @@ func (r *Reader) bytesInto(room *[]byte, off, n uint64) ([]byte, error) {
 		}
 		return b, nil
 	}
-	if uint64(cap(*room)) < n {
-		*room = make([]byte, n)
+	if uint64(cap(*buf)) < n {
+		*buf = make([]byte, n)
 	}
-	b := (*room)[:n]
+	b := (*buf)[:n]
 	if got, err := r.src.ReadAt(b, int64(off)); uint64(got) != n {
 		return nil, r.readError(off, err)
 	}
@@ -260,7 +266,7 @@ func (r *Reader) bytesInto(room *[]byte, off, n uint64) ([]byte, error) {
 
 func (r *Reader) readError(off uint64, err error) error {
 	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return corrupt(r.Name(), int64(off), "the file ends early; it was truncated after it was opened")
+		return corruptError(r.Name(), int64(off), "the file ends early; it was truncated after it was opened")
 	}
 	if errors.As(err, new(*vfs.CorruptError)) {
 		return err

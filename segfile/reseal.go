@@ -6,18 +6,19 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// A checksum tells an accident, not a forger: anybody can compute it. These functions do, for tests and demonstrations of what does tell
-// a forger. They take files that were whole before some of their bytes were changed, none of them a length or an offset.
+// Checksums detect accidents, not tampering, because anyone can recompute them. These functions do
+// so, for tests and demonstrations of tamper detection. They require a file that was valid before
+// some bytes were changed, none of which was a length or an offset.
 
-// ResealBlock makes the checksum of the block at an offset right.
+// ResealBlock recomputes the checksum of the block at offset.
 func ResealBlock(file []byte, offset uint64) {
 	h := parseBlockHeader(file[offset:])
 	salt := binary.LittleEndian.Uint64(file[len(file)-footerLen+32:])
 	h.checksum = blockSum(salt, offset, file[offset:][:blockHeaderLen+int(h.storedLen)])
-	h.put(file[offset:])
+	h.encode(file[offset:])
 }
 
-// Reseal makes all checksums of a file right.
+// Reseal recomputes all checksums of a file.
 func Reseal(file []byte) {
 	le, foot := binary.LittleEndian, file[len(file)-footerLen:]
 	tableAt, salt := le.Uint64(foot), le.Uint64(foot[32:])

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestReseal: a whole file stays as it is, and one with a changed byte opens again.
+// TestReseal checks that a valid file is unchanged and that a modified block verifies again.
 func TestReseal(t *testing.T) {
 	was, err := os.ReadFile("testdata/small.seg")
 	if err != nil {

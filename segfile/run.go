@@ -5,30 +5,31 @@ import (
 	"slices"
 )
 
-// A run is data of any length in pieces of PieceBytes, each a block, the last one shorter; then, when there is more
-// than one, their directory, a block of method 0:
+// A run stores data of any length as a sequence of blocks, called pieces, of PieceBytes each; the
+// last may be shorter. If there is more than one piece, an uncompressed directory block follows:
 //
-//	per piece: length in the file u32, header included
+//	per piece: stored length u32, including the header
 //
-// So a range of the data is read by reading the directory and the pieces it touches.
+// Reading a range of the data therefore requires only the directory and the pieces that overlap the
+// range.
 
-// PieceBytes is how much of a run's data a block holds.
+// PieceBytes is the amount of a run's data in each block.
 const PieceBytes = 64 << 10
 
-// MaxRunBytes bounds a run's data: its directory is one block.
+// MaxRunBytes is the maximum size of a run's data, such that its directory fits in one block.
 const MaxRunBytes = MaxBlockBytes / 4 * PieceBytes
 
-func pieces(size uint64) uint64 { return max(1, (size+PieceBytes-1)/PieceBytes) }
+func pieceCount(size uint64) uint64 { return max(1, (size+PieceBytes-1)/PieceBytes) }
 
-// directoryLen is what the directory takes in the file.
+// directoryLen returns the stored size of the directory of a run of size bytes.
 func directoryLen(size uint64) uint64 {
-	if n := pieces(size); n > 1 {
+	if n := pieceCount(size); n > 1 {
 		return blockHeaderLen + 4*n
 	}
 	return 0
 }
 
-// AppendRun adds data of at most MaxRunBytes under one handle, for Reader.OpenRun.
+// AppendRun appends up to MaxRunBytes of data under one handle, to be read with Reader.OpenRun.
 func (w *Writer) AppendRun(data []byte) (Handle, error) {
 	h, directory := Handle{Offset: w.offset}, []byte(nil)
 	for {
@@ -44,12 +45,12 @@ func (w *Writer) AppendRun(data []byte) (Handle, error) {
 	}
 }
 
-// CopyRun adds a run of another file without decompressing it, and holds one piece at a time.
+// CopyRun appends a run from another file without decompressing it, buffering one piece at a time.
 func (w *Writer) CopyRun(run *Run) (Handle, error) {
 	h, directory := Handle{Offset: w.offset}, []byte(nil)
 	var buf []byte
 	for i := range run.Pieces() {
-		m, rawLen, stored, err := run.stored(i, buf)
+		m, rawLen, stored, err := run.storedPiece(i, buf)
 		if err != nil {
 			return Handle{}, err
 		}
@@ -73,22 +74,23 @@ func (w *Writer) endRun(h Handle, directory []byte) (Handle, error) {
 	return h, nil
 }
 
-// Run reads a run's data by range. It is immutable and safe for concurrent use.
+// A Run provides random access to a run's data. It is immutable and safe for concurrent use.
 type Run struct {
 	r      *Reader
 	size   uint64
 	offset uint64
-	ends   []uint64 // of the pieces, from offset
+	ends   []uint64 // end of each piece, relative to offset
 }
 
-// OpenRun reads the directory of the run at h, whose data is size bytes, and holds it against h.
+// OpenRun reads the directory of the run at h, which holds size bytes of data, and validates it
+// against h.
 func (r *Reader) OpenRun(h Handle, size uint64) (*Run, error) {
 	if err := r.checkHandle(h); err != nil {
 		return nil, err
 	}
-	n, dir := pieces(size), directoryLen(size)
+	n, dir := pieceCount(size), directoryLen(size)
 	if size > MaxRunBytes || h.Length < n*blockHeaderLen+dir {
-		return nil, corrupt(r.Name(), int64(h.Offset), "run of %d bytes in %d", size, h.Length)
+		return nil, corruptError(r.Name(), int64(h.Offset), "run of %d bytes does not fit in %d stored bytes", size, h.Length)
 	}
 	run := &Run{r: r, size: size, offset: h.Offset}
 	if n == 1 {
@@ -101,7 +103,7 @@ func (r *Reader) OpenRun(h Handle, size uint64) (*Run, error) {
 		return nil, err
 	}
 	if uint64(len(b)) != 4*n {
-		return nil, corrupt(r.Name(), int64(at.Offset), "run's directory has %d bytes, for %d pieces", len(b), n)
+		return nil, corruptError(r.Name(), int64(at.Offset), "run directory has %d bytes for %d pieces", len(b), n)
 	}
 	run.ends = make([]uint64, n)
 	end := uint64(0)
@@ -110,33 +112,33 @@ func (r *Reader) OpenRun(h Handle, size uint64) (*Run, error) {
 		run.ends[i] = end
 	}
 	if end != h.Length-dir {
-		return nil, corrupt(r.Name(), int64(at.Offset), "run's pieces end at %d, its directory begins at %d",
+		return nil, corruptError(r.Name(), int64(at.Offset), "run pieces end at %d, but the directory begins at %d",
 			h.Offset+end, at.Offset)
 	}
 	return run, nil
 }
 
-// Pieces is how many pieces the run has. All but the last have PieceBytes.
+// Pieces returns the number of pieces. All but the last hold PieceBytes.
 func (run *Run) Pieces() int { return len(run.ends) }
 
-// Size is how long the data is.
+// Size returns the length of the data.
 func (run *Run) Size() uint64 { return run.size }
 
-// Piece reads and verifies piece i, in dst's memory when that is large enough.
+// Piece reads and verifies piece i. It reuses dst if it is large enough.
 func (run *Run) Piece(i int, dst []byte) ([]byte, error) {
-	h := run.handle(i)
+	h := run.pieceHandle(i)
 	b, err := run.r.Block(h, dst)
 	if err != nil {
 		return nil, err
 	}
 	if uint64(len(b)) != run.pieceLen(i) {
-		return nil, corrupt(run.r.Name(), int64(h.Offset), "piece %d of a run has %d bytes, not %d", i, len(b),
+		return nil, corruptError(run.r.Name(), int64(h.Offset), "piece %d of a run has %d bytes, not %d", i, len(b),
 			run.pieceLen(i))
 	}
 	return b, nil
 }
 
-// All reads the whole data. Memory follows what was really read, not what was declared.
+// All reads all of the data. It allocates as it reads instead of trusting the declared size.
 func (run *Run) All() ([]byte, error) {
 	if src, ok := run.r.src.(Prefetcher); ok && run.Pieces() > 2 {
 		src.Prefetch(int64(run.offset), int64(run.ends[len(run.ends)-1]))
@@ -154,7 +156,7 @@ func (run *Run) All() ([]byte, error) {
 	return out, nil
 }
 
-func (run *Run) handle(i int) Handle {
+func (run *Run) pieceHandle(i int) Handle {
 	at := uint64(0)
 	if i > 0 {
 		at = run.ends[i-1]
@@ -164,15 +166,16 @@ func (run *Run) handle(i int) Handle {
 
 func (run *Run) pieceLen(i int) uint64 { return min(PieceBytes, run.size-uint64(i)*PieceBytes) }
 
-// stored reads piece i as it stands in the file, in dst's memory if that is large enough, and verifies it.
-func (run *Run) stored(i int, dst []byte) (m method, rawLen int, stored []byte, err error) {
-	h := run.handle(i)
+// storedPiece reads and verifies piece i without decompressing it. It reuses dst if it is large
+// enough.
+func (run *Run) storedPiece(i int, dst []byte) (m method, rawLen int, stored []byte, err error) {
+	h := run.pieceHandle(i)
 	head, b, err := run.r.storedBlock(h, dst)
 	if err != nil {
 		return 0, 0, nil, err
 	}
 	if uint64(head.rawLen) != run.pieceLen(i) {
-		return 0, 0, nil, corrupt(run.r.Name(), int64(h.Offset), "piece %d of a run has %d bytes, not %d", i,
+		return 0, 0, nil, corruptError(run.r.Name(), int64(h.Offset), "piece %d of a run has %d bytes, not %d", i,
 			head.rawLen, run.pieceLen(i))
 	}
 	return head.method, int(head.rawLen), b, nil

@@ -128,7 +128,8 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// checkRun reads a run whole, by piece, under wrong sizes and handles, and copies it.
+// checkRun reads a run whole and by piece, copies it, and checks that wrong sizes and handles are
+// rejected.
 func checkRun(t *rapid.T, r *Reader, b written) {
 	size := uint64(len(b.data))
 	run, err := r.OpenRun(b.handle, size)
@@ -203,7 +204,7 @@ func smallFile(t testing.TB, c Compression) []byte {
 	return buf.Bytes()
 }
 
-// readAll reads everything in a file: blocks front to back, and all sections.
+// readAll reads all blocks and sections of a file.
 func readAll(file []byte) error {
 	r, err := Open(NewBytesSource("f", file))
 	if err != nil {
@@ -249,7 +250,8 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 	}
 }
 
-// TestTableMustTile holds the section table to one section behind the other, from the meta tail to the table.
+// TestTableMustTile checks that sections must be contiguous and lie between the start of the meta
+// tail and the table.
 func TestTableMustTile(t *testing.T) {
 	f := footer{tableOffset: 100, metaOffset: 50}
 	for name, c := range map[string]struct {
@@ -305,13 +307,14 @@ func TestErrorsOfTheSource(t *testing.T) {
 			t.Errorf("a failed read is %v", err)
 		}
 	}
-	src.err = errShort // truncated behind our back
+	src.err = errShort // truncated after opening
 	if _, err := r.Section(1); !isCorrupt(err) {
 		t.Errorf("a short read is %v", err)
 	}
 }
 
-// TestOffsetsBeyond32Bits reads blocks at the end of a file of 16 GiB, of which only the end exists.
+// TestOffsetsBeyond32Bits reads blocks at the end of a file of 16 GiB, of which only the end
+// exists.
 func TestOffsetsBeyond32Bits(t *testing.T) {
 	const before = 16 << 30
 	var buf bytes.Buffer
@@ -348,7 +351,7 @@ func TestOffsetsBeyond32Bits(t *testing.T) {
 	}
 }
 
-// tailSource is a file whose first bytes nobody reads.
+// tailSource is a file whose first bytes are never read.
 type tailSource struct {
 	before int64
 	tail   []byte
@@ -378,7 +381,7 @@ func (s *failingSource) ReadAt(p []byte, off int64) (int, error) {
 	return s.Source.ReadAt(p, off)
 }
 
-func TestWriterRefuses(t *testing.T) {
+func TestWriterRejectsInvalidUse(t *testing.T) {
 	for name, use := range map[string]func(w *Writer) error{
 		"a block too long": func(w *Writer) error {
 			_, err := w.AppendBlock(make([]byte, MaxBlockBytes+1))
@@ -405,7 +408,7 @@ func TestWriterRefuses(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := use(w); err == nil {
-			t.Errorf("%s is taken", name)
+			t.Errorf("%s was accepted", name)
 		}
 		if _, err := w.Finish(); err == nil {
 			t.Errorf("%s: finishes", name)
@@ -423,7 +426,7 @@ func TestWriterRefuses(t *testing.T) {
 		t.Error("a file beyond the limit")
 	}
 	if _, err := NewWriter(&bytes.Buffer{}, WriterOptions{Compression: 99}); err == nil {
-		t.Error("compression 99 is taken")
+		t.Error("compression 99 was accepted")
 	}
 }
 
@@ -462,7 +465,7 @@ func TestFileSource(t *testing.T) {
 	}
 }
 
-var update = flag.Bool("update", false, "write golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 func TestGolden(t *testing.T) {
 	file := smallFile(t, NoCompression)
