@@ -4,118 +4,83 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
+	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/forward"
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// applier is the apply loop's queue. The core's MaxApplyingBytes bounds it.
+const (
+	// flushRetry is how often the apply loop retries while it waits for the flusher.
+	flushRetry = 10 * time.Millisecond
+	// sealRetry is how long a member waits for a requested seal before it requests another.
+	sealRetry = 2 * time.Second
+)
+
+var errMemtablesFull = fmt.Errorf("%w: the memtables are full", ErrBlocked)
+
+// appliedPosition is the position of the last applied entry. The apply loop updates it, and any
+// goroutine may read it.
+type appliedPosition struct {
+	index atomic.Uint64
+	term  atomic.Uint64 // 0 until this incarnation has applied an entry
+}
+
+// applier applies committed entries and snapshots to the ledger, and resolves the writes and reads
+// that wait for them.
 type applier struct {
-	mu      sync.Mutex
-	queue   []batch
-	poke    chan struct{} // capacity 1
-	applied atomic.Uint64 // index of the last applied entry
-	term    atomic.Uint64 // its term, once one was applied in this life of the process
-	waiting readers
+	opts       *Options
+	ledger     *ledger.Ledger
+	status     *atomic.Pointer[raft.Status]
+	applied    *appliedPosition
+	steps      *stepCounters
+	waiters    *waiters
+	applyQueue *applyQueue
+	responses  *responseBuffer
+	signer     *signer.Daemon
+	failover   *failover.Agent
+	lifecycle  *lifecycle
+	clock      *clusterClock
+	health     *health
+	queue      *proposalQueue
+	submitter  *submitter
+	reads      *readIndexer
+	writer     *logWriter
+	installer  *snapshotInstaller
+	inbox      *inbox
+	fail       func(error)
 
-	commands []ledger.Committed // room for those of a run; the apply loop's
-	results  []ledger.Result    // theirs; the apply loop's
+	wakeup chan struct{} // capacity 1
 
-	seal *proposal // the last one that askForSeal began; owned by the apply loop
+	// Owned by the apply loop.
+	commands []ledger.Committed // reusable buffer for the commands of a run
+	results  []ledger.Result    // the results of those commands
+	seal     *proposal          // the last seal that requestSealIfOverdue submitted
 }
 
-// batch is what the apply loop is to do next: install a snapshot, if there is one, and then apply entries.
-type batch struct {
-	install *raft.Snapshot
-	entries []raft.Entry
-}
+func (a *applier) wake() { signal(a.wakeup) }
 
-func (a *applier) push(b batch) {
-	a.mu.Lock()
-	a.queue = append(a.queue, b)
-	a.mu.Unlock()
-}
-
-func (a *applier) pop() (b batch, ok bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if len(a.queue) == 0 {
-		return b, false
-	}
-	b = a.queue[0]
-	a.queue[0] = batch{}
-	a.queue = a.queue[1:]
-	return b, true
-}
-
-// gather adds the entries of the batches that follow to one that is to be applied now: many of them at once cost less.
-func (a *applier) gather(b *batch) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if b.install != nil || len(a.queue) == 0 {
-		return
-	}
-	parts := [][]raft.Entry{b.entries}
-	for len(a.queue) > 0 && a.queue[0].install == nil {
-		parts = append(parts, a.queue[0].entries)
-		a.queue[0] = batch{}
-		a.queue = a.queue[1:]
-	}
-	b.entries = slices.Concat(parts...)
-}
-
-// pushBack gives back what pop gave.
-func (a *applier) pushBack(b batch) {
-	a.mu.Lock()
-	a.queue = slices.Insert(a.queue, 0, b)
-	a.mu.Unlock()
-}
-
-// superseded says that a snapshot waits behind what is being applied.
-func (a *applier) superseded() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.nextInstall() >= 0
-}
-
-// skip passes over what stands before the next snapshot, which covers it; false when there is none.
-func (a *applier) skip() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	i := a.nextInstall()
-	if i > 0 {
-		a.queue = slices.Delete(a.queue, 0, i)
-	}
-	return i >= 0
-}
-
-// nextInstall is the place in the queue of the first snapshot; less than 0 when there is none. The caller holds mu.
-func (a *applier) nextInstall() int {
-	return slices.IndexFunc(a.queue, func(b batch) bool { return b.install != nil })
-}
-
-// runApplier is the apply loop.
-func (n *Node) runApplier() {
-	defer n.goroutines.Done()
+// run runs the apply loop until the node stops or fails.
+func (a *applier) run() {
 	for {
 		select {
-		case <-n.stop:
+		case <-a.lifecycle.stop:
 			return
-		case <-n.failed:
+		case <-a.lifecycle.failed:
 			return
-		case <-n.applier.poke:
+		case <-a.wakeup:
 		}
 		for worked := true; worked; {
 			var err error
-			switch worked, err = n.pulses.applier.step(n.ApplyStep); {
-			case errors.Is(err, errOverfull):
-				worked = n.pause(flushRetry)
+			switch worked, err = a.steps.applier.step(a.step); {
+			case errors.Is(err, errMemtablesFull):
+				worked = a.lifecycle.sleep(flushRetry)
 			case errors.Is(err, ErrBlocked):
-				worked = n.pause(spaceRetry)
+				worked = a.lifecycle.sleep(spaceRetry)
 			case err != nil:
 				return
 			}
@@ -123,98 +88,134 @@ func (n *Node) runApplier() {
 	}
 }
 
-// ApplyStep is the step of the apply loop: it applies the next batch of committed entries.
-func (n *Node) ApplyStep() (worked bool, err error) {
-	if err := n.Err(); err != nil {
+// step implements [Node.ApplyStep].
+func (a *applier) step() (worked bool, err error) {
+	if err := a.lifecycle.err(); err != nil {
 		return false, err
 	}
-	n.askForSeal()
-	if n.ledger.Overfull() {
-		return false, errOverfull
+	a.requestSealIfOverdue()
+	if a.ledger.Overfull() {
+		return false, errMemtablesFull
 	}
-	b, ok := n.applier.pop()
+	b, ok := a.applyQueue.pop()
 	if !ok {
 		return false, nil
 	}
-	if n.waiters.empty() {
-		n.applier.gather(&b) // nobody waits for the first of many
+	if a.waiters.isEmpty() {
+		a.applyQueue.coalesce(&b) // no waiter is delayed by a larger batch
 	}
 	if b.install != nil {
-		if err = n.applySnapshot(*b.install); errors.Is(err, ledger.ErrNoRoom) {
-			n.applier.pushBack(b)
-			n.opts.Logger.Warn("a snapshot waits for disk space", "error", err, "retry_in", spaceRetry)
+		if err = a.applySnapshot(*b.install); errors.Is(err, ledger.ErrNoRoom) {
+			a.applyQueue.pushFront(b)
+			a.opts.Logger.Warn("a snapshot waits for disk space", "error", err, "retry_in", spaceRetry)
 			return false, ErrBlocked
 		}
 	}
 	if err == nil && len(b.entries) > 0 {
 		var left []raft.Entry
-		if left, err = n.apply(b.entries); isCold(err) {
-			if n.applier.skip() { // who waits for one of them is told when it is installed
+		if left, err = a.applyEntries(b.entries); isColdError(err) {
+			if a.applyQueue.skipToSnapshot() {
+				// The waiters are resolved when the snapshot is installed.
 				return true, nil
 			}
-			n.applier.pushBack(batch{entries: left})
-			n.opts.Logger.Warn("apply waits for a segment in the object store", "error", err, "retry_in", spaceRetry)
+			a.applyQueue.pushFront(applyBatch{entries: left})
+			a.opts.Logger.Warn("apply waits for a segment in the object store", "error", err, "retry_in", spaceRetry)
 			return len(left) < len(b.entries), ErrBlocked
 		}
 	}
 	if err != nil {
-		n.fail(err)
+		a.fail(err)
 	}
 	return true, err
 }
 
-// isCold says that an error is about the object store, not about what this node has.
-func isCold(err error) bool {
+// isColdError reports whether err concerns the object store rather than local data.
+func isColdError(err error) bool {
 	var cold *ledger.ColdError
 	return errors.As(err, &cold)
 }
 
-// apply applies committed entries and answers their waiters. With a *ledger.ColdError, which a ledger returns in manual mode,
-// or when a snapshot waits behind the entries, come those that are left to be applied once the object store can be read.
-func (n *Node) apply(entries []raft.Entry) (left []raft.Entry, err error) {
-	left, wants, err := n.applyRuns(entries)
-	if err != nil && !isCold(err) {
+// requestSealIfOverdue requests a seal from the leader if the memtable is too large for this
+// member.
+//
+// The leader decides when to seal, and throttles writes only for its own flusher. A member with
+// less memory (ledger.Options.MemtableBytes) therefore requests seals as an operator would, and
+// leaves entries unapplied until its flusher has freed memory.
+func (a *applier) requestSealIfOverdue() {
+	if a.seal != nil && len(a.seal.done) == 0 || !a.ledger.OverdueSeal() || a.status.Load().Role == raft.Leader {
+		return
+	}
+	p := newProposal(ledger.SealNow())
+	p.deadline = a.clock.deadlineOf(a.opts.Now().Add(sealRetry))
+	if a.submitter.enqueue(p) == nil {
+		a.seal = p
+	}
+}
+
+// applySnapshot installs snap and resolves the writes and reads that it covers.
+func (a *applier) applySnapshot(snap raft.Snapshot) error {
+	if err := a.installer.install(snap); err != nil {
+		return err
+	}
+	a.applied.index.Store(snap.Index)
+	a.applied.term.Store(snap.Term)
+	for _, p := range a.waiters.removeThrough(snap.Index) {
+		p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+			Detail: "this node fell behind and took over another member's state; the write may be in it"}})
+	}
+	a.reads.releaseThrough(snap.Index)
+	a.inbox.reportProgress(0, snap.Index, nil)
+	a.signer.Applied()
+	a.writer.wake()
+	return nil
+}
+
+// applyEntries applies committed entries and resolves their waiters. With a *ledger.ColdError, it
+// also returns the entries to retry once the object store is readable. The ledger returns that
+// error in manual mode, or when a snapshot is queued after the entries.
+func (a *applier) applyEntries(entries []raft.Entry) (left []raft.Entry, err error) {
+	left, maintenance, err := a.applyRuns(entries)
+	if err != nil && !isColdError(err) {
 		return left, err
 	}
 	if done := len(entries) - len(left); done > 0 {
 		last := &entries[done-1]
-		n.applier.term.Store(last.Term)
-		n.answer(n.applier.waiting.release(last.Index), nil)
-		n.updateLinear()
-		n.report(0, last.Index, wants)
-		n.signer.Applied()
-		n.sendAnswers()
+		a.applied.term.Store(last.Term)
+		a.reads.releaseThrough(last.Index)
+		a.health.updateLocalReads()
+		a.inbox.reportProgress(0, last.Index, maintenance)
+		a.signer.Applied()
+		a.responses.flush()
 	}
 	return left, err
 }
 
-// applyRuns applies entries, those that lie between two changes of members as one batch. It returns those that it could
-// not apply, and the wants of the ledger among the others.
-func (n *Node) applyRuns(entries []raft.Entry) (left []raft.Entry, wants []ledger.WantKey, err error) {
+// applyRuns applies each run of entries between membership changes as one batch. It returns the
+// entries that it could not apply, and the keys of the maintenance commands that it applied.
+func (a *applier) applyRuns(entries []raft.Entry) (left []raft.Entry, maintenance []ledger.WantKey, err error) {
 	for len(entries) > 0 {
 		run := entries
-		if i := slices.IndexFunc(entries, isMembers); i == 0 {
-			n.ledger.SetMembers(entries[0].Data)
+		if i := slices.IndexFunc(entries, isMembersEntry); i == 0 {
+			a.ledger.SetMembers(entries[0].Data)
 			run = entries[:1]
 		} else if i > 0 {
 			run = entries[:i]
 		}
-		done, err := n.applyRun(run)
-		if err != nil && !isCold(err) {
+		done, err := a.applyRun(run)
+		if err != nil && !isColdError(err) {
 			return entries, nil, err
 		}
-		wants, entries = n.settle(run[:done], wants), entries[done:]
+		maintenance, entries = a.resolveWaiters(run[:done], maintenance), entries[done:]
 		if err != nil {
-			return entries, wants, err
+			return entries, maintenance, err
 		}
 	}
-	return nil, wants, nil
+	return nil, maintenance, nil
 }
 
-// applyRun gives the ledger the commands among entries; what becomes of each stands in results. It returns how many of the
-// entries are applied: all of them, unless there is an error.
-func (n *Node) applyRun(entries []raft.Entry) (done int, err error) {
-	a := &n.applier
+// applyRun applies the commands among entries and stores their results in a.results. It returns the
+// number of entries applied, which is len(entries) unless there is an error.
+func (a *applier) applyRun(entries []raft.Entry) (done int, err error) {
 	a.commands = a.commands[:0]
 	for i := range entries {
 		switch e := &entries[i]; e.Kind {
@@ -225,16 +226,17 @@ func (n *Node) applyRun(entries []raft.Entry) (done int, err error) {
 			return 0, fmt.Errorf("apply entry %d of term %d: kind %d is not known to this version", e.Index, e.Term, e.Kind)
 		}
 	}
-	a.results, err = n.ledger.ApplyBatch(a.commands, a.results[:0])
-	clear(a.commands) // they must not hold data that nobody else does
+	a.results, err = a.ledger.ApplyBatch(a.commands, a.results[:0])
+	clear(a.commands) // do not keep the entries' data alive
 	if err != nil {
-		return beforeCommand(entries, len(a.results)), err
+		return indexOfCommand(entries, len(a.results)), err
 	}
 	return len(entries), nil
 }
 
-// beforeCommand is how many entries stand before command n, counted from 0, which is among them.
-func beforeCommand(entries []raft.Entry, n int) int {
+// indexOfCommand returns the position in entries of command n, counting from 0. The command must
+// exist.
+func indexOfCommand(entries []raft.Entry, n int) int {
 	return slices.IndexFunc(entries, func(e raft.Entry) bool {
 		if e.Kind == raft.EntryNormal {
 			n--
@@ -243,67 +245,54 @@ func beforeCommand(entries []raft.Entry, n int) int {
 	})
 }
 
-// settle answers the waiters of entries that were applied, and adds their wants.
-func (n *Node) settle(entries []raft.Entry, wants []ledger.WantKey) []ledger.WantKey {
+// resolveWaiters resolves the waiters of applied entries, and appends the keys of their maintenance
+// commands to maintenance.
+func (a *applier) resolveWaiters(entries []raft.Entry, maintenance []ledger.WantKey) []ledger.WantKey {
 	if len(entries) == 0 {
-		return wants
+		return maintenance
 	}
-	n.applier.applied.Store(entries[len(entries)-1].Index)
-	results := n.applier.results
+	a.applied.index.Store(entries[len(entries)-1].Index)
+	results := a.results
 	for i := range entries {
 		e := &entries[i]
 		var result ledger.Result
 		if e.Kind == raft.EntryNormal {
 			result, results = results[0], results[1:]
 		}
-		p, lost := n.waiters.pop(raft.Position{Index: e.Index, Term: e.Term})
+		p, lost := a.waiters.pop(raft.Position{Index: e.Index, Term: e.Term})
 		if p != nil {
-			if p.want != nil {
-				wants = append(wants, *p.want)
+			if p.maintenanceKey != nil {
+				maintenance = append(maintenance, *p.maintenanceKey)
 			}
-			p.resolve(outcome{result: result, err: n.failover.Withheld()})
+			p.resolve(outcome{result: result, err: a.failover.Withheld()})
 		}
 		for _, p := range lost {
-			n.retry(p)
+			a.retryProposal(p)
 		}
 	}
-	return wants
+	return maintenance
 }
 
-// retry gives a write whose entry will certainly never be applied to whoever leads now, as long as its caller waits.
-func (n *Node) retry(p *proposal) {
+// retryProposal resubmits a write whose entry will definitely never be applied, provided that its
+// caller is still waiting.
+func (a *applier) retryProposal(p *proposal) {
 	switch {
-	case p.want != nil: // the ledger wants it again if it still does
+	case p.maintenanceKey != nil: // the ledger requests it again if it is still needed
 	case p.remote != nil:
-		p.resolve(outcome{err: forward.ErrElsewhere})
+		p.resolve(outcome{err: errNotLeader})
 	case p.chained:
 		p.resolve(brokenChain())
-	case p.expired(n.now()): // no tick will find it any more
+	case p.isExpired(a.clock.now()): // it is in no queue, so no tick would expire it
 		p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NoLeader,
 			Detail: "the leader changed, and no time was left to try again; the write was not applied"}})
 	default:
-		p.data = raft.AppendData(make([]byte, 0, len(p.data)), p.data) // the log owns what was proposed
-		if refusal := n.count(p); refusal != nil {
-			p.resolve(outcome{err: refusal})
+		// The log owns the proposed data.
+		p.data = raft.AppendData(make([]byte, 0, len(p.data)), p.data)
+		if rejection := a.queue.reserve(p); rejection != nil {
+			p.resolve(outcome{err: rejection})
 			return
 		}
-		p.state.Store(queued)
-		n.inbox.addProposals(p)
-	}
-}
-
-// updateLinear notes whether this node's applied state may be read as it is: it is the only member, has been since an
-// entry that it has applied, and has applied one of its own term, and with it all that came before. Every acknowledged
-// write is then applied, because it is acknowledged after it is applied. With a learner beside it that would not do: a
-// learner may have applied, and served to a reader, what is committed and not applied here yet.
-func (n *Node) updateLinear() {
-	n.linearMu.Lock()
-	defer n.linearMu.Unlock()
-	st := n.status.Load()
-	linear := st.Role == raft.Leader && len(st.Members.Members) == 1 && st.Members.SoleVoter(st.ID) &&
-		n.applier.applied.Load() >= st.MembersIndex && n.applier.term.Load() == st.Term && n.Err() == nil
-	n.linear.Store(linear)
-	if linear {
-		n.setReady()
+		p.state.Store(proposalQueued)
+		a.inbox.addProposals(p)
 	}
 }

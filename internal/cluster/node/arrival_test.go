@@ -65,7 +65,7 @@ func TestConfirmedWriteOfLostLeader(t *testing.T) {
 // TestWriteThroughLaggard: a node that lags behind goes on taking writes for a cluster that has them.
 func TestWriteThroughLaggard(t *testing.T) {
 	c, through, w := confirmed(t)
-	c.tick(arrivalPatience*through.opts.ElectionTicks + 2)
+	c.tick(localApplyTimeouts*through.opts.ElectionTicks + 2)
 	if r, err, done := w.p.Outcome(); !done || err != nil || r.Count != 1 {
 		t.Errorf("outcome %+v, %v, %v", r, err, done)
 	}

@@ -54,7 +54,7 @@ func (c *cluster) fillSegments(segments int) {
 func lags(t *testing.T) (c *cluster, had int) {
 	c = newCluster(t, 3, trimEarly)
 	c.leader()
-	if c.node(3).core.SoftState().Leader == 3 {
+	if c.node(3).raft.core.SoftState().Leader == 3 {
 		// Its log may end further than the others'.
 		c.changed(c.node(3).BeginTransfer(1, c.now.Add(time.Minute)))
 	}
@@ -74,7 +74,7 @@ func lags(t *testing.T) (c *cluster, had int) {
 func (c *cluster) caughtUp() {
 	c.t.Helper()
 	c.until("every node has a state", func() bool {
-		return !slices.ContainsFunc(c.nodes, func(m *machine) bool { return m.node == nil || m.node.core == nil })
+		return !slices.ContainsFunc(c.nodes, func(m *machine) bool { return m.node == nil || m.node.raft.core == nil })
 	})
 	c.leader()
 	c.mustWrite(c.leader(), "last", "word")
@@ -110,15 +110,15 @@ func TestClusterCatchesUp(t *testing.T) {
 	}
 	c.member(3).lazy["apply"] = true
 	c.until("the core wants it installed", func() bool {
-		return n.awaitsInstall()
+		return n.writer.isAwaitingInstall()
 	})
 	for n.copier.Installed() == 0 {
 		if _, err := n.ApplyStep(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if at := n.copier.Installed(); n.applier.applied.Load() < at {
-		t.Errorf("applied is %d after a snapshot at %d", n.applier.applied.Load(), at)
+	if at := n.copier.Installed(); n.applied.index.Load() < at {
+		t.Errorf("applied is %d after a snapshot at %d", n.applied.index.Load(), at)
 	}
 	c.member(3).lazy["apply"] = false
 	c.caughtUp()
@@ -158,7 +158,7 @@ func TestWriteInASnapshotIsUnknown(t *testing.T) {
 	var lead *Node
 	c.until("another leader", func() bool {
 		for _, m := range c.nodes {
-			if m.id != id && m.node.core.SoftState().Leader == m.id {
+			if m.id != id && m.node.raft.core.SoftState().Leader == m.id {
 				lead = m.node
 			}
 		}
@@ -233,7 +233,7 @@ func TestClusterCatchesUpThroughCrashes(t *testing.T) {
 			c.wire = slices.DeleteFunc(c.wire, func(p packet) bool { return p.to == 3 || p.from == 3 })
 			m.fsys = image
 			c.restart(3)
-			if m.node.restoring.Load() {
+			if m.node.rebuilding.Load() {
 				t.Fatalf("round %d: the crash has left a damaged state: %s", round, m.node.Status().Fault)
 			}
 		} else {
@@ -346,7 +346,7 @@ func TestClusterRebuilds(t *testing.T) {
 			d.do(t, c.member(victim).fsys)
 			c.restart(victim)
 			n := c.node(victim)
-			if st := n.Status(); !n.restoring.Load() || !strings.Contains(st.Fault, "rebuilding from peers") || st.Ready {
+			if st := n.Status(); !n.rebuilding.Load() || !strings.Contains(st.Fault, "rebuilding from peers") || st.Ready {
 				t.Fatalf("the node is not rebuilding: %+v", st)
 			}
 			if _, err, done := n.Begin(put("k", "v"), c.now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {
@@ -366,7 +366,7 @@ func TestClusterRebuilds(t *testing.T) {
 			c.caughtUp()
 			c.kill(victim)
 			c.restart(victim)
-			if c.node(victim).restoring.Load() {
+			if c.node(victim).rebuilding.Load() {
 				t.Fatal("it is rebuilt again")
 			}
 			c.caughtUp()
@@ -442,7 +442,7 @@ func TestDivergedReplicaRebuilds(t *testing.T) {
 	c.kill(id)
 	c.fillSegments(1)
 	c.restart(id)
-	if !c.node(id).restoring.Load() {
+	if !c.node(id).rebuilding.Load() {
 		t.Fatal("it is not rebuilt")
 	}
 	c.caughtUp()
@@ -489,11 +489,11 @@ func TestDamageOfTheLogIsNoReasonToRebuild(t *testing.T) {
 	n := c.follower()
 	for file, want := range map[string]bool{"data/wal/0000000000000001.log": false, "data/segments/x.seg": true,
 		"data/MANIFEST": true} {
-		if err := fmt.Errorf("apply: %w", &vfs.CorruptError{File: file}); n.unsound(err) != want {
+		if err := fmt.Errorf("apply: %w", &vfs.CorruptError{File: file}); n.rebuilder.isStateCorrupt(err) != want {
 			t.Errorf("damage of %s: rebuilt %v", file, !want)
 		}
 	}
-	if n.unsound(errors.New("of another kind")) || !n.unsound(&ledger.DivergedError{}) {
+	if n.rebuilder.isStateCorrupt(errors.New("of another kind")) || !n.rebuilder.isStateCorrupt(&ledger.DivergedError{}) {
 		t.Error("other errors are taken for damage, or divergence is not")
 	}
 }

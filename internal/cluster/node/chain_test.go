@@ -17,7 +17,7 @@ func chainOf(t *testing.T, n *Node, length int) []*proposal {
 	for i := range cmds {
 		cmds[i] = &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("key"), Value: []byte{byte(i)}}}}
 	}
-	chain, err := n.beginChain(t.Context(), cmds)
+	chain, err := n.submitter.enqueueChain(t.Context(), cmds)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func TestChainIsForwardedWhole(t *testing.T) {
 	if _, err := n.Turn(); err != nil {
 		t.Fatal(err)
 	}
-	if sent := n.forwards.sent; len(sent) != 2 || len(sent[0].batch) != length {
+	if sent := n.loop.forwarder.inFlight; len(sent) != 2 || len(sent[0].batch) != length {
 		t.Fatalf("%d batches were sent, want two of %d writes", len(sent), length)
 	}
 	var last uint64
@@ -68,7 +68,7 @@ func TestChainIsNotRetried(t *testing.T) {
 			t.Errorf("write %d: %+v", i, o)
 		}
 	}
-	if queued := n.queued.Load(); queued != 0 {
+	if queued := n.queue.count.Load(); queued != 0 {
 		t.Errorf("%d writes still count as waiting", queued)
 	}
 }

@@ -22,14 +22,15 @@ func TestChangeWithoutALeader(t *testing.T) {
 		}
 	}
 	c.until("the leader steps down", func() bool { return left.Status().Leader == 0 })
-	began := left.ticks
+	noLeaderTicks := uint64(noLeaderTimeouts * left.opts.ElectionMaxTicks)
+	began := left.raft.ticks
 	p := left.BeginLeave(9, c.now.Add(time.Minute))
 	var unavailable *nodeapi.Unavailable
 	if err := c.changed(p); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NoLeader {
 		t.Fatalf("%v", err)
 	}
-	if took := left.ticks - began; took < left.noLeaderTicks() || took > 2*left.noLeaderTicks() {
-		t.Errorf("answered after %d ticks; a leader is given %d to appear", took, left.noLeaderTicks())
+	if took := left.raft.ticks - began; took < noLeaderTicks || took > 2*noLeaderTicks {
+		t.Errorf("answered after %d ticks; a leader is given %d to appear", took, noLeaderTicks)
 	}
 }
 

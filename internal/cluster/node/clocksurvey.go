@@ -2,116 +2,142 @@ package node
 
 import (
 	"encoding/binary"
+	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 const (
-	// levelClocks is the least level of a program that may answer for its clock. Some of that level drop the question.
+	// levelClocks is the lowest feature level at which a member may respond to a clockMessage. Some
+	// versions at that level drop the request.
 	levelClocks = 3
-	// clockLogPause is the least time between two lines of the log about clocks.
-	clockLogPause = 10 * time.Second
+	// clockLogInterval is the minimum time between two log messages about clocks.
+	clockLogInterval = 10 * time.Second
 )
 
-// clockMessage asks a member for its wall clock, or answers. An answer repeats life and asked. Encoding:
+// A clockMessage is a request for a member's wall clock, or the response. A response echoes
+// incarnation and sentAt. Encoding:
 //
-//	kind u8 = 20 · is an answer u8 · life u64 · asked u64 · wall i64
+//	kind u8 = 20 · is response u8 · incarnation u64 · sent at u64 · wall i64
 type clockMessage struct {
-	answer bool
-	life   uint64        // of the process that asks
-	asked  time.Duration // when, by the monotonic clock of that process
-	wall   int64         // microseconds since the epoch; 0 in a question
+	isResponse  bool
+	incarnation uint64        // of the requester
+	sentAt      time.Duration // on the requester's monotonic clock
+	wall        int64         // microseconds since the epoch; 0 in a request
 }
 
 func (m clockMessage) encode() []byte {
-	b := wire.AppendBool([]byte{byte(requestClock)}, m.answer)
-	for _, v := range [...]uint64{m.life, uint64(m.asked), uint64(m.wall)} {
+	b := wire.AppendBool([]byte{byte(requestClock)}, m.isResponse)
+	for _, v := range [...]uint64{m.incarnation, uint64(m.sentAt), uint64(m.wall)} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
 	return b
 }
 
 func parseClockMessage(b []byte) (clockMessage, error) {
-	r := newReader(b)
+	r := newRequestReader(b)
 	r.FailIf(requestKind(r.U8()) != requestClock)
-	m := clockMessage{answer: r.Bool(), life: r.BE64(), asked: time.Duration(r.BE64()), wall: int64(r.BE64())}
+	m := clockMessage{isResponse: r.Bool(), incarnation: r.BE64(), sentAt: time.Duration(r.BE64()), wall: int64(r.BE64())}
 	return m, r.end(requestClock)
 }
 
-// surveyClocks asks the members whose turn it is, and judges by the answers so far. For the raft loop, like all in this file.
-func (n *Node) surveyClocks() {
-	s, now := &n.time.survey, n.reading()
+// clockSurveyor compares the members' wall clocks and publishes the resulting cluster time to
+// clusterClock. It runs on the raft loop.
+type clockSurveyor struct {
+	opts   *Options
+	ledger *ledger.Ledger
+	status *atomic.Pointer[raft.Status]
+	net    *peerNetwork
+	raft   *raftState
+	clock  *clusterClock
+	health *health
+
+	// Owned by the raft loop.
+	survey     clock.Survey
+	ledTerm    uint64        // the last term in which this node was the leader
+	logged     clock.Trouble // the fault that was last logged
+	quietUntil instant       // no fault is logged before this time
+}
+
+// pollClocks queries the members whose turn it is, and updates the verdict from the responses so
+// far.
+func (cs *clockSurveyor) pollClocks() {
+	s, now := &cs.survey, cs.clock.reading()
 	var peers []clock.Peer
-	for _, m := range n.status.Load().Members.Members {
-		level, heard := n.peerLevel(m.ID)
-		if m.ID != n.opts.NodeID && (!heard || level >= levelClocks) && !n.removed.Load() {
+	for _, m := range cs.status.Load().Members.Members {
+		level, isKnown := cs.net.peerLevel(m.ID)
+		if m.ID != cs.opts.NodeID && (!isKnown || level >= levelClocks) && !cs.health.removed.Load() {
 			peers = append(peers, clock.Peer{ID: m.ID, Voter: !m.Role.Learns()})
 		}
 	}
 	s.SetPeers(peers)
-	n.doubtClock(now)
-	s.Ask(now, n.soft.Leader != 0, func(id uint64) bool {
-		return n.net().SendRequest(id, clockMessage{life: n.forwards.life, asked: now.Elapsed}.encode())
+	cs.markSuspect(now)
+	s.Ask(now, cs.raft.soft.Leader != 0, func(id uint64) bool {
+		return cs.net.SendRequest(id, clockMessage{incarnation: cs.raft.incarnation, sentAt: now.Elapsed}.encode())
 	})
-	n.judgeClocks(now)
+	cs.updateVerdict(now)
 }
 
-// doubtClock begins the wait for the other members' clocks if this node's has leapt, or it has begun to lead, and says so.
-func (n *Node) doubtClock(now clock.Reading) bool {
-	k, known := &n.time, n.core.SoftState()
-	elected := known.Role == raft.Leader && known.Term != k.led
+// markSuspect starts waiting for the other members' clocks if the local clock has jumped or this
+// node has just become the leader. It reports whether it did.
+func (cs *clockSurveyor) markSuspect(now clock.Reading) bool {
+	known := cs.raft.core.SoftState()
+	elected := known.Role == raft.Leader && known.Term != cs.ledTerm
 	if elected {
-		k.led = known.Term
-		k.survey.Doubt(now)
+		cs.ledTerm = known.Term
+		cs.survey.Doubt(now)
 	}
-	return k.survey.Observe(now) || elected
+	return cs.survey.Observe(now) || elected
 }
 
-func (n *Node) judgeClocks(now clock.Reading) {
-	n.time.verdict.Store(new(n.time.survey.Verdict(now, n.ledger.Time())))
+func (cs *clockSurveyor) updateVerdict(now clock.Reading) {
+	cs.clock.verdict.Store(new(cs.survey.Verdict(now, cs.ledger.Time())))
 }
 
-// takeClock answers a question, or takes an answer.
-func (n *Node) takeClock(from uint64, payload []byte) error {
+// handleMessage responds to a clock request or records a response.
+func (cs *clockSurveyor) handleMessage(from uint64, payload []byte) error {
 	m, err := parseClockMessage(payload)
 	if err != nil {
 		return err
 	}
-	switch now := n.reading(); {
-	case !m.answer:
-		m.answer, m.wall = true, now.Wall.UnixMicro()
-		n.net().SendRequest(from, m.encode())
-		n.time.survey.AskedBy(from)
-	case m.life == n.forwards.life:
-		n.time.survey.Answer(from, m.asked, time.UnixMicro(m.wall), now)
-		n.judgeClocks(now)
+	switch now := cs.clock.reading(); {
+	case !m.isResponse:
+		m.isResponse, m.wall = true, now.Wall.UnixMicro()
+		cs.net.SendRequest(from, m.encode())
+		cs.survey.AskedBy(from)
+	case m.incarnation == cs.raft.incarnation:
+		cs.survey.Answer(from, m.sentAt, time.UnixMicro(m.wall), now)
+		cs.updateVerdict(now)
 	}
 	return nil
 }
 
-// entryTime is the time for what this node proposes now, in microseconds; false while it waits for the other members' clocks.
-func (n *Node) entryTime() (micros int64, ok bool) {
-	k, now := &n.time, n.reading()
-	if n.doubtClock(now) {
-		n.surveyClocks()
+// entryTime returns the timestamp, in microseconds, for entries proposed now. ok is false while the
+// node is waiting for the other members' clocks.
+func (cs *clockSurveyor) entryTime() (micros int64, ok bool) {
+	now := cs.clock.reading()
+	if cs.markSuspect(now) {
+		cs.pollClocks()
 	}
-	micros = max(0, k.verdict.Load().Time(now).UnixMicro()) // no replica applies a time before the epoch
-	return micros, k.survey.Settled(now, n.ledger.Time())
+	// Replicas do not apply a time before the epoch.
+	micros = max(0, cs.clock.verdict.Load().Time(now).UnixMicro())
+	return micros, cs.survey.Settled(now, cs.ledger.Time())
 }
 
-// logClocks logs when trouble with the time begins, changes or ends.
-func (n *Node) logClocks(now instant) {
-	k, report := &n.time, n.Clock()
-	if report.Trouble() == k.logged || now < k.quiet {
+// logFaults logs when a clock fault starts, changes or ends.
+func (cs *clockSurveyor) logFaults(now instant) {
+	report := cs.clock.report()
+	if report.Trouble() == cs.logged || now < cs.quietUntil {
 		return
 	}
-	k.logged, k.quiet = report.Trouble(), now+instant(clockLogPause)
-	if k.logged == clock.None {
-		n.opts.Logger.Info("clocks and the ledger's time agree again")
+	cs.logged, cs.quietUntil = report.Trouble(), now+instant(clockLogInterval)
+	if cs.logged == clock.None {
+		cs.opts.Logger.Info("clocks and the ledger's time agree again")
 		return
 	}
-	n.opts.Logger.Warn("a clock is wrong, or was", "problem", report.Warning())
+	cs.opts.Logger.Warn("a clock is wrong, or was", "problem", report.Warning())
 }

@@ -342,17 +342,17 @@ func (c *cluster) leader() *Node {
 	c.until("a leader", func() bool {
 		var id, term uint64
 		for _, m := range c.nodes {
-			if m.node == nil || m.node.removed.Load() || m.lazy["tick"] {
+			if m.node == nil || m.node.health.removed.Load() || m.lazy["tick"] {
 				continue
 			}
-			st := m.node.core.SoftState()
+			st := m.node.raft.core.SoftState()
 			if st.Leader == 0 || (term != 0 && (st.Leader != id || st.Term != term)) {
 				return false
 			}
 			id, term = st.Leader, st.Term
 		}
 		i := slices.IndexFunc(c.nodes, func(m *machine) bool { return m.id == id })
-		if i < 0 || c.nodes[i].node == nil || c.nodes[i].lazy["tick"] || c.nodes[i].node.removed.Load() {
+		if i < 0 || c.nodes[i].node == nil || c.nodes[i].lazy["tick"] || c.nodes[i].node.health.removed.Load() {
 			return false
 		}
 		leader = c.nodes[i].node
@@ -366,7 +366,7 @@ func (c *cluster) follower() *Node {
 	c.t.Helper()
 	lead := c.leader()
 	for _, m := range c.nodes {
-		if m.node != nil && m.node != lead && !m.node.removed.Load() {
+		if m.node != nil && m.node != lead && !m.node.health.removed.Load() {
 			return m.node
 		}
 	}
@@ -423,7 +423,7 @@ func (c *cluster) agree() {
 		var size uint64
 		var root any
 		for _, m := range c.nodes {
-			if m.node == nil || m.node.removed.Load() {
+			if m.node == nil || m.node.health.removed.Load() {
 				continue
 			}
 			s, r := m.node.ledger.Root()

@@ -87,13 +87,13 @@ func TestCommittedIsNotBelievedBlindly(t *testing.T) {
 	c.tick(10)
 	c.endAll(vfs.KeepAll)
 	m := c.member(1)
-	name := "data/" + committedName
-	b, err := vfs.ReadFile(m.fsys, name, committedBytes)
+	name := "data/" + commitHintName
+	b, err := vfs.ReadFile(m.fsys, name, commitHintBytes)
 	if err != nil {
 		t.Fatal(err)
 	}
 	cluster := raft.ClusterID(b[8:24])
-	said, ok := decodeCommitted(cluster, b)
+	said, ok := decodeCommitHint(cluster, b)
 	if !ok {
 		t.Fatalf("%x does not decode", b)
 	}
@@ -101,15 +101,15 @@ func TestCommittedIsNotBelievedBlindly(t *testing.T) {
 	beyond.Index += 100
 	another.Term++
 	for what, content := range map[string][]byte{
-		"the end of the log is passed": encodeCommitted(cluster, beyond),
-		"another term":                 encodeCommitted(cluster, another),
-		"another cluster":              encodeCommitted(raft.ClusterID{1}, said),
+		"the end of the log is passed": encodeCommitHint(cluster, beyond),
+		"another term":                 encodeCommitHint(cluster, another),
+		"another cluster":              encodeCommitHint(raft.ClusterID{1}, said),
 		"torn":                         append(bytes.Clone(b[:40]), make([]byte, 8)...),
 		"short":                        b[:20],
 		"long":                         append(bytes.Clone(b), 0),
 		"empty":                        {},
 	} {
-		if err := vfs.WriteFileAtomic(m.fsys, "data", committedName, content); err != nil {
+		if err := vfs.WriteFileAtomic(m.fsys, "data", commitHintName, content); err != nil {
 			t.Fatal(err)
 		}
 		c.restart(1)
@@ -117,7 +117,7 @@ func TestCommittedIsNotBelievedBlindly(t *testing.T) {
 			t.Errorf("%s: it is believed", what)
 		}
 		c.settle()
-		if commit := m.node.core.Status().Commit; commit >= said.Index {
+		if commit := m.node.raft.core.Status().Commit; commit >= said.Index {
 			t.Errorf("%s: committed up to %d", what, commit)
 		}
 		disk := m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})

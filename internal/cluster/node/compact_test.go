@@ -51,10 +51,10 @@ func TestCompact(t *testing.T) {
 	}
 	gone, end := context.WithCancel(ctx)
 	end()
-	n.compacting <- struct{}{}
+	n.manualMaintenance.compacting <- struct{}{}
 	var refused *nodeapi.Unavailable
 	if _, err := n.Compact(gone, true); !errors.As(err, &refused) || refused.Reason != nodeapi.Overloaded {
 		t.Fatalf("beside another one: %v", err)
 	}
-	<-n.compacting
+	<-n.manualMaintenance.compacting
 }

@@ -10,11 +10,11 @@ import (
 
 // TestDamageIsFoundEarly: what a merge meets while the node is being opened is repaired as well.
 func TestDamageIsFoundEarly(t *testing.T) {
-	n := &Node{opts: Options{Logger: slog.New(slog.DiscardHandler)}}
-	n.segmentDamaged(&vfs.CorruptError{File: "data/segments/early.seg"})
-	n.setCopier(catchup.New(catchup.Options{}))
-	n.segmentDamaged(&vfs.CorruptError{File: "data/segments/late.seg"})
-	if d := n.copier.Damaged(); len(d) != 2 || d["early"] == "" || d["late"] == "" {
+	r := &segmentRepairer{opts: &Options{Logger: slog.New(slog.DiscardHandler)}}
+	r.reportCorruption(&vfs.CorruptError{File: "data/segments/early.seg"})
+	r.setCopier(catchup.New(catchup.Options{}))
+	r.reportCorruption(&vfs.CorruptError{File: "data/segments/late.seg"})
+	if d := r.copier.Damaged(); len(d) != 2 || d["early"] == "" || d["late"] == "" {
 		t.Fatalf("in doubt are %v", d)
 	}
 }

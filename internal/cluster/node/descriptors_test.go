@@ -42,8 +42,8 @@ func TestNoDescriptorsRefusesWritesAndSaysWhy(t *testing.T) {
 		t.Fatalf("the write: %v", err)
 	}
 	c.tick(30)
-	if st := n.Status(); st.WritesFault != refused.Detail || st.Warning != refused.Detail || st.Fault != "" || n.diskFull.Load() {
-		t.Errorf("the status: %+v; disk full: %t", st, n.diskFull.Load())
+	if st := n.Status(); st.WritesFault != refused.Detail || st.Warning != refused.Detail || st.Fault != "" || n.disk.logFull.Load() {
+		t.Errorf("the status: %+v; disk full: %t", st, n.disk.logFull.Load())
 	}
 	if got, err := c.read(n, "key"); err != nil || got != "v" {
 		t.Errorf("the read: %q, %v", got, err)
@@ -61,8 +61,8 @@ func TestNoDescriptorsNowAndThen(t *testing.T) {
 		c.restartFailingOpens(3, func() bool { return short && draw.IntN(3) == 0 })
 		n := c.node(3)
 		c.before = func(*machine, string) {
-			if n.Err() != nil || n.diskFull.Load() {
-				t.Fatalf("seed %d: the node has failed with %v; disk full: %t", seed, n.Err(), n.diskFull.Load())
+			if n.Err() != nil || n.disk.logFull.Load() {
+				t.Fatalf("seed %d: the node has failed with %v; disk full: %t", seed, n.Err(), n.disk.logFull.Load())
 			}
 		}
 		for i := 0; n.copier.Installed() == 0; i++ {

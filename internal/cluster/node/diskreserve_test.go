@@ -84,8 +84,8 @@ func TestReserveIsKept(t *testing.T) {
 
 	// A seal, which the reserve is for. What it flushes makes space by the log files that go.
 	through, _ := n.Ledger().Root()
-	p := &Pending{n: n, p: newProposal(ledger.SealNow())}
-	if err := n.begin(p.p); err != nil {
+	p := &Pending{write: newProposal(ledger.SealNow())}
+	if err := n.submitter.enqueue(p.write); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.outcome(p); err != nil {
@@ -135,7 +135,7 @@ func TestReserveHasAMargin(t *testing.T) {
 	short := func(free int64) bool {
 		m.fsys.SetLimit(m.fsys.Used() + free + n.Ledger().UnflushedBytes())
 		c.tick(11)
-		return n.space.short.Load()
+		return n.space.low.Load()
 	}
 	if short(reserve) {
 		t.Error("short with all of the reserve free")
@@ -157,7 +157,7 @@ func TestChosenReserve(t *testing.T) {
 	for total, want := range map[uint64]int64{
 		0: minFreeBytes + 64<<10, 100 << 20: minFreeBytes + 64<<10, 10 << 30: (10 << 30) / 100, 1 << 50: 1 << 30,
 	} {
-		if got := n.reserveOf(total); got != want {
+		if got := n.disk.baseReserve(total); got != want {
 			t.Errorf("of a disk of %d bytes %d are kept, want %d", total, got, want)
 		}
 	}

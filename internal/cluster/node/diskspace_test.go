@@ -74,7 +74,7 @@ func TestFullDiskShows(t *testing.T) {
 	opts.Ledger.SealBytes = 1 << 30
 	opts.DiskReserveBytes = 1
 	n := openNode(t, opts)
-	if n.prepare() {
+	if n.cleaner.prepareNextFile() {
 		t.Fatal("a second log file is ready")
 	}
 	ctx := context.Background()
@@ -99,7 +99,7 @@ func TestFullDiskShows(t *testing.T) {
 		t.Errorf("writes are refused, and the status says %q", st.WritesFault)
 	}
 	fsys.SetLimit(0)
-	if !n.prepare() {
+	if !n.cleaner.prepareNextFile() {
 		t.Fatal("there is space, and no log file")
 	}
 	if _, err := n.Write(ctx, put("k", "")); err != nil {

@@ -29,13 +29,13 @@ func TestNodeFailsWhenItsFlusherFindsThatItDiverged(t *testing.T) {
 	if _, err := n.Write(ctx, put("key", "value")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.submit(ctx, newProposal(ledger.SealNow())); err != nil {
+	if _, err := n.submitter.submit(ctx, newProposal(ledger.SealNow())); err != nil {
 		t.Fatal(err)
 	}
 	record := binary.BigEndian.AppendUint64([]byte{3}, 0) // command.KindRecord
 	wrong := tlog.Descriptor{FirstSeq: 0, LastSeq: 0, Entries: 1}
 	record = wrong.Append(record)
-	if _, err := n.submit(ctx, newProposal(record)); err != nil {
+	if _, err := n.submitter.submit(ctx, newProposal(record)); err != nil {
 		t.Fatal(err)
 	}
 	hold.Store(false)

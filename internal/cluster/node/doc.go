@@ -1,65 +1,102 @@
-// Package node runs one member of the cluster: it owns the raft core and moves work between it, the log, the ledger and
-// the other members.
+// Package node runs one member of a cluster. It owns the Raft core and moves work between the core,
+// the write-ahead log, the ledger and the other members.
 //
-//	Write → inbox → raft loop ── Ready ──→ log writer (group commit, one sync for all that has queued up)
-//	          ↑      ↑  │   └─ messages ─→ network  ↑   │ persisted; then the messages that promise it
-//	    Receive…     │  └── committed ──→ apply loop ┘  │ → ledger, and the waiter of (index, term) gets its outcome
-//	                 └──────────── progress ────────────┘
+//	Write → inbox → raft loop ── Ready ──→ log writer (group commit: one sync per group)
+//	          ↑      ↑  │   └─ messages ─→ network      │ sends acknowledgements after the sync
+//	    Receive…     │  └── committed ──→ apply loop    │
+//	                 │       (applies to the ledger     │
+//	                 │        and resolves waiters)     │
+//	                 └───────── progress ───┴───────────┘
 //
-// A follower passes its clients' writes on to the leader (forward.go) and asks it where its reads stand (barrier.go).
-// The members agree on segment roots before they enter the log (agree.go), say who they are (introduce.go), and are
-// changed by the leader (change.go). A member that lags beyond the log takes another one's state over (install.go); one whose
-// own state is damaged or has diverged does the same when it is opened again (rebuild.go).
+// # Components
 //
-// Four rooms beside this one do the rest, and know of the node only what it hands them: catchup copies state and segments
-// between members, tier keeps sealed segments in an object store and all copies good, signer has checkpoints signed, and identity
-// says whose data a directory holds.
+// [Node] is a facade. It opens the components, connects them (wiring.go) and delegates to them.
+// Each component owns its state and receives only the dependencies that it uses. A component's
+// struct lists its dependencies first, which never change, and then its state, with the goroutine
+// that owns it.
+//
+//   - Raft: raftLoop drives the core in raftState. frameRouter handles input from peers,
+//     readyDispatcher distributes the core's output, statusPublisher publishes its status, and
+//     leaderPlacement transfers leadership.
+//   - Writes: submitter queues a caller's proposals in proposalQueue. On the leader, proposer
+//     passes them to the core if admission allows it. On a follower, forwarder sends them to the
+//     leader's forwardReceiver. logWriter persists entries, and applier applies them.
+//   - Reads: readIndexer implements linearizable reads. undecidedWrites guards local reads after a
+//     restart.
+//   - Membership: confChanger changes the configuration. introducer verifies the identity of
+//     members, peerTracker tracks their addresses and liveness, and leaderStatusExchange shares the
+//     leader's view with the followers.
+//   - Segments: maintenanceProposer proposes seals and compactions, and rootAgreement collects a
+//     quorum for each Merkle root. manualMaintenance runs seals and compactions on request.
+//   - Disk: identityStore owns the IDENTITY file, and logCleaner trims the log. diskMonitor,
+//     memberDisks and descriptorMonitor track free space and file descriptors.
+//   - Recovery: snapshotInstaller installs another member's state on a member that lags behind the
+//     log. rebuilder does the same at startup if the local state is corrupt or has diverged.
+//     segmentRepairer replaces single corrupt files.
+//   - Access keys and time: authState, keyChanger, clusterClock and clockSurveyor.
+//   - Node state: lifecycle, health and statusReporter.
+//
+// Other packages provide the daemons, which see the node only through callbacks: catchup copies
+// state and segments between members, tier moves sealed segments to an object store and scrubs all
+// copies, signer signs checkpoints, and failover coordinates regional failovers.
 //
 // # Steps and goroutines
 //
-// Tick, Turn, PersistStep, ApplyStep, KeepStep, FetchStep, ServeStep, SignStep, TierStep and ScrubStep are the whole of the node's
-// work. They block on nothing but the disk, and the last two, in manual mode, on the object store. They depend on nothing
-// but what the node was given, Options.Now and Options.Seed. With Options.Manual the owner calls them, all from one
-// goroutine; so a whole cluster runs in one test, the same each time.
-// Otherwise Open starts a goroutine for each of the following, and Close joins them:
+// The node does all its work in steps: Tick, Turn, PersistStep, ApplyStep, KeepStep, FetchStep,
+// ServeStep, SignStep, TierStep and ScrubStep. Steps block only on the disk, except that the last
+// two also block on the object store in manual mode. They depend only on the node's inputs,
+// Options.Now and Options.Seed. With Options.Manual, the caller runs all steps from one goroutine,
+// so a test can run a whole cluster deterministically. Otherwise Open starts the following
+// goroutines, and Close waits for them:
 //
-//   - the raft loop (Tick, Turn) is the only one that touches the core, and the other fields of loop;
-//   - the log writer (PersistStep) is the only one that appends to the log;
-//   - the apply loop (ApplyStep) is the only one that calls ledger.ApplyBatch;
-//   - the keeper (KeepStep) makes log files ready ahead of need and drops those that nobody needs;
-//   - the fetcher and the server (FetchStep, ServeStep) copy snapshots from and to other members;
-//   - the signer (SignStep) has checkpoints signed, and never waits for a signature itself;
-//   - the tier daemon (TierStep) decides what goes to the object store, what leaves the disk for it and what comes back,
-//     and starts a goroutine for each piece of that, of which it bounds the number;
-//   - the scrubber (ScrubStep) re-reads copies of segments and has them repaired.
+//   - The raft loop (Tick, Turn) is the only goroutine that uses the core.
+//   - The log writer (PersistStep) is the only goroutine that appends to the log.
+//   - The apply loop (ApplyStep) is the only goroutine that calls ledger.ApplyBatch.
+//   - The log cleaner (KeepStep) preallocates log files and removes obsolete ones.
+//   - The fetcher and the snapshot server (FetchStep, ServeStep) copy snapshots from and to other
+//     members.
+//   - The signer (SignStep) requests signatures for checkpoints, and never blocks on one.
+//   - The tier daemon (TierStep) decides which segments to upload, evict and download. It runs each
+//     task in its own goroutine and limits their number.
+//   - The scrubber (ScrubStep) verifies copies of segments and schedules repairs.
 //
-// Between them stand queues that the core's own bounds keep short: MaxUncommittedBytes for the log writer's,
-// MaxApplyingBytes for the apply loop's. What comes from outside, from clients and from peers, waits in the inbox, whose
-// bounds are in Options: a client beyond them is told so, a peer's message is dropped.
+// The core's limits bound the queues between these goroutines: MaxUncommittedBytes for the log
+// writer, and MaxApplyingBytes for the apply loop. Input from clients and peers waits in the inbox,
+// whose limits are in Options. Beyond those limits, a client gets an error and a peer's message is
+// dropped.
 //
 // # Invariants
 //
-//   - A write is acknowledged after its entry is durable on a quorum and applied by the leader, never before.
-//   - An outcome is one of: committed (a receipt, or the reason it appended nothing), not applied (*Unavailable with
-//     any reason but OutcomeUnknown), unknown (OutcomeUnknown). A write that was proposed, or sent to the leader, and
-//     whose caller gave up is unknown; one that was still waiting is withdrawn, and so not applied.
-//   - Nothing is proposed twice on a guess. What certainly was not applied, because another entry was applied in its
-//     place or the leader it was sent to says that it did not propose it, goes to the next leader while its caller waits.
-//   - What one node passes on to another is not passed on again. A request that the network delivers twice does nothing
-//     the second time.
-//   - A read is linearizable: its index is confirmed by a quorum after the read came, and applied here before it goes on.
-//     Only where there is no other member at all is nobody asked.
-//   - The first error of the log, the core or the apply loop is final, and so is the flusher's when this replica has
-//     diverged: the node acknowledges nothing more, Failed is closed, and the process is expected to end, or, when
-//     WantsRebuild says so, to open the node again. A full disk is not such an error: writes are refused before they
-//     enter the log, what is in the log already waits for space, and a leader hands over to a member that has some.
-//   - The object store is asked by the tier daemon, the scrubber, the fetcher and those who read; never by the raft loop
-//     or the log writer, nor with a lock held that they take. What is known of it before it is recorded in the log, no other
-//     member relies on; a file goes only behind that (ledger/mover.go).
+//   - A write is acknowledged only after its entry is durable on a quorum and the leader has
+//     applied it.
+//   - A write has one of three outcomes: committed (a receipt, or the reason why it appended
+//     nothing), not applied (*nodeapi.Unavailable with any reason except OutcomeUnknown), or
+//     unknown (OutcomeUnknown). If the caller gives up after the write was proposed or forwarded,
+//     the outcome is unknown. A write that is still queued is withdrawn, and so is not applied.
+//   - A write is retried only if it is certain that it was not applied: either another entry was
+//     applied at its index, or the leader reports that it did not propose it. It then goes to the
+//     next leader, provided that its caller is still waiting.
+//   - A forwarded request is never forwarded again. A request that the network delivers twice has
+//     no effect the second time.
+//   - Reads are linearizable. A quorum confirms the read index after the read arrives, and the read
+//     proceeds once that index is applied locally. Only a single-member cluster skips the
+//     confirmation.
+//   - The first error from the log, the core or the apply loop is fatal, as is a flusher error that
+//     shows that this replica has diverged. The node acknowledges nothing more and closes the
+//     Failed channel. The process should then exit, or reopen the node if WantsRebuild returns
+//     true.
+//   - A full disk is not fatal. New writes are rejected before they enter the log, entries already
+//     in the log wait for space, and a leader transfers leadership to a member that has space.
+//   - Only the tier daemon, the scrubber, the fetcher and readers access the object store. The raft
+//     loop and the log writer never do, and no lock that they use is held during an access. Other
+//     members rely on an object only once the log records it, and a local file is evicted only
+//     after that (see package ledger).
 //
-// # What the caller must not do
+// # Requirements for callers
 //
-//   - Block in a Network: the steps call it.
-//   - Change a payload after it was handed over, in either direction, or deliver one twice without copying it.
-//   - Give two lives of a node the same Seed, or two nodes one directory.
+//   - The methods of a Network must not block, because the steps call them.
+//   - A payload must not be modified after it is handed over, in either direction, and must be
+//     copied if it is delivered twice.
+//   - Two incarnations of a node must not use the same Seed, and two nodes must not share a
+//     directory.
 package node

@@ -69,8 +69,8 @@ func newShelved(t *testing.T, size int) (*cluster, *shelf) {
 }
 
 func (c *cluster) command(n *Node, data []byte) *Pending {
-	p := &Pending{n: n, p: newProposal(bytes.Clone(data))}
-	if err := n.begin(p.p); err != nil {
+	p := &Pending{write: newProposal(bytes.Clone(data))}
+	if err := n.submitter.enqueue(p.write); err != nil {
 		c.t.Fatal(err)
 	}
 	return p
@@ -218,29 +218,29 @@ func testStuckApply(t *testing.T, spoil func(*shelf)) {
 	if !vfs.IsCorrupt(behind.Err()) || !behind.WantsRebuild() {
 		t.Fatal(behind.Err())
 	}
-	least := behind.rebuildFrom.Load()
+	least := behind.rebuilder.minIndex.Load()
 	c.kill(id)
 	c.restart(id)
 	c.until("the others' state", func() bool {
 		n := c.node(id)
-		return n.Err() == nil && n.Status().Ready && n.applier.applied.Load() == lead.applier.applied.Load()
+		return n.Err() == nil && n.Status().Ready && n.applied.index.Load() == lead.applied.index.Load()
 	})
-	if got := c.node(id).rebuildFrom.Load(); got != least || got == 0 {
+	if got := c.node(id).rebuilder.minIndex.Load(); got != least || got == 0 {
 		t.Errorf("it took a state as of %d or later, and was told of %d", got, least)
 	}
 }
 
 // TestApplierSkips: what cannot be applied is passed over for a snapshot that covers it.
 func TestApplierSkips(t *testing.T) {
-	entries := func(index uint64) batch { return batch{entries: []raft.Entry{{Index: index}}} }
-	a := applier{queue: []batch{entries(1), entries(2)}}
-	if a.superseded() || a.skip() || len(a.queue) != 2 {
-		t.Fatalf("there is no snapshot: %+v", a.queue)
+	entries := func(index uint64) applyBatch { return applyBatch{entries: []raft.Entry{{Index: index}}} }
+	a := applyQueue{batches: []applyBatch{entries(1), entries(2)}}
+	if a.hasSnapshot() || a.skipToSnapshot() || len(a.batches) != 2 {
+		t.Fatalf("there is no snapshot: %+v", a.batches)
 	}
-	a.push(batch{install: &raft.Snapshot{Index: 7}, entries: []raft.Entry{{Index: 8}}})
+	a.push(applyBatch{install: &raft.Snapshot{Index: 7}, entries: []raft.Entry{{Index: 8}}})
 	a.push(entries(9))
-	if !a.superseded() || !a.skip() || len(a.queue) != 2 || a.queue[0].install == nil || a.queue[1].entries[0].Index != 9 {
-		t.Fatalf("%+v", a.queue)
+	if !a.hasSnapshot() || !a.skipToSnapshot() || len(a.batches) != 2 || a.batches[0].install == nil || a.batches[1].entries[0].Index != 9 {
+		t.Fatalf("%+v", a.batches)
 	}
 }
 

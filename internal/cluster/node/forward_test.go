@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/forward"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
@@ -71,7 +70,7 @@ func isForward(p packet) bool {
 	return len(p.request) > 0 && requestKind(p.request[0]) == requestForward
 }
 func isAnswer(p packet) bool {
-	return len(p.request) > 0 && requestKind(p.request[0]) == requestAnswers
+	return len(p.request) > 0 && requestKind(p.request[0]) == requestForwardResponses
 }
 
 // TestLeaderDiesWithForwardedWrites kills the leader with a follower's write in each phase of its way.
@@ -153,7 +152,7 @@ func TestForwardDeliveredTwice(t *testing.T) {
 	c.settle()
 	c.until("another leader", func() bool {
 		for _, m := range c.nodes {
-			if m.node != lead && m.node.core.SoftState().Leader == m.id {
+			if m.node != lead && m.node.raft.core.SoftState().Leader == m.id {
 				return true
 			}
 		}
@@ -187,7 +186,7 @@ func TestNoCircle(t *testing.T) {
 	w := c.begin(through, "key")
 	c.member(lead.opts.NodeID).lazy["turn"] = true
 	c.settle()
-	if err := lead.core.Transfer(0); err != nil { // it leads no more when it takes the forward in
+	if err := lead.raft.core.Transfer(0); err != nil { // it leads no more when it takes the forward in
 		t.Fatal(err)
 	}
 	c.member(lead.opts.NodeID).lazy["turn"] = false
@@ -202,30 +201,30 @@ func TestNoCircle(t *testing.T) {
 func TestForwardQueueIsBounded(t *testing.T) {
 	c := newCluster(t, 3, func(o *Options) { o.MaxInbox, o.MaxInboxBytes, o.MaxQueue = 1000, 1<<20, 100 })
 	lead := c.leader()
-	f := forward.Batch{Term: lead.soft.Term, Life: 1}
+	f := forwardBatch{term: lead.raft.soft.Term, incarnation: 1}
 	payload := func() []byte {
-		f.ID++
-		f.Commands = nil
+		f.id++
+		f.commands = nil
 		for i := range 20 {
-			p, err := lead.prepareWrite(t.Context(), put(fmt.Sprint(f.ID, i), "value"))
+			p, err := lead.submitter.prepareWrite(t.Context(), put(fmt.Sprint(f.id, i), "value"))
 			if err != nil {
 				t.Fatal(err)
 			}
-			f.Commands = append(f.Commands, forward.Command{Data: p.data})
+			f.commands = append(f.commands, forwardCommand{data: p.data})
 		}
-		return f.Append(nil)
+		return f.append(nil)
 	}
 	from := c.follower().opts.NodeID
 	for range 10_000 {
 		lead.ReceiveRequest(from, payload())
 	}
-	if n := len(lead.inbox.mail.frames); n > 1000 || lead.inbox.frameBytes > 1<<20 {
+	if n := len(lead.inbox.batch.frames); n > 1000 || lead.inbox.frameBytes > 1<<20 {
 		t.Errorf("%d frames of %d bytes wait", n, lead.inbox.frameBytes)
 	}
 	if _, err := lead.Turn(); err != nil {
 		t.Fatal(err)
 	}
-	if n := lead.queued.Load(); n > 100 {
+	if n := lead.queue.count.Load(); n > 100 {
 		t.Errorf("%d writes wait, at most 100 may", n)
 	}
 	c.mustWrite(c.follower(), "key", "value")
@@ -316,7 +315,7 @@ func TestIsolatedLeader(t *testing.T) {
 	}
 	var other *Node
 	c.until("another leader", func() bool {
-		i := slices.IndexFunc(c.nodes, func(m *machine) bool { return m.node != old && m.node.soft.Leader == m.id })
+		i := slices.IndexFunc(c.nodes, func(m *machine) bool { return m.node != old && m.node.raft.soft.Leader == m.id })
 		if i >= 0 {
 			other = c.nodes[i].node
 		}

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/forward"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -28,7 +27,7 @@ func TestSmallForwardsOvertakeALargeOne(t *testing.T) {
 	if late.request == nil {
 		t.Fatal("the large write was not forwarded")
 	}
-	for i := range forward.WindowIDs + 1 {
+	for i := range dedupWindowSize + 1 {
 		c.begin(through, fmt.Sprint("small ", i))
 		c.settle()
 	}
@@ -72,7 +71,7 @@ func TestLargeForwardWaitsForRoom(t *testing.T) {
 	if _, err := c.outcome(w.p); err != nil {
 		t.Fatal(err)
 	}
-	if c.settle(); through.forwards.room != nil {
+	if c.settle(); through.loop.forwarder.buffer != nil {
 		t.Error("memory is kept for a write that went")
 	}
 	c.judge([]told{w})

@@ -4,109 +4,151 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// frameOverhead is what a waiting frame takes in memory beside its payload.
+// frameOverhead is the memory that a queued frame uses in addition to its payload.
 const frameOverhead = 256
 
-// frame is a message or a request of a peer.
+// A frame is a Raft message or a request from a peer.
 type frame struct {
-	message raft.Message // of kind 0: there is a request instead
+	message raft.Message // kind 0 means that the frame holds a request
 	from    uint64
 	request []byte
-	bytes   int64 // what it counts for in the inbox
+	bytes   int64 // the size charged against the inbox limit
 }
 
-// inbox is what waits for the raft loop, which takes all of it at once. Whoever puts something in wakes the loop.
+// inbox holds the input of the raft loop, which takes all of it in one batch. It is safe for
+// concurrent use. A caller that adds something must then wake the loop.
 type inbox struct {
+	wakeup chan struct{} // capacity 1; signals input, progress or a change of the ledger
+
 	mu         sync.Mutex
-	mail       mail
-	frameBytes int64
+	batch      inboxBatch // guarded by mu
+	frameBytes int64      // guarded by mu
+
+	progress progress
 }
 
-// mail is what an inbox holds, each kind in the order in which it came.
-type mail struct {
-	proposals []*proposal
-	reads     []*barrier
-	changes   []*change
-	frames    []frame
-	connected bool     // the network is a new one
-	broken    []uint64 // peers to whom a connection broke
-	moving    []uint64 // peers to or from whom something large gets on
+// An inboxBatch is the content of an inbox. Each list is in arrival order.
+type inboxBatch struct {
+	proposals    []*proposal
+	reads        []*readRequest
+	changes      []*confChange
+	frames       []frame
+	connected    bool     // the network was replaced
+	broken       []uint64 // peers whose connection broke
+	transferring []uint64 // peers with a large transfer that is making progress
 }
 
-func (m *mail) empty() bool {
-	return len(m.proposals)+len(m.reads)+len(m.changes)+len(m.frames)+len(m.broken)+len(m.moving) == 0 && !m.connected
+// progress is the work that the log writer and the apply loop have completed since the raft loop's
+// last turn.
+type progress struct {
+	mu          sync.Mutex // guards the other fields
+	persisted   uint64
+	applied     uint64
+	maintenance []ledger.WantKey // the maintenance commands that were applied
 }
 
-// clear empties m and keeps its memory.
-func (m *mail) clear() {
+func (m *inboxBatch) isEmpty() bool {
+	return len(m.proposals)+len(m.reads)+len(m.changes)+len(m.frames)+len(m.broken)+len(m.transferring) == 0 && !m.connected
+}
+
+// clear empties m but keeps its memory.
+func (m *inboxBatch) clear() {
 	clear(m.proposals)
 	clear(m.reads)
 	clear(m.changes)
 	clear(m.frames)
-	*m = mail{proposals: m.proposals[:0], reads: m.reads[:0], changes: m.changes[:0], frames: m.frames[:0],
-		broken: m.broken[:0], moving: m.moving[:0]}
+	*m = inboxBatch{proposals: m.proposals[:0], reads: m.reads[:0], changes: m.changes[:0], frames: m.frames[:0],
+		broken: m.broken[:0], transferring: m.transferring[:0]}
 }
 
-// swap takes everything out and leaves m, which is empty, in its place.
-func (b *inbox) swap(m *mail) {
+// wake wakes the raft loop.
+func (b *inbox) wake() { signal(b.wakeup) }
+
+// swap exchanges the content of the inbox with m, which must be empty.
+func (b *inbox) swap(m *inboxBatch) {
 	b.mu.Lock()
-	b.mail, *m = *m, b.mail
+	b.batch, *m = *m, b.batch
 	b.frameBytes = 0
 	b.mu.Unlock()
 }
 
-func (b *inbox) addProposals(more ...*proposal) {
+func (b *inbox) addProposals(proposals ...*proposal) {
 	b.mu.Lock()
-	b.mail.proposals = append(b.mail.proposals, more...)
+	b.batch.proposals = append(b.batch.proposals, proposals...)
 	b.mu.Unlock()
 }
 
-func (b *inbox) addRead(r *barrier) {
+func (b *inbox) addRead(r *readRequest) {
 	b.mu.Lock()
-	b.mail.reads = append(b.mail.reads, r)
+	b.batch.reads = append(b.batch.reads, r)
 	b.mu.Unlock()
 }
 
-// addChange says whether there was room.
-func (b *inbox) addChange(c *change) bool {
+// addChange queues c and reports whether there was capacity for it.
+func (b *inbox) addChange(c *confChange) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.mail.changes) >= maxChanges {
+	if len(b.batch.changes) >= maxChanges {
 		return false
 	}
-	b.mail.changes = append(b.mail.changes, c)
+	b.batch.changes = append(b.batch.changes, c)
 	return true
 }
 
-// addFrame says whether there was room. A frame of any size is taken while the inbox is empty.
+// addFrame queues f and reports whether there was capacity for it. An empty inbox accepts a frame
+// of any size.
 func (b *inbox) addFrame(f frame, maxFrames int, maxBytes int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if n := len(b.mail.frames); n > 0 && (n >= maxFrames || b.frameBytes+f.bytes > maxBytes) {
+	if n := len(b.batch.frames); n > 0 && (n >= maxFrames || b.frameBytes+f.bytes > maxBytes) {
 		return false
 	}
-	b.mail.frames = append(b.mail.frames, f)
+	b.batch.frames = append(b.batch.frames, f)
 	b.frameBytes += f.bytes
 	return true
 }
 
-func (b *inbox) reconnect() {
+func (b *inbox) noteReconnected() {
 	b.mu.Lock()
-	b.mail.connected = true
+	b.batch.connected = true
 	b.mu.Unlock()
 }
 
-func (b *inbox) breakOff(peer uint64) { b.note(&b.mail.broken, peer) }
-func (b *inbox) move(peer uint64)     { b.note(&b.mail.moving, peer) }
+func (b *inbox) noteBroken(peer uint64) { b.addPeer(&b.batch.broken, peer) }
 
-// note adds a peer to a list of the mail, once, so that there are no more than peers.
-func (b *inbox) note(list *[]uint64, peer uint64) {
+func (b *inbox) noteTransferring(peer uint64) { b.addPeer(&b.batch.transferring, peer) }
+
+// addPeer adds peer to a list of the batch unless it is already there, which bounds the list by the
+// number of peers.
+func (b *inbox) addPeer(list *[]uint64, peer uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !slices.Contains(*list, peer) {
 		*list = append(*list, peer)
 	}
+}
+
+// reportProgress records progress of the log writer or the apply loop, and wakes the raft loop.
+func (b *inbox) reportProgress(persisted, applied uint64, maintenance []ledger.WantKey) {
+	p := &b.progress
+	p.mu.Lock()
+	p.persisted = max(p.persisted, persisted)
+	p.applied = max(p.applied, applied)
+	p.maintenance = append(p.maintenance, maintenance...)
+	p.mu.Unlock()
+	b.wake()
+}
+
+// takeProgress returns and resets the recorded progress.
+func (b *inbox) takeProgress() (done raft.Progress, maintenance []ledger.WantKey) {
+	p := &b.progress
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	done, maintenance = raft.Progress{Persisted: p.persisted, Applied: p.applied}, p.maintenance
+	p.persisted, p.applied, p.maintenance = 0, 0, nil
+	return done, maintenance
 }

@@ -27,13 +27,13 @@ func overtaken(t *testing.T) (c *cluster, id uint64) {
 	var lead *Node
 	c.until("another leader", func() bool {
 		for _, m := range c.nodes {
-			if m.id != id && m.node.core.SoftState().Leader == m.id {
+			if m.id != id && m.node.raft.core.SoftState().Leader == m.id {
 				lead = m.node
 			}
 		}
 		return lead != nil
 	})
-	begun := old.applier.applied.Load()
+	begun := old.applied.index.Load()
 	for i := 0; lead.log.FirstIndex() <= begun+1; i++ {
 		c.mustWrite(lead, fmt.Sprintf("k/%d", i%10), strings.Repeat(".", 3000))
 	}
@@ -41,7 +41,7 @@ func overtaken(t *testing.T) (c *cluster, id uint64) {
 	m := c.member(id)
 	m.lazy["apply"] = true
 	c.until("the core wants it installed", func() bool {
-		return old.awaitsInstall()
+		return old.writer.isAwaitingInstall()
 	})
 	m.lazy["apply"], m.lazy["persist"] = false, true // as a full disk does
 	c.until("the snapshot is installed", func() bool { return old.copier.Installed() > 0 })

@@ -24,7 +24,7 @@ func (c *cluster) installWithoutSpaceFor(file string) {
 	}
 	c.restart(3)
 	n := m.node
-	c.until("the snapshot is due", func() bool { return n.awaitsInstall() || n.Err() != nil })
+	c.until("the snapshot is due", func() bool { return n.writer.isAwaitingInstall() || n.Err() != nil })
 	c.tick(10)
 	if n.Err() != nil || n.copier.Installed() != 0 {
 		c.t.Fatalf("without space for %s: the node has failed with %v, and installed index %d", file, n.Err(), n.copier.Installed())

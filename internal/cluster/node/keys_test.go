@@ -106,8 +106,8 @@ func TestKeysWaitForTheLastMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range []*Node{c.leader(), c.follower()} { // which have seen a membership that did not last
-		p := &Pending{n: n, p: newProposal(bytes.Clone(data))}
-		if err := n.begin(p.p); err != nil {
+		p := &Pending{write: newProposal(bytes.Clone(data))}
+		if err := n.submitter.enqueue(p.write); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := c.outcome(p); !errors.As(err, &refusal) || n.ledger.Access().Protected() {
@@ -182,7 +182,7 @@ func TestNeverTakenForOpen(t *testing.T) {
 	away := c.follower()
 	id := away.opts.NodeID
 	c.lost = func(p packet) bool { return p.from == id || p.to == id }
-	c.until("another two go on", func() bool { return c.node(id).core.SoftState().Leader == 0 })
+	c.until("another two go on", func() bool { return c.node(id).raft.core.SoftState().Leader == 0 })
 	lead := c.leaderBut(id)
 	c.mustAddKey(lead, "", "root", access.Admin)
 	if keys, err := c.node(id).Access(); err != nil || keys.Protected() {
@@ -198,7 +198,7 @@ func TestNeverTakenForOpen(t *testing.T) {
 		t.Errorf("a member was removed without a key: %+v", lead.Status().Members)
 	}
 
-	c.until("the first key is in its log", func() bool { return c.node(id).marks.keys.Load() })
+	c.until("the first key is in its log", func() bool { return c.node(id).identity.mayHoldKeys.Load() })
 	c.kill(id)
 	c.lost = func(p packet) bool { return p.from == id || p.to == id }
 	c.restart(id)
@@ -220,7 +220,7 @@ func (c *cluster) leaderBut(but uint64) (lead *Node) {
 	c.t.Helper()
 	c.until("a leader of the others", func() bool {
 		for _, m := range c.nodes {
-			if st := m.node.core.SoftState(); m.id != but && st.Role == raft.Leader {
+			if st := m.node.raft.core.SoftState(); m.id != but && st.Role == raft.Leader {
 				lead = m.node
 			}
 		}

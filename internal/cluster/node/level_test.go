@@ -59,7 +59,7 @@ func TestLevelWaitsForSpace(t *testing.T) {
 	fsys.SetLimit(1)
 	c.leader()
 	c.tick(50)
-	st := n.core.Status()
+	st := n.raft.core.Status()
 	if n.writer.blocked || st.Applied != n.log.LastIndex() || n.Status().Level != 0 {
 		t.Fatalf("on a full disk: blocked %v, applied %d of %d, level %d", n.writer.blocked, st.Applied, n.log.LastIndex(),
 			n.Status().Level)

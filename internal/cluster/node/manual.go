@@ -2,68 +2,27 @@ package node
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/raft"
 )
 
-// The steps of a node are Tick, Turn, PersistStep, ApplyStep, KeepStep, FlushStep, CompactStep, FetchStep, ServeStep,
-// SignStep, TierStep and ScrubStep. In production goroutines call them; with Options.Manual the owner does, in any order and at any
-// time, and nothing else happens. Each says whether it did something. What a step does depends on what was given to the
-// node before, on Options.Now and Options.Seed, and on nothing else. An error means that the node has failed, as Err says,
-// but for ErrBlocked.
+// This file contains the non-blocking API for nodes in manual mode (see Options.Manual).
 
-// ErrBlocked is returned by PersistStep when the disk has no space for the log, and by ApplyStep when it has none to
-// install a snapshot, or when the outcome of a committed write depends on a segment that the object store does not give
-// now. Nothing was done that is not whole; the same step is to be tried again after a while.
-var ErrBlocked = errors.New("node: a step waits for disk space, or for the object store")
-
-// Pending is a write or a read that was begun and whose outcome is asked for later.
+// A Pending is a write or a read in flight, whose outcome the caller polls.
 type Pending struct {
-	n       *Node
-	p       *proposal // of a write
-	r       *barrier  // of a read
+	write   *proposal    // nil for a read
+	read    *readRequest // nil for a write
 	done    bool
 	receipt ledger.Receipt
 	err     error
 }
 
-// Begin is Write without the wait, for the owner of a node in manual mode. A zero deadline is none.
-func (n *Node) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
-	out := &Pending{n: n}
-	var err error
-	if out.p, err = n.prepareWrite(context.Background(), cmd); err == nil {
-		if !deadline.IsZero() {
-			out.p.deadline = n.deadlineOf(deadline)
-		}
-		err = n.begin(out.p)
-	}
-	out.done, out.err = err != nil, err
-	return out
-}
-
-// BeginBarrier is Barrier without the wait, for the owner of a node in manual mode. A zero deadline is none.
-func (n *Node) BeginBarrier(deadline time.Time) *Pending { return n.beginBarrier(deadline, nil) }
-
-func (n *Node) beginBarrier(deadline time.Time, notify func()) *Pending {
-	out := &Pending{n: n, done: n.linear.Load()}
-	if out.done {
-		return out
-	}
-	out.r = newBarrier()
-	out.r.notify = notify
-	if !deadline.IsZero() {
-		out.r.deadline = n.deadlineOf(deadline)
-	}
-	out.err = n.beginRead(out.r)
-	out.done = out.err != nil
-	return out
-}
-
-// Outcome says what Write or Barrier would have returned, once done.
+// Outcome reports whether the operation is done and, if so, returns what Write or Barrier would
+// have returned.
 func (p *Pending) Outcome() (receipt ledger.Receipt, err error, done bool) {
 	if !p.done {
 		p.poll()
@@ -72,16 +31,16 @@ func (p *Pending) Outcome() (receipt ledger.Receipt, err error, done bool) {
 }
 
 func (p *Pending) poll() {
-	if p.r != nil {
+	if p.read != nil {
 		select {
-		case p.err = <-p.r.done:
+		case p.err = <-p.read.done:
 			p.done = true
 		default:
 		}
 		return
 	}
 	select {
-	case o := <-p.p.done:
+	case o := <-p.write.done:
 		p.done, p.receipt, p.err = true, o.result.Receipt, o.result.Err
 		if o.err != nil {
 			p.receipt, p.err = ledger.Receipt{}, o.err
@@ -90,46 +49,32 @@ func (p *Pending) poll() {
 	}
 }
 
-// PendingChange is a change of the cluster that was begun and whose outcome is asked for later.
-type PendingChange struct {
-	c    *change
-	done bool
-	err  error
-}
-
-// BeginJoin is Join without the wait, for the owner of a node in manual mode. A zero deadline is the default one.
-func (n *Node) BeginJoin(r nodeapi.JoinRequest, deadline time.Time) *PendingChange {
-	return n.pendingChange(newJoin(r), deadline)
-}
-
-// BeginLeave is Leave without the wait.
-func (n *Node) BeginLeave(id uint64, deadline time.Time) *PendingChange {
-	return n.pendingChange(newChange(membership.Leave, id), deadline)
-}
-
-// BeginPromote is Promote without the wait.
-func (n *Node) BeginPromote(id uint64, deadline time.Time) *PendingChange {
-	return n.pendingChange(newChange(membership.Promote, id), deadline)
-}
-
-// BeginTransfer is Transfer without the wait.
-func (n *Node) BeginTransfer(id uint64, deadline time.Time) *PendingChange {
-	return n.pendingChange(newChange(membership.Transfer, id), deadline)
-}
-
-func (n *Node) pendingChange(c *change, deadline time.Time) *PendingChange {
-	if !deadline.IsZero() {
-		c.deadline = n.deadlineOf(deadline)
+// Begin is the non-blocking form of Write, for manual mode. A zero deadline means no deadline.
+func (n *Node) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
+	p, err := n.submitter.prepareWrite(context.Background(), cmd)
+	if err != nil {
+		return &Pending{done: true, err: err}
 	}
-	err := n.beginChange(c)
-	return &PendingChange{c: c, done: err != nil, err: err}
+	return n.submitter.begin(p, deadline)
 }
 
-// Outcome says what the call would have returned, once done.
+// BeginBarrier is the non-blocking form of Barrier, for manual mode. A zero deadline means no
+// deadline.
+func (n *Node) BeginBarrier(deadline time.Time) *Pending { return n.reads.begin(deadline, nil) }
+
+// A PendingChange is a cluster change in flight, whose outcome the caller polls.
+type PendingChange struct {
+	change *confChange
+	done   bool
+	err    error
+}
+
+// Outcome reports whether the change is done and, if so, returns what the blocking call would have
+// returned.
 func (p *PendingChange) Outcome() (err error, done bool) {
 	if !p.done {
 		select {
-		case p.err = <-p.c.done:
+		case p.err = <-p.change.done:
 			p.done = true
 		default:
 		}
@@ -137,29 +82,58 @@ func (p *PendingChange) Outcome() (err error, done bool) {
 	return p.err, p.done
 }
 
-// FlushStep builds or installs the next segment. In production it is the ledger's own flusher that does so.
-func (n *Node) FlushStep() (worked bool, err error) {
-	if err := n.Err(); err != nil {
-		return false, err
-	}
-	return n.background(n.ledger.FlushStep)
+// BeginJoin is the non-blocking form of Join, for manual mode. A zero deadline selects the default.
+func (n *Node) BeginJoin(r nodeapi.JoinRequest, deadline time.Time) *PendingChange {
+	return n.changeSubmitter.begin(newJoin(r), deadline)
 }
 
-// CompactStep removes, installs or builds the next merged segment. In production it is the ledger's own compactor that
-// does so.
-func (n *Node) CompactStep() (worked bool, err error) {
-	if err := n.Err(); err != nil {
-		return false, err
-	}
-	return n.background(n.ledger.CompactStep)
+// BeginLeave is the non-blocking form of Leave.
+func (n *Node) BeginLeave(id uint64, deadline time.Time) *PendingChange {
+	return n.changeSubmitter.begin(newChange(membership.Leave, id), deadline)
 }
 
-// background does a step that is tried again when it has failed, unless this replica has diverged.
-func (n *Node) background(step func() (bool, error)) (worked bool, err error) {
-	worked, err = step()
-	if isDiverged(err) {
-		n.fail(err)
-		return worked, err
-	}
-	return worked && err == nil, nil
+// BeginPromote is the non-blocking form of Promote.
+func (n *Node) BeginPromote(id uint64, deadline time.Time) *PendingChange {
+	return n.changeSubmitter.begin(newChange(membership.Promote, id), deadline)
 }
+
+// BeginTransfer is the non-blocking form of Transfer.
+func (n *Node) BeginTransfer(id uint64, deadline time.Time) *PendingChange {
+	return n.changeSubmitter.begin(newChange(membership.Transfer, id), deadline)
+}
+
+// A Probe is the state that a caller in manual mode can inspect after each step, to check the
+// invariants of a cluster.
+type Probe struct {
+	Term    uint64
+	Role    raft.Role
+	Leader  uint64
+	Commit  uint64
+	Applied uint64 // the ledger's applied index, which may be ahead of the core's
+	Last    uint64
+	Members raft.Membership
+	// Rebuilding indicates that the node is fetching its state from peers. No other field is set.
+	Rebuilding bool
+}
+
+// Probe returns the state of the core. It may be called only in manual mode, because otherwise the
+// raft loop owns the core.
+func (n *Node) Probe() Probe {
+	if n.raft.core == nil {
+		return Probe{Rebuilding: true}
+	}
+	st := n.raft.core.Status()
+	return Probe{Term: st.Term, Role: st.Role, Leader: st.Leader, Commit: st.Commit, Applied: n.applied.index.Load(),
+		Last: st.Last, Members: st.Members}
+}
+
+// Glance returns a cheap subset of Probe: the core's soft state and the ledger's applied index.
+func (n *Node) Glance() (soft raft.SoftState, applied uint64, rebuilding bool) {
+	if n.raft.core == nil {
+		return soft, 0, true
+	}
+	return n.raft.core.SoftState(), n.applied.index.Load(), false
+}
+
+// LogReader returns the on-disk log. It may be called only in manual mode.
+func (n *Node) LogReader() raft.LogReader { return n.log }

@@ -45,7 +45,7 @@ func (c *cluster) introduced() {
 	c.t.Helper()
 	c.until("all members known", func() bool {
 		for _, m := range c.nodes {
-			if m.node == nil || m.node.removed.Load() {
+			if m.node == nil || m.node.health.removed.Load() {
 				continue
 			}
 			for _, x := range m.node.status.Load().Members.Members {
@@ -126,7 +126,7 @@ func TestLateLeave(t *testing.T) {
 	if err := c.changed(p); err != nil {
 		t.Fatal(err)
 	}
-	if err := lead.takeRequest(asked.opts.NodeID, late); err != nil {
+	if err := lead.loop.router.handleRequest(asked.opts.NodeID, late); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(30)
@@ -151,7 +151,7 @@ func TestGrowAndShrink(t *testing.T) {
 	var all []told
 	writes := func() {
 		for _, m := range c.nodes {
-			if m.node != nil && !m.node.removed.Load() {
+			if m.node != nil && !m.node.health.removed.Load() {
 				w := c.begin(m.node, fmt.Sprintf("key-%d", len(all)))
 				all = append(all, w)
 			}
@@ -319,7 +319,7 @@ func TestWipedFounder(t *testing.T) {
 	m.fsys = vfs.NewMem()
 	told := false
 	c.lost = func(p packet) bool {
-		told = told || p.to == wiped && len(p.request) > 0 && requestKind(p.request[0]) == requestStranger
+		told = told || p.to == wiped && len(p.request) > 0 && requestKind(p.request[0]) == requestRejection
 		return false
 	}
 	if err := c.tryOpen(m); !errors.As(err, new(*RefusedError)) {
@@ -371,7 +371,7 @@ func TestWipedFounder(t *testing.T) {
 
 // leaderOf is the leader that a node follows.
 func (c *cluster) leaderOf(id uint64) *Node {
-	st := c.node(id).core.SoftState()
+	st := c.node(id).raft.core.SoftState()
 	if st.Leader == 0 {
 		return nil
 	}
@@ -390,10 +390,10 @@ func TestRemovedNodeIsQuiet(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.tick(30)
-	term := lead.core.SoftState().Term
+	term := lead.raft.core.SoftState().Term
 	c.restart(gone)
 	c.tick(100)
-	if now := lead.core.SoftState(); now.Term != term || now.Role != raft.Leader {
+	if now := lead.raft.core.SoftState(); now.Term != term || now.Role != raft.Leader {
 		t.Errorf("the removed node made the cluster elect again: term %d, now %+v", term, now)
 	}
 	if st := c.node(gone).Status(); st.Ready {

@@ -19,7 +19,7 @@ func TestNoMergesWhileAMemberCopies(t *testing.T) {
 	c.restart(3)
 	c.member(3).lazy["fetch"] = true
 	lead := c.leader()
-	c.until("the leader knows that node 3 copies", func() bool { return lead.hold.on })
+	c.until("the leader knows that node 3 copies", func() bool { return lead.loop.maintenance.hold.active })
 	before := len(lead.ledger.Manifest().Segments)
 	c.fillSegments(8)
 	if now := len(lead.ledger.Manifest().Segments); now != before+8 || !hasMerge(lead.ledger) {
@@ -47,24 +47,24 @@ func TestNoMergesWhileAMemberCopies(t *testing.T) {
 // notice that one has gone.
 func TestMergesAreHeldForAWhile(t *testing.T) {
 	seconds := func(d time.Duration) uint64 { return uint64(d / time.Second) }
-	var h mergeHold
-	const limit, after = uint64(holdMergesFor / time.Second), uint64(holdMergesAfter / time.Second)
+	var h compactionHold
+	const limit, after = uint64(maxCompactionHold / time.Second), uint64(compactionHoldGrace / time.Second)
 	for now := uint64(5); now <= 5+2*limit; now++ {
 		h.tick(now, true, seconds)
-		if got := h.holds(now, seconds); got != (now-5 <= limit) {
+		if got := h.isHolding(now, seconds); got != (now-5 <= limit) {
 			t.Fatalf("held is %v after %d s", got, now-5)
 		}
 	}
-	h = mergeHold{}
+	h = compactionHold{}
 	h.tick(100, true, seconds)
 	for now := uint64(101); now < 200; now++ {
 		h.tick(now, false, seconds)
-		if got := h.holds(now, seconds); got != (now-100 <= after) {
+		if got := h.isHolding(now, seconds); got != (now-100 <= after) {
 			t.Fatalf("held is %v %d s after the copying ended", got, now-100)
 		}
 	}
 	h.tick(200, true, seconds)
-	if !h.holds(200, seconds) {
+	if !h.isHolding(200, seconds) {
 		t.Fatal("the next one is not waited for")
 	}
 }

@@ -1,93 +1,214 @@
 package node
 
 import (
+	"errors"
+	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Network carries messages and requests to the other members. Its methods are safe for concurrent use and never block.
-// What it delivers comes at most once, or not at all, and in order but for what is large, which may come later; of the
-// order only speed depends.
+// A Network carries messages and requests to the other members. Its methods must be safe for
+// concurrent use and must not block. Delivery is at most once and in order, except that large
+// payloads may be overtaken. Only performance depends on the order.
 type Network interface {
-	// SetPeers says who may be sent to: everybody that this node knows but itself. Addresses may change; connections to
-	// others are dropped.
+	// SetPeers sets the permitted destinations: all known members except this node. Addresses may
+	// change. Connections to other nodes are closed.
 	SetPeers(peers []raft.Member)
-	// Send may drop a message, which it counts.
+	// Send sends a Raft message. It may drop the message, and counts it if it does.
 	Send(m raft.Message)
-	// SendRequest sends a payload, which belongs to the network from then on. False says that it was certainly not sent, and
-	// is the caller's again.
+	// SendRequest sends payload and takes ownership of it. If it returns false, the payload was
+	// definitely not sent and still belongs to the caller.
 	SendRequest(to uint64, payload []byte) bool
-	// SendBulk sends a payload beside the messages, so that it delays none. False: the queue is full, or no such peer.
+	// SendBulk sends payload on a separate channel, so that it does not delay messages. It returns
+	// false if the queue is full or the peer is unknown.
 	SendBulk(to uint64, payload []byte) bool
 }
 
-// noNetwork is that of a node which has none, or none yet.
+// noNetwork is the Network of a node that is not connected.
 type noNetwork struct{}
 
-func (noNetwork) SetPeers([]raft.Member)          {}
-func (noNetwork) Send(raft.Message)               {}
+func (noNetwork) SetPeers([]raft.Member) {}
+
+func (noNetwork) Send(raft.Message) {}
+
 func (noNetwork) SendRequest(uint64, []byte) bool { return false }
-func (noNetwork) SendBulk(uint64, []byte) bool    { return false }
 
-// Connect gives the node its network, in place of Options.Network: for a transport that must know the node's cluster id
-// and instance first.
+func (noNetwork) SendBulk(uint64, []byte) bool { return false }
+
+// peerNetwork is a Network that delegates to the node's current network, which Connect can replace.
+// It also exposes the optional methods of that network. It is safe for concurrent use.
+type peerNetwork struct {
+	opts *Options
+
+	network atomic.Pointer[Network] // never nil
+}
+
+func (pn *peerNetwork) current() Network { return *pn.network.Load() }
+
+func (pn *peerNetwork) SetPeers(peers []raft.Member) { pn.current().SetPeers(peers) }
+
+func (pn *peerNetwork) Send(m raft.Message) { pn.current().Send(m) }
+
+func (pn *peerNetwork) SendRequest(to uint64, payload []byte) bool {
+	return pn.current().SendRequest(to, payload)
+}
+
+func (pn *peerNetwork) SendBulk(to uint64, payload []byte) bool {
+	return pn.current().SendBulk(to, payload)
+}
+
+// sendSecret sends a private signing key. Only a network that encrypts traffic and authenticates
+// members has a SendSecret method. On any other network, sendSecret returns false.
+func (pn *peerNetwork) sendSecret(to uint64, payload []byte) bool {
+	net, ok := pn.current().(interface {
+		SendSecret(to uint64, payload []byte) bool
+	})
+	return ok && net.SendSecret(to, payload)
+}
+
+// call sends a request to a node of any cluster, passes the reply to done, and then calls wake. If
+// the network does not support calls, it only calls done(nil).
+func (pn *peerNetwork) call(to uint64, addr string, payload []byte, done func([]byte), wake func()) {
+	switch net := pn.current().(type) {
+	case interface {
+		Call(to uint64, addr string, payload []byte, done func([]byte))
+	}:
+		net.Call(to, addr, payload, func(reply []byte) { done(reply); wake() })
+	default:
+		done(nil)
+	}
+}
+
+// peerLevel returns the feature level that a member has announced. isKnown is false if the member
+// has announced none or the network does not track levels.
+func (pn *peerNetwork) peerLevel(id uint64) (level uint16, isKnown bool) {
+	if id == pn.opts.NodeID {
+		return identity.Level, true
+	}
+	if net, ok := pn.current().(interface {
+		PeerLevel(id uint64) (uint16, bool)
+	}); ok {
+		return net.PeerLevel(id)
+	}
+	return 0, false
+}
+
+// levels returns peerLevel as a membership.Levels.
+func (pn *peerNetwork) levels() membership.Levels { return pn.peerLevel }
+
+// effectiveLevel returns the highest feature level that a member is known to support.
+func (pn *peerNetwork) effectiveLevel(id uint64, members raft.Membership) uint16 {
+	level, _ := pn.peerLevel(id)
+	return max(level, members.Level)
+}
+
+// Connect sets the node's network, replacing Options.Network. It is meant for a transport that
+// needs the node's cluster ID and instance before it can be created.
 func (n *Node) Connect(to Network) {
-	n.network.Store(&to)
-	if n.restoring.Load() { // there is no raft loop yet that would tell it
-		to.SetPeers(n.knownPeers())
+	n.net.network.Store(&to)
+	if n.rebuilding.Load() { // the raft loop, which normally sets the peers, is not running yet
+		to.SetPeers(n.rebuilder.knownPeers())
 	}
-	n.inbox.reconnect()
-	wake(n.wake)
+	n.inbox.noteReconnected()
+	n.inbox.wake()
 }
 
-// Broken tells the node that a connection on which requests went from or to a peer has ended: what was on it may be
-// lost, either way. A network that cannot tell need not.
+// Admit returns an error if a connection from a peer must be rejected because the peer was removed,
+// which is permanent. It admits an unknown peer, and a peer with an unexpected instance, because
+// this node may be behind and unaware of a replacement (Raft thesis §4.1). The transport calls it
+// during the handshake.
+func (n *Node) Admit(from, instance uint64) error {
+	if n.status.Load().Members.HasLeft(from, instance) {
+		return errors.New(removedReason(from))
+	}
+	return nil
+}
+
+// Refused notifies the node that a peer has rejected its connection. The leader's verdict takes
+// precedence, so the rejection is recorded only while no leader is known. It is the only
+// information that reaches a node whose data was replaced, or that was removed while it was down.
+// The transport may call Refused from any goroutine.
+func (n *Node) Refused(_ uint64, reason string) {
+	if f := n.identity.record.Failover; n.failover.Passive() || f != nil && n.status.Load().Term <= f.Term {
+		return // the survivors of a failover switch to the new cluster one at a time
+	}
+	if st := n.status.Load(); st != nil && st.Leader == 0 && n.health.rejection.Load() == nil {
+		// The other peers will give the same reason.
+		n.health.setRejected(reason)
+	}
+}
+
+// Broken notifies the node that a connection that carried requests to or from peer has ended, so
+// requests in either direction may have been lost. Calling it is optional.
 func (n *Node) Broken(peer uint64) {
-	if n.restoring.Load() {
+	if n.rebuilding.Load() {
 		return
 	}
-	n.inbox.breakOff(peer)
-	wake(n.wake)
+	n.inbox.noteBroken(peer)
+	n.inbox.wake()
 }
 
-// Moving tells the node that a large message or request to or from a peer is on its way, and gets on.
+// Moving notifies the node that a large message or request to or from peer is making progress.
 func (n *Node) Moving(peer uint64) {
-	if n.restoring.Load() {
+	if n.rebuilding.Load() {
 		return
 	}
-	n.inbox.move(peer)
-	wake(n.wake)
+	n.inbox.noteTransferring(peer)
+	n.inbox.wake()
 }
 
-func (n *Node) net() Network { return *n.network.Load() }
-
-// Receive takes a raft message that a peer sent to this node. It does not block; what there is no room for is dropped,
-// which raft makes good.
+// Receive delivers a Raft message from a peer. It does not block. If the inbox is full, the message
+// is dropped, which Raft tolerates.
 func (n *Node) Receive(m raft.Message) {
 	size := int64(frameOverhead)
 	for i := range m.Entries {
 		size += int64(len(m.Entries[i].Data))
 	}
-	n.deliver(frame{message: m, from: m.From, bytes: size})
+	n.deliverFrame(frame{message: m, from: m.From, bytes: size})
 }
 
-// ReceiveRequest takes a request that a peer sent with SendRequest. The payload belongs to the node.
+// ReceiveRequest delivers a request that a peer sent with SendRequest. The node takes ownership of
+// payload.
 func (n *Node) ReceiveRequest(from uint64, payload []byte) {
-	n.deliver(frame{from: from, request: payload, bytes: frameOverhead + int64(len(payload))})
+	n.deliverFrame(frame{from: from, request: payload, bytes: frameOverhead + int64(len(payload))})
 }
 
-// ReceiveBulk takes what a peer sent with SendBulk. The payload belongs to the node.
+// ReceiveBulk delivers a payload that a peer sent with SendBulk. The node takes ownership of
+// payload.
 func (n *Node) ReceiveBulk(from uint64, payload []byte) {
-	n.detector.Hear(from) // a member that rebuilds its state sends nothing else
+	n.detector.Hear(from) // a rebuilding member sends nothing else
 	n.copier.Receive(from, payload)
 }
 
-func (n *Node) deliver(f frame) {
-	if n.restoring.Load() {
-		return // there is no core yet; raft makes it good
+// ReceiveSecret delivers a payload that a peer sent with SendSecret. The node takes ownership of
+// payload.
+func (n *Node) ReceiveSecret(from uint64, payload []byte) {
+	if _, isMember := n.status.Load().Members.Get(from); n.rebuilding.Load() || !isMember {
+		return
+	}
+	if err := n.signer.TakeSecret(from, payload); err != nil {
+		n.metrics.badRequests.Inc()
+		n.opts.Logger.Warn("a peer has sent a key that is none", "from", from)
+	}
+}
+
+// ReceiveCall handles a payload that another node sent with Call. It returns the reply, or nil if
+// there is none.
+func (n *Node) ReceiveCall(payload []byte) []byte {
+	defer n.inbox.wake()
+	return n.failover.Serve(payload)
+}
+
+// deliverFrame queues f for the raft loop, or drops it.
+func (n *Node) deliverFrame(f frame) {
+	if n.rebuilding.Load() {
+		return // there is no core yet; Raft retransmits
 	}
 	if !n.inbox.addFrame(f, n.opts.MaxInbox, n.opts.MaxInboxBytes) {
 		n.metrics.droppedFrames.Inc()
 		return
 	}
-	wake(n.wake)
+	n.inbox.wake()
 }

@@ -1,144 +1,226 @@
 package node
 
 import (
+	"context"
+	"errors"
 	"io"
 	"math/rand/v2"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
-	"github.com/scribe-ledger/scribe/internal/cluster/forward"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// Node is one member of the cluster. Its methods are safe for concurrent use.
+// A Node is one member of a cluster. Its methods are safe for concurrent use.
 //
-// What one goroutine alone touches is a type of its own: loop, writer and applier have the state of the three that share the
-// work of a write, trimmer that of the keeper, copier, tier and scrubber that of the daemons.
+// Open sets all fields. They do not change afterwards, except through their own synchronization.
+// The package documentation describes the components.
 type Node struct {
-	opts      Options
-	draw      *rand.Rand       // the source of everything random, for Open
-	identity  *identity.Record // as the node was opened with it; what changes since is in the file alone (amend)
-	marks     marks
-	standing  standing                           // what is in the file of the identity
-	recovered atomic.Pointer[identity.Recovered] // of that; nil when the directory was never recovered
-	lock      io.Closer
-	log       *wal.Log
-	ledger    *ledger.Ledger
-	metrics   *metrics
-	network   atomic.Pointer[Network]
+	opts    Options
+	rand    *rand.Rand // used by Open, then by the fetcher during a rebuild, then by the raft loop
+	lock    io.Closer  // the lock on the data directory
+	log     *wal.Log
+	ledger  *ledger.Ledger
+	metrics *metrics
 
-	intake
-	loop
-	writer  writer
-	applier applier
-	trimmer trimmer
-	upkeep  chan struct{} // capacity 1, into the keeper
+	// State that the goroutines share. Any goroutine may read it.
+	status  atomic.Pointer[raft.Status] // published by the raft loop; never nil
+	applied appliedPosition             // published by the apply loop
+	// The node has no state and no core, and is fetching the state from peers.
+	rebuilding atomic.Bool
+	// There may be new Merkle roots to report or to agree on.
+	rootsChanged atomic.Bool
+	space        diskSpace
+	steps        stepCounters
+	waiters      waiters
+	applyQueue   applyQueue
+	detector     membership.Detector
 
+	// Components that exist before the ledger is opened, because the ledger and the daemons call
+	// them.
+	lifecycle   *lifecycle
+	clock       *clusterClock
+	net         *peerNetwork
+	inbox       *inbox
+	raft        *raftState
+	descriptors *descriptorMonitor
+	identity    *identityStore
+	repairer    *segmentRepairer
+	rebuilder   *rebuilder
+
+	// Daemons from other packages.
 	copier   *catchup.Copier // fetches and serves snapshots and segments
-	early    earlyDamage
-	host     *tier.Host   // this node, as the next two see it
-	tier     *tier.Daemon // nil without Options.Tier
+	tierHost *tier.Host      // the callbacks of tier and scrubber
+	tier     *tier.Daemon    // nil without Options.Tier
 	scrubber *tier.Scrubber
 	signer   *signer.Daemon
 	failover *failover.Agent
-	signed   signed
+	regions  *regions.Monitor
 
-	view
-	answers answers
-	waiters waiters
-	// undecided are the writes that the log had when the node was opened, and that are not known to be committed.
-	undecided  undecided
-	keyring    keyring
-	time       timekeeper
-	sealing    chan struct{} // capacity 1: one explicit seal at a time
-	sealedAt   time.Time     // the last one for the sake of proofs; guarded by sealing
-	compacting chan struct{} // capacity 1: one explicit compaction at a time
-	space      space
-	shortages  shortages
-	detector   membership.Detector
-	regions    *regions.Monitor
-	pulses     pulses
+	// Components that are created once the ledger is open. Those that only the raft loop uses are
+	// fields of raftLoop instead.
+	health            *health
+	disk              *diskMonitor
+	memberDisks       *memberDisks
+	admission         *admission
+	queue             *proposalQueue
+	submitter         *submitter
+	responses         *responseBuffer
+	reads             *readIndexer
+	undecided         *undecidedWrites
+	signatures        *signatureQueue
+	manualMaintenance *manualMaintenance
+	changeSubmitter   *changeSubmitter
+	auth              *authState
+	keyChanger        *keyChanger
+	peers             *peerTracker
+	leaderStatus      *leaderStatusExchange
+	reporter          *statusReporter
+	installer         *snapshotInstaller
+	commitHint        *commitHint
 
-	life
+	// Components that run a goroutine.
+	loop    *raftLoop
+	writer  *logWriter
+	applier *applier
+	cleaner *logCleaner
 }
 
-// intake is what waits for the raft loop. Any goroutine puts in.
-type intake struct {
-	inbox        inbox
-	queued       atomic.Int64 // proposals in the inbox or parked
-	queuedBytes  atomic.Int64 // their bytes
-	waitingReads atomic.Int64 // reads that are not answered yet
-	progress     progress
-	wake         chan struct{} // capacity 1: mail, progress, or a want of the ledger
-	spareDone    sync.Pool     // channels of proposals that were answered; nobody sends to them any more
+// Ledger returns the applied state, for reading.
+func (n *Node) Ledger() *ledger.Ledger { return n.ledger }
+
+// ClusterID returns the ID of the cluster that this node belongs to.
+func (n *Node) ClusterID() string { return n.identity.record.ClusterID }
+
+// LedgerID returns the ID of this node's ledger, which is the ID of the cluster that created the
+// ledger. It outlives that cluster: a restored cluster keeps the ledger ID of the original.
+func (n *Node) LedgerID() string { return n.identity.record.LedgerID() }
+
+// Instance returns the random number that distinguishes this node's data from any other data that
+// has used, or will use, the same node ID.
+func (n *Node) Instance() uint64 { return n.identity.instance() }
+
+// Ready returns a channel that is closed when the node first has a leader and has caught up with
+// it.
+func (n *Node) Ready() <-chan struct{} { return n.lifecycle.ready }
+
+// Failed returns a channel that is closed when the node hits a fatal error. Err returns that error.
+func (n *Node) Failed() <-chan struct{} { return n.lifecycle.failed }
+
+// Err returns the node's fatal error, or nil if it has not failed.
+func (n *Node) Err() error { return n.lifecycle.err() }
+
+// fail stops the node with a fatal error. Only the first call has an effect.
+func (n *Node) fail(err error) {
+	n.lifecycle.failOnce.Do(func() {
+		n.lifecycle.failure.Store(&err)
+		n.health.updateLocalReads()
+		if !errors.Is(err, failover.ErrReopen) {
+			n.opts.Logger.Error("this node stops serving", "error", err)
+		}
+		n.rebuilder.markIfCorrupt(err)
+		close(n.lifecycle.failed)
+		n.cancelWaits()
+		n.waiters.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the node failed before the write was confirmed"})
+	})
 }
 
-// loop is the state of the raft loop, which nobody else touches once the node is open. The exceptions are roots.due, which is
-// atomic, and forwards.life, which does not change.
-type loop struct {
-	core      *raft.Core
-	mail      mail                   // taken from the inbox in this turn
-	ticks     uint64                 // since Open
-	soft      raft.SoftState         // as last handed out by the core
-	leaderAt  uint64                 // the last tick in which a leader was known
-	parked    []*proposal            // taken from the inbox, waiting to be proposed
-	underWay  map[ledger.WantKey]any // the ledger's wants that are in the log and not applied
-	forwards  forwards
-	windows   forward.Windows
-	reads     reads
-	peers     []raft.Member // as last given to the network
-	changes   changes
-	intro     introductions
-	roots     roots
-	hold      mergeHold
-	firstRead *barrier // the node's own, by which it gets ready
-	yieldAt   uint64   // the tick before which a leader without space does not try again to hand over
-	newLedger bool     // this process has begun the ledger, and no older program has a part in it
-	withdrawn bool     // the core gets nothing from other members (halt)
-	promoteAt uint64   // the tick in which a leader looks next for members that have caught up
+// cancelWaits unblocks every caller and daemon that is waiting for the node.
+func (n *Node) cancelWaits() {
+	n.lifecycle.endOnce.Do(func() {
+		close(n.lifecycle.ended)
+		n.tier.Cancel()
+		n.scrubber.Cancel()
+		n.signer.Cancel()
+	})
 }
 
-// view is what the goroutines tell each other, and the clients, of how the node is. Any of them reads it.
-type view struct {
-	status  atomic.Pointer[raft.Status]
-	outlook atomic.Pointer[outlook] // of the leader, as it told last; nil before
-	removed atomic.Bool             // this node is no member any more
-	refused atomic.Pointer[string]  // why the leader refuses this node; nil when it does not
+// retirePoll is how often Retire checks for requests in flight.
+const retirePoll = 2 * time.Millisecond
 
-	restoring   atomic.Bool   // there is no state and no core yet: they come from the other members
-	rebuildFrom atomic.Uint64 // the least index that another member's state must be as of to be of use, once this one's is not
-
-	descriptors   descriptors
-	diskFull      atomic.Bool   // the log could not get space when it last tried
-	unpersist     atomic.Int64  // bytes of commands that the log writer has not made durable yet
-	proposedBytes atomic.Int64  // bytes of commands that the core has not handed out yet
-	compacted     atomic.Uint64 // the core does without the entries up to here; the keeper may drop them
-
-	linearMu sync.Mutex  // held while linear is computed
-	linear   atomic.Bool // reads of the applied state are linearizable without asking anybody
+// Retire prepares a graceful shutdown. It transfers leadership to another voter, if there is one,
+// and then waits for the requests in flight to complete. Each of the two phases ends when ctx is
+// done, and after two election timeouts at most. The node keeps serving until Close is called.
+// Retire must not be used in manual mode.
+func (n *Node) Retire(ctx context.Context) {
+	n.Drain()
+	timeout := time.Duration(noLeaderTimeouts*2*n.opts.ElectionTicks) * n.opts.Heartbeat
+	if st := n.status.Load(); st.Role == raft.Leader && !st.Members.SoleVoter(st.ID) && n.Err() == nil {
+		limited, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		if err := n.Transfer(limited, 0); err != nil {
+			n.opts.Logger.Warn("leadership could not be handed over", "error", err)
+		}
+	}
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	poll := time.NewTicker(retirePoll)
+	defer poll.Stop()
+	for n.queue.count.Load() > 0 || n.reads.count.Load() > 0 || !n.waiters.isEmpty() {
+		select {
+		case <-poll.C:
+		case <-limited.Done():
+			return
+		case <-n.lifecycle.ended:
+			return
+		}
+	}
 }
 
-// life is how far the node is between Open and Close.
-type life struct {
-	ready      chan struct{} // closed when the node is ready for the first time
-	caughtUp   atomic.Bool   // ready is closed
-	stop       chan struct{}
-	failed     chan struct{}
-	ended      chan struct{} // closed when the node is stopped or has failed
-	endOnce    sync.Once
-	failure    atomic.Pointer[error]
-	failOnce   sync.Once
-	closeOnce  sync.Once
-	closeErr   error
-	goroutines sync.WaitGroup
+// Close stops the goroutines, waits for them, and closes the log and the ledger. Writes in flight
+// fail with OutcomeUnknown, so for a graceful shutdown the caller should stop sending writes first.
+func (n *Node) Close() error {
+	n.lifecycle.closeOnce.Do(func() {
+		close(n.lifecycle.stop)
+		n.cancelWaits()
+		if n.ledger != nil {
+			n.ledger.Interrupt() // the apply loop may be waiting for the object store
+		}
+		n.lifecycle.goroutines.Wait()
+		n.health.localReads.Store(false)
+		n.commitHint.writtenAt = time.Time{} // bypass the rate limit
+		n.writer.updateCommitHint()
+		n.waiters.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the node was stopped before the write was confirmed"})
+		n.lifecycle.closeErr = n.closeResources()
+	})
+	return n.lifecycle.closeErr
+}
+
+// closeResources closes everything that is open, and releases the directory lock last.
+func (n *Node) closeResources() error {
+	var errs []error
+	if n.metrics != nil {
+		n.metrics.set.Unregister()
+	}
+	if n.copier != nil {
+		n.copier.Close()
+	}
+	n.failover.Close()
+	n.tier.Close()
+	n.signer.Close()
+	if n.scrubber != nil {
+		n.scrubber.Close()
+	}
+	if n.ledger != nil {
+		errs = append(errs, n.ledger.Close())
+	}
+	if n.commitHint != nil && n.commitHint.file != nil {
+		errs = append(errs, n.commitHint.file.Close())
+	}
+	if n.log != nil {
+		errs = append(errs, n.log.Close())
+	}
+	if n.lock != nil {
+		errs = append(errs, n.lock.Close())
+	}
+	return errors.Join(errs...)
 }

@@ -1,95 +1,167 @@
 package node
 
 import (
+	"errors"
+	"fmt"
 	"math/rand/v2"
+	"path"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// open opens the parts, in the order in which they depend on each other.
-func (n *Node) open() error {
-	opts := n.opts
-	names, err := opts.FS.List(opts.Dir)
-	if err != nil {
-		return err
+// Open starts a node on a data directory, and initializes the directory from opts if it is new. It
+// returns once the committed log is known to be readable and the goroutines are running. Status
+// reports when the node is ready.
+//
+// It returns a *RefusedError, a *vfs.CorruptError, vfs.ErrLocked or a file system error.
+func Open(opts Options) (_ *Node, err error) {
+	opts = opts.withDefaults()
+	n := newNode(opts)
+	if err := opts.FS.MkdirAll(opts.Dir); err != nil {
+		return nil, fmt.Errorf("make data directory: %w", err)
 	}
-	n.marks.keys.Store(identity.HasKeys(opts.FS, opts.Dir))
-	id, err := identity.Read(opts.FS, opts.Dir)
-	if err != nil {
-		return err
+	if n.lock, err = opts.FS.Lock(path.Join(opts.Dir, identity.LockName)); err != nil {
+		return nil, err
 	}
-	if err := checkDirectory(id, opts, names); err != nil {
-		return err
+	if err := n.open(); err != nil {
+		return nil, errors.Join(err, n.closeResources())
 	}
-	if id != nil {
-		if err = n.openLog(id); err == nil {
-			err = id.FinishRecovery(opts.FS, opts.Dir, n.log)
-		}
-		if err == nil && id.Instance == 0 { // founded by a version that drew none
-			id.Instance = identity.DrawInstance(n.draw)
-			err = id.Write(opts.FS, opts.Dir)
-		}
-		if err := id.ReadAgreed(opts.FS, opts.Dir); err != nil {
-			opts.Logger.Warn("the record of the founding cannot be read; nothing needs it where the members know each other", "problem", err)
-		}
-	} else {
-		id, err = n.found()
+	n.auth.opened = opts.Now() // opening may have taken a long time
+	n.auth.ticked = n.auth.opened
+	n.descriptors.canWait.Store(true)
+	if !opts.Manual {
+		n.start()
 	}
-	if err != nil {
-		return err
-	}
-	n.identity = id
-	n.marks.level.Store(uint32(id.Level()))
-	n.standing.id = *id
-	n.recovered.Store(id.Recovered)
-	lo := opts.Ledger
-	lo.AwaitDescriptor = n.awaitDescriptor
-	lo.FS, lo.Dir, lo.ClusterID, lo.Origin = opts.FS, opts.Dir, id.LedgerID(), id.Origin
-	lo.Now, lo.Logger, lo.Registerer = opts.Now, opts.Logger, opts.Registerer
-	lo.TimeOfDay, lo.Overdue = n.timeOfDay, n.overdue
-	lo.Superseded = n.applier.superseded
-	n.openTier()
-	lo.Notify, lo.Damaged, lo.ObjectDamaged, lo.Manual = n.ledgerChanged, n.segmentDamaged, n.scrubber.ObjectDamaged, opts.Manual
-	if n.tier != nil {
-		lo.Cold = n.tier.Cold()
-	}
-	if err = n.openLedger(lo); err != nil {
-		return err
-	}
-	if !n.restoring.Load() {
-		if err := n.checkOrigin(); err != nil {
-			return err
-		}
-		if problem := n.tier.CheckStore(); problem != "" {
-			return &RefusedError{Dir: opts.Dir, Reason: problem}
-		}
-	}
-	n.openFailover()
-	n.openCopier()
-	n.openSigner()
-	n.regions = regions.New(opts.Regions, opts.Heartbeat)
-	n.metrics = newMetrics(n)
-	n.tier.Register()
-	n.signer.Register()
-	n.look()
-	if n.restoring.Load() {
-		n.beginRestore()
-		return nil
-	}
-	return n.openCore()
+	return n, nil
 }
 
-// source is where everything random of this life of the node comes from.
-func source(opts *Options) *rand.Rand {
+// newRand returns the source of randomness for this incarnation of the node.
+func newRand(opts *Options) *rand.Rand {
 	if opts.Seed != 0 {
 		return rand.New(rand.NewPCG(opts.Seed, opts.NodeID))
 	}
 	return identity.SystemRand()
 }
 
-// openCore starts the core from the snapshot that the ledger is and the log behind it.
+// open opens the log, the ledger, the daemons and the core, in dependency order.
+func (n *Node) open() error {
+	opts := n.opts
+	opener := &dirOpener{opts: &n.opts, rand: n.rand, identity: n.identity}
+	id, err := opener.open()
+	n.log = opener.log // may be open even after an error
+	if err != nil {
+		return err
+	}
+	n.identity.load(id)
+	n.rebuilder = &rebuilder{
+		opts: &n.opts, log: n.log, ledger: n.Ledger, rebuilding: &n.rebuilding,
+		descriptors: n.descriptors, identity: n.identity,
+	}
+	n.openTier()
+
+	lo := opts.Ledger
+	lo.AwaitDescriptor = n.descriptors.wait
+	lo.FS, lo.Dir, lo.ClusterID, lo.Origin = opts.FS, opts.Dir, id.LedgerID(), id.Origin
+	lo.Now, lo.Logger, lo.Registerer, lo.Manual = opts.Now, opts.Logger, opts.Registerer, opts.Manual
+	lo.TimeOfDay, lo.Overdue = n.clock.timeOfDay, n.clock.overdue
+	lo.Superseded, lo.Notify = n.applyQueue.hasSnapshot, n.handleLedgerChange
+	lo.Damaged, lo.ObjectDamaged = n.repairer.reportCorruption, n.scrubber.ObjectDamaged
+	if n.tier != nil {
+		lo.Cold = n.tier.Cold()
+	}
+	if err = n.openLedger(lo); err != nil {
+		return err
+	}
+	if !n.rebuilding.Load() {
+		if err := checkOrigin(&n.opts, n.ledger, id); err != nil {
+			return err
+		}
+		if problem := n.tier.CheckStore(); problem != "" {
+			return &RefusedError{Dir: opts.Dir, Reason: problem}
+		}
+	}
+
+	n.openFailover()
+	n.openCopier()
+	n.openSigner()
+	n.regions = regions.New(opts.Regions, opts.Heartbeat)
+	n.metrics = newMetrics()
+	n.createComponents()
+	n.registerMetrics()
+	n.tier.Register()
+	n.signer.Register()
+	n.cleaner.refreshFreeSpace()
+	if n.rebuilding.Load() {
+		n.beginRebuild()
+		return nil
+	}
+	return n.openCore()
+}
+
+// openLedger opens the ledger. If the state cannot be trusted and other members have a copy, it
+// opens an empty ledger to rebuild instead.
+func (n *Node) openLedger(lo ledger.Options) error {
+	reason, least, err := n.rebuilder.readMarker()
+	if err != nil {
+		return err
+	}
+	n.rebuilder.minIndex.Store(least)
+	if reason != "" {
+		// The installation of a peer's state may already have been committed.
+		note, ok, err := ledger.ReadInstallation(lo.FS, lo.Dir)
+		if err != nil {
+			return err
+		}
+		if !ok || !note.Rebuilt {
+			return n.openLedgerForRebuild(lo, reason)
+		}
+	}
+	n.ledger, err = ledger.Open(lo)
+	if err == nil {
+		if err = n.rebuilder.finishInstallation(); err == nil {
+			err = n.rebuilder.checkLogContinuity()
+		}
+	}
+	if err == nil || !n.rebuilder.isStateCorrupt(err) {
+		return err
+	}
+	noted, nerr := n.rebuilder.writeMarker(err)
+	if !noted || nerr != nil {
+		return errors.Join(err, nerr)
+	}
+	if n.ledger != nil {
+		if cerr := n.ledger.Close(); cerr != nil {
+			return errors.Join(err, cerr)
+		}
+	}
+	return n.openLedgerForRebuild(lo, err.Error())
+}
+
+// openLedgerForRebuild opens an empty ledger and puts the node into the rebuilding state.
+func (n *Node) openLedgerForRebuild(lo ledger.Options, reason string) error {
+	lo.Rebuild = true
+	var err error
+	if n.ledger, err = ledger.Open(lo); err != nil {
+		return err
+	}
+	n.opts.Logger.Error("the state of this node is not used; it is rebuilt from the other members", "reason", reason)
+	n.rebuilding.Store(true)
+	return nil
+}
+
+// handleLedgerChange is the ledger's change callback. There may be new maintenance commands to
+// propose, and log entries to discard.
+func (n *Node) handleLedgerChange() {
+	n.rootsChanged.Store(true)
+	n.inbox.wake()
+	n.tier.Wake()
+}
+
+// openCore starts the Raft core, with the ledger's seal point as its snapshot.
 func (n *Node) openCore() error {
 	index, term, encoded := n.ledger.SealPoint()
 	var members raft.Membership
@@ -97,36 +169,67 @@ func (n *Node) openCore() error {
 	if len(encoded) > 0 {
 		members, err = raft.ParseMembership(encoded)
 	} else {
-		members, err = n.identity.Membership()
+		members, err = n.identity.record.Membership()
 	}
 	if err != nil {
 		return err
 	}
 	n.ledger.SetMembers(raft.AppendMembership(nil, members))
-	cluster, err := raft.ParseClusterID(n.identity.ClusterID)
+	cluster, err := raft.ParseClusterID(n.identity.record.ClusterID)
 	if err != nil {
 		return err
 	}
 	hard := n.log.HardState()
-	if hard.Commit, err = n.recallCommitted(cluster); err != nil {
+	if hard.Commit, err = n.commitHint.readCommitIndex(cluster); err != nil {
 		return err
 	}
-	n.core, err = raft.New(raft.Config{ID: n.opts.NodeID, ClusterID: cluster, Instance: n.Instance(),
+	n.raft.core, err = raft.New(raft.Config{ID: n.opts.NodeID, ClusterID: cluster, Instance: n.Instance(),
 		MaxUncommittedBytes: n.opts.MaxPendingBytes, MaxApplyingBytes: n.opts.MaxPendingBytes,
-		ElectionTicks: n.opts.ElectionTicks, ElectionMaxTicks: n.opts.ElectionMaxTicks, Seed: n.draw.Uint64()},
+		ElectionTicks: n.opts.ElectionTicks, ElectionMaxTicks: n.opts.ElectionMaxTicks, Seed: n.rand.Uint64()},
 		hard, raft.Snapshot{Index: index, Term: term, Members: members}, n.log)
 	if err != nil {
 		return err
 	}
-	n.forwards.life = n.draw.Uint64() &^ largeLife
-	n.applier.applied.Store(index)
-	n.inheritAges()
-	n.keyring.fresh.Store(len(n.identity.Founding) == 0 && n.log.LastIndex() == 0)
-	n.newLedger = n.log.LastIndex() == index && n.asFounded(members) // a restored log begins at its seal point
+	n.raft.incarnation = n.rand.Uint64() &^ largeBatchBit
+	n.applied.index.Store(index)
+	n.clock.inheritAges()
+	n.auth.justJoined.Store(len(n.identity.record.Founding) == 0 && n.log.LastIndex() == 0)
+	// The log of a restored ledger starts at its seal point.
+	n.loop.confChanger.isNewLedger = n.log.LastIndex() == index && n.identity.isInitialMembership(members)
 	n.undecided.through.Store(n.log.LastIndex())
-	n.publishStatus()
+	n.loop.publisher.publish()
 	if n.status.Load().Members.SoleVoter(n.opts.NodeID) && !n.failover.Passive() {
-		return n.core.Campaign() // it need not wait for its first tick
+		return n.raft.core.Campaign() // a sole voter need not wait for its first tick
 	}
 	return nil
+}
+
+// start starts the node's goroutines.
+func (n *Node) start() {
+	n.lifecycle.startBackground(n.FetchStep, n.copier.FetchWoken(), n.copier.FetchWait)
+	n.lifecycle.startBackground(n.ServeStep, n.copier.ServeWoken(), n.copier.ServeWait)
+	if !n.rebuilding.Load() { // otherwise finishRebuild starts them
+		n.startLoops()
+	}
+}
+
+// startLoops starts the goroutines that need the ledger's state and the core.
+func (n *Node) startLoops() {
+	l := n.lifecycle
+	if n.tier != nil {
+		l.startBackground(n.TierStep, n.tier.Woken(), n.tier.Wait)
+	}
+	l.goroutines.Go(func() {
+		l.runSteps(n.SignStep, n.signer.Woken(), func() time.Duration {
+			if n.failover.Halted() {
+				return time.Second // the signer's last pause may have been very short
+			}
+			return n.signer.Wait()
+		})
+	})
+	l.startBackground(n.ScrubStep, n.scrubber.Woken(), n.scrubber.Wait)
+	l.goroutines.Go(n.loop.run)
+	l.goroutines.Go(n.writer.run)
+	l.goroutines.Go(n.applier.run)
+	l.goroutines.Go(n.cleaner.run)
 }

@@ -13,111 +13,128 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// Options of Open. Zero fields mean the default named beside them; FS, Dir and NodeID have none.
+// Options configures Open. A zero field selects the documented default. FS, Dir and NodeID are
+// required.
 type Options struct {
 	FS       vfs.FS
-	Dir      string // data directory: IDENTITY, LOCK, wal/, MANIFEST, segments/
+	Dir      string // the data directory: IDENTITY, LOCK, wal/, MANIFEST, segments/
 	NodeID   uint64
-	RaftAddr string // what the other members are to dial
-	HTTPAddr string // what clients are to dial
-	Region   string // where this node stands; empty for none
-	Version  string // of this program, which the other members are told
+	RaftAddr string // the address that other members dial
+	HTTPAddr string // the address that clients dial
+	Region   string // this node's region; may be empty
+	Version  string // the version of this binary, which is reported to the other members
 
-	// What a new directory becomes: a founder of the cluster that Initial lists, a member-to-be of the cluster that Join
-	// names, or, with neither, the only founder of a new cluster. A directory that was founded by others than Initial
-	// lists is refused; empty is not compared. A directory that has an identity ignores Join and Bootstrap. Several founders
-	// must have agreed on their cluster before: each has the agreement in its directory (package founding).
+	// Initial, Join and Bootstrap determine how a new directory is initialized: as an initial
+	// member of the cluster that Initial lists, as a joining member of the cluster that Join names,
+	// or, with neither, as the only member of a new cluster. A directory that was bootstrapped with
+	// other members than a non-empty Initial is rejected. A directory that already has an identity
+	// ignores Join and Bootstrap. Multiple initial members must first have agreed on their cluster,
+	// and each must have the agreement in its directory.
 	Initial   []Founder
 	Join      *JoinInfo
-	Bootstrap bool // says in so many words that a new cluster is wanted; excludes the other two
+	Bootstrap bool // explicitly requests a new cluster; excludes Initial and Join
 
-	// Restore is what a new directory begins with: a published state, in place of an empty ledger. The cluster is a new one,
-	// that of Initial, whose founders must all begin with the same state. It excludes Join, and needs Tier, or Ledger.Cold
-	// for a node that adds nothing to the archive. With Tier the archive in it becomes the new cluster's, once it has a
-	// leader; TakeArchive sees to that before. A directory that has an identity ignores it.
+	// Restore initializes a new directory from a published state instead of an empty ledger. The
+	// result is a new cluster with the members in Initial, which must all restore the same state.
+	// Restore excludes Join. It requires Tier, or Ledger.Cold for a node that does not write to the
+	// archive. With Tier, the new cluster takes over the archive once it has a leader; TakeArchive
+	// does so earlier. A directory that already has an identity ignores Restore.
 	Restore *archive.Published
-	// FoundAs is the id of the cluster that a new directory founds alone. Default: drawn.
+	// FoundAs is the cluster ID to use when a new directory bootstraps a cluster alone. The default
+	// is random.
 	FoundAs string
-	// Eager has this founder stand for the first election at once. It is for one of several that begin at the same moment.
+	// Eager makes this initial member campaign immediately in the first election. Set it on one of
+	// several members that start at the same time.
 	Eager bool
 
-	// Roster is what this node does to the members by itself while it leads.
+	// Roster is the policy for the membership changes that this node makes automatically while it
+	// is the leader.
 	Roster membership.Policy
-	// Regions says where the leader shall stand.
+	// Regions configures the preferred regions for the leader.
 	Regions regions.Options
-	// Failover says how a leader guards against a fail-over that it has not heard of.
+	// Failover configures how a leader guards against a failover that it is unaware of.
 	Failover failover.Options
 
-	// Network carries messages between members. Default none, until Connect.
+	// Network carries messages between members. By default there is none until Connect is called.
 	Network Network
 
-	// Manual starts no goroutines: the owner calls Tick, Turn, PersistStep and the other steps, and Begin in place of
-	// Write. All calls then come from one goroutine.
+	// Manual starts no goroutines. The caller runs Tick, Turn, PersistStep and the other steps, and
+	// uses Begin instead of Write. All calls must come from one goroutine.
 	Manual bool
-	// AwaitDescriptor replaces the pause of a step that waits for a file descriptor, for an owner with a clock of its own.
+	// AwaitDescriptor replaces the sleep of a step that is waiting for a file descriptor. It is
+	// meant for callers with a simulated clock.
 	AwaitDescriptor vfs.Wait
-	// Seed of everything random: election timeouts, ids. 0 draws it at random. Two lives of one node get different ones.
+	// Seed seeds all randomness, such as election timeouts and IDs. 0 selects a random seed. Each
+	// incarnation of a node needs a different seed.
 	Seed uint64
 
-	Heartbeat     time.Duration // one tick; default 100 ms
-	ElectionTicks int           // default 5: a timeout is drawn from that many ticks up
-	// ElectionMaxTicks ends what it is drawn from; default twice ElectionTicks.
+	Heartbeat     time.Duration // the duration of one tick; default 100 ms
+	ElectionTicks int           // the minimum election timeout; default 5
+	// ElectionMaxTicks is the upper bound of the randomized election timeout. The default is twice
+	// ElectionTicks.
 	ElectionMaxTicks int
 
-	// Tier is the object store that sealed segments go to. nil: they stay here. Once a segment has gone, the node does not
-	// open without it.
+	// Tier configures the object store for sealed segments. If it is nil, segments stay on the
+	// local disk. Once a segment has been moved to the store, the node cannot open without Tier.
 	Tier *tier.Options
 
-	// Signing is what this node has to sign checkpoints with.
+	// Signing configures how this node signs checkpoints.
 	Signing signer.Options
 
-	WAL    wal.Options    // FileBytes, Method, SpareFiles; the rest is filled in
-	Ledger ledger.Options // sizes and ages; the rest is filled in
+	WAL    wal.Options    // FileBytes, Method and SpareFiles; Open sets the rest
+	Ledger ledger.Options // sizes and ages; Open sets the rest
 
-	MaxQueue      int   // writes, and as many reads, that wait here; default 8192
-	MaxQueueBytes int64 // bytes of those writes; default 256 MiB
-	MaxInbox      int   // messages and requests of peers that wait here; default 8192
-	MaxInboxBytes int64 // their bytes; default 256 MiB
-	// MaxPendingBytes bounds what is proposed and not committed, and what is committed and not applied. Default 64 MiB each.
+	MaxQueue      int   // limit on queued writes, and separately on reads; default 8192
+	MaxQueueBytes int64 // limit on the size of queued writes; default 256 MiB
+	MaxInbox      int   // limit on queued messages and requests from peers; default 8192
+	MaxInboxBytes int64 // limit on their total size; default 256 MiB
+	// MaxPendingBytes limits the size of the uncommitted entries and, separately, of the committed
+	// but unapplied entries. The default is 64 MiB.
 	MaxPendingBytes uint64
 
-	// KeepLogBytes and KeepLogAge bound the flushed part of the log that is kept for members that lag. Default 256 MiB and
-	// 10 min; negative keeps none.
+	// KeepLogBytes and KeepLogAge limit how much of the flushed log is retained for lagging
+	// members. The defaults are 256 MiB and 10 min. A negative value retains nothing.
 	KeepLogBytes int64
 	KeepLogAge   time.Duration
-	// DiskReserveBytes is the disk space below which clients' writes are refused (space). Default: a hundredth of the file
-	// system, at most 1 GiB, at least a log file and 16 MiB. What the segments of the entries in memory will take comes
-	// on top.
+	// DiskReserveBytes is the free disk space below which client writes are rejected. The default
+	// is 1% of the file system, at most 1 GiB and at least one log file plus 16 MiB. The space
+	// needed to flush the memtables is added to the reserve.
 	DiskReserveBytes int64
-	// SnapshotBytesPerSecond bounds what this node serves of its segments to members that lag, and, by itself, what it
-	// fetches when it lags. Default 32 MiB; negative is no bound.
+	// SnapshotBytesPerSecond limits the rate at which this node serves segments to lagging members
+	// and, separately, the rate at which it fetches them. The default is 32 MiB. A negative value
+	// means no limit.
 	SnapshotBytesPerSecond int64
 
-	// ScrubBytesPerSecond bounds what the scrubber reads again of this node's files and, while it leads, of objects. Default
-	// 4 MiB; negative: nothing is read again but by Scrub.
+	// ScrubBytesPerSecond limits the rate at which the scrubber reads local files and, on the
+	// leader, objects. The default is 4 MiB. A negative value disables background scrubbing; Scrub
+	// still works.
 	ScrubBytesPerSecond int64
-	// ScrubInterval is how long the scrubber takes, at least, for all files of this node; default 24 h. ScrubObjectsInterval
-	// is the same of objects, which may cost money to read; default seven times ScrubInterval, negative never.
+	// ScrubInterval is the minimum duration of one scrub of all local files. The default is 24 h.
+	// ScrubObjectsInterval is the same for objects, which may cost money to read. Its default is
+	// seven times ScrubInterval, and a negative value disables it.
 	ScrubInterval        time.Duration
 	ScrubObjectsInterval time.Duration
 
-	// OfflineGrace is how long a node that hears of no leader goes on with the keys of clients that it knows. Then it serves nobody
-	// until it hears of one, since a key may have been revoked. Default 30 s. It means nothing in an open ledger.
+	// OfflineGrace is how long a node without a leader keeps accepting the access keys that it
+	// knows. After that it rejects all clients until it finds a leader, because a key may have been
+	// revoked. The default is 30 s. It has no effect on an unprotected ledger.
 	OfflineGrace time.Duration
 
-	// Now measures durations, and callers' deadlines are by it. Default time.Now, whose monotonic part does that.
+	// Now is the clock for durations and for callers' deadlines. The default is time.Now, whose
+	// monotonic reading is used.
 	Now func() time.Time
-	// Wall is the time of day by this machine, which may leap. Default: what Now returns.
+	// Wall returns this machine's time of day, which may jump. The default is Now.
 	Wall func() time.Time
 
-	Logger     *slog.Logger          // default discards
-	Registerer prometheus.Registerer // default none
+	Logger     *slog.Logger          // the default discards all output
+	Registerer prometheus.Registerer // by default no metrics are registered
 }
 
 func (o Options) withDefaults() Options {
@@ -139,7 +156,8 @@ func (o Options) withDefaults() Options {
 	setTime(&o.Heartbeat, 100*time.Millisecond)
 	setInt(&o.ElectionTicks, 5)
 	setInt(&o.ElectionMaxTicks, 2*o.ElectionTicks)
-	setBytes(&o.Ledger.SealBytes, 64<<20) // the ledger's own default; the reserve of disk space goes by it
+	// The ledger's own default; the disk reserve depends on it.
+	setBytes(&o.Ledger.SealBytes, 64<<20)
 	setInt(&o.MaxQueue, 8192)
 	setBytes(&o.MaxQueueBytes, 256<<20)
 	setInt(&o.MaxInbox, 8192)
@@ -163,14 +181,33 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Founder is one founding member of a cluster.
+// bootstrapsAlone reports whether a new directory becomes the only initial member of a cluster,
+// whose ID is then random.
+func (o *Options) bootstrapsAlone() bool { return o.Join == nil && len(o.Initial) <= 1 }
+
+// Plan returns the bootstrap plan that the initial members of a new cluster must agree on.
+func (o *Options) Plan() bootstrap.Plan {
+	members, restored := o.Initial, merkle.Hash{}
+	if len(members) == 0 {
+		members = []Founder{{NodeID: o.NodeID, RaftAddr: o.RaftAddr}}
+	}
+	if o.Restore != nil {
+		restored = o.Restore.SHA256
+	}
+	return bootstrap.NewPlan(members, restored)
+}
+
+// A Founder is an initial member of a cluster.
 type Founder = bootstrap.Founder
 
-// JoinInfo is what a node that is to join must know of the cluster: what Join answered on a member.
+// JoinInfo is what a joining node needs to know about the cluster. It comes from the result of Join
+// on an existing member.
 type JoinInfo struct {
 	ClusterID string
-	LedgerID  string         // empty is ClusterID
-	Members   []nodeapi.View // NodeID and RaftAddr are used: whom to answer before the log has told who the members are
-	// Instance is what the join has told of this node's data, from NewInstance; 0 when it told none.
+	LedgerID  string // defaults to ClusterID
+	// The peers to use until the log provides the membership; only NodeID and RaftAddr are used.
+	Members []nodeapi.View
+	// Instance is the instance, from NewInstance, that the join request declared for this node's
+	// data, or 0 if it declared none.
 	Instance uint64
 }

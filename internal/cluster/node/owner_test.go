@@ -27,7 +27,7 @@ func founded(t *testing.T, id uint64) (*vfs.Mem, *identity.Record) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	return fsys, n.identity
+	return fsys, n.identity.record
 }
 
 // moveLog puts a log in the place of another.

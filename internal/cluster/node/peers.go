@@ -1,148 +1,105 @@
 package node
 
 import (
-	"cmp"
-	"errors"
 	"slices"
+	"sync/atomic"
+	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// ClusterID names the cluster that this node belongs to.
-func (n *Node) ClusterID() string { return n.identity.ClusterID }
+// peerTracker keeps the network's peer list up to date and exchanges liveness reports for the
+// failure detector. It runs on the raft loop, except that any goroutine may call evidence.
+type peerTracker struct {
+	opts       *Options
+	ledger     *ledger.Ledger
+	status     *atomic.Pointer[raft.Status]
+	rebuilding *atomic.Bool
+	detector   *membership.Detector
+	signer     *signer.Daemon
+	failover   *failover.Agent
+	net        *peerNetwork
+	identity   *identityStore
 
-// LedgerID names the data that this node has. It is that of the cluster in which the ledger began, and outlives it: the
-// members of a cluster that was restored have the ledger id of the one before.
-func (n *Node) LedgerID() string { return n.identity.LedgerID() }
-
-// Instance is the random number that tells this node's data from any other that was under its id, before or since.
-func (n *Node) Instance() uint64 { return uint64(n.identity.Instance) }
-
-// Admit says why a connection from a peer should be refused: it was removed, which is for good. Whoever is unknown, or has
-// other data than the member that this node knows, is admitted: this node may be behind, and not have heard yet who was
-// replaced (thesis §4.1). For the transport, when a peer says hello.
-func (n *Node) Admit(from, instance uint64) error {
-	if n.status.Load().Members.HasLeft(from, instance) {
-		return errors.New(removedReason(from))
-	}
-	return nil
+	current []raft.Member // the list last passed to the network; owned by the raft loop
 }
 
-// Refused learns that a peer does not let this node in. What the leader says counts more, so it is of interest only while
-// none is known: a node whose data was replaced, or that was removed while it was down, hears nothing else of its cluster.
-// For the transport, from any goroutine.
-func (n *Node) Refused(_ uint64, reason string) {
-	if f := n.identity.Failover; n.failover.Passive() || f != nil && n.status.Load().Term <= f.Term {
-		return // the survivors change their cluster one after the other
-	}
-	if st := n.status.Load(); st != nil && st.Leader == 0 && n.refused.Load() == nil { // the others will say the same
-		n.refuse(reason)
-	}
-}
-
-// updatePeers tells the network whom this node may send to: the other members, or, as long as it knows none, whom it was
-// told of when it joined.
-func (n *Node) updatePeers(st *raft.Status) {
+// updatePeers passes the other members to the network. While this node knows no members, it passes
+// the contacts that it received when it joined.
+func (t *peerTracker) updatePeers(st *raft.Status) {
 	peers := make([]raft.Member, 0, len(st.Members.Members))
 	known := st.Known()
 	for _, m := range known {
-		if m.ID != n.opts.NodeID {
-			peers = append(peers, n.recovered.Load().Moved(m))
+		if m.ID != t.opts.NodeID {
+			peers = append(peers, t.identity.recovered.Load().Moved(m))
 		}
 	}
 	if len(known) == 0 {
-		for _, c := range n.identity.Contacts {
+		for _, c := range t.identity.record.Contacts {
 			peers = append(peers, raft.Member{ID: c.NodeID, Role: raft.Learner, RaftAddr: c.RaftAddr})
 		}
 	}
-	if n.failover.Fenced() != nil {
+	if t.failover.Fenced() != nil {
 		peers = nil
 	}
-	if slices.Equal(peers, n.peers) {
+	if slices.Equal(peers, t.current) {
 		return
 	}
-	n.peers = peers
-	n.net().SetPeers(slices.Clone(peers))
+	t.current = peers
+	t.net.SetPeers(slices.Clone(peers))
 }
 
-// connected tells a network that is new who the peers are.
-func (n *Node) connected() { n.net().SetPeers(slices.Clone(n.peers)) }
+// resendPeers passes the peer list to a new network.
+func (t *peerTracker) resendPeers() { t.net.SetPeers(slices.Clone(t.current)) }
 
-// knownPeers returns the other members, as far as this directory tells without a state: by the configurations in the
-// log, else by what the manifest says, else by who founded the cluster, or was named when this node joined it.
-func (n *Node) knownPeers() []raft.Member {
-	members := n.lastMembers()
-	var out []raft.Member
-	for _, m := range members {
-		if m.ID != n.opts.NodeID && m.RaftAddr != "" {
-			out = append(out, n.recovered.Load().Moved(m))
-		}
-	}
-	slices.SortFunc(out, func(a, b raft.Member) int { return cmp.Compare(a.ID, b.ID) })
-	return out
-}
-
-func (n *Node) lastMembers() []raft.Member {
-	if entries, err := n.log.MembersEntries(); err == nil {
-		for _, e := range slices.Backward(entries) {
-			if m, err := raft.ParseMembership(e.Data); err == nil && len(m.Members) > 0 {
-				return m.Members
-			}
-		}
-	}
-	if n.ledger != nil {
-		if encoded := n.ledger.ManifestMembers(); len(encoded) > 0 {
-			if m, err := raft.ParseMembership(encoded); err == nil && len(m.Members) > 0 {
-				return m.Members
-			}
-		}
-	}
-	if m, err := n.identity.Membership(); err == nil && len(m.Members) > 0 && len(n.identity.Contacts) == 0 {
-		return m.Members
-	}
-	out := make([]raft.Member, 0, len(n.identity.Contacts))
-	for _, c := range n.identity.Contacts {
-		out = append(out, raft.Member{ID: c.NodeID, Role: raft.Voter, RaftAddr: c.RaftAddr})
-	}
-	return out
-}
-
-// noteContacts has IDENTITY name the other members, unless they are the founders, whom it names anyway: by these a node finds them whose
-// log has lost their names to the manifest, and whose manifest cannot be read. For the keeper.
-func (n *Node) noteContacts() {
-	st := n.status.Load()
-	if st.MembersPending || st.Removed || len(st.Members.Members) == 0 {
+// tick advances the failure detector and sends this node's liveness report to the other members
+// when one is due.
+func (t *peerTracker) tick(now instant) {
+	st := t.status.Load()
+	if !t.detector.Tick(time.Duration(now), t.opts.Heartbeat, st) || st.Removed {
 		return
 	}
-	others := func(members []identity.Member) (out []identity.Member) {
-		for _, m := range members {
-			if m.NodeID != n.opts.NodeID {
-				out = append(out, identity.Member{NodeID: m.NodeID, RaftAddr: m.RaftAddr})
-			}
+	report := membership.Report{Version: t.opts.Version, HasKeys: t.signer.HasKeys(), Heard: t.detector.Contacts()}
+	for _, m := range t.current {
+		if level, _ := t.net.peerLevel(m.ID); level >= membership.Level {
+			t.net.SendRequest(m.ID, report.Encode())
 		}
-		return out
 	}
-	var now []identity.Member
+}
+
+// handleReport passes a member's liveness report to the failure detector.
+func (t *peerTracker) handleReport(from uint64, payload []byte) error {
+	report, err := membership.ParseReport(payload)
+	if err == nil {
+		t.detector.Take(from, report)
+	}
+	return err
+}
+
+// evidence returns the failure detector's input for the automatic replacement of members.
+func (t *peerTracker) evidence() membership.Evidence {
+	if t.opts.Roster.ReplaceAfter == 0 || t.rebuilding.Load() {
+		return membership.Evidence{}
+	}
+	return t.detector.Evidence(t.ledger.Signing() != nil && !t.signer.HasKeys())
+}
+
+// otherMembers returns the IDs of all members except self.
+func otherMembers(st *raft.Status, self uint64) []uint64 {
+	var ids []uint64
 	for _, m := range st.Members.Members {
-		now = append(now, identity.Member{NodeID: m.ID, RaftAddr: m.RaftAddr})
+		if m.ID != self {
+			ids = append(ids, m.ID)
+		}
 	}
-	now = others(now)
-	n.standing.mu.Lock()
-	known := n.standing.id.Contacts
-	if len(known) == 0 {
-		known = others(n.standing.id.Founding)
-	}
-	n.standing.mu.Unlock()
-	if slices.Equal(known, now) {
-		return
-	}
-	if err := n.amend(func(id *identity.Record) { id.Contacts = now }); err != nil {
-		n.opts.Logger.Debug("who the other members are could not be noted; it is tried again", "error", err)
-	}
+	return ids
 }
 
-func idsOf(members []raft.Member) []uint64 {
+func memberIDs(members []raft.Member) []uint64 {
 	ids := make([]uint64, len(members))
 	for i, m := range members {
 		ids[i] = m.ID

@@ -55,12 +55,12 @@ func TestProvable(t *testing.T) {
 	}
 
 	write("a")
-	n.sealing <- struct{}{} // another seal
+	n.manualMaintenance.sealing <- struct{}{} // another seal
 	gone, cancel := context.WithCancel(ctx)
 	cancel()
 	var refused *nodeapi.Unavailable
 	if err := n.Provable(gone, []byte("a"), nil, 0); !errors.As(err, &refused) {
 		t.Errorf("the client is gone: %v", err)
 	}
-	<-n.sealing
+	<-n.manualMaintenance.sealing
 }

@@ -51,7 +51,7 @@ func TestStepsShowAStalledLoop(t *testing.T) {
 		}}))
 		time.Sleep(time.Second)
 		synctest.Wait()
-		if steps := n.Steps(); len(steps) != 0 || n.pulses.raft.count.Load() == 0 || n.pulses.applier.count.Load() == 0 {
+		if steps := n.Steps(); len(steps) != 0 || n.steps.raft.count.Load() == 0 || n.steps.applier.count.Load() == 0 {
 			t.Errorf("an idle node is in the steps %v, or a loop counts none", steps)
 		}
 		hangs.Store(true)

@@ -23,9 +23,9 @@ func (c *cluster) reopen(m *machine) bool {
 	return true
 }
 
-// putBack puts the directory of a follower back from a copy that lacks what was written since, and the level that the cluster
+// rollBack puts the directory of a follower back from a copy that lacks what was written since, and the level that the cluster
 // speaks.
-func (c *cluster) putBack() (lead *Node, m *machine) {
+func (c *cluster) rollBack() (lead *Node, m *machine) {
 	c.t.Helper()
 	lead = c.leader()
 	c.introduced()
@@ -52,7 +52,7 @@ func (c *cluster) putBack() (lead *Node, m *machine) {
 // comes back by itself as another, with a vote and all entries.
 func TestDirectoryPutBack(t *testing.T) {
 	c := newCluster(t, 3, nil)
-	lead, m := c.putBack()
+	lead, m := c.rollBack()
 	before := m.node.Instance()
 
 	var leaderSays, itSays bool
@@ -114,7 +114,7 @@ func TestPutBackBesideOneThatIsDown(t *testing.T) {
 	others[0].fsys = copied
 	c.restart(others[0].id)
 	c.lost = func(p packet) bool {
-		if len(p.request) > 0 && requestKind(p.request[0]) == requestPutBack {
+		if len(p.request) > 0 && requestKind(p.request[0]) == requestRollback {
 			t.Error("a member whose program is not known to understand it is told")
 		}
 		return false
@@ -130,11 +130,11 @@ func TestPutBackBesideOneThatIsDown(t *testing.T) {
 // knows. As another it is not believed by the leader, and would not learn of it.
 func TestPutBackKnowsItsPlace(t *testing.T) {
 	c := newCluster(t, 3, nil)
-	lead, m := c.putBack()
+	lead, m := c.rollBack()
 
 	told := 0
 	c.lost = func(p packet) bool {
-		if p.to == m.id && len(p.request) > 0 && requestKind(p.request[0]) == requestPutBack && p.request[len(p.request)-1] == 1 {
+		if p.to == m.id && len(p.request) > 0 && requestKind(p.request[0]) == requestRollback && p.request[len(p.request)-1] == 1 {
 			told++
 		}
 		return p.to == m.id && p.message.Kind == raft.MsgAppend
@@ -152,13 +152,13 @@ func TestPutBackKnowsItsPlace(t *testing.T) {
 // next one, which finds nothing wrong with that member, gives the vote back.
 func TestPutBackWhileTheLeaderChanges(t *testing.T) {
 	c := newCluster(t, 5, nil)
-	lead, m := c.putBack()
+	lead, m := c.rollBack()
 
 	gone := false
 	c.lost = func(p packet) bool {
 		for _, o := range c.nodes {
 			if o.node != nil && o.node != lead && o != m && !gone {
-				x, _ := o.node.core.Status().Members.Get(m.id)
+				x, _ := o.node.raft.core.Status().Members.Get(m.id)
 				gone = x.Role == raft.DemotedVoter
 			}
 		}
@@ -166,7 +166,7 @@ func TestPutBackWhileTheLeaderChanges(t *testing.T) {
 	}
 	c.until("another leader", func() bool {
 		for _, o := range c.nodes {
-			if o.node != lead && o.node.core.SoftState().Role == raft.Leader {
+			if o.node != lead && o.node.raft.core.SoftState().Role == raft.Leader {
 				return true
 			}
 		}

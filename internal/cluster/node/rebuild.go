@@ -1,86 +1,101 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
+	"github.com/scribe-ledger/scribe/wal"
 )
 
-// maxRebuildBytes bounds the note that this node's state is not to be trusted (identity.RebuildName): it is damaged or has
-// diverged. The note stays until the state of the other members has taken its place.
-const maxRebuildBytes = 64 << 10
+const (
+	// maxRebuildBytes limits the size of the rebuild marker (identity.RebuildName).
+	maxRebuildBytes = 64 << 10
+	// minIndexPrefix starts the optional second line of the marker, which holds the lowest useful
+	// snapshot index.
+	minIndexPrefix = "by a state as of raft index "
+)
 
-// A node whose state is damaged or has diverged, and that is not alone, rebuilds it when it is opened. Its log is whole:
-// it holds what the node has promised. So it opens the log and the network, but neither state nor core, fetches the
-// state of another member from which its own log goes on, or behind which nothing of its log counts, installs that as a
-// follower does, and then starts as always. What it still has of segments is read whole before it is used.
+// rebuilder handles a state that is corrupt or has diverged. A marker file records that the state
+// cannot be trusted, and remains until another member's state has replaced it.
+//
+// A node that has peers rebuilds such a state when it is opened. Its log is intact and holds
+// everything that the node has acknowledged. The node opens the log and the network, but neither
+// the state nor the core. It fetches a state that its log continues from or that supersedes its
+// log, installs it as a follower would, and then starts normally. Local segments are reused only
+// after they have been verified completely.
+type rebuilder struct {
+	opts        *Options
+	log         *wal.Log
+	ledger      func() *ledger.Ledger
+	rebuilding  *atomic.Bool
+	descriptors *descriptorMonitor
+	identity    *identityStore
 
-// unsound says that an error means that this node's state, not its log nor the archive, is damaged or has diverged.
-func (n *Node) unsound(err error) bool {
-	if isCold(err) {
-		return false // it is about the object store: what this node has is whole, and a rebuild would mend nothing
+	// minIndex is the lowest snapshot index that can replace the untrusted state. Any goroutine may
+	// use it.
+	minIndex atomic.Uint64
+}
+
+// isStateCorrupt reports whether err means that this node's state, rather than its log or the
+// archive, is corrupt or has diverged.
+func (r *rebuilder) isStateCorrupt(err error) bool {
+	if isColdError(err) {
+		return false // the local data is intact, so a rebuild would not help
 	}
 	var corrupt *vfs.CorruptError
 	if errors.As(err, &corrupt) {
-		return !strings.HasPrefix(corrupt.File, path.Join(n.opts.Dir, identity.LogDir)+"/")
+		return !strings.HasPrefix(corrupt.File, path.Join(r.opts.Dir, identity.LogDir)+"/")
 	}
 	return isDiverged(err)
 }
 
-// giveUp notes, for a node that fails, that its state must be rebuilt, if that is why and there are members to do it from.
-func (n *Node) giveUp(cause error) {
-	if n.restoring.Load() || !n.unsound(cause) {
+// markIfCorrupt writes the rebuild marker for a failing node, if cause calls for a rebuild and
+// there are peers to rebuild from.
+func (r *rebuilder) markIfCorrupt(cause error) {
+	if r.rebuilding.Load() || !r.isStateCorrupt(cause) {
 		return
 	}
-	switch noted, err := n.noteRebuild(cause); {
+	switch marked, err := r.writeMarker(cause); {
 	case err != nil:
-		n.opts.Logger.Error("that the state must be rebuilt could not be noted", "error", err)
-	case noted:
-		n.opts.Logger.Error("the state of this node must be rebuilt, which the next start does from the other members",
+		r.opts.Logger.Error("that the state must be rebuilt could not be noted", "error", err)
+	case marked:
+		r.opts.Logger.Error("the state of this node must be rebuilt, which the next start does from the other members",
 			"reason", cause)
 	}
 }
 
-// WantsRebuild says of a node that has failed that its state is to be rebuilt, or that it is to join anew, which the next
-// Open does.
-func (n *Node) WantsRebuild() bool {
-	if errors.Is(n.Err(), ErrPutBack) {
-		return true
-	}
-	note, err := n.opts.FS.Stat(path.Join(n.opts.Dir, identity.RebuildName)) // which needs no file descriptor
-	return err == nil && note.Size > 0 && n.Err() != nil
-}
-
-// noteRebuild makes durable that the state must be rebuilt. False: there is nobody to rebuild it from.
-func (n *Node) noteRebuild(reason error) (noted bool, err error) {
-	if len(n.knownPeers()) == 0 {
+// writeMarker durably records that the state must be rebuilt. It returns false if there is no peer
+// to rebuild from.
+func (r *rebuilder) writeMarker(reason error) (marked bool, err error) {
+	if len(r.knownPeers()) == 0 {
 		return false, nil
 	}
 	text := strings.ReplaceAll(strings.ToValidUTF8(reason.Error(), "?"), "\n", " ")
 	if len(text) > maxRebuildBytes/2 {
 		text = text[:maxRebuildBytes/2]
 	}
-	if least := n.rebuildFrom.Load(); least > 0 {
-		text += "\n" + rebuildFrom + strconv.FormatUint(least, 10)
+	if minIndex := r.minIndex.Load(); minIndex > 0 {
+		text += "\n" + minIndexPrefix + strconv.FormatUint(minIndex, 10)
 	}
-	return true, vfs.WriteFileAtomic(n.waitingFS(), n.opts.Dir, identity.RebuildName, []byte(text+"\n"))
+	return true, vfs.WriteFileAtomic(r.descriptors.waitingFS(), r.opts.Dir, identity.RebuildName, []byte(text+"\n"))
 }
 
-// rebuildFrom begins the second line of a note, which says how far a state must be to be of use.
-const rebuildFrom = "by a state as of raft index "
-
-// readRebuild returns the reason of the note, empty when there is none, and the least index that a state must be as of.
-func (n *Node) readRebuild() (reason string, least uint64, err error) {
-	b, err := vfs.ReadFile(n.opts.FS, path.Join(n.opts.Dir, identity.RebuildName), maxRebuildBytes)
+// readMarker returns the reason in the rebuild marker, or "" if there is no marker, and the lowest
+// useful snapshot index.
+func (r *rebuilder) readMarker() (reason string, minIndex uint64, err error) {
+	b, err := vfs.ReadFile(r.opts.FS, path.Join(r.opts.Dir, identity.RebuildName), maxRebuildBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", 0, nil
 	}
@@ -88,108 +103,155 @@ func (n *Node) readRebuild() (reason string, least uint64, err error) {
 		return "", 0, err
 	}
 	reason, rest, _ := strings.Cut(strings.TrimSpace(string(b)), "\n")
-	if index, ok := strings.CutPrefix(rest, rebuildFrom); ok {
-		if least, err = strconv.ParseUint(index, 10, 64); err != nil {
-			return "", 0, &vfs.CorruptError{File: path.Join(n.opts.Dir, identity.RebuildName), Offset: int64(len(reason)), Reason: err.Error()}
+	if index, ok := strings.CutPrefix(rest, minIndexPrefix); ok {
+		if minIndex, err = strconv.ParseUint(index, 10, 64); err != nil {
+			return "", 0, &vfs.CorruptError{File: path.Join(r.opts.Dir, identity.RebuildName), Offset: int64(len(reason)), Reason: err.Error()}
 		}
 	}
-	return "noted: " + reason, least, nil
+	return "noted: " + reason, minIndex, nil
 }
 
-// openLedger opens the ledger, or, when the state cannot be trusted and other members have it, an empty one that is to
-// be rebuilt.
-func (n *Node) openLedger(lo ledger.Options) error {
-	reason, least, err := n.readRebuild()
+// removeMarker durably removes the named file from the data directory, if it exists.
+func (r *rebuilder) removeMarker(name string) error {
+	err := r.opts.FS.Remove(path.Join(r.opts.Dir, name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
-	n.rebuildFrom.Store(least)
-	if reason != "" {
-		// The installation of the other members' state may have been decided on already.
-		note, ok, err := ledger.ReadInstallation(lo.FS, lo.Dir)
-		if err != nil {
-			return err
-		}
-		if !ok || !note.Rebuilt {
-			return n.openRebuilding(lo, reason)
-		}
-	}
-	n.ledger, err = ledger.Open(lo)
-	if err == nil {
-		if err = n.settleInstallation(); err == nil {
-			err = n.checkReplay()
-		}
-	}
-	if err == nil || !n.unsound(err) {
-		return err
-	}
-	noted, nerr := n.noteRebuild(err)
-	if !noted || nerr != nil {
-		return errors.Join(err, nerr)
-	}
-	if n.ledger != nil {
-		if cerr := n.ledger.Close(); cerr != nil {
-			return errors.Join(err, cerr)
-		}
-	}
-	return n.openRebuilding(lo, err.Error())
+	return r.opts.FS.SyncDir(r.opts.Dir)
 }
 
-// checkReplay finds a log that does not go on where the manifest ends: the manifest, or all of the segments, are gone.
-func (n *Node) checkReplay() error {
-	index, _, _ := n.ledger.SealPoint()
-	if first := n.log.FirstIndex(); first > index+1 {
-		return &vfs.CorruptError{File: path.Join(n.opts.Dir, identity.ManifestName), Reason: fmt.Sprintf(
+// checkLogContinuity returns an error if there is a gap between the manifest and the log, which
+// means that the manifest or all segments are lost.
+func (r *rebuilder) checkLogContinuity() error {
+	index, _, _ := r.ledger().SealPoint()
+	if first := r.log.FirstIndex(); first > index+1 {
+		return &vfs.CorruptError{File: path.Join(r.opts.Dir, identity.ManifestName), Reason: fmt.Sprintf(
 			"it ends at raft index %d, or is missing, and the log begins at %d; restore the manifest and the segments from "+
 				"a backup", index, first)}
 	}
 	return nil
 }
 
-func (n *Node) openRebuilding(lo ledger.Options, reason string) error {
-	lo.Rebuild = true
-	var err error
-	if n.ledger, err = ledger.Open(lo); err != nil {
+// finishInstallation completes the installation of a snapshot whose state is in place. It resets
+// the log to the snapshot, unless the log continues from it, and removes the markers. The caller
+// must have exclusive use of the log.
+func (r *rebuilder) finishInstallation() error {
+	marker, marked, err := ledger.ReadInstallation(r.opts.FS, r.opts.Dir)
+	if err != nil {
 		return err
 	}
-	n.opts.Logger.Error("the state of this node is not used; it is rebuilt from the other members", "reason", reason)
-	n.restoring.Store(true)
-	return nil
+	index, term, _ := r.ledger().SealPoint()
+	// Earlier versions could remove the marker before they had reset the log. The symptom is a log
+	// from a different history that is trimmed exactly to the state.
+	forgotten := !marked && index+1 == r.log.FirstIndex()
+	if (forgotten || marked && index == marker.Index) && !r.log.Continues(index, term) {
+		hs := r.log.HardState()
+		if hs.Term < term {
+			// The leader of that term was elected without this node's vote.
+			hs.Term, hs.Vote = term, 0
+		}
+		hs.Commit = max(hs.Commit, index)
+		r.opts.Logger.Info("the log begins anew behind a snapshot", "index", index, "term", term)
+		if err := r.log.Reset(index, term, hs); err != nil {
+			return err
+		}
+	}
+	if !marked {
+		return nil
+	}
+	if marker.Rebuilt {
+		if err := r.removeMarker(identity.RebuildName); err != nil {
+			return err
+		}
+	}
+	return r.ledger().ForgetInstallation(marker.Index)
 }
 
-// beginRestore sets the fetcher to work, before any goroutine runs.
-func (n *Node) beginRestore() {
-	peers := n.knownPeers()
-	n.net().SetPeers(peers)
-	g := catchup.Goal{Index: n.leastSnapshot(), Peers: idsOf(peers)}
+// knownPeers returns the other members, sorted by ID, without relying on the ledger's state.
+func (r *rebuilder) knownPeers() []raft.Member {
+	members := r.lastKnownMembers()
+	var out []raft.Member
+	for _, m := range members {
+		if m.ID != r.opts.NodeID && m.RaftAddr != "" {
+			out = append(out, r.identity.recovered.Load().Moved(m))
+		}
+	}
+	slices.SortFunc(out, func(a, b raft.Member) int { return cmp.Compare(a.ID, b.ID) })
+	return out
+}
+
+// lastKnownMembers returns the members from the first available source: the configurations in the
+// log, the manifest, or the initial members or contacts in IDENTITY.
+func (r *rebuilder) lastKnownMembers() []raft.Member {
+	if entries, err := r.log.MembersEntries(); err == nil {
+		for _, e := range slices.Backward(entries) {
+			if m, err := raft.ParseMembership(e.Data); err == nil && len(m.Members) > 0 {
+				return m.Members
+			}
+		}
+	}
+	if r.ledger() != nil {
+		if encoded := r.ledger().ManifestMembers(); len(encoded) > 0 {
+			if m, err := raft.ParseMembership(encoded); err == nil && len(m.Members) > 0 {
+				return m.Members
+			}
+		}
+	}
+	if m, err := r.identity.record.Membership(); err == nil && len(m.Members) > 0 && len(r.identity.record.Contacts) == 0 {
+		return m.Members
+	}
+	out := make([]raft.Member, 0, len(r.identity.record.Contacts))
+	for _, c := range r.identity.record.Contacts {
+		out = append(out, raft.Member{ID: c.NodeID, Role: raft.Voter, RaftAddr: c.RaftAddr})
+	}
+	return out
+}
+
+// WantsRebuild reports whether a failed node needs to rebuild its state or rejoin the cluster. The
+// next Open does either.
+func (n *Node) WantsRebuild() bool {
+	if errors.Is(n.Err(), ErrPutBack) {
+		return true
+	}
+	// Stat needs no file descriptor.
+	marker, err := n.opts.FS.Stat(path.Join(n.opts.Dir, identity.RebuildName))
+	return err == nil && marker.Size > 0 && n.Err() != nil
+}
+
+// beginRebuild gives the fetcher its goal. It runs before any goroutine is started.
+func (n *Node) beginRebuild() {
+	peers := n.rebuilder.knownPeers()
+	n.net.SetPeers(peers)
+	g := catchup.Goal{Index: n.installer.minUsefulIndex(), Peers: memberIDs(peers)}
 	if len(g.Peers) > 0 {
-		// Whoever it is: they are rotated when they do not answer.
-		g.From = g.Peers[n.draw.Uint64N(uint64(len(g.Peers)))]
+		// Any peer will do, because the fetcher moves on if a peer does not respond.
+		g.From = g.Peers[n.rand.Uint64N(uint64(len(g.Peers)))]
 	}
 	n.copier.SetGoal(g)
-	self := n.self()
+	self := raft.Member{ID: n.opts.NodeID, Role: raft.Voter, RaftAddr: n.opts.RaftAddr, HTTPAddr: n.opts.HTTPAddr}
 	if (raft.Membership{Members: peers}).HasRegions() {
 		self.Region = n.opts.Region
 	}
-	members, _ := raft.NewMembership(append(peers, self)...) // for people and the fetcher; nothing is decided by it
+	// Only for the status and the fetcher; no decision depends on it.
+	members, _ := raft.NewMembership(append(peers, self)...)
 	n.status.Store(&raft.Status{ID: n.opts.NodeID, Members: members, Term: n.log.HardState().Term})
 }
 
-func (n *Node) self() raft.Member {
-	return raft.Member{ID: n.opts.NodeID, Role: raft.Voter, RaftAddr: n.opts.RaftAddr, HTTPAddr: n.opts.HTTPAddr}
-}
-
-// goOnRestored goes on as an open without damage would have, once the state of another member is here.
-func (n *Node) goOnRestored() (done bool, err error) {
+// finishRebuild installs the fetched state, if it is complete, and then continues like a normal
+// Open.
+func (n *Node) finishRebuild() (done bool, err error) {
 	snap, ok := n.copier.Staged()
 	if !ok {
 		return false, nil
 	}
-	if err = n.installSnapshot(snap); err == nil {
-		err = n.withDescriptors(n.settleInstallation)
+	if err = n.installer.install(snap); err == nil {
+		err = n.descriptors.retry(n.rebuilder.finishInstallation)
 	}
 	if err == nil {
-		err = n.checkReplay()
+		err = n.rebuilder.checkLogContinuity()
 	}
 	if err == nil {
 		err = n.openCore()
@@ -200,61 +262,9 @@ func (n *Node) goOnRestored() (done bool, err error) {
 		return true, err
 	}
 	n.opts.Logger.Info("the state of this node is rebuilt", "applied_index", snap.Index)
-	n.restoring.Store(false)
+	n.rebuilding.Store(false)
 	if !n.opts.Manual {
 		n.startLoops()
 	}
 	return true, nil
-}
-
-// restoreFault says that the node is being rebuilt; empty when it is not.
-func (n *Node) restoreFault() string {
-	if !n.restoring.Load() {
-		return ""
-	}
-	return "rebuilding from peers: " + n.copier.Progress()
-}
-
-// settleInstallation ends the installation of a snapshot whose state is in place: it makes the log begin there, unless
-// the log goes on from there, and removes the notes. For Open, and for whoever holds the log alone.
-func (n *Node) settleInstallation() error {
-	note, noted, err := ledger.ReadInstallation(n.opts.FS, n.opts.Dir)
-	if err != nil {
-		return err
-	}
-	index, term, _ := n.ledger.SealPoint()
-	// Earlier versions could forget the installation before they had made the log begin there. It shows by a log that was
-	// trimmed as far as the state reaches, and was another history's.
-	forgotten := !noted && index+1 == n.log.FirstIndex()
-	if (forgotten || noted && index == note.Index) && !n.log.Continues(index, term) {
-		hs := n.log.HardState()
-		if hs.Term < term {
-			hs.Term, hs.Vote = term, 0 // whoever wrote the snapshot's last entry was elected without this node's vote
-		}
-		hs.Commit = max(hs.Commit, index)
-		n.opts.Logger.Info("the log begins anew behind a snapshot", "index", index, "term", term)
-		if err := n.log.Reset(index, term, hs); err != nil {
-			return err
-		}
-	}
-	if !noted {
-		return nil
-	}
-	if note.Rebuilt {
-		if err := n.removeNote(identity.RebuildName); err != nil {
-			return err
-		}
-	}
-	return n.ledger.ForgetInstallation(note.Index)
-}
-
-func (n *Node) removeNote(name string) error {
-	err := n.opts.FS.Remove(path.Join(n.opts.Dir, name))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return n.opts.FS.SyncDir(n.opts.Dir)
 }

@@ -74,7 +74,7 @@ func TestRecoverAlone(t *testing.T) {
 	refused := 0
 	c.edit = func(p packet) packet {
 		if p.message.ClusterID != (raft.ClusterID{}) && p.to == 1 {
-			if err := n.core.Step(p.message); errors.Is(err, raft.ErrRefused) {
+			if err := n.raft.core.Step(p.message); errors.Is(err, raft.ErrRefused) {
 				refused++
 			}
 		}
@@ -200,7 +200,7 @@ func TestRecoverMoved(t *testing.T) {
 		t.Fatalf("they are of %d clusters", len(clusters))
 	}
 	c.restart(1)
-	for _, p := range c.node(1).peers {
+	for _, p := range c.node(1).peers.current {
 		if p.RaftAddr != list[p.ID-1].RaftAddr {
 			t.Errorf("node %d is dialled at %s", p.ID, p.RaftAddr)
 		}

@@ -5,47 +5,47 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
-	"github.com/scribe-ledger/scribe/internal/cluster/forward"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/tier"
 )
 
-// A request travels between nodes beside the raft messages (Network.SendRequest). All numbers are big-endian; the first
-// byte is the kind. Nothing depends on an answer: whoever waits for one has a deadline.
+// A requestKind is the first byte of a request. Requests travel between nodes alongside the Raft
+// messages (see Network.SendRequest), and all their numbers are big-endian. No request depends on a
+// response, because every waiter has a deadline.
 type requestKind uint8
 
 const (
-	requestForward               = requestKind(forward.KindBatch)
-	requestAnswers               = requestKind(forward.KindAnswers)
-	requestIntroduce requestKind = 3 // who the sender is, for the leader (introduce.go)
-	requestStranger  requestKind = 4 // that it is not who the cluster knows
-	requestChange                = requestKind(membership.KindChange)
-	requestChanged               = requestKind(forward.KindChanged)
-	requestRoots     requestKind = 7 // what a replica has built, for the leader (agree.go)
-	requestOutlook   requestKind = 8 // how the members are, from the leader (outlook.go)
-	requestSpace     requestKind = 9 // how a member's disk is, for the leader (memberspace.go)
-	requestTier                  = requestKind(tier.KindRequest)
-	requestTiered                = requestKind(tier.KindAnswer)
-	requestPublished             = requestKind(tier.KindPublished)
-	requestPutBack   requestKind = 13 // that it has lost entries, from the leader (putback.go)
-	firstSigning                 = requestKind(signer.KindAsk)
-	lastSigning                  = requestKind(signer.KindDemand)
-	requestClock     requestKind = 20 // what a member's wall clock shows (clocksurvey.go)
-	requestReport                = requestKind(membership.KindReport)
+	requestForward          requestKind = 1 // forwardBatch, to the leader
+	requestForwardResponses requestKind = 2 // a list of forwardResponse, from the leader
+	requestIntroduce        requestKind = 3 // introduction, to the leader
+	requestRejection        requestKind = 4 // why the leader rejects the recipient
+	requestChange                       = requestKind(membership.KindChange)
+	requestChangeResponse   requestKind = 6 // changeResponse, from the leader
+	requestRoots            requestKind = 7 // rootReport, to the leader
+	requestLeaderStatus     requestKind = 8 // leaderStatus, from the leader
+	requestDiskReport       requestKind = 9 // diskReport, to the leader
+	requestTier                         = requestKind(tier.KindRequest)
+	requestTierResponse                 = requestKind(tier.KindAnswer)
+	requestPublished                    = requestKind(tier.KindPublished)
+	requestRollback         requestKind = 13 // rollbackNotice, from the leader
+	firstSigningRequest                 = requestKind(signer.KindAsk)
+	lastSigningRequest                  = requestKind(signer.KindDemand)
+	requestClock            requestKind = 20 // clockMessage
+	requestReport                       = requestKind(membership.KindReport)
 )
 
-var errRequest = errors.New("node: malformed request")
+var errMalformedRequest = errors.New("node: malformed request")
 
-// reader takes fields off the front of a request.
-type reader struct{ wire.Decoder }
+// A requestReader decodes the fields of a request in order.
+type requestReader struct{ wire.Decoder }
 
-func newReader(b []byte) reader { return reader{wire.NewDecoder(b)} }
+func newRequestReader(b []byte) requestReader { return requestReader{wire.NewDecoder(b)} }
 
-// end says whether the request was well-formed and is used up.
-func (r *reader) end(kind requestKind) error {
+// end returns an error unless the request was well-formed and has been read completely.
+func (r *requestReader) end(kind requestKind) error {
 	if !r.Done() {
-		return fmt.Errorf("%w: kind %d", errRequest, kind)
+		return fmt.Errorf("%w: kind %d", errMalformedRequest, kind)
 	}
 	return nil
 }

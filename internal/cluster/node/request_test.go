@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/forward"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -17,7 +16,7 @@ import (
 
 // requests are examples of every request, encoded.
 func requests() [][]byte {
-	f := forward.Batch{Term: 7, Life: 1 << 63, ID: 3, Commands: []forward.Command{{Remaining: 0, Data: []byte("a")}, {Remaining: 1500, Data: nil}, {Remaining: 1, Data: bytes.Repeat([]byte("x"), 300)}}}
+	f := forwardBatch{term: 7, incarnation: 1 << 63, id: 3, commands: []forwardCommand{{remainingMillis: 0, data: []byte("a")}, {remainingMillis: 1500, data: nil}, {remainingMillis: 1, data: bytes.Repeat([]byte("x"), 300)}}}
 	intro := introduction{instance: 9, raftAddr: "a:1", httpAddr: "a:2"}
 	join := membership.Change{Op: membership.Join, Keyed: true, Life: 6, Number: 2,
 		JoinRequest: nodeapi.JoinRequest{NodeID: 4, RaftAddr: "d:1", HTTPAddr: "d:2", Learner: true}}
@@ -25,32 +24,32 @@ func requests() [][]byte {
 	members, _ := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter, RaftAddr: "a:1"}, raft.Member{ID: 2, Role: raft.Joining})
 	report := rootReport{term: 4, segments: []tlog.Descriptor{{FirstSeq: 0, LastSeq: 9, Entries: 10, Root: merkle.Hash{1}}},
 		checks: []ledger.RootCheck{{Size: 65536, Root: merkle.Hash{2}}}}
-	view := outlook{term: 3, last: 9, short: true, members: []raft.PeerStatus{{ID: 2, Match: 8, Active: true}, {ID: 3}},
-		lacking: []bool{false, true}, basis: 7}
-	disk := spaceReport{term: 3, short: true, free: 1 << 40, reserve: 5}
-	all := [][]byte{view.encode(levelKeys), disk.encode(), f.Append(nil), forward.EncodeAnswers(5, someAnswers()), intro.encode(), join.Encode(levelKeys), transfer.Encode(levelKeys),
+	view := leaderStatus{term: 3, last: 9, low: true, members: []raft.PeerStatus{{ID: 2, Match: 8, Active: true}, {ID: 3}},
+		memberDiskLow: []bool{false, true}, keyRevision: 7}
+	disk := diskReport{term: 3, low: true, free: 1 << 40, reserve: 5}
+	all := [][]byte{view.encode(levelKeys), disk.encode(), f.append(nil), encodeForwardResponses(5, someAnswers()), intro.encode(), join.Encode(levelKeys), transfer.Encode(levelKeys),
 		report.encode(), (&rootReport{}).encode()}
-	for _, err := range []error{nil, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "no"}, &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: "full"}, forward.ErrElsewhere} {
-		c := forward.Changed{Life: 1, Number: 2, Err: err}
+	for _, err := range []error{nil, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "no"}, &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: "full"}, errNotLeader} {
+		c := changeResponse{incarnation: 1, number: 2, err: err}
 		if err == nil {
-			c.Members = members
+			c.members = members
 		}
-		all = append(all, c.Encode())
+		all = append(all, c.encode())
 	}
 	return all
 }
 
-func someAnswers() []forward.Answer {
-	return []forward.Answer{
-		{ID: 1, Ordinal: 0, Result: ledger.Result{Receipt: ledger.Receipt{FirstSeq: 4, Count: 2, Time: 5, LeafHash: merkle.Hash{6}, Replayed: true}}},
-		{ID: 1, Ordinal: 1, Result: ledger.Result{Err: &ledger.NotFoundError{Tombstone: true, Seq: 3, OpIndex: 1}}},
-		{ID: 2, Ordinal: 0, Result: ledger.Result{Err: &ledger.PreconditionError{Exists: true, Seq: 3, OpIndex: 2}}},
-		{ID: 2, Ordinal: 1, Result: ledger.Result{Err: ledger.ErrIdempotencyMismatch}},
-		{ID: 3, Ordinal: 0, Result: ledger.Result{Err: ledger.ErrAnonymous}},
-		{ID: 3, Ordinal: 1, Result: ledger.Result{Err: ledger.ErrReserved}},
-		{ID: 3, Ordinal: 2, Result: ledger.Result{Err: ledger.ErrKeysChanged}},
-		{ID: 2, Ordinal: 2, Err: &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too much"}},
-		{ID: 2, Ordinal: 3, Err: forward.ErrElsewhere},
+func someAnswers() []forwardResponse {
+	return []forwardResponse{
+		{id: 1, ordinal: 0, result: ledger.Result{Receipt: ledger.Receipt{FirstSeq: 4, Count: 2, Time: 5, LeafHash: merkle.Hash{6}, Replayed: true}}},
+		{id: 1, ordinal: 1, result: ledger.Result{Err: &ledger.NotFoundError{Tombstone: true, Seq: 3, OpIndex: 1}}},
+		{id: 2, ordinal: 0, result: ledger.Result{Err: &ledger.PreconditionError{Exists: true, Seq: 3, OpIndex: 2}}},
+		{id: 2, ordinal: 1, result: ledger.Result{Err: ledger.ErrIdempotencyMismatch}},
+		{id: 3, ordinal: 0, result: ledger.Result{Err: ledger.ErrAnonymous}},
+		{id: 3, ordinal: 1, result: ledger.Result{Err: ledger.ErrReserved}},
+		{id: 3, ordinal: 2, result: ledger.Result{Err: ledger.ErrKeysChanged}},
+		{id: 2, ordinal: 2, err: &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too much"}},
+		{id: 2, ordinal: 3, err: errNotLeader},
 	}
 }
 
@@ -61,15 +60,15 @@ func reencode(b []byte) []byte {
 	}
 	switch requestKind(b[0]) {
 	case requestForward:
-		if f, err := forward.ParseBatch(b); err == nil {
-			return f.Append(nil)
+		if f, err := parseForwardBatch(b); err == nil {
+			return f.append(nil)
 		}
-	case requestAnswers:
-		if life, answers, err := forward.ParseAnswers(b); err == nil {
-			return forward.EncodeAnswers(life, answers)
+	case requestForwardResponses:
+		if life, answers, err := parseForwardResponses(b); err == nil {
+			return encodeForwardResponses(life, answers)
 		}
-	case requestSpace:
-		if r, err := parseSpaceReport(b); err == nil {
+	case requestDiskReport:
+		if r, err := parseDiskReport(b); err == nil {
 			return r.encode()
 		}
 	case requestIntroduce:
@@ -80,16 +79,16 @@ func reencode(b []byte) []byte {
 		if c, err := membership.ParseChange(b); err == nil {
 			return c.Encode(levelKeys)
 		}
-	case requestChanged:
-		if c, err := forward.ParseChanged(b); err == nil {
-			return c.Encode()
+	case requestChangeResponse:
+		if c, err := parseChangeResponse(b); err == nil {
+			return c.encode()
 		}
 	case requestClock:
 		if m, err := parseClockMessage(b); err == nil {
 			return m.encode()
 		}
-	case requestOutlook:
-		if o, err := parseOutlook(b); err == nil {
+	case requestLeaderStatus:
+		if o, err := parseLeaderStatus(b); err == nil {
 			return o.encode(levelKeys)
 		}
 	case requestRoots:
@@ -101,7 +100,7 @@ func reencode(b []byte) []byte {
 }
 
 // newer is how many bytes members of level 2 have put behind the end of some requests. Without them these are whole.
-var newer = map[requestKind]int{requestChange: 1, requestOutlook: 8}
+var newer = map[requestKind]int{requestChange: 1, requestLeaderStatus: 8}
 
 // TestRequestsComeBack: what is parsed from an encoding encodes to the same, and nothing cut or lengthened is accepted.
 func TestRequestsComeBack(t *testing.T) {
@@ -122,7 +121,7 @@ func TestRequestsComeBack(t *testing.T) {
 
 func TestAnswersComeBack(t *testing.T) {
 	want := someAnswers()
-	life, got, err := forward.ParseAnswers(forward.EncodeAnswers(3, want))
+	life, got, err := parseForwardResponses(encodeForwardResponses(3, want))
 	if err != nil || life != 3 || !reflect.DeepEqual(got, want) {
 		t.Errorf("%d, %+v, %v", life, got, err)
 	}
@@ -159,7 +158,7 @@ func FuzzRequests(f *testing.F) {
 		if once == nil {
 			return
 		}
-		if len(once) > 2*len(b)+forward.MaxDetailBytes {
+		if len(once) > 2*len(b)+maxDetailBytes {
 			t.Fatalf("%d bytes become %d", len(b), len(once))
 		}
 		if again := reencode(bytes.Clone(once)); !bytes.Equal(again, once) {

@@ -10,80 +10,90 @@ import (
 	"github.com/scribe-ledger/scribe/tier/archive"
 )
 
-// A directory that is restored becomes that of a founder whose ledger begins at a published seal point in place of seq 0:
+// A restore initializes a directory as an initial member of a new cluster whose ledger starts at a
+// published seal point instead of seq 0. Each of these steps is durable before the next begins:
 //
-//	the published state, with the founders for members, and the note to install it (ledger.PutRestored)
-//	  → the log, empty → IDENTITY → ledger.Open installs the state and fetches meta tails → the log begins behind it
+//  1. ledger.PutRestored writes the published state and the marker to install it.
+//  2. An empty log is created.
+//  3. IDENTITY is written.
+//  4. ledger.Open installs the state and fetches the segments' metadata.
+//  5. The log is reset to start after the state.
 //
-// Each is durable before the next, and all but IDENTITY is done over when it is not there: a start that is cut short before
-// goes on with whatever Options.Restore says then, and one without it is refused; after IDENTITY the directory goes on by
-// itself, as after a snapshot. The founders agree on where they begin as they agree on each other: both are in the id of
-// their cluster. That is another one than the old cluster's, of whose members some may be alive and have more of the log.
-// The ledger, with its origin, idempotency window and last time, is the same.
+// If a start is interrupted before step 3, the next start repeats the steps with its own
+// Options.Restore, and is rejected if it has none. After step 3, the node recovers by itself, as it
+// does after a snapshot.
+//
+// The cluster ID covers both the initial members and the restored state, so the members agree on
+// both. It differs from the ID of the old cluster, some of whose members may still be running with
+// a longer log. The ledger keeps its ID, origin, idempotency window and last timestamp.
+//
+// The archive is either a read-only backup (tier.Options.Backup) or is taken over by the new
+// cluster, so that no other cluster publishes, compacts or deletes the data that it depends on (see
+// package tier). TakeArchive does this before step 1, and returns the state that was published at
+// the time of the takeover.
 
-// The archive stays as it is, a backup that is read (tier.Options.Backup), or becomes the new cluster's, so that nobody publishes,
-// merges or deletes what it stands on; see tier/fence.go. TakeArchive does that before anything of this, and what it returns is
-// what was published when it was taken.
-
-// beginRestored has a new directory begin with the published state.
-func (n *Node) beginRestored(id *identity.Record) error {
-	p := n.opts.Restore
-	if err := checkRestore(&n.opts, p, id); err != nil {
+// writeRestoredState writes the published state into a new directory.
+func (d *dirOpener) writeRestoredState(id *identity.Record) error {
+	p := d.opts.Restore
+	if err := checkRestore(d.opts, p, id); err != nil {
 		return err
 	}
-	n.chooseOrigin(id, p.Identity.Origin)
-	if n.opts.Tier != nil {
+	setOrigin(id, p.Identity.Origin)
+	if d.opts.Tier != nil {
 		id.Restored = &identity.Publication{Version: p.Version, Manifest: p.SHA256}
 	}
 	members, err := id.Membership()
 	if err != nil {
 		return err
 	}
-	if len(p.State.Access) > 0 { // its manifest is none for older programs
+	if len(p.State.Access) > 0 { // older versions cannot read this manifest
 		members.Level, id.Format = levelKeys, max(id.Format, identity.FormatOf(levelKeys))
-		if err := n.markKeys(); err != nil {
+		if err := d.identity.markKeys(); err != nil {
 			return err
 		}
 	}
-	if err := ledger.PutRestored(n.opts.FS, n.opts.Dir, p.State, raft.AppendMembership(nil, members)); err != nil {
+	if err := ledger.PutRestored(d.opts.FS, d.opts.Dir, p.State, raft.AppendMembership(nil, members)); err != nil {
 		return err
 	}
-	n.opts.Logger.Info("the ledger is restored from its archive", "ledger", id.LedgerID(), "entries", p.State.TreeSize,
+	d.opts.Logger.Info("the ledger is restored from its archive", "ledger", id.LedgerID(), "entries", p.State.TreeSize,
 		"root", p.Checkpoint.Root.String(), "segments", len(p.State.Segments), "published_version", p.Version, "cluster", id.ClusterID)
 	return nil
 }
 
-// checkRestore says what keeps a directory from being restored, and gives the identity the ledger's name.
+// checkRestore returns an error if the directory cannot be restored from p. It also sets the ledger
+// ID in id.
 func checkRestore(opts *Options, p *archive.Published, id *identity.Record) error {
-	refuse := func(format string, args ...any) error {
+	reject := func(format string, args ...any) error {
 		return &RefusedError{Dir: opts.Dir, Reason: "it cannot be restored: " + fmt.Sprintf(format, args...)}
 	}
 	switch {
 	case opts.Join != nil:
-		return refuse("a node that joins a cluster gets its state from that")
+		return reject("a node that joins a cluster gets its state from that")
 	case opts.Ledger.Cold == nil && opts.Tier == nil && p.State.Segments[0].Object.Exists():
-		return refuse("no object store is configured, and its segments are in one")
+		return reject("no object store is configured, and its segments are in one")
 	case len(p.Identity.LedgerID) > identity.MaxLedgerIDBytes:
-		return refuse("the archive is of ledger %.80q…, and a ledger's name has at most %d bytes", p.Identity.LedgerID,
+		return reject("the archive is of ledger %.80q…, and a ledger's name has at most %d bytes", p.Identity.LedgerID,
 			identity.MaxLedgerIDBytes)
 	}
 	if id.FirstCluster = p.Identity.LedgerID; id.FirstCluster == id.ClusterID {
 		id.FirstCluster = ""
 	}
 	if origin := opts.Ledger.Origin; origin != "" && origin != p.Identity.Origin {
-		return refuse("the archive's checkpoints have the origin %.200q, and this ledger's would have %.200q; leave signing.origin away",
+		return reject("the archive's checkpoints have the origin %.200q, and this ledger's would have %.200q; leave signing.origin away",
 			p.Identity.Origin, origin)
 	}
 	return nil
 }
 
-// TakeArchive reads what is published in the store of opts.Tier, for a new directory to begin with it, takes the archive over
-// for the cluster that is founded so, and returns the options with Restore, and FoundAs where that is for opts to say. No
-// other cluster publishes any more then. Of a backup (tier.Options.Backup) it changes nothing. It may be called again after any
-// error, best with the options that came with it, and after a start that was cut short. Errors: *RefusedError, and those of
-// archive.Read and archive.TakeOver.
+// TakeArchive reads the state that is published in the store of opts.Tier and takes over the
+// archive for the new cluster, after which no other cluster can publish to it. It returns opts with
+// Restore set, and with FoundAs set if this node bootstraps the cluster alone. It does not modify a
+// backup (tier.Options.Backup). Multiple initial members have yet to agree on their cluster, so
+// their leader takes over the archive later.
 //
-// Several founders have yet to agree on their cluster, so its leader takes the archive over.
+// TakeArchive can be called again after an interrupted start or any error, preferably with the
+// options that it returned. It returns a *RefusedError, or an error from archive.Read or
+// archive.TakeOver.
 func TakeArchive(ctx context.Context, opts Options) (Options, error) {
 	p, err := archive.Read(ctx, opts.Tier.Store)
 	if err != nil {
@@ -92,18 +102,18 @@ func TakeArchive(ctx context.Context, opts Options) (Options, error) {
 	if err := checkRestore(&opts, p, &identity.Record{}); err != nil {
 		return opts, err
 	}
-	if opts.Restore = p; !opts.foundsAlone() {
+	if opts.Restore = p; !opts.bootstrapsAlone() {
 		return opts, nil
 	}
 	if opts.FoundAs == "" {
-		opts.FoundAs = identity.DrawCluster(source(&opts)).String()
+		opts.FoundAs = identity.DrawCluster(newRand(&opts)).String()
 	}
 	if opts.Tier.Backup {
 		return opts, nil
 	}
-	now, err := archive.TakeOver(ctx, opts.Tier.Store, func(archive.Latest) string { return opts.FoundAs })
-	if err == nil && now.Version != p.Version {
-		p, err = archive.ReadVersion(ctx, opts.Tier.Store, now)
+	latest, err := archive.TakeOver(ctx, opts.Tier.Store, func(archive.Latest) string { return opts.FoundAs })
+	if err == nil && latest.Version != p.Version {
+		p, err = archive.ReadVersion(ctx, opts.Tier.Store, latest)
 	}
 	if err != nil {
 		return opts, err

@@ -53,7 +53,7 @@ func (c *cluster) upload(n *Node, store objstore.Store) {
 		}
 		f.Close()
 		w := ledger.TieredWant(g, manifest.Object{Name: o.Name, Bytes: uint64(o.Bytes), SHA256: o.SHA256, MetaOffset: uint64(o.MetaOffset)})
-		if err := n.propose([]*proposal{{data: w.Data, want: &w.Key}}); err != nil {
+		if err := n.loop.proposer.propose([]*proposal{{data: w.Data, maintenanceKey: &w.Key}}); err != nil {
 			c.t.Fatal(err)
 		}
 	}
@@ -91,7 +91,7 @@ func (c *cluster) sealed(n *Node, name string, count int) {
 func (c *cluster) sealAll(n *Node) {
 	c.t.Helper()
 	p := &proposal{data: ledger.SealNow(), done: make(chan outcome, 1)}
-	if err := n.begin(p); err != nil {
+	if err := n.submitter.enqueue(p); err != nil {
 		c.t.Fatal(err)
 	}
 	c.until("a seal", func() bool {

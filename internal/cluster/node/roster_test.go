@@ -39,11 +39,11 @@ func TestFreeIDs(t *testing.T) {
 	}
 	for _, p := range asked {
 		err := c.changed(p)
-		if m, _ := c.leader().Probe().Members.Get(p.c.IDIn(p.c.members)); err != nil || m.Instance != p.c.Instance {
-			t.Errorf("instance %d is told the id of %+v, %v", p.c.Instance, m, err)
+		if m, _ := c.leader().Probe().Members.Get(p.change.IDIn(p.change.members)); err != nil || m.Instance != p.change.Instance {
+			t.Errorf("instance %d is told the id of %+v, %v", p.change.Instance, m, err)
 		}
 	}
-	if all := idsOf(c.leader().Probe().Members.Members); !slices.Equal(all, []uint64{1, 2, 3, 4, 5, 6, 7}) {
+	if all := memberIDs(c.leader().Probe().Members.Members); !slices.Equal(all, []uint64{1, 2, 3, 4, 5, 6, 7}) {
 		t.Errorf("members %v", all)
 	}
 }
@@ -80,7 +80,7 @@ func TestUpgradeWaitsForConfirmation(t *testing.T) {
 	}
 	confirm := func(through *Node, want string) {
 		t.Helper()
-		if err := c.changed(through.pendingChange(newChange(membership.Confirm, 0), time.Time{})); !strings.Contains(fmt.Sprint(err), want) {
+		if err := c.changed(through.changeSubmitter.begin(newChange(membership.Confirm, 0), time.Time{})); !strings.Contains(fmt.Sprint(err), want) {
 			t.Fatalf("%v, want %s", err, want)
 		}
 	}

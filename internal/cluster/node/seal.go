@@ -2,20 +2,76 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Seal makes everything committed before the call part of durable, recorded segments, and says which segments that made.
-// One seal goes on at a time; others wait for it. Errors: *Unavailable.
+// Seal flushes everything committed before the call into durable, recorded segments, and returns
+// the segments that it created. Concurrent calls run one at a time. It returns a
+// *nodeapi.Unavailable.
 func (n *Node) Seal(ctx context.Context) (nodeapi.SealResult, error) {
-	if err := n.enter(ctx, n.sealing, "seal"); err != nil {
+	return n.manualMaintenance.seal(ctx)
+}
+
+// Compact compacts segments until the compaction plan is satisfied or, if all is set, until as few
+// segments remain as the limits allow. It returns once the compactions are complete on this node.
+// Concurrent calls run one at a time. It returns a *nodeapi.Unavailable.
+func (n *Node) Compact(ctx context.Context, all bool) (nodeapi.CompactResult, error) {
+	return n.manualMaintenance.compact(ctx, all)
+}
+
+// Provable prepares for proofs of absence, which cover only sealed entries. It seals as needed, and
+// returns once this node's segments cover the ledger's first size entries, the newest versions of
+// the keys in [start, end), and everything that the log had recorded at the time of the call. A nil
+// end means no upper bound. It returns a *nodeapi.Unavailable.
+func (n *Node) Provable(ctx context.Context, start, end []byte, size uint64) error {
+	return n.manualMaintenance.sealForProof(ctx, start, end, size)
+}
+
+// Scrub verifies all of this member's copies at full speed and repairs any corruption; see
+// tier.Scrubber.Pass. In addition to the errors of Pass, it returns a *nodeapi.Unavailable while
+// the node is rebuilding.
+func (n *Node) Scrub(ctx context.Context) (nodeapi.ScrubResult, error) {
+	if n.rebuilding.Load() {
+		return nodeapi.ScrubResult{}, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is being rebuilt: what it fetches is verified"}
+	}
+	return n.scrubber.Pass(ctx)
+}
+
+const (
+	// installWait is how long a proof waits for recorded segments to be installed locally. After
+	// that, the proof uses the segments that are installed.
+	installWait = 2 * time.Second
+	// minProofSealInterval is the minimum time between two seals for proofs. Each seal creates a
+	// small segment that must be compacted later.
+	minProofSealInterval = 250 * time.Millisecond
+)
+
+// manualMaintenance runs the seals and compactions that callers request. It is safe for concurrent
+// use.
+type manualMaintenance struct {
+	ledger    *ledger.Ledger
+	lifecycle *lifecycle
+	submitter *submitter
+
+	sealing    chan struct{} // semaphore of capacity 1
+	sealedAt   time.Time     // the last seal for a proof; guarded by sealing
+	compacting chan struct{} // semaphore of capacity 1
+}
+
+// seal implements [Node.Seal].
+func (m *manualMaintenance) seal(ctx context.Context) (nodeapi.SealResult, error) {
+	if err := m.acquire(ctx, m.sealing, "seal"); err != nil {
 		return nodeapi.SealResult{}, err
 	}
-	defer func() { <-n.sealing }()
-	before, _ := n.ledger.Installed()
-	through, err := n.sealAll(ctx)
+	defer func() { <-m.sealing }()
+	before, _ := m.ledger.Installed()
+	through, err := m.sealCommitted(ctx)
 	if err != nil {
 		return nodeapi.SealResult{}, err
 	}
@@ -23,7 +79,7 @@ func (n *Node) Seal(ctx context.Context) (nodeapi.SealResult, error) {
 	if through > 0 {
 		out.SealedThrough = through - 1
 	}
-	for _, s := range n.ledger.Manifest().Segments {
+	for _, s := range m.ledger.Manifest().Segments {
 		if s.FirstSeq >= before && s.LastSeq < through {
 			out.Segments = append(out.Segments, s.ID)
 		}
@@ -31,15 +87,104 @@ func (n *Node) Seal(ctx context.Context) (nodeapi.SealResult, error) {
 	return out, nil
 }
 
-// sealAll seals what is committed, and returns how many entries are in segments then. The caller has the place in sealing.
-func (n *Node) sealAll(ctx context.Context) (through uint64, err error) {
-	result, err := n.submit(ctx, newProposal(ledger.SealNow()))
+// sealForProof implements [Node.Provable].
+func (m *manualMaintenance) sealForProof(ctx context.Context, start, end []byte, size uint64) error {
+	limited, cancel := context.WithTimeout(ctx, installWait)
+	defer cancel()
+	_ = m.ledger.WaitRecorded(limited) // the proof states which entries it covers
+	size = max(size, m.ledger.Unsealed(start, end))
+	if through, _ := m.ledger.Installed(); through >= size {
+		return nil
+	}
+	if err := m.acquire(ctx, m.sealing, "seal"); err != nil {
+		return err
+	}
+	defer func() { <-m.sealing }()
+	if through, _ := m.ledger.Installed(); through >= size {
+		return nil
+	}
+	pause := time.NewTimer(time.Until(m.sealedAt.Add(minProofSealInterval)))
+	defer pause.Stop()
+	select {
+	case <-pause.C:
+	case <-ctx.Done():
+		return incompleteError("the proof waits for what is not sealed yet", ctx.Err())
+	case <-m.lifecycle.ended:
+		return incompleteError("the proof waits for what is not sealed yet", ledger.ErrClosed)
+	}
+	defer func() { m.sealedAt = time.Now() }()
+	_, err := m.sealCommitted(ctx)
+	return err
+}
+
+// sealCommitted seals the committed entries and returns the number of entries that are then in
+// segments. The caller must hold m.sealing.
+func (m *manualMaintenance) sealCommitted(ctx context.Context) (through uint64, err error) {
+	result, err := m.submitter.submit(ctx, newProposal(ledger.SealNow()))
 	if err != nil {
 		return 0, err
 	}
 	through = result.Receipt.FirstSeq
-	if err := n.ledger.WaitInstalled(ctx, through); err != nil {
-		return 0, unfinished("sealed, but not all is in segments yet", err)
+	if err := m.ledger.WaitInstalled(ctx, through); err != nil {
+		return 0, incompleteError("sealed, but not all is in segments yet", err)
 	}
 	return through, nil
+}
+
+// compact implements [Node.Compact].
+func (m *manualMaintenance) compact(ctx context.Context, all bool) (nodeapi.CompactResult, error) {
+	if err := m.acquire(ctx, m.compacting, "compaction"); err != nil {
+		return nodeapi.CompactResult{}, err
+	}
+	defer func() { <-m.compacting }()
+	before := m.ledger.Manifest().Segments
+	for {
+		if err := m.ledger.WaitMerges(ctx); err != nil {
+			return nodeapi.CompactResult{}, incompleteError("not all merges are done yet", err)
+		}
+		cmds := m.ledger.MergesLeft(all)
+		if len(cmds) == 0 {
+			break
+		}
+		// The leader commits these commands. Any that were already committed have no effect.
+		for _, cmd := range cmds {
+			if _, err := m.submitter.submit(ctx, newProposal(cmd.Data)); err != nil {
+				return nodeapi.CompactResult{}, err
+			}
+		}
+	}
+	out := nodeapi.CompactResult{Left: len(m.ledger.Manifest().Segments)}
+	out.Segments, out.Merged = m.ledger.SegmentsOf(before)
+	return out, nil
+}
+
+// acquire acquires the semaphore for the named operation. The caller releases it by receiving from
+// it. If acquire returns an error, the operation has not started.
+func (m *manualMaintenance) acquire(ctx context.Context, semaphore chan struct{}, operation string) error {
+	select {
+	case semaphore <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "another " + operation + " is still under way"}
+	case <-m.lifecycle.ended:
+		if m.lifecycle.err() != nil {
+			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node has failed and begins no " + operation}
+		}
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node is being stopped"}
+	}
+}
+
+// incompleteError returns the error for a wait on the ledger that ended early. The operation itself
+// continues.
+func incompleteError(detail string, err error) error {
+	reason := nodeapi.NotReady
+	switch {
+	case vfs.IsNoSpace(err):
+		reason = nodeapi.DiskFull
+	case vfs.IsNoDescriptor(err):
+		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: detail + ": " + tooManyOpenFiles}
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		reason = nodeapi.OutcomeUnknown
+	}
+	return &nodeapi.Unavailable{Reason: reason, Detail: fmt.Sprintf("%s: %v", detail, err)}
 }

@@ -24,15 +24,15 @@ func TestSealWaitsForItsTurn(t *testing.T) {
 	if _, err := n.Write(ctx, put("key", "value")); err != nil {
 		t.Fatal(err)
 	}
-	n.sealing <- struct{}{} // another seal
+	n.manualMaintenance.sealing <- struct{}{} // another seal
 	gone, cancel := context.WithCancel(ctx)
 	cancel()
 	mustRefuseSeal(gone, nodeapi.Overloaded)
-	<-n.sealing
+	<-n.manualMaintenance.sealing
 	if r, err := n.Seal(ctx); err != nil || len(r.Segments) == 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	n.sealing <- struct{}{}
+	n.manualMaintenance.sealing <- struct{}{}
 	closed := make(chan error)
 	go func() { closed <- n.Close() }()
 	mustRefuseSeal(ctx, nodeapi.NotReady)

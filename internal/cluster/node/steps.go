@@ -1,26 +1,83 @@
 package node
 
-import (
-	"time"
+import "errors"
 
-	"github.com/scribe-ledger/scribe/vfs"
-)
+// The steps of a node are Tick, Turn, PersistStep, ApplyStep, KeepStep, FlushStep, CompactStep,
+// FetchStep, ServeStep, SignStep, TierStep and ScrubStep. In production, goroutines run them. With
+// Options.Manual, the caller runs them in any order and at any time, and nothing else happens. Each
+// step reports whether it did any work. Its effect depends only on the node's earlier inputs,
+// Options.Now and Options.Seed. Any error other than ErrBlocked means that the node has failed (see
+// Node.Err).
 
-// FetchStep goes on with fetching what a snapshot consists of, if this node lacks something.
+// ErrBlocked indicates that a step cannot proceed yet and should be retried later. The step has
+// left no partial work behind. PersistStep returns it when the disk has no space for the log.
+// ApplyStep returns it when there is no space to install a snapshot, or when the outcome of a
+// committed write depends on a segment that cannot be read from the object store.
+var ErrBlocked = errors.New("node: a step waits for disk space, or for the object store")
+
+// Tick advances the node's logical clock by one heartbeat interval. The next Turn carries out the
+// resulting work.
+func (n *Node) Tick() error { return n.loop.tick() }
+
+// Turn runs one step of the raft loop. It processes the inbox, proposes pending writes and
+// dispatches the core's output.
+func (n *Node) Turn() (worked bool, err error) { return n.loop.step() }
+
+// PersistStep runs one step of the log writer. It makes the queued entries durable with a single
+// sync, and then sends the messages that acknowledge them. It returns ErrBlocked if there is no
+// disk space or no file descriptor.
+func (n *Node) PersistStep() (worked bool, err error) { return n.writer.step() }
+
+// ApplyStep runs one step of the apply loop, which applies the next batch of committed entries.
+func (n *Node) ApplyStep() (worked bool, err error) { return n.applier.step() }
+
+// KeepStep runs one step of the log cleaner, which removes obsolete log files and preallocates the
+// next one.
+func (n *Node) KeepStep() (worked bool, err error) { return n.cleaner.step() }
+
+// FlushStep builds or installs the next segment. In production, the ledger's own flusher does this.
+func (n *Node) FlushStep() (worked bool, err error) {
+	if err := n.Err(); err != nil {
+		return false, err
+	}
+	return n.runLedgerStep(n.ledger.FlushStep)
+}
+
+// CompactStep removes, installs or builds the next compacted segment. In production, the ledger's
+// own compactor does this.
+func (n *Node) CompactStep() (worked bool, err error) {
+	if err := n.Err(); err != nil {
+		return false, err
+	}
+	return n.runLedgerStep(n.ledger.CompactStep)
+}
+
+// runLedgerStep runs a flush or compaction step. It ignores errors, because the step is retried,
+// unless they show that this replica has diverged.
+func (n *Node) runLedgerStep(step func() (bool, error)) (worked bool, err error) {
+	worked, err = step()
+	if isDiverged(err) {
+		n.fail(err)
+		return worked, err
+	}
+	return worked && err == nil, nil
+}
+
+// FetchStep continues fetching the parts of a snapshot that this node is missing, if any.
 func (n *Node) FetchStep() (worked bool, err error) {
 	if err := n.Err(); err != nil {
 		return false, err
 	}
 	worked = n.copier.FetchStep()
-	if n.restoring.Load() {
-		if done, err := n.goOnRestored(); done || err != nil {
+	if n.rebuilding.Load() {
+		if done, err := n.finishRebuild(); done || err != nil {
 			return true, err
 		}
 	}
 	return worked, nil
 }
 
-// ServeStep answers one request of a peer that fetches, if there is one.
+// ServeStep serves one pending snapshot request from a peer, if there is one.
 func (n *Node) ServeStep() (worked bool, err error) {
 	if err := n.Err(); err != nil {
 		return false, err
@@ -28,58 +85,27 @@ func (n *Node) ServeStep() (worked bool, err error) {
 	return n.copier.ServeStep(), nil
 }
 
-// runFetcher is the fetcher.
-func (n *Node) runFetcher() {
-	n.runSteps(n.FetchStep, n.copier.FetchWoken(), n.copier.FetchWait)
-}
-
-// runServer is the server of snapshots.
-func (n *Node) runServer() {
-	n.runSteps(n.ServeStep, n.copier.ServeWoken(), n.copier.ServeWait)
-}
-
-// runSteps is repeatSteps for a goroutine of steps that hash and copy much and are in no hurry. They leave the processor to those that
-// are.
-func (n *Node) runSteps(step func() (bool, error), woken <-chan struct{}, pause func() time.Duration) {
-	defer n.goroutines.Done()
-	vfs.Background()
-	n.repeatSteps(step, woken, pause)
-}
-
-// repeatSteps calls a step while it has work, and then whenever it is woken, or after the pause that it is told, if that is not 0. It
-// returns when the node ends.
-func (n *Node) repeatSteps(step func() (bool, error), woken <-chan struct{}, pause func() time.Duration) {
-	for {
-		for worked := true; worked; {
-			select {
-			case <-n.stop:
-				return
-			default:
-			}
-			var err error
-			if worked, err = step(); err != nil {
-				return // the node has failed
-			}
-		}
-		var later <-chan time.Time
-		if d := pause(); d > 0 {
-			later = time.After(d)
-		}
-		select {
-		case <-n.stop:
-			return
-		case <-n.failed:
-			return
-		case <-woken:
-		case <-later:
-		}
+// SignStep does the outstanding work for the next signed checkpoint.
+func (n *Node) SignStep() (worked bool, err error) {
+	if err := n.Err(); err != nil {
+		return false, err
 	}
+	return !n.rebuilding.Load() && !n.failover.Halted() && n.signer.Step(), nil
 }
 
-// wake has whoever waits for c look again; c has room for one value.
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+// TierStep starts the tier daemon's next task. With Options.Manual, it also completes the task.
+func (n *Node) TierStep() (worked bool, err error) {
+	if err := n.Err(); err != nil {
+		return false, err
 	}
+	return n.tier != nil && !n.rebuilding.Load() && !n.failover.Halted() && n.tier.Step(), nil
+}
+
+// ScrubStep verifies the next copy that is scheduled: a local file or, on the leader, an object. It
+// reads the whole copy, and reads no other until the rate limit allows.
+func (n *Node) ScrubStep() (worked bool, err error) {
+	if err := n.Err(); err != nil {
+		return false, err
+	}
+	return !n.rebuilding.Load() && n.scrubber.Step(), nil
 }

@@ -116,7 +116,7 @@ func TestTierRoundGivenUp(t *testing.T) {
 	from := c.follower().opts.NodeID
 	ask := append([]byte{tier.KindRequest}, make([]byte, 20)...) // life u64 · number u64 · wait u32
 	ask[8], ask[16], ask[17] = 1, 1, 1
-	if err := lead.takeTierAsk(from, ask); err != nil {
+	if err := lead.loop.tierMessenger.handleRequest(from, ask); err != nil {
 		t.Fatal(err)
 	}
 	answered := ""

@@ -108,9 +108,9 @@ func (s *stepper) disk(m *machine, op vfs.Op) {
 
 // appliesTiered says whether the next step of the apply loop applies that a segment has an object.
 func (n *Node) appliesTiered() bool {
-	n.applier.mu.Lock()
-	defer n.applier.mu.Unlock()
-	return slices.ContainsFunc(n.applier.queue, func(b batch) bool {
+	n.applyQueue.mu.Lock()
+	defer n.applyQueue.mu.Unlock()
+	return slices.ContainsFunc(n.applyQueue.batches, func(b applyBatch) bool {
 		return slices.ContainsFunc(b.entries, func(e raft.Entry) bool {
 			return e.Kind == raft.EntryNormal && len(e.Data) > 0 && e.Data[0] == 6
 		})

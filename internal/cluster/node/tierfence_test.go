@@ -399,7 +399,7 @@ func TestTakenOnce(t *testing.T) {
 	if !c.allLost() || c.latest() != then {
 		t.Fatalf("%+v, was %+v", c.latest(), then)
 	}
-	if id := c.leader().identity; id.Restored == nil || id.Restored.Version != p.Version || id.Restored.Manifest == (merkle.Hash{}) {
+	if id := c.leader().identity.record; id.Restored == nil || id.Restored.Version != p.Version || id.Restored.Manifest == (merkle.Hash{}) {
 		t.Fatalf("%+v", id.Restored)
 	}
 }

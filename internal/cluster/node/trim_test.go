@@ -15,29 +15,29 @@ func TestMargin(t *testing.T) {
 	spans := []wal.Span{{Last: 10, Bytes: 100}, {Last: 20, Bytes: 100}, {Last: 30, Bytes: 100}, {Last: 40, Bytes: 100},
 		{Last: 45, Bytes: 100}}
 	for name, c := range map[string]struct {
-		m       margin
+		m       retention
 		flushed uint64
 		want    uint64
 	}{
-		"no margin":                {margin{}, 45, 40},
-		"no margin, less flushed":  {margin{}, 39, 30},
-		"nothing flushed":          {margin{}, 9, 0},
-		"all fit":                  {margin{bytes: 400}, 45, 0},
-		"too many":                 {margin{bytes: 399}, 45, 10},
-		"two files":                {margin{bytes: 200}, 45, 20},
-		"two files, less flushed":  {margin{bytes: 200}, 35, 10},
-		"needed from 21 on":        {margin{bytes: 400, needed: 20}, 45, 20},
-		"needed within a file":     {margin{bytes: 400, needed: 19}, 45, 10},
-		"nobody needs any":         {margin{bytes: 400, needed: 1 << 60}, 45, 40},
-		"needed but too many":      {margin{bytes: 100, needed: 10}, 45, 30},
-		"aged":                     {margin{bytes: 400, aged: 35}, 45, 30},
-		"aged beyond what flushed": {margin{bytes: 400, aged: 1 << 60}, 25, 20},
+		"no margin":                {retention{}, 45, 40},
+		"no margin, less flushed":  {retention{}, 39, 30},
+		"nothing flushed":          {retention{}, 9, 0},
+		"all fit":                  {retention{bytes: 400}, 45, 0},
+		"too many":                 {retention{bytes: 399}, 45, 10},
+		"two files":                {retention{bytes: 200}, 45, 20},
+		"two files, less flushed":  {retention{bytes: 200}, 35, 10},
+		"needed from 21 on":        {retention{bytes: 400, needed: 20}, 45, 20},
+		"needed within a file":     {retention{bytes: 400, needed: 19}, 45, 10},
+		"nobody needs any":         {retention{bytes: 400, needed: 1 << 60}, 45, 40},
+		"needed but too many":      {retention{bytes: 100, needed: 10}, 45, 30},
+		"aged":                     {retention{bytes: 400, aged: 35}, 45, 30},
+		"aged beyond what flushed": {retention{bytes: 400, aged: 1 << 60}, 25, 20},
 	} {
-		if got := c.m.goes(c.flushed, spans); got != c.want {
+		if got := c.m.trimIndex(c.flushed, spans); got != c.want {
 			t.Errorf("%s: goes up to %d, want %d", name, got, c.want)
 		}
 	}
-	if got := (margin{}).goes(100, nil); got != 0 {
+	if got := (retention{}).trimIndex(100, nil); got != 0 {
 		t.Errorf("of no files, %d go", got)
 	}
 }
@@ -52,8 +52,8 @@ func TestMarginNeverTakesWhatIsNotFlushed(t *testing.T) {
 			spans = append(spans, wal.Span{Last: last, Bytes: rapid.Int64Range(1, 100).Draw(t, "bytes")})
 		}
 		n := func(label string) uint64 { return rapid.Uint64Range(0, 50).Draw(t, label) }
-		m, flushed := margin{bytes: int64(n("bytes kept")), needed: n("needed"), aged: n("aged")}, n("flushed")
-		goes := m.goes(flushed, spans)
+		m, flushed := retention{bytes: int64(n("bytes kept")), needed: n("needed"), aged: n("aged")}, n("flushed")
+		goes := m.trimIndex(flushed, spans)
 		var kept int64
 		for i, s := range spans {
 			stays := s.Last > goes || i == len(spans)-1
@@ -75,22 +75,22 @@ func TestMarginNeverTakesWhatIsNotFlushed(t *testing.T) {
 
 // TestCovered: the age of the flushed log is known coarsely and bounded, and never overestimated.
 func TestCovered(t *testing.T) {
-	var c trimmer
+	var c flushHistory
 	now := time.Unix(0, 0)
 	for i := range uint64(10_000) {
 		now = now.Add(time.Second)
-		c.note(i+1, now)
-		if len(c.covered) > maxCovered {
-			t.Fatalf("%d marks are kept", len(c.covered))
+		c.record(i+1, now)
+		if len(c) > maxFlushMarks {
+			t.Fatalf("%d marks are kept", len(c))
 		}
-		if aged := c.agedOut(now, time.Hour); aged > 0 && aged+3600 > i+1 {
+		if aged := c.expiredIndex(now, time.Hour); aged > 0 && aged+3600 > i+1 {
 			t.Fatalf("after %d seconds, what stands up to %d counts as an hour old", i+1, aged)
 		}
 	}
-	if aged := c.agedOut(now.Add(2*time.Hour), time.Hour); aged != 10_000 {
+	if aged := c.expiredIndex(now.Add(2*time.Hour), time.Hour); aged != 10_000 {
 		t.Fatalf("two hours later, up to %d is an hour old", aged)
 	}
-	if c.note(10_000, now) {
+	if c.record(10_000, now) {
 		t.Fatal("what is known is news")
 	}
 }
@@ -122,7 +122,7 @@ func TestClusterKeepsAMargin(t *testing.T) {
 	c.fillSegments(1)
 	c.tick(20)
 	lead := c.leader()
-	if first, sealed := lead.log.FirstIndex(), lead.compacted.Load(); first+200 < sealed || first < next {
+	if first, sealed := lead.log.FirstIndex(), lead.cleaner.compacted.Load(); first+200 < sealed || first < next {
 		t.Fatalf("the leader's log begins at %d, sealed is %d", first, sealed)
 	}
 	c.kill(away)
@@ -152,9 +152,9 @@ func TestJoinsBySnapshot(t *testing.T) {
 	for id := range uint64(3) {
 		contacts = append(contacts, nodeapi.View{NodeID: id + 1, RaftAddr: raftAddr(id + 1)})
 	}
-	m.opts.Join = &JoinInfo{ClusterID: c.node(1).identity.ClusterID, Members: contacts}
+	m.opts.Join = &JoinInfo{ClusterID: c.node(1).identity.record.ClusterID, Members: contacts}
 	c.open(m)
-	c.until("node 4 votes", func() bool { return c.leader().core.Status().Members.IsVoter(4) })
+	c.until("node 4 votes", func() bool { return c.leader().raft.core.Status().Members.IsVoter(4) })
 	if n := counted(t, m.node, "scribe_node_snapshots_installed_total"); n != 1 {
 		t.Fatalf("%v snapshots were installed", n)
 	}

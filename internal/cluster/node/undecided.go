@@ -6,56 +6,67 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/wal"
 )
-
-// A node that has started again may hold writes of which it cannot tell whether they are committed, though the process before
-// it had answered with them. Until it has heard of a leader it must not deny them: who reads the state as it is here, without
-// asking anybody, is told that it is not known.
 
 const (
-	// maxUndecidedBytes bounds the keys that are kept. With more of them any key may be one.
-	maxUndecidedBytes = 8 << 20
-	undecidedPiece    = 1 << 20 // of the log, read at a time
+	// maxUndecidedBytes limits the size of the key list. Beyond it, every key is treated as
+	// undecided.
+	maxUndecidedBytes  = 8 << 20
+	undecidedReadBytes = 1 << 20 // how much of the log is read at a time
 )
 
-type undecided struct {
-	through atomic.Uint64 // the last entry in the log when the node was opened
+// undecidedWrites tracks the keys of the writes that were in the log at startup and are not known
+// to be committed. The previous process may have acknowledged them, so until the node has caught up
+// with a leader, a local read of such a key must fail instead of returning an older value. It is
+// safe for concurrent use.
+type undecidedWrites struct {
+	log       *wal.Log
+	applied   *appliedPosition
+	failover  *failover.Agent
+	lifecycle *lifecycle
 
-	once sync.Once
-	keys [][]byte // sorted
-	any  bool     // they are too many, or could not be read
+	through atomic.Uint64 // the last index in the log when the core was opened
+
+	once sync.Once // loads keys and all on first use
+	keys [][]byte  // sorted
+	all  bool      // every key is undecided, because there are too many or the log is unreadable
 }
 
-// Undecided says, of the keys from start up to but without end, that this node has writes to one of them that are in the log
-// from before it was started, and may be committed or not. A nil end is no bound. The error is an *Unavailable, or nil.
-func (n *Node) Undecided(start, end []byte) error {
-	if n.failover.Fenced() != nil {
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: n.failover.Fault()}
+// Undecided returns a *nodeapi.Unavailable if the log contains a write from before the last restart
+// to a key in [start, end), and the node does not know yet whether that write is committed. A nil
+// end means no upper bound.
+func (n *Node) Undecided(start, end []byte) error { return n.undecided.checkRange(start, end) }
+
+// checkRange implements [Node.Undecided].
+func (u *undecidedWrites) checkRange(start, end []byte) error {
+	if u.failover.Fenced() != nil {
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: u.failover.Fault()}
 	}
-	u := &n.undecided
-	if n.caughtUp.Load() || n.applier.applied.Load() >= u.through.Load() {
+	if u.lifecycle.caughtUp.Load() || u.applied.index.Load() >= u.through.Load() {
 		return nil
 	}
-	u.once.Do(n.findUndecided)
+	u.once.Do(u.loadKeys)
 	i, _ := slices.BinarySearchFunc(u.keys, start, bytes.Compare)
-	if !u.any && (i == len(u.keys) || end != nil && bytes.Compare(u.keys[i], end) >= 0) {
+	if !u.all && (i == len(u.keys) || end != nil && bytes.Compare(u.keys[i], end) >= 0) {
 		return nil
 	}
 	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node has started again and does not know yet whether the last writes in " +
 		"its log are committed, and one of them may belong here; it learns that from the other members, once a majority runs"}
 }
 
-// findUndecided reads the keys out of the log.
-func (n *Node) findUndecided() {
-	u, size := &n.undecided, 0
+// loadKeys reads the keys of the undecided writes from the log.
+func (u *undecidedWrites) loadKeys() {
+	size := 0
 	end := u.through.Load() + 1
-	for next := n.applier.applied.Load() + 1; next < end; {
-		entries, err := n.log.Entries(next, min(end, n.log.LastIndex()+1), undecidedPiece)
+	for next := u.applied.index.Load() + 1; next < end; {
+		entries, err := u.log.Entries(next, min(end, u.log.LastIndex()+1), undecidedReadBytes)
 		if err != nil || len(entries) == 0 {
-			u.any = err != nil // a leader may have replaced them meanwhile
+			u.all = err != nil // a leader may have truncated the entries in the meantime
 			break
 		}
 		for _, e := range entries {
@@ -64,7 +75,7 @@ func (n *Node) findUndecided() {
 			}
 			keys, err := command.Keys(e.Data)
 			if err != nil {
-				u.any = true
+				u.all = true
 			}
 			for _, key := range keys {
 				u.keys = append(u.keys, bytes.Clone(key))
@@ -72,9 +83,9 @@ func (n *Node) findUndecided() {
 			}
 		}
 		if size > maxUndecidedBytes {
-			u.any = true
+			u.all = true
 		}
-		if u.any {
+		if u.all {
 			u.keys = nil
 			return
 		}

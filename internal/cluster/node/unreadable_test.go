@@ -85,10 +85,10 @@ func TestStartsWithUnreadableIndex(t *testing.T) {
 				t.Fatal(err)
 			}
 			n = c.node(n.opts.NodeID)
-			if n.restoring.Load() == objects {
+			if n.rebuilding.Load() == objects {
 				t.Fatalf("the whole state is rebuilt: %v", objects)
 			}
-			c.until("the state", func() bool { return !n.restoring.Load() })
+			c.until("the state", func() bool { return !n.rebuilding.Load() })
 			if len(*left) > 0 {
 				t.Fatal("the file is there yet")
 			}

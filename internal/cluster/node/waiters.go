@@ -8,13 +8,14 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// waiters are the proposals in the log whose outcome is not known. The core's MaxUncommittedBytes and MaxApplyingBytes
-// bound them.
+// waiters holds the proposals that are in the log and have no outcome yet. The core's
+// MaxUncommittedBytes and MaxApplyingBytes bound their size. It is safe for concurrent use.
 type waiters struct {
 	mu    sync.Mutex
-	queue []waiter // by index
-	// displaced are those at whose index this node, as the leader of a later term, has another entry. They may commit all
-	// the same, under a leader that still has them (Raft figure 8), so that only what is applied there tells.
+	queue []waiter // sorted by index
+	// displaced holds the proposals at whose index this node, as the leader of a later term, has
+	// appended another entry. They may still commit under a leader that has them (Raft paper,
+	// figure 8), so only the entry that is applied at that index decides their outcome.
 	displaced []waiter
 }
 
@@ -23,7 +24,7 @@ type waiter struct {
 	p  *proposal
 }
 
-// add registers a batch whose first entry stands at first.
+// add registers a batch whose first entry is at position first.
 func (w *waiters) add(first raft.Position, batch []*proposal) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -37,8 +38,9 @@ func (w *waiters) add(first raft.Position, batch []*proposal) {
 	}
 }
 
-// pop returns the proposal that stands at an applied entry, nil when nobody waits for it, and those that are lost by it:
-// another entry was applied at their place, so they never will be.
+// pop removes and returns the proposal for the applied entry at the given position, or nil if there
+// is none. It also returns the lost proposals, which will never be applied because another entry
+// was applied at their index.
 func (w *waiters) pop(at raft.Position) (p *proposal, lost []*proposal) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -68,54 +70,55 @@ func (w *waiters) pop(at raft.Position) (p *proposal, lost []*proposal) {
 	return p, lost
 }
 
-// skip takes out those up to an index whose entries this node will not apply itself, because a snapshot holds them.
-func (w *waiters) skip(index uint64) (unknown []*proposal) {
+// removeThrough removes and returns the proposals up to and including index. A snapshot covers
+// their entries, so this node will not apply them.
+func (w *waiters) removeThrough(index uint64) (unknown []*proposal) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	passed := func(x waiter) bool {
+	isCovered := func(x waiter) bool {
 		if x.at.Index <= index {
 			unknown = append(unknown, x.p)
 		}
 		return x.at.Index <= index
 	}
-	w.queue = slices.DeleteFunc(w.queue, passed)
-	w.displaced = slices.DeleteFunc(w.displaced, passed)
+	w.queue = slices.DeleteFunc(w.queue, isCovered)
+	w.displaced = slices.DeleteFunc(w.displaced, isCovered)
 	return unknown
 }
 
-// expire answers those whose deadline has passed. What becomes of their entries they will not learn. Other nodes look
-// after the deadlines of theirs.
+// expire resolves the local proposals whose deadline has passed, with an unknown outcome. The
+// sender of a forwarded proposal enforces its deadline.
 func (w *waiters) expire(now instant) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, list := range [][]waiter{w.queue, w.displaced} {
 		for _, x := range list {
-			if x.p.expired(now) && x.p.remote == nil {
+			if x.p.isExpired(now) && x.p.remote == nil {
 				x.p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the write was not confirmed in time"}})
 			}
 		}
 	}
 }
 
-func (w *waiters) empty() bool {
+func (w *waiters) isEmpty() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.queue)+len(w.displaced) == 0
 }
 
-// drop answers all of them.
-func (w *waiters) drop(err *nodeapi.Unavailable) { w.dropAfter(0, err) }
+// rejectAll resolves and removes all proposals.
+func (w *waiters) rejectAll(err *nodeapi.Unavailable) { w.rejectAfter(0, err) }
 
-// dropAfter answers those behind an index.
-func (w *waiters) dropAfter(index uint64, err *nodeapi.Unavailable) {
+// rejectAfter resolves and removes the proposals after index.
+func (w *waiters) rejectAfter(index uint64, err *nodeapi.Unavailable) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	behind := func(x waiter) bool {
+	isAfter := func(x waiter) bool {
 		if x.at.Index > index {
 			x.p.resolve(outcome{err: err})
 		}
 		return x.at.Index > index
 	}
-	w.queue = slices.DeleteFunc(w.queue, behind)
-	w.displaced = slices.DeleteFunc(w.displaced, behind)
+	w.queue = slices.DeleteFunc(w.queue, isAfter)
+	w.displaced = slices.DeleteFunc(w.displaced, isAfter)
 }

@@ -38,7 +38,7 @@ func TestWaiters(t *testing.T) {
 			}
 			if rapid.IntRange(0, 5).Draw(t, "snapshot") == 0 {
 				applied += rapid.Uint64Range(1, 4).Draw(t, "far")
-				skipped := w.skip(applied)
+				skipped := w.removeThrough(applied)
 				waiting = slices.DeleteFunc(waiting, func(x place) bool {
 					if x.at.Index > applied {
 						return false
@@ -73,8 +73,8 @@ func TestWaiters(t *testing.T) {
 				t.Fatalf("at %v: found %v, want %v; %d lost, want %d", at, p != nil, want != nil, len(lost), wantLost)
 			}
 		}
-		if w.empty() != (len(waiting) == 0) {
-			t.Fatalf("%d wait, and empty says %v", len(waiting), w.empty())
+		if w.isEmpty() != (len(waiting) == 0) {
+			t.Fatalf("%d wait, and empty says %v", len(waiting), w.isEmpty())
 		}
 	})
 }
@@ -86,7 +86,7 @@ func TestWaitersDropAfter(t *testing.T) {
 	w.add(raft.Position{Index: 4, Term: 1}, batch)
 	late := newProposal(nil)
 	w.add(raft.Position{Index: 6, Term: 2}, []*proposal{late}) // displaces the third
-	w.dropAfter(5, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown})
+	w.rejectAfter(5, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown})
 	for i, p := range append(batch, late) {
 		if answered := len(p.done) == 1; answered != (i >= 2) {
 			t.Errorf("proposal %d: answered %v", i, answered)

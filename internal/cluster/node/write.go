@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -10,76 +12,109 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// State of a proposal: who may still decide about it.
-const (
-	queued    int32 = iota // waits to be proposed; its caller may withdraw it
-	taken                  // it is in the log, or about to be
-	withdrawn              // its caller gave up in time
-)
-
-// proposal is one command on its way into the log.
-type proposal struct {
-	data  []byte
-	want  *ledger.WantKey // set when the ledger wants it and nobody waits
-	state atomic.Int32
-	// remote is set when another node waits for the outcome, and then done is nil.
-	remote *remote
-	since  uint64 // the tick in which the raft loop took it
-	// chained says that it is one of a chain (chain.go), and follows that it is not the first.
-	chained, follows bool
-	// deadline is when the raft loop gives up for the caller; 0 never.
-	deadline instant
-	resolved atomic.Bool  // whoever sets it may send to done, once
-	done     chan outcome // capacity 1; nil when nobody waits
-}
-
-// outcome is what became of a proposal.
-type outcome struct {
-	result ledger.Result
-	err    error // *Unavailable
-}
-
-// resolve tells the caller, if there is one. Only the first outcome is heard.
-func (p *proposal) resolve(o outcome) {
-	if p.remote != nil {
-		p.remote.resolve(o)
-		return
-	}
-	if p.done != nil && p.resolved.CompareAndSwap(false, true) {
-		p.done <- o
-	}
-}
-
-func (p *proposal) expired(now instant) bool { return p.deadline != 0 && now > p.deadline }
-
-// Write proposes cmd and returns once it is durable on a quorum and applied. The context's deadline is kept to within a
-// tick, by the raft loop, without a timer for each write: a context that has a deadline and is never done is best.
+// Write proposes cmd and returns once it is durable on a quorum and applied. The raft loop enforces
+// the deadline of ctx to within one tick, without a timer per write, so a context that has a
+// deadline but no Done channel is cheapest.
 //
-// Errors: *ledger.NotFoundError, *ledger.PreconditionError, ledger.ErrIdempotencyMismatch (judged when applied, nothing
-// appended), *vfs.CorruptError and *ledger.ColdError (a segment that the command's conditions depend on is damaged, or is
-// in the object store, which cannot be read; nothing proposed), and *Unavailable, whose Reason says whether the write may
-// still be applied.
+// It returns these errors:
+//   - *ledger.NotFoundError, *ledger.PreconditionError or ledger.ErrIdempotencyMismatch if the
+//     command was rejected when it was applied. Nothing was appended.
+//   - *vfs.CorruptError or *ledger.ColdError if a precondition depends on a segment that is corrupt
+//     or cannot be read from the object store. Nothing was proposed.
+//   - *nodeapi.Unavailable, whose Reason indicates whether the write may still be applied.
 func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
-	p, err := n.prepareWrite(ctx, cmd)
+	return n.submitter.write(ctx, cmd)
+}
+
+// WriteAll proposes cmds and returns one result per command. Commands succeed or fail
+// independently, and those that succeed are applied in order. Once the node cannot accept a
+// command, it accepts none of the later ones. There may be at most 1,024 commands, with a total
+// size of a few MiB unless there is only one.
+//
+// The commands form a chain, which enters the inbox atomically and is never split across batches,
+// so that it reaches a single leader in one piece. Commands that this leader does not accept are
+// rejected instead of being retried with the next leader.
+func (n *Node) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
+	return n.submitter.writeAll(ctx, cmds)
+}
+
+// submitter is the caller's side of the write path. It encodes commands, passes them to the raft
+// loop and waits for their outcomes. It is safe for concurrent use.
+type submitter struct {
+	ledger     *ledger.Ledger
+	rebuilding *atomic.Bool
+	lifecycle  *lifecycle
+	clock      *clusterClock
+	health     *health
+	queue      *proposalQueue
+	inbox      *inbox
+
+	donePool sync.Pool // done channels of resolved proposals, which have no sender left
+}
+
+// write implements [Node.Write].
+func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
+	p, err := s.prepareWrite(ctx, cmd)
 	if err != nil {
 		return ledger.Receipt{}, err
 	}
-	result, err := n.submit(ctx, p)
+	result, err := s.submit(ctx, p)
 	if err != nil {
 		return ledger.Receipt{}, err
 	}
 	return result.Receipt, result.Err
 }
 
-// prepareWrite looks up what a command depends on and encodes it. That is this node's to do, for its own clients: the
-// findings hold wherever the command is proposed, and however often it is passed on.
-func (n *Node) prepareWrite(ctx context.Context, cmd *ledger.Command) (*proposal, error) {
-	if n.restoring.Load() {
+// writeAll implements [Node.WriteAll].
+func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
+	chain, rejection := s.enqueueChain(ctx, cmds)
+	out := make([]ledger.Result, len(cmds))
+	for i := range out {
+		var err error
+		switch {
+		case i < len(chain):
+			out[i], err = s.awaitOutcome(ctx, chain[i])
+		case i == len(chain):
+			err = rejection
+		default:
+			err = &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the write was not proposed, since one before it was not"}
+		}
+		out[i].Err = cmp.Or(err, out[i].Err)
+	}
+	return out
+}
+
+// enqueueChain enqueues the longest prefix of cmds that can be accepted. It also returns the error
+// that rejected the next command, if any.
+func (s *submitter) enqueueChain(ctx context.Context, cmds []*ledger.Command) (chain []*proposal, rejection error) {
+	for _, cmd := range cmds {
+		p, err := s.prepareWrite(ctx, cmd)
+		if rejection = err; err != nil {
+			break
+		}
+		p.chained, p.follows = len(cmds) > 1, len(chain) > 0
+		chain = append(chain, p)
+	}
+	if len(chain) == 0 {
+		return nil, rejection
+	}
+	s.awaitAdmission(ctx, chain...)
+	if err := s.enqueue(chain...); err != nil {
+		return nil, err
+	}
+	return chain, rejection
+}
+
+// prepareWrite performs the precondition lookups for cmd and encodes it. Each node does this for
+// its own clients. The results remain valid wherever the command is proposed, however often it is
+// forwarded.
+func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command) (*proposal, error) {
+	if s.rebuilding.Load() {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is being rebuilt from the other members"}
 	}
-	found, err := n.ledger.Check(ctx, cmd)
+	found, err := s.ledger.Check(ctx, cmd)
 	if err != nil {
-		if ctx.Err() != nil && !isCold(err) {
+		if ctx.Err() != nil && !isColdError(err) {
 			return nil, &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
 				Detail: "what the write depends on could not be looked up in time; it had not been proposed"}
 		}
@@ -89,60 +124,49 @@ func (n *Node) prepareWrite(ctx context.Context, cmd *ledger.Command) (*proposal
 	if err != nil {
 		return nil, err
 	}
-	if done, ok := n.spareDone.Get().(chan outcome); ok {
+	if done, ok := s.donePool.Get().(chan outcome); ok {
 		return &proposal{data: data, done: done}, nil
 	}
 	return newProposal(data), nil
 }
 
-func newProposal(data []byte) *proposal { return &proposal{data: data, done: make(chan outcome, 1)} }
-
-// heard is the one outcome of a proposal that was sent; its channel is of use to another.
-func (n *Node) heard(p *proposal, o outcome) (ledger.Result, error) {
-	n.spareDone.Put(p.done)
-	return o.result, o.err
-}
-
-// submit queues a proposal and waits for its outcome.
-func (n *Node) submit(ctx context.Context, p *proposal) (ledger.Result, error) {
-	n.pace(ctx, p)
-	if err := n.begin(p); err != nil {
+// submit enqueues p and waits for its outcome.
+func (s *submitter) submit(ctx context.Context, p *proposal) (ledger.Result, error) {
+	s.awaitAdmission(ctx, p)
+	if err := s.enqueue(p); err != nil {
 		return ledger.Result{}, err
 	}
-	return n.await(ctx, p)
+	return s.awaitOutcome(ctx, p)
 }
 
-// pace gives proposals their deadline, and waits until the node is ready for them.
-func (n *Node) pace(ctx context.Context, proposals ...*proposal) {
-	if n.Err() == nil {
-		n.awaitReady(ctx)
+// begin enqueues p without waiting for its outcome. A zero deadline means no deadline.
+func (s *submitter) begin(p *proposal, deadline time.Time) *Pending {
+	if !deadline.IsZero() {
+		p.deadline = s.clock.deadlineOf(deadline)
+	}
+	err := s.enqueue(p)
+	return &Pending{write: p, done: err != nil, err: err}
+}
+
+// awaitAdmission sets the deadline of the proposals and waits until the node is ready for them.
+func (s *submitter) awaitAdmission(ctx context.Context, proposals ...*proposal) {
+	if s.lifecycle.err() == nil {
+		s.health.awaitReady(ctx)
 	}
 	at, limited := ctx.Deadline()
 	size := 0
 	for _, p := range proposals {
 		if size += len(p.data); limited {
-			p.deadline = n.deadlineOf(at)
+			p.deadline = s.clock.deadlineOf(at)
 		}
 	}
-	n.slowDown(ctx, size)
+	s.applyBackpressure(ctx, size)
 }
 
-// await waits for the outcome of a proposal that was begun.
-func (n *Node) await(ctx context.Context, p *proposal) (ledger.Result, error) {
-	select {
-	case o := <-p.done:
-		return n.heard(p, o)
-	case <-ctx.Done():
-		return n.abandon(p, "the write was not confirmed in time")
-	case <-n.ended:
-		return n.abandon(p, "the node ended before the write was confirmed")
-	}
-}
-
-// slowDown makes a writer wait while the ledger's flusher is behind. The caller waits, with nothing queued: the raft loop
-// and whoever else is served go on.
-func (n *Node) slowDown(ctx context.Context, bytes int) {
-	d := n.ledger.WriteDelay(bytes)
+// applyBackpressure delays the caller while the ledger's flusher is behind. The caller has nothing
+// queued yet, so the raft loop and other clients are not delayed.
+func (s *submitter) applyBackpressure(ctx context.Context, bytes int) {
+	d := s.ledger.WriteDelay(bytes)
 	if d == 0 {
 		return
 	}
@@ -150,66 +174,58 @@ func (n *Node) slowDown(ctx context.Context, bytes int) {
 	defer t.Stop()
 	select {
 	case <-t.C:
-	case <-ctx.Done(): // which the caller finds out
-	case <-n.ended:
+	case <-ctx.Done(): // the caller checks ctx itself
+	case <-s.lifecycle.ended:
 	}
 }
 
-// begin hands proposals to the raft loop, or none of them when as much waits already as may. Errors: *Unavailable.
-func (n *Node) begin(proposals ...*proposal) error {
-	if fault := n.fault(); fault != "" {
+// enqueue passes all proposals to the raft loop, or none if the queue is full. It returns a
+// *nodeapi.Unavailable.
+func (s *submitter) enqueue(proposals ...*proposal) error {
+	if fault := s.health.fault(); fault != "" {
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node takes no writes: " + fault}
 	}
 	for i, p := range proposals {
-		if refusal := n.count(p); refusal != nil {
-			for _, counted := range proposals[:i] {
-				n.dequeue(counted)
+		if rejection := s.queue.reserve(p); rejection != nil {
+			for _, reserved := range proposals[:i] {
+				s.queue.release(reserved)
 			}
-			return refusal
+			return rejection
 		}
 	}
-	n.inbox.addProposals(proposals...)
-	wake(n.wake)
+	s.inbox.addProposals(proposals...)
+	s.inbox.wake()
 	return nil
 }
 
-// startGrace is how long a request waits for a node that has just started and has not caught up yet.
-const startGrace = 2 * time.Second
-
-// awaitReady gives a node that has just started a moment to find its leader. It does not say whether it has: the caller
-// learns that when it goes on.
-func (n *Node) awaitReady(ctx context.Context) {
-	n.awaitReadyFor(ctx, startGrace)
-}
-
-func (n *Node) awaitReadyFor(ctx context.Context, grace time.Duration) {
+// awaitOutcome waits for the outcome of an enqueued proposal.
+func (s *submitter) awaitOutcome(ctx context.Context, p *proposal) (ledger.Result, error) {
 	select {
-	case <-n.ready:
-		return
-	default:
-	}
-	if n.failover.Halted() {
-		return
-	}
-	timer := time.NewTimer(grace)
-	defer timer.Stop()
-	select {
-	case <-n.ready:
+	case o := <-p.done:
+		return s.finishProposal(p, o)
 	case <-ctx.Done():
-	case <-n.ended:
-	case <-timer.C:
+		return s.abandonProposal(p, "the write was not confirmed in time")
+	case <-s.lifecycle.ended:
+		return s.abandonProposal(p, "the node ended before the write was confirmed")
 	}
 }
 
-// abandon ends the wait for a proposal: it is not applied if it had not been proposed, and unknown otherwise.
-func (n *Node) abandon(p *proposal, why string) (ledger.Result, error) {
-	if p.state.CompareAndSwap(queued, withdrawn) {
-		return ledger.Result{}, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: why + "; it had not been proposed"}
+// finishProposal returns the outcome that was received for p, and recycles p's channel.
+func (s *submitter) finishProposal(p *proposal, o outcome) (ledger.Result, error) {
+	s.donePool.Put(p.done)
+	return o.result, o.err
+}
+
+// abandonProposal stops waiting for p. The outcome is "not applied" if p had not been proposed yet,
+// and unknown otherwise.
+func (s *submitter) abandonProposal(p *proposal, reason string) (ledger.Result, error) {
+	if p.state.CompareAndSwap(proposalQueued, proposalWithdrawn) {
+		return ledger.Result{}, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: reason + "; it had not been proposed"}
 	}
 	select {
-	case o := <-p.done: // decided in the same moment
-		return n.heard(p, o)
+	case o := <-p.done: // resolved concurrently
+		return s.finishProposal(p, o)
 	default:
-		return ledger.Result{}, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: why}
+		return ledger.Result{}, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: reason}
 	}
 }

@@ -1,0 +1,151 @@
+package node
+
+import (
+	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/vfs"
+	"github.com/scribe-ledger/scribe/wal"
+)
+
+// smallWriteBytes is an upper bound for the size of a put with a short key.
+const smallWriteBytes = 64
+
+// admission decides whether the node can accept writes. Writes must be rejected before they enter
+// the log, because an entry cannot be taken back. admission has no state of its own and is safe for
+// concurrent use.
+type admission struct {
+	log         *wal.Log
+	ledger      *ledger.Ledger
+	status      *atomic.Pointer[raft.Status]
+	failover    *failover.Agent
+	descriptors *descriptorMonitor
+	disk        *diskMonitor
+	memberDisks *memberDisks
+}
+
+// check reports whether writes must wait, for the flusher or for a failover lease. It returns a
+// rejection if no write can be accepted.
+func (a *admission) check() (wait bool, rejection *nodeapi.Unavailable) {
+	if wait, rejection = a.failover.Admit(); wait || rejection != nil {
+		return wait, rejection
+	}
+	full, cause := a.ledger.Backlog()
+	switch {
+	case full && vfs.IsNoSpace(cause):
+		return false, &nodeapi.Unavailable{Reason: nodeapi.DiskFull,
+			Detail: "the disk is full: segments cannot be written; free space and retry"}
+	case full && vfs.IsNoDescriptor(cause):
+		return false, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: a.descriptors.describeFault()}
+	case full && cause != nil:
+		return false, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "segments cannot be written: " + cause.Error()}
+	}
+	return full, nil
+}
+
+// checkBatch rejects a batch of count client commands with a total of size bytes if this node's
+// disk is low, if no quorum has space, or if the log lacks file descriptors or space.
+func (a *admission) checkBatch(size, count int) *nodeapi.Unavailable {
+	if fault := a.lowDiskFault(); fault != "" {
+		return &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: fault}
+	}
+	if rejection := a.checkDescriptors(size, count); rejection != nil {
+		return rejection
+	}
+	return a.checkLogSpace(size, count)
+}
+
+// checkDescriptors rejects a batch that needs a new log file while no file can be opened.
+func (a *admission) checkDescriptors(size, count int) *nodeapi.Unavailable {
+	if a.disk.logBytesNeeded(size, count) <= a.log.Rest() {
+		return nil
+	}
+	err := a.descriptors.probe()
+	if err == nil {
+		return nil
+	}
+	a.descriptors.record(err)
+	return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: a.descriptors.describeFault()}
+}
+
+// checkLogSpace rejects a batch that the log has no space for.
+func (a *admission) checkLogSpace(size, count int) *nodeapi.Unavailable {
+	if a.disk.fitsInLog(size, count) {
+		return nil
+	}
+	// The batch needs a new log file, which is allocated whole.
+	err := a.disk.checkSpaceForFile(max(a.disk.logBytesNeeded(size, count), a.log.FileBytes()))
+	if err == nil && !a.disk.logFull.Load() {
+		return nil
+	}
+	detail := "the log could not get space when it last tried"
+	if err != nil {
+		detail = err.Error()
+	}
+	return &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: "the disk is full: " + detail + "; free space and retry"}
+}
+
+// lowDiskFault returns the reason why this leader rejects writes because its own disk or those of a
+// quorum are below the reserve. It returns "" otherwise, and does not consider the log.
+func (a *admission) lowDiskFault() string {
+	if a.status.Load().Role != raft.Leader {
+		return ""
+	}
+	if d := a.disk.describeLowDisk(); d != "" {
+		return "the disk is full: " + d + "; free space and retry"
+	}
+	if fault := a.memberDisks.fault.Load(); fault != nil {
+		return *fault
+	}
+	return ""
+}
+
+// spaceFault returns the reason why writes are rejected for lack of space, or "" if they are not.
+func (a *admission) spaceFault() string {
+	if fault := a.lowDiskFault(); fault != "" {
+		return fault
+	}
+	if _, rejection := a.check(); rejection != nil && rejection.Reason == nodeapi.DiskFull {
+		return rejection.Detail
+	}
+	if st := a.status.Load(); st.Leader != 0 && st.Role != raft.Leader {
+		return "" // writes go to the leader
+	}
+	if a.descriptors.exhausted.Load() && a.disk.logBytesNeeded(smallWriteBytes, 1) > a.log.Rest() {
+		return a.descriptors.describeFault()
+	}
+	if a.disk.logFull.Load() && !a.disk.fitsInLog(smallWriteBytes, 1) {
+		return "the disk is full: the log could not get space when it last tried"
+	}
+	return ""
+}
+
+// writesFault returns the reason why even a small write would be rejected, or "" if it would be
+// accepted or only delayed.
+func (a *admission) writesFault() string {
+	if _, rejection := a.check(); rejection != nil {
+		return rejection.Detail
+	}
+	return a.spaceFault()
+}
+
+// warning describes an operation that keeps failing but does not cause rejections yet. It returns
+// "" if there is none.
+func (a *admission) warning() string {
+	if a.descriptors.exhausted.Load() {
+		return a.descriptors.describeFault()
+	}
+	if _, err := a.ledger.Installed(); err != nil {
+		return "segments cannot be written, so the log grows; it is tried again: " + err.Error()
+	}
+	if d := a.disk.describeLowDisk(); d != "" && a.status.Load().Role != raft.Leader {
+		return "the disk is full: " + d + "; what it cannot store it must fetch later"
+	}
+	if a.disk.logFull.Load() {
+		return "no space for the next log file; writes are refused once the present one is full"
+	}
+	return ""
+}

@@ -1,0 +1,416 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/regions"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// confChanger carries out cluster changes. On a follower it forwards them to the leader. On the
+// leader it also makes automatic changes. It runs on the raft loop.
+type confChanger struct {
+	opts       *Options
+	ledger     *ledger.Ledger
+	metrics    *metrics
+	status     *atomic.Pointer[raft.Status]
+	applied    *appliedPosition
+	failover   *failover.Agent
+	regions    *regions.Monitor
+	net        *peerNetwork
+	raft       *raftState
+	clock      *clusterClock
+	identity   *identityStore
+	peers      *peerTracker
+	introducer *introducer
+	cleaner    *logCleaner
+	publisher  *statusPublisher
+
+	// Owned by the raft loop.
+	waiting    []*confChange // in arrival order
+	lastNumber uint64        // the number of the last local change
+	// finished holds the latest forwarded changes that this node has completed as the leader. A
+	// late duplicate must not be executed again, because another node may have the ID by then.
+	finished    []finishedChange
+	promoteAt   uint64 // the tick at which the leader next looks for members that have caught up
+	isNewLedger bool   // this process created the ledger, and no older version takes part
+}
+
+// A finishedChange is the outcome of a change that another node requested.
+type finishedChange struct {
+	from, incarnation, number uint64
+	err                       error
+}
+
+func (e *finishedChange) matches(c *confChange) bool {
+	return e.from == c.from && e.incarnation == c.Life && e.number == c.Number
+}
+
+// addLocal numbers and queues the changes that local callers have requested.
+func (cc *confChanger) addLocal(changes []*confChange) {
+	for _, c := range changes {
+		cc.lastNumber++
+		c.Life, c.Number = cc.raft.incarnation, cc.lastNumber
+		cc.addChange(c)
+	}
+}
+
+// addChange queues c, or rejects it if too many changes are waiting.
+func (cc *confChanger) addChange(c *confChange) {
+	if len(cc.waiting) >= maxChanges {
+		cc.finishChange(c, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many changes of the cluster wait already"})
+		return
+	}
+	if c.deadline == 0 {
+		c.deadline = cc.clock.now() + instant(maxChangeWait)
+	}
+	c.queuedAt = cc.raft.ticks
+	cc.waiting = append(cc.waiting, c)
+}
+
+// handleRequest queues a change that another node has forwarded, unless it is a duplicate.
+func (cc *confChanger) handleRequest(from uint64, payload []byte) error {
+	requested, err := membership.ParseChange(payload)
+	if err != nil {
+		return err
+	}
+	c := &confChange{Change: requested, from: from}
+	if cc.raft.core.SoftState().Role != raft.Leader {
+		cc.finishChange(c, errNotLeader)
+		return nil
+	}
+	if i := slices.IndexFunc(cc.finished, func(e finishedChange) bool { return e.matches(c) }); i >= 0 {
+		cc.sendResponse(c, cc.finished[i].err)
+	} else if !slices.ContainsFunc(cc.waiting, func(x *confChange) bool {
+		return x.from == from && x.Life == c.Life && x.Number == c.Number
+	}) {
+		cc.addChange(c)
+	}
+	return nil
+}
+
+// handleResponse processes the leader's response to a forwarded change.
+func (cc *confChanger) handleResponse(_ uint64, payload []byte) error {
+	response, err := parseChangeResponse(payload)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(cc.waiting, func(c *confChange) bool { return c.from == 0 && c.Number == response.number })
+	if response.incarnation != cc.raft.incarnation || i < 0 {
+		return nil
+	}
+	c := cc.waiting[i]
+	if errors.Is(response.err, errNotLeader) {
+		c.resendAt = cc.raft.ticks + 1
+		return nil
+	}
+	c.members = response.members
+	cc.waiting = slices.Delete(cc.waiting, i, i+1)
+	cc.finishChange(c, response.err)
+	return nil
+}
+
+// finishChange delivers the outcome of c to the local caller or to the requesting node.
+func (cc *confChanger) finishChange(c *confChange, err error) {
+	if c.from != 0 {
+		if !errors.Is(err, errNotLeader) {
+			old := cc.finished
+			cc.finished = append(old[max(0, len(old)-maxChanges+1):], finishedChange{c.from, c.Life, c.Number, err})
+		}
+		cc.sendResponse(c, err)
+		return
+	}
+	if err == nil && len(c.members.Members) == 0 {
+		c.members = cc.status.Load().Members
+	}
+	c.done <- err
+}
+
+// sendResponse sends the outcome of c to the requesting node.
+func (cc *confChanger) sendResponse(c *confChange, err error) {
+	out := changeResponse{incarnation: c.Life, number: c.Number, members: cc.status.Load().Members, err: err}
+	cc.net.SendRequest(c.from, out.encode())
+}
+
+// expire fails the changes whose deadline has passed or that have waited too long for a leader.
+func (cc *confChanger) expire() {
+	now := cc.clock.now()
+	cc.waiting = slices.DeleteFunc(cc.waiting, func(c *confChange) bool {
+		noLeader := !c.tried && cc.raft.leaderWaitExpired(c.queuedAt)
+		if now <= c.deadline && !noLeader {
+			return false
+		}
+		rejection := &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "no leader was found in time to change the cluster"}
+		if c.tried {
+			rejection = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the change of the cluster was not confirmed in time"}
+		}
+		cc.finishChange(c, rejection)
+		return true
+	})
+}
+
+// step advances the requested changes and, on the leader, proposes automatic ones.
+func (cc *confChanger) step() error {
+	known := cc.raft.core.SoftState()
+	if len(cc.waiting) == 0 && (known.Role != raft.Leader || (len(cc.introducer.received) == 0 && cc.promoteAt > cc.raft.ticks)) {
+		return nil
+	}
+	st := cc.raft.core.Status()
+	now := cc.clock.now()
+	var failure error
+	cc.waiting = slices.DeleteFunc(cc.waiting, func(c *confChange) bool {
+		if failure != nil {
+			return false
+		}
+		if !c.tried && now > c.deadline {
+			// A process that was paused for a long time may find an outdated request. For example,
+			// the node to remove may have joined again.
+			cc.finishChange(c, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the change of the cluster was not begun before its deadline"})
+			return true
+		}
+		finished, err := cc.advanceChange(c, &st)
+		switch {
+		case !finished:
+			failure = err
+			return false
+		default:
+			cc.finishChange(c, err)
+			return true
+		}
+	})
+	if failure != nil || known.Role != raft.Leader {
+		return failure
+	}
+	return cc.proposeAutomatic()
+}
+
+// advanceChange takes the next step for c. If finished is true, err is the outcome of c. Otherwise
+// a non-nil err is an error from the core.
+func (cc *confChanger) advanceChange(c *confChange, st *raft.Status) (finished bool, err error) {
+	if st.Role == raft.Leader {
+		if wait, rejection := cc.authorizeChange(c, st); wait || rejection != nil {
+			return rejection != nil, rejection
+		}
+	}
+	switch {
+	case st.Role == raft.Leader && c.Op == membership.Transfer:
+		return cc.advanceTransfer(c, st)
+	case st.Role == raft.Leader && c.Op == membership.Confirm:
+		return cc.advanceUpgrade(c, st)
+	case st.Role == raft.Leader:
+		return cc.advanceMembership(c, st)
+	case c.Op == membership.Transfer && c.started:
+		// This node started the transfer while it was the leader.
+		if st.Leader != 0 && st.Term > c.startTerm {
+			return true, nil
+		}
+		return false, nil
+	case c.Op == membership.Leave && c.NodeID == cc.opts.NodeID && st.Removed:
+		return true, nil
+	case c.from != 0:
+		return true, errNotLeader
+	case c.Op == membership.Transfer && c.NodeID != 0 && st.Leader == c.NodeID:
+		return true, nil
+	case st.Leader != 0 && cc.raft.ticks >= c.resendAt:
+		rejection := cc.forwardChange(c, st)
+		return rejection != nil, rejection
+	}
+	return false, nil
+}
+
+// forwardChange sends c to the leader, or rejects it if the leader's version does not support it.
+func (cc *confChanger) forwardChange(c *confChange, st *raft.Status) (rejection error) {
+	_, isKnown := cc.net.peerLevel(st.Leader)
+	level, request := cc.net.effectiveLevel(st.Leader, st.Members), c.Change
+	if rejection := c.KnownTo(st.Leader, level); rejection != nil {
+		if isKnown && !c.tried {
+			return rejection
+		}
+		return nil
+	}
+	if c.omitInstance && c.NodeID != 0 && level < membership.Level {
+		// The earliest versions drop a request that has an instance.
+		request.Instance = 0
+	}
+	if cc.net.SendRequest(st.Leader, request.Encode(level)) {
+		c.resendAt, c.tried, c.omitInstance = cc.raft.ticks+uint64(2*cc.opts.ElectionTicks), true, !c.omitInstance
+	}
+	return nil
+}
+
+// authorizeChange rejects a change that was requested without an access key, on a node that
+// believed the ledger to be unprotected. The change must wait until the leader knows whether the
+// ledger is protected, which is when it has applied all entries of earlier terms.
+func (cc *confChanger) authorizeChange(c *confChange, st *raft.Status) (wait bool, rejection error) {
+	switch {
+	case c.Keyed || c.authorized || !cc.identity.mayHoldKeys.Load():
+		return false, nil
+	case cc.applied.term.Load() != st.Term:
+		return true, nil
+	case cc.ledger.Access().Protected():
+		return false, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node that was asked did not know yet that the ledger is protected; ask again, with a key"}
+	}
+	c.authorized = true
+	return false, nil
+}
+
+// advanceTransfer is advanceChange for a leadership transfer, on the leader.
+func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished bool, err error) {
+	m, ok := st.Members.Get(c.NodeID)
+	switch {
+	case c.NodeID == cc.opts.NodeID:
+		return true, nil
+	case c.NodeID == 0 && c.tried && !c.started:
+		// This node forwarded the request to the previous leader, which chose this node.
+		return true, nil
+	case c.started && st.Transferee != 0:
+		return false, nil
+	case c.started:
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "the transfer was given up: the other node did not take over in time"}
+	case c.NodeID == 0 && st.Members.SoleVoter(cc.opts.NodeID):
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "there is no other voter to lead"}
+	case c.NodeID != 0 && !ok:
+		return true, membership.Unknown(c.NodeID)
+	case c.NodeID != 0 && !st.Members.IsVoter(c.NodeID):
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: fmt.Sprintf("node %d is a %s and cannot lead", c.NodeID, m.Role)}
+	}
+	switch err := cc.raft.core.Transfer(cmp.Or(c.NodeID, cc.regions.Successor(st))); {
+	case err == nil:
+		cc.regions.Asked(st.Term)
+		c.started, c.tried, c.startTerm = true, true, st.Term
+	case errors.Is(err, raft.ErrOverloaded), errors.Is(err, raft.ErrNotLeader): // retried later
+	default:
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: err.Error()}
+	}
+	return false, nil
+}
+
+// advanceUpgrade is advanceChange for the confirmation of an upgrade, on the leader. It only has
+// the directory marked; nextLevel then raises the level.
+func (cc *confChanger) advanceUpgrade(c *confChange, st *raft.Status) (finished bool, err error) {
+	level, wait, err := cc.net.levels().Confirmed(st)
+	switch {
+	case err != nil && !c.started:
+		return true, err
+	case err != nil || wait:
+		return false, nil
+	case level == st.Members.Level:
+		return !st.MembersPending, nil
+	}
+	c.started, c.tried = true, true
+	cc.prepareLevel(st.Members, level)
+	return false, nil
+}
+
+// advanceMembership is advanceChange for a membership change, on the leader.
+func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finished bool, err error) {
+	target, err := c.Target(st)
+	vacated, replaced := cc.opts.Roster.Vacated(st, cc.peers.evidence(), c.Change)
+	switch {
+	case c.started && st.MembersPending:
+		return false, nil
+	case replaced != 0:
+		target, c.started = vacated, true
+	case err != nil:
+		return true, cc.opts.Roster.Postponed(st, c.Change, err)
+	case st.MembersPending: // the pending change may be c itself
+		return false, nil
+	case target.Equal(st.Members):
+		return true, nil
+	}
+	switch _, err := cc.raft.core.ProposeMembers(target); {
+	case err == nil:
+		c.tried = true
+		cc.logReplacement(replaced)
+		*st = cc.raft.core.Status()
+		cc.publisher.publish()
+	case errors.Is(err, raft.ErrMembershipPending), errors.Is(err, raft.ErrOverloaded), errors.Is(err, raft.ErrNotLeader):
+	default:
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: err.Error()}
+	}
+	return false, nil
+}
+
+// proposeAutomatic proposes the changes that the leader makes without a request. It records
+// introductions, raises the feature level, demotes rolled-back members, promotes members that have
+// caught up, and replaces dead ones.
+func (cc *confChanger) proposeAutomatic() error {
+	st := cc.raft.core.Status()
+	if st.MembersPending || st.Role != raft.Leader {
+		return nil
+	}
+	target := cc.introducer.withIntroductions(st.Members)
+	target.Level = cc.nextLevel(&st)
+	if target.Equal(st.Members) {
+		target = cc.introducer.demoteRolledBack(&st)
+	}
+	if target.Equal(st.Members) {
+		target = cc.failover.NextMembers(&st)
+	}
+	var replaced uint64
+	if target.Equal(st.Members) && cc.promoteAt <= cc.raft.ticks {
+		cc.promoteAt = cc.raft.ticks + 1
+		if target = cc.opts.Roster.Promoted(&st); target.Equal(st.Members) {
+			target, replaced = cc.opts.Roster.Replaced(&st, cc.peers.evidence())
+		}
+	}
+	if target.Equal(st.Members) {
+		return nil
+	}
+	_, err := cc.raft.core.ProposeMembers(target)
+	switch {
+	case err == nil:
+		cc.logReplacement(replaced)
+		cc.publisher.publish()
+		return nil
+	case errors.Is(err, raft.ErrMembershipPending), errors.Is(err, raft.ErrOverloaded), errors.Is(err, raft.ErrNotLeader),
+		errors.Is(err, raft.ErrUnsupported):
+		return nil
+	}
+	return err
+}
+
+// logReplacement logs and counts a removal that this node has proposed under its replacement
+// policy. It does nothing if id is 0.
+func (cc *confChanger) logReplacement(id uint64) {
+	if id != 0 {
+		cc.metrics.replaced.Inc()
+		cc.opts.Logger.Warn("a member is being removed: nobody has heard it for cluster.replace_after", "node", id)
+	}
+}
+
+// updateIsNewLedger clears isNewLedger once a member with an older version takes part.
+func (cc *confChanger) updateIsNewLedger() {
+	cc.isNewLedger = cc.isNewLedger && cc.net.levels().StaysNew(cc.status.Load().Members)
+}
+
+// nextLevel returns the feature level to which this leader raises the cluster automatically.
+func (cc *confChanger) nextLevel(st *raft.Status) uint16 {
+	granted := uint16(cc.identity.level.Load())
+	if cc.isNewLedger && cc.net.levels().StaysNew(st.Members) {
+		granted = identity.Level
+	}
+	return cc.prepareLevel(st.Members, cc.opts.Roster.NextLevel(st, cc.net.levels(), granted))
+}
+
+// prepareLevel returns level once the leader may propose it, and the cluster's current level until
+// then. The log cleaner must first mark the leader's own directory. If the log writer had to do
+// that on a full disk, it would block all writes.
+func (cc *confChanger) prepareLevel(members raft.Membership, level uint16) uint16 {
+	if uint32(level) <= cc.identity.level.Load() {
+		return level
+	}
+	if cc.identity.requestedLevel.Swap(uint32(level)) != uint32(level) {
+		cc.cleaner.wake()
+	}
+	return members.Level
+}

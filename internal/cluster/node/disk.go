@@ -1,0 +1,195 @@
+package node
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/vfs"
+	"github.com/scribe-ledger/scribe/wal"
+)
+
+const (
+	// spaceRefreshInterval is the maximum age of the free space estimate.
+	spaceRefreshInterval = time.Second
+	// minRefreshBytes and maxRefreshBytes bound how much the log can grow before the estimate is
+	// refreshed.
+	minRefreshBytes, maxRefreshBytes = 1 << 20, 16 << 20
+	// The default reserve is the size of the file system divided by defaultReserveDivisor, up to
+	// maxDefaultReserve.
+	defaultReserveDivisor, maxDefaultReserve = 100, 1 << 30
+)
+
+const (
+	// minFreeBytes is the disk space that the log always leaves free, for the manifest and for
+	// segments that are larger than estimated.
+	minFreeBytes = 16 << 20
+	// ownCommandBytes is the log space that client writes leave for the node's own entries: seals,
+	// segment records, and the hard state and first entry of a new term. Without it, a full log
+	// could never be sealed and trimmed.
+	ownCommandBytes = 4 << 10
+)
+
+// diskSpace is a cached estimate of the free disk space, so that writes need not query the file
+// system. The log cleaner refreshes it, and any goroutine may read it.
+//
+// Client writes must leave a reserve free, which is used to flush the memtables, for compactions,
+// and for the log files of a new term or a restart. The disk becomes low when less than the reserve
+// is free, and recovers when the free space exceeds the reserve by one eighth. The log releases its
+// unneeded files before the disk is declared low.
+type diskSpace struct {
+	known   atomic.Bool // the file system has reported its free space
+	free    atomic.Int64
+	reserve atomic.Int64
+	low     atomic.Bool
+	written atomic.Int64 // bytes appended to the log since the last refresh
+
+	// Owned by the log cleaner, and by Open before that starts.
+	refreshedAt time.Time
+	refreshed   bool
+}
+
+// isStale reports whether the estimate needs a refresh.
+func (s *diskSpace) isStale(now time.Time) bool {
+	return !s.refreshed || now.Sub(s.refreshedAt) >= spaceRefreshInterval || now.Before(s.refreshedAt) || s.hasOutgrownEstimate()
+}
+
+// hasOutgrownEstimate reports whether the log has grown enough to require a refresh.
+func (s *diskSpace) hasOutgrownEstimate() bool {
+	margin := (s.free.Load() - s.reserve.Load()) / 4
+	return s.written.Load() >= min(max(margin, minRefreshBytes), maxRefreshBytes)
+}
+
+// spareBytes returns the free space beyond the reserve. If the free space is unknown, it returns
+// the maximum, because treating the disk as full would evict its files.
+func (s *diskSpace) spareBytes() uint64 {
+	if !s.known.Load() {
+		return ^uint64(0)
+	}
+	return uint64(max(0, s.free.Load()-s.reserve.Load()))
+}
+
+// diskMonitor tracks whether the local disk has space for the log. It is safe for concurrent use,
+// except where noted.
+type diskMonitor struct {
+	opts        *Options
+	log         *wal.Log
+	ledger      *ledger.Ledger
+	space       *diskSpace
+	descriptors *descriptorMonitor
+	inbox       *inbox
+
+	logFull          atomic.Bool  // the last attempt to allocate log space failed
+	unpersistedBytes atomic.Int64 // commands that the log writer has not made durable yet
+	proposedBytes    atomic.Int64 // commands that were proposed and are not in a Ready yet
+}
+
+// refreshFreeSpace updates the estimate if it is stale, and calls reclaim before it declares the
+// disk low. If the file system does not report its free space, the disk is assumed to have space,
+// and operations that fail are retried. Only the log cleaner may call it.
+func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
+	s, now := d.space, d.opts.Now()
+	if !s.isStale(now) {
+		return
+	}
+	s.written.Store(0)
+	s.refreshedAt, s.refreshed = now, true
+	d.descriptors.record(d.descriptors.probe())
+	free, need, hysteresis, err := d.measureSpace()
+	if err == nil && free < need+hysteresis && reclaim() {
+		free, need, hysteresis, err = d.measureSpace()
+	}
+	if err != nil {
+		return
+	}
+	s.free.Store(free)
+	s.reserve.Store(need)
+	s.known.Store(true)
+	low := free < need+hysteresis
+	if s.low.Swap(low) == low {
+		return
+	}
+	d.inbox.wake() // to notify the leader
+	if low {
+		d.opts.Logger.Error("this node is short of disk space", "dir", d.opts.Dir, "free_bytes", free,
+			"reserve_bytes", need)
+	} else {
+		d.opts.Logger.Info("this node has disk space again", "dir", d.opts.Dir, "free_bytes", free, "reserve_bytes", need)
+	}
+}
+
+// measureSpace returns the free space, the space that must be free, and the additional space that a
+// low disk needs in order to recover.
+func (d *diskMonitor) measureSpace() (free, need, hysteresis int64, err error) {
+	usage, err := d.opts.FS.Space(d.opts.Dir)
+	if err != nil {
+		return 0, 0, 0, err
+	}
+	reserve := d.baseReserve(usage.Total)
+	if d.space.low.Load() {
+		hysteresis = reserve / 8
+	}
+	return int64(min(usage.Free, 1<<62)), reserve + d.ledger.UnflushedBytes(), hysteresis, nil
+}
+
+// baseReserve returns the reserve for a file system of total bytes, excluding the space to flush
+// the memtables. The default includes one log file, which a node needs to get through an election.
+func (d *diskMonitor) baseReserve(total uint64) int64 {
+	if d.opts.DiskReserveBytes > 0 {
+		return d.opts.DiskReserveBytes
+	}
+	return max(int64(min(total/defaultReserveDivisor, maxDefaultReserve)), minFreeBytes+d.log.FileBytes())
+}
+
+// describeLowDisk describes this node's lack of space. It returns "" if the disk is not low.
+func (d *diskMonitor) describeLowDisk() string {
+	if !d.space.low.Load() {
+		return ""
+	}
+	return fmt.Sprintf("%d bytes are free on the disk of node %d, which keeps %d for segments and its log",
+		d.space.free.Load(), d.opts.NodeID, d.space.reserve.Load())
+}
+
+// logBytesNeeded returns the log space needed for a batch of count client commands with a total of
+// size bytes, plus everything that is not durable yet.
+func (d *diskMonitor) logBytesNeeded(size, count int) int64 {
+	return d.unpersistedBytes.Load() + d.proposedBytes.Load() + int64(size) + int64(count+1)*logOverheadBytes + ownCommandBytes
+}
+
+// fitsInLog reports whether a batch fits in the log without allocating a file. The last
+// preallocated file is counted only if it could be replaced, because a restart after a crash needs
+// one and may find no other space.
+func (d *diskMonitor) fitsInLog(size, count int) bool {
+	need := d.logBytesNeeded(size, count)
+	return need <= d.log.Rest() || need <= d.log.Room() && (d.log.Spares() > 1 || d.checkSpaceForFile(d.log.FileBytes()) == nil)
+}
+
+// checkSpaceForFile returns an error if a log file of the given size would leave too little space
+// to flush the memtables. Flushing them lets older log files be removed, which makes space for the
+// next. Space that the log could release is counted as free. If the file system does not report its
+// free space, the check passes.
+func (d *diskMonitor) checkSpaceForFile(bytes int64) error {
+	space, err := d.opts.FS.Space(d.opts.Dir)
+	segments := minFreeBytes + d.ledger.UnflushedBytes()
+	if err != nil || space.Free+uint64(d.log.Surplus()) >= uint64(bytes+segments) {
+		return nil
+	}
+	return fmt.Errorf("a log file of %d bytes, and %d to spare for segments, do not fit into %d", bytes, segments, space.Free)
+}
+
+// recordAllocation records the result of the last attempt to allocate log space.
+func (d *diskMonitor) recordAllocation(err error) {
+	if vfs.IsNoDescriptor(err) { // this error gives no information about disk space
+		d.descriptors.record(err)
+		return
+	}
+	if was := d.logFull.Swap(err != nil); was == (err != nil) {
+		return
+	}
+	if err != nil {
+		d.opts.Logger.Error("no space for the next log file; writes are refused once the present one is full", "error", err)
+	} else {
+		d.opts.Logger.Info("the log has space again")
+	}
+}

@@ -1,0 +1,253 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// ChangeKeys calls change with the newest access key table, writes the returned change to the
+// ledger, and returns once it is durable and applied on this node. If another change is applied
+// first, change is called again. The first change, which protects the ledger, needs no principal;
+// all later changes do.
+//
+// It returns an error from change, ledger.ErrAnonymous or a *nodeapi.Unavailable.
+func (n *Node) ChangeKeys(ctx context.Context, principal string, change func(*access.Table) (access.Change, error)) error {
+	return n.keyChanger.changeAccessKeys(ctx, principal, change)
+}
+
+// BeginKeys makes one non-blocking attempt at ChangeKeys, for manual mode. Its outcome is
+// ledger.ErrKeysChanged if another change was applied first. A zero deadline means no deadline.
+func (n *Node) BeginKeys(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
+	return n.keyChanger.beginAccessKeyChange(principal, deadline, change)
+}
+
+// Record writes an audit trail entry, such as members/3, under the reserved prefix. It does nothing
+// if the ledger is unprotected. It returns a *nodeapi.Unavailable.
+func (n *Node) Record(ctx context.Context, principal, name string, value []byte) error {
+	return n.keyChanger.writeAuditEntry(ctx, principal, name, value)
+}
+
+// ReplaceKey rotates the ledger's signing key. It returns once the rotation is an entry of the
+// ledger and is applied on this node.
+//
+// It returns a *nodeapi.KeyElsewhereError, a *nodeapi.ChangeError, sign.ErrNoSigner if the ledger
+// has no signing key, ledger.ErrAnonymous or a *nodeapi.Unavailable.
+func (n *Node) ReplaceKey(ctx context.Context, principal string, r nodeapi.KeyReplacement) (out nodeapi.ReplacedKey, err error) {
+	return n.keyChanger.replaceSigningKey(ctx, principal, r)
+}
+
+// entryType is the content type of the entries that the ledger writes under its reserved prefix.
+const entryType = "application/json"
+
+// keyChanger writes the entries under the reserved prefix: access keys, signing keys and the audit
+// trail. It has no state of its own and is safe for concurrent use.
+type keyChanger struct {
+	opts      *Options
+	ledger    *ledger.Ledger
+	status    *atomic.Pointer[raft.Status]
+	signer    *signer.Daemon
+	lifecycle *lifecycle
+	net       *peerNetwork
+	clock     *clusterClock
+	submitter *submitter
+	reads     *readIndexer
+}
+
+// changeAccessKeys implements [Node.ChangeKeys].
+func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, change func(*access.Table) (access.Change, error)) error {
+	if err := kc.awaitLevel(ctx, levelKeys); err != nil {
+		return err
+	}
+	for {
+		if err := kc.reads.barrier(ctx); err != nil {
+			return err
+		}
+		p, err := kc.prepareChange(principal, change)
+		if errors.Is(err, ledger.ErrKeysChanged) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		switch result, err := kc.submitter.submit(ctx, p); {
+		case err != nil:
+			return err
+		case errors.Is(result.Err, ledger.ErrKeysChanged), errors.Is(result.Err, ledger.ErrAnonymous):
+			continue // another change came first, so validate against the new table
+		case result.Err != nil:
+			return result.Err
+		}
+		if err := kc.reads.barrier(ctx); err != nil {
+			// The leader has applied the change, but this node may be a follower.
+			return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the keys are changed, and this node could not learn of it in time: " + err.Error()}
+		}
+		return nil
+	}
+}
+
+// beginAccessKeyChange implements [Node.BeginKeys].
+func (kc *keyChanger) beginAccessKeyChange(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
+	if _, reason := kc.net.levels().KeepsBack(kc.status.Load().Members, levelKeys); kc.status.Load().Members.Level < levelKeys {
+		return &Pending{done: true, err: keysUnsupportedError(reason)}
+	}
+	p, err := kc.prepareChange(principal, change)
+	if err != nil {
+		return &Pending{done: true, err: err}
+	}
+	return kc.submitter.begin(p, deadline)
+}
+
+// prepareChange validates a change against this node's key table and encodes it.
+func (kc *keyChanger) prepareChange(principal string, change func(*access.Table) (access.Change, error)) (*proposal, error) {
+	keys := kc.ledger.Access()
+	c, err := change(keys)
+	switch {
+	case err != nil:
+		return nil, err
+	case keys.Protected() && principal == "":
+		return nil, ledger.ErrAnonymous
+	case !keys.Protected():
+		if err := kc.checkPrefix(c.Prefix); kc.ledger.Access().Protected() {
+			// The existing entry may be another client's first key.
+			return nil, ledger.ErrKeysChanged
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return newReservedProposal(principal, c)
+}
+
+// checkPrefix rejects a reserved prefix that already has client entries under it. They would become
+// immutable and would appear to be the ledger's own. The history of the signing keys is exempt,
+// because it always belongs to the ledger and its readers verify its signatures.
+func (kc *keyChanger) checkPrefix(prefix string) error {
+	it, err := kc.ledger.Scan(ledger.ScanOptions{Prefix: []byte(prefix), AsOf: ^uint64(0)})
+	if err != nil {
+		return err
+	}
+	defer it.Close()
+	for it.Next() {
+		if key := it.Entry().Key; !bytes.Equal(key, command.SignersKey(prefix)) {
+			return fmt.Errorf("the ledger has entries below %s already, such as %.100q; choose another reserved prefix", prefix, key)
+		}
+	}
+	return it.Err()
+}
+
+// awaitLevel waits until the cluster reaches a feature level. A new cluster reaches it almost
+// immediately. A cluster with a member on an older version never does, and the error names that
+// member.
+func (kc *keyChanger) awaitLevel(ctx context.Context, level uint16) error {
+	const pollInterval = 20 * time.Millisecond
+	for deadline := time.Now().Add(startGrace); ; {
+		st := kc.status.Load()
+		if st.Members.Level >= level {
+			return nil
+		}
+		older, reason := kc.net.levels().KeepsBack(st.Members, level)
+		if older || time.Now().After(deadline) {
+			return keysUnsupportedError(reason)
+		}
+		select {
+		case <-ctx.Done():
+			return keysUnsupportedError(reason)
+		case <-kc.lifecycle.ended:
+			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node has ended"}
+		case <-time.After(pollInterval):
+		}
+	}
+}
+
+// writeAuditEntry implements [Node.Record].
+func (kc *keyChanger) writeAuditEntry(ctx context.Context, principal, name string, value []byte) error {
+	keys := kc.ledger.Access()
+	if !keys.Protected() {
+		return nil
+	}
+	key := []byte(keys.Prefix() + name)
+	if access.Concerns(keys.Prefix(), key) {
+		return fmt.Errorf("node: %s is the entry of a key, and not one of the audit trail", key)
+	}
+	p, err := newReservedProposal(principal, access.Change{Prefix: keys.Prefix(), Key: key, Value: append([]byte{}, value...)})
+	if err != nil {
+		return err
+	}
+	result, err := kc.submitter.submit(ctx, p)
+	if err != nil {
+		return err
+	}
+	return result.Err
+}
+
+// replaceSigningKey implements [Node.ReplaceKey].
+func (kc *keyChanger) replaceSigningKey(ctx context.Context, principal string, r nodeapi.KeyReplacement) (out nodeapi.ReplacedKey, err error) {
+	var key *sign.Key
+	for {
+		if err := kc.reads.barrier(ctx); err != nil {
+			return out, err
+		}
+		var c *sign.Change
+		var note string
+		if key, c, note, err = kc.signer.Replace(ctx, r, key); err != nil {
+			return out, err
+		}
+		data, err := command.EncodeSigners(command.Signers{Principal: principal, Note: note})
+		if err != nil {
+			return out, err
+		}
+		result, err := kc.submitter.submit(ctx, newProposal(data))
+		switch {
+		case err != nil:
+			return out, err
+		case errors.Is(result.Err, sign.ErrChanged):
+			continue // another change came first
+		case result.Err != nil:
+			return out, result.Err
+		}
+		out = nodeapi.ReplacedKey{Key: key.Verifier(), Seq: result.Receipt.FirstSeq, PreviousUntil: kc.clock.timeOfDay()}
+		for _, k := range c.Keys[1:] {
+			if until := time.UnixMicro(k.Until); until.After(out.PreviousUntil) {
+				out.PreviousUntil = until
+			}
+		}
+		if err := kc.reads.barrier(ctx); err != nil {
+			// The leader has applied the change, but this node may be a follower.
+			return out, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the ledger has a new key, and this node could not learn of it in time: " + err.Error()}
+		}
+		kc.opts.Logger.Info("the ledger has a new key", "key", key, "reason", c.Reason, "by", principal, "previous_until", out.PreviousUntil)
+		return out, nil
+	}
+}
+
+// newReservedProposal returns a proposal for a write under the reserved prefix.
+func newReservedProposal(principal string, c access.Change) (*proposal, error) {
+	op := ledger.WriteOp{Op: tlog.OpDelete, Key: c.Key}
+	if c.Value != nil {
+		op.Op, op.ContentType, op.Value = tlog.OpPut, entryType, c.Value
+	}
+	data, err := command.EncodeReserved(&ledger.Command{Principal: principal, Ops: []ledger.WriteOp{op}},
+		command.Reserved{Prefix: c.Prefix, Basis: c.Basis})
+	if err != nil {
+		return nil, err
+	}
+	return newProposal(data), nil
+}
+
+// keysUnsupportedError returns the error for a cluster in which a member does not support access
+// keys.
+func keysUnsupportedError(reason string) error {
+	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "keys take a version that every member understands: " + reason}
+}

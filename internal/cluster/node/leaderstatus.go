@@ -1,0 +1,146 @@
+package node
+
+import (
+	"encoding/binary"
+	"slices"
+	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// A leaderStatus is the leader's view of the members. Encoding:
+//
+//	kind u8 = 8 · term u64 · last index u64 · leader's disk is low u8
+//	count u32 · members (id u64 · match u64 · active u8 · disk is low u8)
+//	key table revision u64 (only to members that support access keys; 0 if unprotected)
+type leaderStatus struct {
+	from          uint64
+	term          uint64
+	last          uint64
+	low           bool              // the leader's disk is low
+	members       []raft.PeerStatus // only ID, Match and Active; a rolled-back member is not active
+	memberDiskLow []bool            // parallel to members
+	keyRevision   uint64            // the revision of the leader's access.Table
+}
+
+const leaderStatusMemberBytes = 8 + 8 + 1 + 1
+
+func (ls *leaderStatus) encode(level uint16) []byte {
+	b := binary.BigEndian.AppendUint64([]byte{byte(requestLeaderStatus)}, ls.term)
+	b = wire.AppendBool(binary.BigEndian.AppendUint64(b, ls.last), ls.low)
+	b = binary.BigEndian.AppendUint32(b, uint32(len(ls.members)))
+	for i, m := range ls.members {
+		b = binary.BigEndian.AppendUint64(b, m.ID)
+		b = wire.AppendBool(binary.BigEndian.AppendUint64(b, m.Match), m.Active && !m.Lost)
+		b = wire.AppendBool(b, i < len(ls.memberDiskLow) && ls.memberDiskLow[i])
+	}
+	if level >= levelKeys {
+		b = binary.BigEndian.AppendUint64(b, ls.keyRevision)
+	}
+	return b
+}
+
+func parseLeaderStatus(b []byte) (*leaderStatus, error) {
+	r := newRequestReader(b)
+	kind := requestKind(r.U8())
+	ls := &leaderStatus{term: r.BE64(), last: r.BE64(), low: r.Bool()}
+	ls.members = make([]raft.PeerStatus, r.Items(leaderStatusMemberBytes, raft.MaxMembers))
+	ls.memberDiskLow = make([]bool, len(ls.members))
+	for i := range ls.members {
+		ls.members[i] = raft.PeerStatus{ID: r.BE64(), Match: r.BE64(), Active: r.Bool()}
+		ls.memberDiskLow[i] = r.Bool()
+	}
+	if r.Left() > 0 {
+		ls.keyRevision = r.BE64()
+	}
+	r.FailIf(kind != requestLeaderStatus)
+	return ls, r.end(requestLeaderStatus)
+}
+
+// leaderStatusExchange shares the leader's view of the members with the followers, about once per
+// election timeout, so that any node can report it. The only decision that depends on it is whether
+// a node has the newest access keys (see authState).
+//
+// broadcast and handleStatus run on the raft loop. Any goroutine may call the other methods.
+type leaderStatusExchange struct {
+	opts        *Options
+	ledger      *ledger.Ledger
+	status      *atomic.Pointer[raft.Status]
+	space       *diskSpace
+	detector    *membership.Detector
+	net         *peerNetwork
+	raft        *raftState
+	memberDisks *memberDisks
+	auth        *authState
+
+	latest atomic.Pointer[leaderStatus] // the last status received, or nil; set by the raft loop
+}
+
+// broadcast sends the leader's status to the other members, if it is due.
+func (e *leaderStatusExchange) broadcast() {
+	st := e.status.Load()
+	if st.Role != raft.Leader || len(st.Peers) == 0 || e.raft.ticks%uint64(e.opts.ElectionTicks) != 0 {
+		return
+	}
+	ls := leaderStatus{term: st.Term, last: st.Last, low: e.space.low.Load(), keyRevision: e.ledger.Access().Basis(),
+		members: st.Peers[:min(len(st.Peers), raft.MaxMembers)]}
+	for _, m := range ls.members {
+		ls.memberDiskLow = append(ls.memberDiskLow, e.isDiskLow(m.ID))
+	}
+	for _, p := range ls.members {
+		e.net.SendRequest(p.ID, ls.encode(e.net.effectiveLevel(p.ID, st.Members)))
+	}
+}
+
+// handleStatus stores a status from the current leader.
+func (e *leaderStatusExchange) handleStatus(from uint64, payload []byte) error {
+	ls, err := parseLeaderStatus(payload)
+	if err != nil {
+		return err
+	}
+	if known := e.raft.core.SoftState(); known.Leader == from && known.Term == ls.term && known.Role != raft.Leader {
+		ls.from = from
+		e.latest.Store(ls)
+		e.auth.recordLeaderRevision(ls.keyRevision)
+		if members := e.status.Load().Members; e.net.effectiveLevel(from, members) < membership.Level {
+			e.detector.Take(from, membership.ReportOf(ls.members, members))
+		}
+	}
+	return nil
+}
+
+// peerStatus returns this node's best knowledge of the members' progress, and the index that their
+// lag is measured against.
+func (e *leaderStatusExchange) peerStatus(st *raft.Status) (peers []raft.PeerStatus, last uint64) {
+	if st.Role == raft.Leader {
+		return st.Peers, st.Last
+	}
+	if ls := e.latest.Load(); ls != nil && ls.from == st.Leader && ls.term == st.Term {
+		return append([]raft.PeerStatus{{ID: ls.from, Match: ls.last, Active: true}}, ls.members...), ls.last
+	}
+	if st.Leader != 0 {
+		peers = append(peers, raft.PeerStatus{ID: st.Leader, Match: st.Commit, Active: true})
+	}
+	return peers, st.Commit
+}
+
+// isDiskLow reports whether a member is known to be low on disk space.
+func (e *leaderStatusExchange) isDiskLow(id uint64) bool {
+	if id == e.opts.NodeID {
+		return e.space.low.Load()
+	}
+	st := e.status.Load()
+	if st.Role == raft.Leader {
+		low := e.memberDisks.low.Load()
+		return low != nil && (*low)[id]
+	}
+	ls := e.latest.Load()
+	if ls == nil || ls.from != st.Leader || ls.term != st.Term {
+		return false
+	}
+	i := slices.IndexFunc(ls.members, func(p raft.PeerStatus) bool { return p.ID == id })
+	return i >= 0 && ls.memberDiskLow[i] || id == ls.from && ls.low
+}

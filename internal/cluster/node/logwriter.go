@@ -1,0 +1,294 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/vfs"
+	"github.com/scribe-ledger/scribe/wal"
+)
+
+const (
+	// logOverheadBytes is a generous upper bound for the per-entry overhead in the log.
+	logOverheadBytes = 128
+	// maxWriteBytes limits the queued data that one sync covers.
+	maxWriteBytes = 16 << 20
+	// spaceRetry is how often a step that is blocked on disk space retries.
+	spaceRetry = 250 * time.Millisecond
+)
+
+// logWriter persists the core's entries and hard state with group commit.
+type logWriter struct {
+	opts       *Options
+	log        *wal.Log
+	ledger     *ledger.Ledger
+	metrics    *metrics
+	status     *atomic.Pointer[raft.Status]
+	applied    *appliedPosition
+	space      *diskSpace
+	steps      *stepCounters
+	copier     *catchup.Copier
+	lifecycle  *lifecycle
+	net        *peerNetwork
+	identity   *identityStore
+	disk       *diskMonitor
+	commitHint *commitHint
+	cleaner    *logCleaner
+	inbox      *inbox
+	fail       func(error)
+
+	wakeup chan struct{} // capacity 1
+
+	mu    sync.Mutex
+	queue []raft.Ready // guarded by mu; bounded by the core's MaxUncommittedBytes
+
+	// Owned by the log writer's goroutine.
+	current writeGroup
+	blocked bool // current found no space and will be retried
+}
+
+// A writeGroup is the data that one sync covers.
+type writeGroup struct {
+	number    uint64 // the number of the last Ready in the group
+	hard      *raft.HardState
+	entries   []raft.Entry
+	afterSync []raft.Message
+	bytes     int64
+
+	// If set, the log is reset to this snapshot before the entries are appended.
+	install  *raft.Snapshot
+	keepsLog bool // the log already continues from the snapshot, and is not reset
+}
+
+func (w *logWriter) wake() { signal(w.wakeup) }
+
+// push queues rd. The raft loop calls it.
+func (w *logWriter) push(rd raft.Ready) {
+	w.mu.Lock()
+	w.queue = append(w.queue, rd)
+	w.mu.Unlock()
+}
+
+// pop combines queued Readys with consecutive entries into one group of about maxWriteBytes at
+// most.
+func (w *logWriter) pop() (out writeGroup, ok bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for len(w.queue) > 0 && out.bytes < maxWriteBytes {
+		rd := w.queue[0]
+		if rd.Install != nil && ok {
+			break // a snapshot needs its own group
+		}
+		if len(rd.Entries) > 0 && len(out.entries) > 0 &&
+			rd.Entries[0].Index != out.entries[len(out.entries)-1].Index+1 {
+			break // overwrites entries of this group, so it starts a new one
+		}
+		w.queue[0] = raft.Ready{}
+		w.queue = w.queue[1:]
+		ok = true
+		out.number, out.install, out.keepsLog = rd.Number, rd.Install, rd.InstallKeepsLog
+		if rd.HardState != nil {
+			out.hard = rd.HardState
+		}
+		if out.entries == nil {
+			out.entries = rd.Entries
+		} else {
+			out.entries = append(out.entries, rd.Entries...)
+		}
+		out.afterSync = append(out.afterSync, rd.AfterSync...)
+		for _, e := range rd.Entries {
+			out.bytes += int64(len(e.Data)) + logOverheadBytes
+		}
+		if rd.Install != nil {
+			break
+		}
+	}
+	return out, ok
+}
+
+// hasPendingSnapshot reports whether the log has yet to be reset to a snapshot.
+func (w *logWriter) hasPendingSnapshot() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.current.install != nil || slices.ContainsFunc(w.queue, func(rd raft.Ready) bool { return rd.Install != nil })
+}
+
+// isAwaitingInstall reports whether the next Ready has a snapshot that the apply loop has not
+// installed yet.
+func (w *logWriter) isAwaitingInstall() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.queue) > 0 && w.queue[0].Install != nil && w.queue[0].Install.Index > w.copier.Installed()
+}
+
+// run runs the log writer until the node stops or fails.
+func (w *logWriter) run() {
+	for {
+		select {
+		case <-w.lifecycle.stop:
+			return
+		case <-w.lifecycle.failed:
+			return
+		case <-w.wakeup:
+		}
+		for worked := true; worked; {
+			runtime.Gosched() // as in the raft loop, let more entries join the group
+			var err error
+			worked, err = w.steps.writer.step(w.step)
+			switch {
+			case errors.Is(err, ErrBlocked):
+				worked = w.lifecycle.sleep(spaceRetry)
+			case err != nil:
+				return
+			}
+		}
+	}
+}
+
+// step implements [Node.PersistStep].
+func (w *logWriter) step() (worked bool, err error) {
+	if err := w.lifecycle.err(); err != nil {
+		return false, err
+	}
+	w.updateCommitHint()
+	if !w.blocked && w.isAwaitingInstall() {
+		return false, nil
+	}
+	if !w.blocked {
+		var ok bool
+		if w.current, ok = w.pop(); !ok {
+			return false, nil
+		}
+	}
+	if err := w.persist(&w.current); err != nil {
+		return false, err
+	}
+	if w.blocked { // otherwise the log cleaner knows whether the next file fits
+		w.blocked = false
+		w.disk.recordAllocation(nil)
+	}
+	for _, m := range w.current.afterSync {
+		w.net.Send(m)
+	}
+	w.disk.unpersistedBytes.Add(-commandBytes(w.current.entries))
+	w.space.written.Add(w.current.bytes)
+	w.inbox.reportProgress(w.current.number, 0, nil)
+	if w.space.hasOutgrownEstimate() || !w.log.Prepared() {
+		// Other cleanup can wait for the next tick.
+		w.cleaner.wake()
+	}
+	w.current = writeGroup{}
+	return true, nil
+}
+
+// persist makes g durable.
+func (w *logWriter) persist(g *writeGroup) error {
+	if err := w.persistSnapshot(g); err != nil {
+		return err
+	}
+	if g.hard == nil && len(g.entries) == 0 {
+		return nil // only messages, which depend on an earlier group that is already durable
+	}
+	if err := w.checkFollowerSpace(g); err != nil {
+		w.blocked = true
+		w.disk.recordAllocation(err)
+		return ErrBlocked
+	}
+	began := w.opts.Now()
+	err := w.identity.markEntries(g.entries)
+	if err == nil {
+		err = w.log.Append(g.hard, g.entries)
+	}
+	switch {
+	case err == nil:
+		w.metrics.commitSeconds.Observe(w.opts.Now().Sub(began).Seconds())
+	case vfs.IsShortage(err) && w.log.Err() == nil:
+		// Nothing was written. The entries are in the core's log, so they wait here for space.
+		w.blocked = true
+		w.disk.recordAllocation(err)
+		return ErrBlocked
+	default:
+		err = fmt.Errorf("the log could not be written, so nothing more is acknowledged: %w", err)
+		w.fail(err)
+	}
+	return err
+}
+
+// persistSnapshot resets the log to the snapshot of g, if it has one. It runs before the entries of
+// g are appended.
+func (w *logWriter) persistSnapshot(g *writeGroup) error {
+	if g.install == nil {
+		return nil
+	}
+	hs := w.log.HardState()
+	if g.hard != nil {
+		hs = *g.hard
+	}
+	switch err := w.resetLog(*g.install, hs, g.keepsLog); {
+	case err == nil:
+	case vfs.IsShortage(err) && w.log.Err() == nil:
+		w.blocked = true // retried like entries
+		w.disk.recordAllocation(err)
+		return ErrBlocked
+	default:
+		err = fmt.Errorf("the log could not be begun behind snapshot %d: %w", g.install.Index, err)
+		w.fail(err)
+		return err
+	}
+	g.install = nil // the entries may still have to wait for space
+	return nil
+}
+
+// resetLog makes the log start after an installed snapshot, unless the log contains the snapshot's
+// last entry and continues from it. hs is the hard state of the Ready that carried the snapshot.
+func (w *logWriter) resetLog(snap raft.Snapshot, hs raft.HardState, keepsLog bool) error {
+	if !keepsLog {
+		if err := w.log.Reset(snap.Index, snap.Term, hs); err != nil {
+			return err
+		}
+	}
+	return w.ledger.ForgetInstallation(snap.Index)
+}
+
+// checkFollowerSpace returns an error if a follower must not append g yet, because g needs a new
+// log file that would leave too little space to flush the memtables. Waiting lets the flush
+// proceed, which frees space. A group without client writes is always appended. So is any group on
+// the leader, which checked before it accepted the writes.
+func (w *logWriter) checkFollowerSpace(g *writeGroup) error {
+	need := wal.BatchBytes(g.entries)
+	if need <= w.log.Room() || w.status.Load().Role == raft.Leader ||
+		!slices.ContainsFunc(g.entries, func(e raft.Entry) bool { return e.Kind == raft.EntryNormal && command.IsWrite(e.Data) }) {
+		return nil
+	}
+	return w.disk.checkSpaceForFile(max(need, w.log.FileBytes()))
+}
+
+// updateCommitHint records the applied index in the commit hint, if an update is due. It skips the
+// update while a snapshot is pending, because the log may then hold a different history at that
+// index.
+func (w *logWriter) updateCommitHint() {
+	now, index := w.opts.Now(), w.applied.index.Load()
+	if w.commitHint.isDue(index, now) && !w.hasPendingSnapshot() {
+		w.commitHint.write(index, now)
+	}
+}
+
+// commandBytes returns the space that the commands among entries use in the log.
+func commandBytes(entries []raft.Entry) int64 {
+	var sum int64
+	for i := range entries {
+		if entries[i].Kind == raft.EntryNormal {
+			sum += int64(len(entries[i].Data)) + logOverheadBytes
+		}
+	}
+	return sum
+}

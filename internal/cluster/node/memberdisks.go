@@ -1,0 +1,154 @@
+package node
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// A diskReport describes a member's disk. Encoding:
+//
+//	kind u8 = 9 · term u64 · low u8 · free bytes u64 · reserve bytes u64
+type diskReport struct {
+	term          uint64
+	low           bool
+	free, reserve uint64
+}
+
+func (r diskReport) encode() []byte {
+	b := binary.BigEndian.AppendUint64([]byte{byte(requestDiskReport)}, r.term)
+	b = binary.BigEndian.AppendUint64(wire.AppendBool(b, r.low), r.free)
+	return binary.BigEndian.AppendUint64(b, r.reserve)
+}
+
+func parseDiskReport(b []byte) (diskReport, error) {
+	r := newRequestReader(b)
+	kind := requestKind(r.U8())
+	out := diskReport{term: r.BE64(), low: r.Bool(), free: r.BE64(), reserve: r.BE64()}
+	r.FailIf(kind != requestDiskReport)
+	return out, r.end(requestDiskReport)
+}
+
+// memberDisks tracks which members are low on disk space. Each member reports to the leader about
+// once per election timeout, and whenever its state changes.
+//
+// The leader accepts writes while a quorum of voters is up and has space. A member with a low disk
+// falls behind once its log is full, which /cluster/members shows, and catches up when it has space
+// again. Without such a quorum, the leader rejects writes and names the affected members. Accepted
+// writes would use up their reserves and then hang. Unlike etcd's NOSPACE alarm, which rejects all
+// writes as soon as one member is low, this treats a full disk like one failed member.
+type memberDisks struct {
+	opts   *Options
+	status *atomic.Pointer[raft.Status]
+	space  *diskSpace
+	net    *peerNetwork
+	raft   *raftState
+	disk   *diskMonitor
+
+	// Owned by the raft loop.
+	lastSent   diskReport
+	lastSentTo raft.SoftState
+	reports    map[uint64]diskReport // from the other members, in the current term
+
+	// Published by the raft loop for any goroutine.
+	fault atomic.Pointer[string]          // why this leader rejects writes; nil if it does not
+	low   atomic.Pointer[map[uint64]bool] // the members with a low disk; the map is immutable
+}
+
+// reset forgets the reports of an earlier term.
+func (d *memberDisks) reset() {
+	d.reports = nil
+	d.fault.Store(nil)
+	d.low.Store(nil)
+}
+
+// sendReport reports the state of this node's disk to the leader, if a report is due.
+func (d *memberDisks) sendReport() {
+	known := d.raft.core.SoftState()
+	if known.Leader == 0 || known.Role == raft.Leader {
+		return
+	}
+	r := diskReport{known.Term, d.space.low.Load(), uint64(d.space.free.Load()), uint64(d.space.reserve.Load())}
+	if known == d.lastSentTo && r.low == d.lastSent.low && d.raft.ticks%uint64(d.opts.ElectionTicks) != 0 {
+		return
+	}
+	if d.net.SendRequest(known.Leader, r.encode()) {
+		d.lastSent, d.lastSentTo = r, known
+	}
+}
+
+// handleReport records a member's disk report.
+func (d *memberDisks) handleReport(from uint64, payload []byte) error {
+	r, err := parseDiskReport(payload)
+	if err != nil {
+		return err
+	}
+	known := d.raft.core.SoftState()
+	if _, member := d.status.Load().Members.Get(from); !member || known.Role != raft.Leader || known.Term != r.term {
+		return nil
+	}
+	if d.reports == nil {
+		d.reports = make(map[uint64]diskReport)
+	}
+	was := d.reports[from]
+	d.reports[from] = r
+	if r.low != was.low {
+		if r.low {
+			d.opts.Logger.Warn("a member is short of disk space", "node_id", from, "free_bytes", r.free, "reserve_bytes",
+				r.reserve)
+		} else {
+			d.opts.Logger.Info("a member has disk space again", "node_id", from, "free_bytes", r.free)
+		}
+	}
+	return nil
+}
+
+// updateQuorum determines, on the leader, whether a quorum of voters is up and has space.
+func (d *memberDisks) updateQuorum() {
+	st := d.status.Load()
+	if st.Role != raft.Leader {
+		return
+	}
+	low := map[uint64]bool{st.ID: d.space.low.Load()}
+	votes := map[uint64]bool{st.ID: !d.space.low.Load()}
+	var details []string
+	if detail := d.disk.describeLowDisk(); detail != "" {
+		details = append(details, detail)
+	}
+	for _, p := range st.Peers {
+		r := d.reports[p.ID]
+		low[p.ID] = r.low
+		votes[p.ID] = p.Active && !r.low
+		if m, ok := st.Members.Get(p.ID); r.low && ok && !m.Role.Learns() {
+			details = append(details, fmt.Sprintf("%d bytes are free on the disk of node %d, which keeps %d for segments "+
+				"and its log", r.free, p.ID, r.reserve))
+		}
+	}
+	d.low.Store(&low)
+	if len(details) == 0 || st.Members.Tally(votes) == raft.VoteWon {
+		d.fault.Store(nil)
+		return
+	}
+	fault := "too few of the members that are up have disk space: " + strings.Join(details, "; ") + "; free space and retry"
+	d.fault.Store(&fault)
+}
+
+// pickTransferee returns the most up-to-date voter that is up and has space, or 0 if there is none.
+func (d *memberDisks) pickTransferee(st *raft.Status) (id uint64) {
+	var match uint64
+	for _, p := range st.Peers {
+		m, ok := st.Members.Get(p.ID)
+		r, reported := d.reports[p.ID]
+		if !ok || m.Role.Learns() || m.Role == raft.LeavingVoter || m.Role == raft.DemotedVoter || !p.Active || !reported || r.low {
+			continue
+		}
+		if id == 0 || p.Match > match {
+			id, match = p.ID, p.Match
+		}
+	}
+	return id
+}

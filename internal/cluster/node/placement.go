@@ -1,0 +1,85 @@
+package node
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/regions"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// leaderPlacement moves leadership to a preferred region, and away from a node that is out of disk
+// space. It runs on the raft loop.
+type leaderPlacement struct {
+	opts        *Options
+	metrics     *metrics
+	status      *atomic.Pointer[raft.Status]
+	space       *diskSpace
+	detector    *membership.Detector
+	signer      *signer.Daemon
+	regions     *regions.Monitor
+	lifecycle   *lifecycle
+	net         *peerNetwork
+	raft        *raftState
+	descriptors *descriptorMonitor
+	health      *health
+	disk        *diskMonitor
+	memberDisks *memberDisks
+	admission   *admission
+
+	// nextDiskTransferAt is the earliest tick for the next transfer caused by low disk space. It is
+	// owned by the raft loop.
+	nextDiskTransferAt uint64
+}
+
+// tickRegions ticks the region monitor and carries out the work that it returns. Members have
+// regions only once the cluster's feature level supports them.
+func (p *leaderPlacement) tickRegions(now instant) {
+	st := p.status.Load()
+	if st.Removed || !st.Members.HasRegions() {
+		return
+	}
+	self := regions.Self{Healthy: p.lifecycle.caughtUp.Load() && p.health.fault()+p.admission.writesFault()+p.admission.warning() == "", Heard: p.detector.Contacts()}
+	if size, at := p.signer.LastSigned(); !at.IsZero() {
+		self.Checkpoint = regions.Checkpoint{Seen: true, Size: size, Age: p.opts.Now().Sub(at)}
+	}
+	work := p.regions.Tick(time.Duration(now), st, self)
+	for _, r := range work.Requests {
+		p.net.SendRequest(r.To, r.Payload)
+	}
+	for _, notice := range work.Notices {
+		p.opts.Logger.Warn(notice)
+	}
+	if to := work.Transfer; to.ID != 0 && p.raft.core.Transfer(to.ID) == nil {
+		p.metrics.regionTransfers.Inc()
+		p.opts.Logger.Info("leadership goes to a preferred region", "region", to.Region, "node", to.ID)
+	}
+}
+
+// diskTransferTimeouts is the number of election timeouts between two attempts to transfer
+// leadership because of low disk space.
+const diskTransferTimeouts = 10
+
+// transferLeadershipIfDiskLow transfers leadership to a voter with free space if this node is
+// rejecting writes for lack of space or file descriptors, or is about to.
+func (p *leaderPlacement) transferLeadershipIfDiskLow() {
+	st := p.status.Load()
+	if st.Role != raft.Leader || st.Members.SoleVoter(st.ID) || p.raft.ticks < p.nextDiskTransferAt ||
+		(!p.space.low.Load() && !p.disk.logFull.Load() && !p.descriptors.exhausted.Load() && p.admission.spaceFault() == "") {
+		return
+	}
+	to := p.memberDisks.pickTransferee(st)
+	if to == 0 {
+		return
+	}
+	p.nextDiskTransferAt = p.raft.ticks + uint64(diskTransferTimeouts*p.opts.ElectionMaxTicks)
+	if err := p.raft.core.Transfer(to); err == nil {
+		reason := "this node's disk is full"
+		if p.descriptors.exhausted.Load() {
+			reason = "this node has too many open files"
+		}
+		p.opts.Logger.Warn(reason+"; leadership goes to another one", "node_id", to)
+	}
+}

@@ -1,0 +1,150 @@
+package node
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// A member whose directory was restored from an older copy has lost entries that it had
+// acknowledged. The leader detects this (see package raft) and notifies the member. The member's
+// earlier promises are void, so it must continue under a new instance:
+//
+//  1. The leader demotes it to a non-voter.
+//  2. The node generates a new instance and is reopened. It keeps the data on its disk.
+//  3. The node reclaims its ID, and becomes a voter again once it has caught up.
+//
+// The process waits while the other voters are too few to form a quorum. If the leader changes in
+// the meantime, the next leader first replicates all entries to the member, which also repairs it.
+
+// A rollbackNotice is the leader's message to a member that has lost entries. Encoding:
+//
+//	kind u8 = 13 · instance of the member u64 · renew u8
+type rollbackNotice struct {
+	instance uint64
+	renew    bool // the member is no longer a voter and may generate a new instance
+}
+
+func (p rollbackNotice) encode() []byte {
+	return wire.AppendBool(binary.BigEndian.AppendUint64([]byte{byte(requestRollback)}, p.instance), p.renew)
+}
+
+func parseRollbackNotice(b []byte) (rollbackNotice, error) {
+	r := newRequestReader(b)
+	kind := requestKind(r.U8())
+	p := rollbackNotice{instance: r.BE64(), renew: r.Bool()}
+	r.FailIf(kind != requestRollback)
+	return p, r.end(requestRollback)
+}
+
+// ErrPutBack is the fatal error of a node whose directory was restored from an older copy. The node
+// already has a new instance and should be reopened.
+var ErrPutBack = errors.New("the directory of this node was put back from an older copy, so it joins the others anew")
+
+func rollbackReason(id uint64) string {
+	return fmt.Sprintf("node %d has lost entries that it had acknowledged: its directory was put back from an older copy", id)
+}
+
+// sendRollbackNotices notifies the members that have lost entries, about once per election timeout.
+func (in *introducer) sendRollbackNotices() {
+	st := in.status.Load()
+	if st.Role != raft.Leader || in.raft.ticks%uint64(in.opts.ElectionTicks) != 0 {
+		return
+	}
+	for _, p := range st.Peers {
+		if m, ok := st.Members.Get(p.ID); p.Lost && ok {
+			if m.Role == raft.Voter && !slices.Contains(in.loggedIDs, p.ID) {
+				in.loggedIDs, in.rollbackSeenAt = append(in.loggedIDs, p.ID), in.raft.ticks
+				in.opts.Logger.Error(rollbackReason(p.ID)+"; it counts for nothing until it has joined anew, which it does by itself "+
+					"once the other voters are enough to decide that", "node", p.ID)
+			}
+			if in.supportsRollbackNotice(p.ID) {
+				in.net.SendRequest(p.ID, rollbackNotice{p.Instance, m.Role == raft.Joining && !st.MembersPending}.encode())
+			}
+		}
+	}
+}
+
+// supportsRollbackNotice reports whether a member's version understands a rollbackNotice.
+func (in *introducer) supportsRollbackNotice(id uint64) bool {
+	level, _ := in.net.peerLevel(id)
+	return level > 0
+}
+
+// handleRollbackNotice processes the leader's notice that this node has lost entries.
+func (in *introducer) handleRollbackNotice(from uint64, payload []byte) error {
+	p, err := parseRollbackNotice(payload)
+	if err != nil || from != in.raft.core.SoftState().Leader || p.instance != in.identity.instance() {
+		return err
+	}
+	// The leader repeats the notice before then.
+	in.rolledBackUntil = in.raft.ticks + uint64(3*in.opts.ElectionTicks)
+	in.health.setRejected(rollbackReason(in.opts.NodeID))
+	if !p.renew || !in.hasAppliedDemotion() {
+		return nil
+	}
+	err = in.identity.update(func(id *identity.Record) {
+		id.Instance = identity.DrawInstance(in.rand)
+	})
+	if err != nil {
+		in.opts.Logger.Error("the new instance of this node could not be written; it is tried again", "error", err)
+		return nil
+	}
+	in.fail(ErrPutBack)
+	return nil
+}
+
+// hasAppliedDemotion reports whether this node has applied the change that made it a joining
+// member. Only then will it reclaim its ID after it is reopened. It could not learn of the change
+// later, because the leader ignores responses from the new instance. The leader repeats its notice
+// in the meantime.
+func (in *introducer) hasAppliedDemotion() bool {
+	st := in.raft.core.Status()
+	m, ok := st.Members.Get(in.opts.NodeID)
+	return ok && m.Role == raft.Joining && st.Applied >= st.MembersIndex
+}
+
+// demoteRolledBack returns the membership in which a rolled-back voter is a joining member,
+// provided that the other voters can commit it. This is a single change, which the next leader
+// completes if necessary. It waits until the activity of all other voters has been confirmed after
+// the detection. The same incident may have affected them too, and a change that cannot be
+// committed would block the next leader from repairing the member.
+func (in *introducer) demoteRolledBack(st *raft.Status) raft.Membership {
+	if in.rollbackSeenAt == 0 || in.raft.ticks < in.rollbackSeenAt+uint64(2*in.opts.ElectionTicks) {
+		return st.Members
+	}
+	for _, p := range st.Peers {
+		at := slices.IndexFunc(st.Members.Members, func(m raft.Member) bool { return m.ID == p.ID })
+		if !p.Lost || at < 0 || !in.supportsRollbackNotice(p.ID) {
+			continue
+		}
+		if st.Members.Members[at].Role == raft.Voter && hasIntactQuorum(st) {
+			return membership.WithRole(st.Members, at, raft.Joining)
+		}
+	}
+	return st.Members
+}
+
+// hasIntactQuorum reports whether the active voters that have lost no entries form a quorum.
+func hasIntactQuorum(st *raft.Status) bool {
+	intact := map[uint64]bool{st.ID: true}
+	for _, p := range st.Peers {
+		intact[p.ID] = p.Active && !p.Lost
+	}
+	return st.Members.Tally(intact) == raft.VoteWon
+}
+
+// reclaimID asks the leader to assign the joining member m to this node. The membership still
+// records the instance that this node had before the rollback.
+func (in *introducer) reclaimID(leader uint64, m raft.Member) {
+	c := newJoin(nodeapi.JoinRequest{NodeID: m.ID, Instance: in.identity.instance(), RaftAddr: in.opts.RaftAddr, HTTPAddr: in.opts.HTTPAddr})
+	c.Life, c.Keyed = in.raft.incarnation, true // not a client request, so it needs no access key
+	in.net.SendRequest(leader, c.Encode(in.net.effectiveLevel(leader, in.status.Load().Members)))
+}
