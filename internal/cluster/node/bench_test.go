@@ -12,7 +12,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// BenchmarkWrite: durable writes of 16-byte keys and 256-byte values by 256 writers, on a node that is alone.
+// BenchmarkWrite measures durable writes of 16-byte keys and 256-byte values by 256 writers on a
+// single node.
 func BenchmarkWrite(b *testing.B) {
 	n, err := Open(Options{FS: vfs.NewOS(), Dir: b.TempDir(), NodeID: 1, RaftAddr: "localhost:1", HTTPAddr: "localhost:2"})
 	if err != nil {

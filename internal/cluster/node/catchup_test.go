@@ -20,7 +20,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// trimEarly keeps no more of the log than must be, in files so small that there are many.
+// trimEarly retains as little of the log as possible, and uses many small log files.
 func trimEarly(o *Options) {
 	o.KeepLogBytes = -1
 	o.WAL.FileBytes = 16 << 10
@@ -28,20 +28,22 @@ func trimEarly(o *Options) {
 	o.Ledger.CheckEvery = 64
 }
 
-// unmerged is trimEarly for tests that want several segments.
-func unmerged(o *Options) {
+// withoutCompaction is like trimEarly, but also disables compaction so that there are several
+// segments.
+func withoutCompaction(o *Options) {
 	trimEarly(o)
 	o.Ledger.CompactFanIn = -1
 }
 
-// fillSegments writes until a few more segments are installed everywhere where a node is up.
+// fillSegments writes until the given number of new segments is installed on every running node.
 func (c *cluster) fillSegments(segments int) {
 	c.t.Helper()
 	lead := c.leader()
 	through, _ := lead.ledger.Installed()
 	for i := 0; segments > 0; i++ {
 		c.mustWrite(lead, fmt.Sprintf("k/%d", i%10), strings.Repeat(fmt.Sprint(through, i, "."), 200))
-		if now, _ := lead.ledger.Installed(); now > through { // merges may take segments away meanwhile
+		// compactions may reduce the number of segments in the meantime
+		if now, _ := lead.ledger.Installed(); now > through {
 			through = now
 			segments--
 		}
@@ -49,36 +51,36 @@ func (c *cluster) fillSegments(segments int) {
 	c.tick(3)
 }
 
-// lags makes a cluster of three whose node 3 is down and needs a snapshot, and returns it with how many segments that
-// node had.
-func lags(t *testing.T) (c *cluster, had int) {
+// newLaggingCluster returns a three-node cluster in which node 3 is down and needs a snapshot, and
+// the number of segments that node 3 has.
+func newLaggingCluster(t *testing.T) (c *cluster, had int) {
 	c = newCluster(t, 3, trimEarly)
 	c.leader()
 	if c.node(3).raft.core.SoftState().Leader == 3 {
-		// Its log may end further than the others'.
-		c.changed(c.node(3).BeginTransfer(1, c.now.Add(time.Minute)))
+		// A leader's log may be longer than those of the others.
+		c.awaitChange(c.node(3).BeginTransfer(1, c.now.Add(time.Minute)))
 	}
 	c.fillSegments(2)
-	c.agree()
+	c.awaitEqualLedgers()
 	had = len(c.node(3).ledger.Manifest().Segments)
 	last := c.node(3).log.LastIndex()
 	c.kill(3)
 	c.fillSegments(4)
 	if first := c.leader().log.FirstIndex(); first <= last+1 {
-		t.Fatalf("the log begins at %d, node 3 needs %d", first, last+1)
+		t.Fatalf("the log starts at %d, so node 3 can still get entry %d", first, last+1)
 	}
 	return c, had
 }
 
-// caughtUp waits until all nodes that are up have a ledger and hold the same.
-func (c *cluster) caughtUp() {
+// awaitCaughtUp waits until all running nodes have a state and identical ledgers.
+func (c *cluster) awaitCaughtUp() {
 	c.t.Helper()
 	c.until("every node has a state", func() bool {
 		return !slices.ContainsFunc(c.nodes, func(m *machine) bool { return m.node == nil || m.node.raft.core == nil })
 	})
 	c.leader()
 	c.mustWrite(c.leader(), "last", "word")
-	c.agree()
+	c.awaitEqualLedgers()
 	for _, m := range c.nodes {
 		if m.node.Err() != nil {
 			c.t.Fatalf("node %d has failed: %v", m.id, m.node.Err())
@@ -98,18 +100,19 @@ func (c *cluster) caughtUp() {
 	}
 }
 
-// TestClusterCatchesUp: a node that was down while the log was trimmed takes over the others' state: it fetches little
-// more than the segments it lacks, keeps those it has, and goes on with the log behind them.
+// TestClusterCatchesUp checks that a node that was down while the log was trimmed installs a
+// snapshot. It keeps its own segments, fetches little more than the missing ones, and continues
+// with the log after them.
 func TestClusterCatchesUp(t *testing.T) {
-	c, _ := lags(t)
+	c, _ := newLaggingCluster(t)
 	c.restart(3)
 	n := c.node(3)
 	has := make(map[string]bool)
 	for _, s := range n.ledger.Manifest().Segments {
 		has[s.ID] = true
 	}
-	c.member(3).lazy["apply"] = true
-	c.until("the core wants it installed", func() bool {
+	c.member(3).suspended["apply"] = true
+	c.until("the snapshot is ready to install", func() bool {
 		return n.writer.isAwaitingInstall()
 	})
 	for n.copier.Installed() == 0 {
@@ -118,12 +121,12 @@ func TestClusterCatchesUp(t *testing.T) {
 		}
 	}
 	if at := n.copier.Installed(); n.applied.index.Load() < at {
-		t.Errorf("applied is %d after a snapshot at %d", n.applied.index.Load(), at)
+		t.Errorf("applied index is %d after a snapshot at %d", n.applied.index.Load(), at)
 	}
-	c.member(3).lazy["apply"] = false
-	c.caughtUp()
-	if got := counted(t, n, "scribe_node_snapshots_installed_total"); got != 1 {
-		t.Errorf("%v snapshots were installed", got)
+	c.member(3).suspended["apply"] = false
+	c.awaitCaughtUp()
+	if got := counterValue(t, n, "scribe_node_snapshots_installed_total"); got != 1 {
+		t.Errorf("installed %v snapshots, want 1", got)
 	}
 	missing := 0
 	for _, s := range n.ledger.Manifest().Segments {
@@ -131,22 +134,23 @@ func TestClusterCatchesUp(t *testing.T) {
 			missing += int(s.Bytes)
 		}
 	}
-	if got := int(counted(t, n, "scribe_node_snapshot_fetched_bytes_total")); got > missing+missing/10+4_000 {
+	if got := int(counterValue(t, n, "scribe_node_snapshot_fetched_bytes_total")); got > missing+missing/10+4_000 {
 		t.Errorf("%d bytes were fetched for %d that were missing", got, missing)
 	}
 	c.kill(3)
-	c.restart(3) // from what it has installed
-	c.caughtUp()
+	c.restart(3) // from the installed state
+	c.awaitCaughtUp()
 	for _, name := range []string{"INSTALL", "REBUILD"} {
 		if _, err := c.member(3).fsys.Stat("data/" + name); err == nil {
-			t.Errorf("%s is left", name)
+			t.Errorf("%s was not removed", name)
 		}
 	}
 }
 
-// TestWriteInASnapshotIsUnknown: a leader is cut off once its entry has reached the others, who commit it, go on and trim
-// their logs. It comes back to a snapshot that holds the write, which it can neither confirm nor propose again.
-func TestWriteInASnapshotIsUnknown(t *testing.T) {
+// TestWriteInSnapshotIsUnknown partitions a leader after its entry has reached the other members,
+// which commit it and trim their logs. The old leader then receives a snapshot that contains the
+// write, so it can neither confirm nor retry it.
+func TestWriteInSnapshotIsUnknown(t *testing.T) {
 	c := newCluster(t, 3, trimEarly)
 	old := c.leader()
 	c.fillSegments(1)
@@ -171,13 +175,13 @@ func TestWriteInASnapshotIsUnknown(t *testing.T) {
 		c.mustWrite(lead, fmt.Sprintf("k/%d", i%10), strings.Repeat(".", 500))
 	}
 	c.lost = nil
-	_, err := c.outcome(write)
+	_, err := c.awaitOutcome(write)
 	if !isUnavailable(err, nodeapi.OutcomeUnknown) {
-		t.Fatalf("the outcome is %v", err)
+		t.Fatalf("got %v, want an unknown outcome", err)
 	}
-	c.caughtUp()
-	if n := counted(t, old, "scribe_node_snapshots_installed_total"); n != 1 {
-		t.Fatalf("%v snapshots were installed", n)
+	c.awaitCaughtUp()
+	if n := counterValue(t, old, "scribe_node_snapshots_installed_total"); n != 1 {
+		t.Fatalf("installed %v snapshots, want 1", n)
 	}
 	it, err := lead.ledger.History([]byte("w"), 1<<40, true)
 	if err != nil {
@@ -188,19 +192,19 @@ func TestWriteInASnapshotIsUnknown(t *testing.T) {
 		versions++
 	}
 	if err := it.Close(); err != nil || versions != 1 {
-		t.Fatalf("the write is there %d times, %v", versions, err)
+		t.Fatalf("the write was applied %d times, want 1: %v", versions, err)
 	}
 }
 
-// TestClusterCatchesUpThroughCrashes cuts the power of the node that catches up at changes of its disk all over the way:
-// while it fetches, installs, and begins its log anew. It opens every time, and catches up.
+// TestClusterCatchesUpThroughCrashes crashes a node at disk operations throughout its catch-up:
+// while it fetches, installs and resets its log. The node must open and catch up every time.
 func TestClusterCatchesUpThroughCrashes(t *testing.T) {
-	c, _ := lags(t)
+	c, _ := newLaggingCluster(t)
 	m := c.member(3)
 	const rounds = 40
-	count := int64(0) // changes of the disk that it takes
+	count := int64(0) // the number of disk mutations in a complete catch-up
 	for round := range int64(rounds) {
-		at := int64(-1) // the first time it only counts
+		at := int64(-1) // the first round only counts
 		if round > 0 {
 			at = round * count / rounds
 		}
@@ -222,10 +226,11 @@ func TestClusterCatchesUpThroughCrashes(t *testing.T) {
 		if m.node, err = Open(m.opts); err != nil {
 			t.Fatal(err)
 		}
-		// What it says once the power is gone nobody hears: a promise that is not on its disk would bind the others.
+		// Drop the node's messages after the crash. Otherwise the other members would rely on
+		// acknowledgements that are not on its disk.
 		c.lost = func(p packet) bool { return image != nil && p.from == 3 }
 		lead := c.leader()
-		c.until("the crash, or the state", func() bool {
+		c.until("the node crashes or catches up", func() bool {
 			return image != nil || m.node.Status().AppliedIndex == lead.Status().AppliedIndex
 		})
 		c.lost = nil
@@ -234,22 +239,22 @@ func TestClusterCatchesUpThroughCrashes(t *testing.T) {
 			m.fsys = image
 			c.restart(3)
 			if m.node.rebuilding.Load() {
-				t.Fatalf("round %d: the crash has left a damaged state: %s", round, m.node.Status().Fault)
+				t.Fatalf("round %d: the crash corrupted the state: %s", round, m.node.Status().Fault)
 			}
 		} else {
 			count = mutations
 		}
-		c.caughtUp()
+		c.awaitCaughtUp()
 		c.kill(3)
 		c.fillSegments(2)
 	}
 	if count < 50 {
-		t.Fatalf("catching up changes the disk %d times only", count)
+		t.Fatalf("catching up made only %d disk mutations", count)
 	}
 }
 
-// damage makes a node's files unusable in one way.
-type damage struct {
+// A corruption is one way to make a node's files unusable.
+type corruption struct {
 	name string
 	do   func(t *testing.T, fsys *vfs.Mem)
 }
@@ -258,7 +263,7 @@ func segmentNames(t *testing.T, fsys vfs.FS) []string {
 	t.Helper()
 	names, err := fsys.List("data/segments")
 	if err != nil || len(names) < 3 {
-		t.Fatalf("segments are %v, %v", names, err)
+		t.Fatalf("want at least 3 segments, got %v, %v", names, err)
 	}
 	for i := range names {
 		names[i] = path.Join("data/segments", names[i])
@@ -266,7 +271,7 @@ func segmentNames(t *testing.T, fsys vfs.FS) []string {
 	return names
 }
 
-func overwrite(t *testing.T, fsys vfs.FS, name string, from, step int64) {
+func corruptFile(t *testing.T, fsys vfs.FS, name string, from, step int64) {
 	t.Helper()
 	f, err := fsys.OpenRW(name)
 	if err != nil {
@@ -284,8 +289,8 @@ func overwrite(t *testing.T, fsys vfs.FS, name string, from, step int64) {
 	}
 }
 
-func damages() []damage {
-	return []damage{
+func corruptions() []corruption {
+	return []corruption{
 		{"a segment is missing", func(t *testing.T, fsys *vfs.Mem) {
 			if err := fsys.Remove(segmentNames(t, fsys)[1]); err != nil {
 				t.Fatal(err)
@@ -298,10 +303,10 @@ func damages() []damage {
 				}
 			}
 		}},
-		{"a segment is damaged all over", func(t *testing.T, fsys *vfs.Mem) {
-			overwrite(t, fsys, segmentNames(t, fsys)[0], 10, 100)
+		{"a segment is corrupt throughout", func(t *testing.T, fsys *vfs.Mem) {
+			corruptFile(t, fsys, segmentNames(t, fsys)[0], 10, 100)
 		}},
-		{"a segment is cut", func(t *testing.T, fsys *vfs.Mem) {
+		{"a segment is truncated", func(t *testing.T, fsys *vfs.Mem) {
 			f, err := fsys.OpenRW(segmentNames(t, fsys)[1])
 			if err == nil {
 				err = f.Truncate(1000)
@@ -310,7 +315,7 @@ func damages() []damage {
 				t.Fatal(err)
 			}
 		}},
-		{"the manifest is damaged", func(t *testing.T, fsys *vfs.Mem) { overwrite(t, fsys, "data/MANIFEST", 50, 10_000) }},
+		{"the manifest is corrupt", func(t *testing.T, fsys *vfs.Mem) { corruptFile(t, fsys, "data/MANIFEST", 50, 10_000) }},
 		{"the manifest is missing", func(t *testing.T, fsys *vfs.Mem) {
 			if err := fsys.Remove("data/MANIFEST"); err != nil {
 				t.Fatal(err)
@@ -323,7 +328,7 @@ func damages() []damage {
 				}
 			}
 		}},
-		{"a rebuild was noted", func(t *testing.T, fsys *vfs.Mem) {
+		{"the rebuild marker exists", func(t *testing.T, fsys *vfs.Mem) {
 			if err := vfs.WriteFileAtomic(fsys, "data", identity.RebuildName, []byte("for a reason\n")); err != nil {
 				t.Fatal(err)
 			}
@@ -331,15 +336,15 @@ func damages() []damage {
 	}
 }
 
-// TestClusterRebuilds: a node whose state is damaged in any way opens, says what it does, serves nothing, fetches what it
-// lacks from the others, and is as they are.
+// TestClusterRebuilds checks that a node with any kind of corrupt state opens, reports that it is
+// rebuilding, rejects requests, and fetches the missing state from its peers.
 func TestClusterRebuilds(t *testing.T) {
-	for _, d := range damages() {
+	for _, d := range corruptions() {
 		t.Run(d.name, func(t *testing.T) {
-			c := newCluster(t, 3, unmerged)
+			c := newCluster(t, 3, withoutCompaction)
 			c.leader()
 			c.fillSegments(4)
-			c.agree()
+			c.awaitEqualLedgers()
 			victim := c.follower().opts.NodeID
 			c.kill(victim)
 			c.fillSegments(1)
@@ -350,26 +355,26 @@ func TestClusterRebuilds(t *testing.T) {
 				t.Fatalf("the node is not rebuilding: %+v", st)
 			}
 			if _, err, done := n.Begin(put("k", "v"), c.now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {
-				t.Fatalf("a write: %v", err)
+				t.Fatalf("write during a rebuild: %v", err)
 			}
 			if _, err, done := n.BeginBarrier(c.now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {
-				t.Fatalf("a read: %v", err)
+				t.Fatalf("read during a rebuild: %v", err)
 			}
 			if _, err := n.ledger.Get([]byte("k/1"), ledger.Selector{}); !errors.Is(err, ledger.ErrRebuilding) {
-				t.Fatalf("a stale read: %v", err)
+				t.Fatalf("local read during a rebuild: %v", err)
 			}
-			c.caughtUp()
+			c.awaitCaughtUp()
 			if st := n.Status(); st.Fault != "" {
 				t.Fatalf("fault is %q", st.Fault)
 			}
 			c.fillSegments(1)
-			c.caughtUp()
+			c.awaitCaughtUp()
 			c.kill(victim)
 			c.restart(victim)
 			if c.node(victim).rebuilding.Load() {
-				t.Fatal("it is rebuilt again")
+				t.Fatal("the node is rebuilding again after a restart")
 			}
-			c.caughtUp()
+			c.awaitCaughtUp()
 		})
 	}
 }
@@ -379,18 +384,18 @@ func isUnavailable(err error, reason nodeapi.Reason) bool {
 	return errors.As(err, &u) && u.Reason == reason
 }
 
-// TestClusterRebuildsThroughCrashes cuts the power of a node that is rebuilt, again and again.
+// TestClusterRebuildsThroughCrashes repeatedly crashes a node during its rebuild.
 func TestClusterRebuildsThroughCrashes(t *testing.T) {
 	c := newCluster(t, 3, trimEarly)
 	c.leader()
 	c.fillSegments(4)
-	c.agree()
+	c.awaitEqualLedgers()
 	victim := c.follower().opts.NodeID
 	c.kill(victim)
 	c.fillSegments(1)
 	m := c.member(victim)
-	overwrite(t, m.fsys, segmentNames(t, m.fsys)[0], 10, 100)
-	overwrite(t, m.fsys, "data/MANIFEST", 50, 10_000)
+	corruptFile(t, m.fsys, segmentNames(t, m.fsys)[0], 10, 100)
+	corruptFile(t, m.fsys, "data/MANIFEST", 50, 10_000)
 	rnd := rand.New(rand.NewPCG(1, 1))
 	for range 40 {
 		c.restart(victim)
@@ -409,11 +414,12 @@ func TestClusterRebuildsThroughCrashes(t *testing.T) {
 		c.wire = nil
 	}
 	c.restart(victim)
-	c.caughtUp()
+	c.awaitCaughtUp()
 }
 
-// TestDivergedReplicaRebuilds has a follower apply what nobody else does. Its segment has another root than the others
-// agreed on: it takes itself out, and the next start rebuilds it. Nobody else is touched.
+// TestDivergedReplicaRebuilds makes one follower apply an extra write, so that its segment root
+// differs from the agreed one. The follower fails and is rebuilt at its next start. The other
+// members are unaffected.
 func TestDivergedReplicaRebuilds(t *testing.T) {
 	c := newCluster(t, 3, trimEarly)
 	c.leader()
@@ -421,8 +427,8 @@ func TestDivergedReplicaRebuilds(t *testing.T) {
 	victim := c.follower()
 	id := victim.opts.NodeID
 	c.mustWrite(c.leader(), "flipped", strings.Repeat("x", 100))
-	c.agree()
-	// What bad memory or a bug may do: it applies something that the others do not.
+	c.awaitEqualLedgers()
+	// Simulate bad memory or a bug by applying a write on this node only.
 	data, err := command.EncodeWrite(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("only here")}}})
 	if err != nil {
 		t.Fatal(err)
@@ -435,30 +441,31 @@ func TestDivergedReplicaRebuilds(t *testing.T) {
 	for i := 0; len(lead.ledger.Manifest().Segments) < want; i++ {
 		c.mustWrite(lead, fmt.Sprint(i), strings.Repeat(".", 500))
 	}
-	c.until("the victim takes itself out", func() bool { return victim.Err() != nil })
+	c.until("the diverged node fails", func() bool { return victim.Err() != nil })
 	if !isDiverged(victim.Err()) {
-		t.Fatalf("the victim failed otherwise: %v", victim.Err())
+		t.Fatalf("got %v, want a DivergedError", victim.Err())
 	}
 	c.kill(id)
 	c.fillSegments(1)
 	c.restart(id)
 	if !c.node(id).rebuilding.Load() {
-		t.Fatal("it is not rebuilt")
+		t.Fatal("the node is not rebuilding")
 	}
-	c.caughtUp()
+	c.awaitCaughtUp()
 	if got, err := c.read(c.node(id), "flipped"); err != nil || got != strings.Repeat("x", 100) {
-		t.Fatalf("it reads %q, %v", got, err)
+		t.Fatalf("read after the rebuild: %q, %v", got, err)
 	}
 }
 
-// TestDamagedSegmentIsRepairedWhileServing, without the node's going out of service.
-func TestDamagedSegmentIsRepairedWhileServing(t *testing.T) {
-	c := newCluster(t, 3, unmerged)
+// TestCorruptSegmentIsRepairedWhileServing checks that a repair does not take the node out of
+// service.
+func TestCorruptSegmentIsRepairedWhileServing(t *testing.T) {
+	c := newCluster(t, 3, withoutCompaction)
 	c.leader()
 	c.fillSegments(4)
-	c.agree()
+	c.awaitEqualLedgers()
 	victim := c.follower()
-	overwrite(t, c.member(victim.opts.NodeID).fsys, segmentNames(t, c.member(victim.opts.NodeID).fsys)[1], 10, 100)
+	corruptFile(t, c.member(victim.opts.NodeID).fsys, segmentNames(t, c.member(victim.opts.NodeID).fsys)[1], 10, 100)
 	read := func() error {
 		it, err := victim.ledger.Entries(0, false)
 		if err != nil {
@@ -469,47 +476,49 @@ func TestDamagedSegmentIsRepairedWhileServing(t *testing.T) {
 		return it.Close()
 	}
 	if err := read(); !vfs.IsCorrupt(err) {
-		t.Fatalf("the damage is not seen: %v", err)
+		t.Fatalf("got %v, want a corruption error", err)
 	}
 	c.until("the repair", func() bool { return read() == nil })
 	if victim.Err() != nil {
 		t.Fatal(victim.Err())
 	}
-	c.caughtUp()
+	c.awaitCaughtUp()
 	names, err := c.member(victim.opts.NodeID).fsys.List("data/damaged")
 	if err != nil || len(names) != 1 {
-		t.Fatalf("put aside are %v, %v", names, err)
+		t.Fatalf("want one quarantined file, got %v, %v", names, err)
 	}
 }
 
-// TestDamageOfTheLogIsNoReasonToRebuild: the log holds what was promised, which no other member knows.
-func TestDamageOfTheLogIsNoReasonToRebuild(t *testing.T) {
+// TestLogCorruptionCausesNoRebuild checks that a corrupt log is not rebuilt, because no other
+// member knows what this node has acknowledged.
+func TestLogCorruptionCausesNoRebuild(t *testing.T) {
 	c := newCluster(t, 3, trimEarly)
 	c.leader()
 	n := c.follower()
 	for file, want := range map[string]bool{"data/wal/0000000000000001.log": false, "data/segments/x.seg": true,
 		"data/MANIFEST": true} {
 		if err := fmt.Errorf("apply: %w", &vfs.CorruptError{File: file}); n.rebuilder.isStateCorrupt(err) != want {
-			t.Errorf("damage of %s: rebuilt %v", file, !want)
+			t.Errorf("corruption in %s: isStateCorrupt = %v", file, !want)
 		}
 	}
 	if n.rebuilder.isStateCorrupt(errors.New("of another kind")) || !n.rebuilder.isStateCorrupt(&ledger.DivergedError{}) {
-		t.Error("other errors are taken for damage, or divergence is not")
+		t.Error("isStateCorrupt must be true for divergence and false for unrelated errors")
 	}
 }
 
-// TestAloneNothingIsRebuilt: a node without others refuses a damaged state, as it cannot be made good, and changes nothing.
-func TestAloneNothingIsRebuilt(t *testing.T) {
+// TestSingleNodeIsNotRebuilt checks that a node without peers rejects a corrupt state and leaves it
+// unchanged.
+func TestSingleNodeIsNotRebuilt(t *testing.T) {
 	c := newCluster(t, 1, trimEarly)
 	c.leader()
 	c.fillSegments(4)
 	c.kill(1)
 	m := c.member(1)
-	overwrite(t, m.fsys, "data/MANIFEST", 50, 10_000)
+	corruptFile(t, m.fsys, "data/MANIFEST", 50, 10_000)
 	if err := c.tryOpen(m); !vfs.IsCorrupt(err) {
-		t.Fatalf("it opens: %v", err)
+		t.Fatalf("Open returned %v, want a corruption error", err)
 	}
 	if _, err := m.fsys.Stat("data/REBUILD"); err == nil {
-		t.Fatal("a rebuild is noted")
+		t.Fatal("the rebuild marker was written")
 	}
 }

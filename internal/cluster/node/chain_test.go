@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// chainOf begins a chain of puts.
-func chainOf(t *testing.T, n *Node, length int) []*proposal {
+// beginChain enqueues a chain of puts.
+func beginChain(t *testing.T, n *Node, length int) []*proposal {
 	t.Helper()
 	cmds := make([]*ledger.Command, length)
 	for i := range cmds {
@@ -24,13 +24,14 @@ func chainOf(t *testing.T, n *Node, length int) []*proposal {
 	return chain
 }
 
-// TestChainIsForwardedWhole: two chains that do not fit into one batch go in two, each whole, and take effect in their order.
+// TestChainIsForwardedWhole checks that two chains that do not fit in one batch are sent as two
+// whole batches and applied in order.
 func TestChainIsForwardedWhole(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	n := c.follower()
 	c.mustWrite(n, "key", "v")
 	const length = maxBatchProposals/2 + 1
-	all := append(chainOf(t, n, length), chainOf(t, n, length)...)
+	all := append(beginChain(t, n, length), beginChain(t, n, length)...)
 	if _, err := n.Turn(); err != nil {
 		t.Fatal(err)
 	}
@@ -42,23 +43,24 @@ func TestChainIsForwardedWhole(t *testing.T) {
 		c.until("an outcome", func() bool { return len(p.done) > 0 })
 		o := <-p.done
 		if o.err != nil || o.result.Receipt.FirstSeq <= last {
-			t.Fatalf("write %d, behind entry %d: %+v", i, last, o)
+			t.Fatalf("write %d, after seq %d: %+v", i, last, o)
 		}
 		last = o.result.Receipt.FirstSeq
 	}
 }
 
-// TestChainIsNotRetried: what a deposed leader had of a chain goes to no other, where its parts could meet in any order.
+// TestChainIsNotRetried checks that a chain in a deposed leader's log is not retried with the next
+// leader, which could reorder its writes.
 func TestChainIsNotRetried(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	n := c.leader()
 	c.mustWrite(n, "key", "v")
 	c.lost = func(p packet) bool { return p.from == n.opts.NodeID || p.to == n.opts.NodeID }
-	chain := chainOf(t, n, 3)
+	chain := beginChain(t, n, 3)
 	c.tick(100)
 	c.lost = nil
 	c.mustWrite(c.leader(), "key", "later")
-	for i := range 3 { // so that entries stand at all places of the chain
+	for i := range 3 { // overwrite every index of the chain
 		c.mustWrite(c.leader(), "other", fmt.Sprint(i))
 	}
 	for i, p := range chain {
@@ -69,6 +71,6 @@ func TestChainIsNotRetried(t *testing.T) {
 		}
 	}
 	if queued := n.queue.count.Load(); queued != 0 {
-		t.Errorf("%d writes still count as waiting", queued)
+		t.Errorf("%d writes are still counted as queued", queued)
 	}
 }

@@ -16,35 +16,37 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// cluster is a few nodes in manual mode, in one goroutine: their clock, their network and the order of their steps are
-// the test's.
+// A cluster runs several nodes in manual mode on one goroutine. The test controls their clock,
+// their network and the order of their steps.
 type cluster struct {
 	t     *testing.T
 	now   time.Time
-	nodes []*machine // by id
-	wire  []packet   // sent and not delivered, in order
-	// lost says whether a packet is lost; nil loses none. hold says whether it stays on the wire for now.
+	nodes []*machine // ordered by ID
+	wire  []packet   // packets in flight, in order
+	// lost reports whether to drop a packet, and hold whether to keep it in flight for now. Either
+	// may be nil.
 	lost, hold func(packet) bool
-	full       func(packet) bool   // whether there is no room for a request on the way there; nil: there always is
-	edit       func(packet) packet // what becomes of a packet on its way; nil changes none
-	before     func(m *machine, step string)
-	seed       uint64
-	levels     map[uint64]uint16 // what members have told that they understand
-	private    bool              // the network carries private keys
+	// reports whether to reject a request as if the connection were full; may be nil
+	full    func(packet) bool
+	edit    func(packet) packet // modifies a packet in flight; may be nil
+	before  func(m *machine, step string)
+	seed    uint64
+	levels  map[uint64]uint16 // the feature levels that the members have announced
+	private bool              // the network supports SendSecret
 }
 
-// machine is one node and what outlives it.
+// A machine is a node and the state that survives its restarts.
 type machine struct {
-	id   uint64
-	fsys *vfs.Mem
-	opts Options
-	node *Node // nil while it is down
-	lazy map[string]bool
-	hook vfs.Hook // of its disk; nil: none
-	down bool     // its power was cut in the middle of a step: nothing that it does counts any more
+	id        uint64
+	fsys      *vfs.Mem
+	opts      Options
+	node      *Node // nil while the node is down
+	suspended map[string]bool
+	hook      vfs.Hook // a hook for disk operations; may be nil
+	down      bool     // it lost power during a step, so its later actions have no effect
 }
 
-// packet is a message, a request or a bulk payload on its way.
+// A packet is a message, a request or a bulk payload in flight.
 type packet struct {
 	from, to uint64
 	message  raft.Message
@@ -53,7 +55,7 @@ type packet struct {
 	secret   []byte
 }
 
-// testNetwork is the network as one node sees it.
+// testNetwork is one node's view of the network.
 type testNetwork struct {
 	c    *cluster
 	from uint64
@@ -76,7 +78,7 @@ func (w *testNetwork) Send(m raft.Message) {
 	encoded := raft.AppendMessage(nil, m)
 	m, err := raft.ParseMessage(encoded)
 	if err != nil {
-		w.c.t.Fatalf("node %d sends what cannot be parsed: %v", w.from, err)
+		w.c.t.Fatalf("node %d sent an unparsable message: %v", w.from, err)
 	}
 	w.c.wire = append(w.c.wire, packet{from: w.from, to: m.To, message: m})
 }
@@ -90,7 +92,7 @@ func (w *testNetwork) SendRequest(to uint64, payload []byte) bool {
 	return true
 }
 
-// SendSecret has a way only where the test says so.
+// SendSecret succeeds only if the test has enabled it.
 func (w *testNetwork) SendSecret(to uint64, payload []byte) bool {
 	if w.c.private {
 		w.c.wire = append(w.c.wire, packet{from: w.from, to: to, secret: payload})
@@ -103,7 +105,7 @@ func (w *testNetwork) SendBulk(to uint64, payload []byte) bool {
 	return true
 }
 
-// newCluster founds a cluster of nodes 1 to size.
+// newCluster bootstraps a cluster with nodes 1 to size.
 func newCluster(t *testing.T, size int, edit func(*Options)) *cluster {
 	t.Helper()
 	c := &cluster{t: t, now: time.Unix(1_800_000_000, 0)}
@@ -112,12 +114,12 @@ func newCluster(t *testing.T, size int, edit func(*Options)) *cluster {
 		founders = append(founders, Founder{NodeID: id, RaftAddr: raftAddr(id)})
 	}
 	for _, f := range founders {
-		m := c.add(f.NodeID)
+		m := c.addMachine(f.NodeID)
 		m.opts.Initial = founders
 		if edit != nil {
 			edit(&m.opts)
 		}
-		agree(t, m.fsys, m.opts)
+		writeAgreement(t, m.fsys, m.opts)
 		c.open(m)
 	}
 	return c
@@ -126,9 +128,9 @@ func newCluster(t *testing.T, size int, edit func(*Options)) *cluster {
 func raftAddr(id uint64) string { return fmt.Sprintf("node-%d:9001", id) }
 func httpAddr(id uint64) string { return fmt.Sprintf("node-%d:8001", id) }
 
-// add adds a machine without a node.
-func (c *cluster) add(id uint64) *machine {
-	m := &machine{id: id, fsys: vfs.NewMem(), lazy: make(map[string]bool), opts: Options{Dir: "data", NodeID: id, RaftAddr: raftAddr(id), HTTPAddr: httpAddr(id), Manual: true,
+// addMachine adds a machine without opening its node.
+func (c *cluster) addMachine(id uint64) *machine {
+	m := &machine{id: id, fsys: vfs.NewMem(), suspended: make(map[string]bool), opts: Options{Dir: "data", NodeID: id, RaftAddr: raftAddr(id), HTTPAddr: httpAddr(id), Manual: true,
 		WAL:    wal.Options{FileBytes: 64 << 10},
 		Ledger: ledger.Options{SealBytes: 16 << 10, BlockCacheBytes: 1 << 20}}}
 	m.opts.Now = func() time.Time { return c.now }
@@ -136,8 +138,8 @@ func (c *cluster) add(id uint64) *machine {
 	return m
 }
 
-// counted is the value of a counter of a node.
-func counted(t testing.TB, n *Node, name string) float64 {
+// counterValue returns the value of one of n's counters.
+func counterValue(t testing.TB, n *Node, name string) float64 {
 	t.Helper()
 	families, err := n.opts.Registerer.(*prometheus.Registry).Gather()
 	if err != nil {
@@ -181,33 +183,34 @@ func (c *cluster) member(id uint64) *machine {
 
 func (c *cluster) node(id uint64) *Node { return c.member(id).node }
 
-// kill ends a node as a power cut does: what was not synced is gone, and so is what it had sent and nobody has yet.
+// kill simulates a power failure. Unsynced data and the node's packets in flight are lost.
 func (c *cluster) kill(id uint64) {
 	m := c.member(id)
 	m.node = nil
-	clear(m.lazy)
-	if !m.down { // else the disk is what it was at that moment
+	clear(m.suspended)
+	if !m.down { // otherwise the disk was already captured at the time of the failure
 		m.fsys = m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
 	}
 	m.down = false
 	c.wire = slices.DeleteFunc(c.wire, func(p packet) bool { return p.to == id || p.from == id })
 }
 
-// pause keeps a node from doing anything, and resume lets it go on, with all that came for it meanwhile.
+// pause stops a node from running any step. After resume, it processes everything that arrived in
+// the meantime.
 func (c *cluster) pause(id uint64) {
 	for _, step := range []string{"tick", "turn", "persist", "apply", "flush", "compact", "keep", "fetch", "serve", "tier", "sign"} {
-		c.member(id).lazy[step] = true
+		c.member(id).suspended[step] = true
 	}
 }
 
-func (c *cluster) resume(id uint64) { clear(c.member(id).lazy) }
+func (c *cluster) resume(id uint64) { clear(c.member(id).suspended) }
 
 func (c *cluster) restart(id uint64) {
 	c.t.Helper()
 	c.open(c.member(id))
 }
 
-// deliver hands over what is on the wire.
+// deliver delivers the packets in flight.
 func (c *cluster) deliver() (some bool) {
 	wire := c.wire
 	c.wire = nil
@@ -221,14 +224,15 @@ func (c *cluster) deliver() (some bool) {
 			p = c.edit(p)
 		}
 		if c.lost == nil || !c.lost(p) {
-			c.hand(p)
+			c.deliverPacket(p)
 		}
 	}
 	return some
 }
 
-// hand delivers one packet. Its payload is copied, so that it can be delivered again.
-func (c *cluster) hand(p packet) {
+// deliverPacket delivers one packet. It copies the payload, so that the packet can be delivered
+// again.
+func (c *cluster) deliverPacket(p packet) {
 	i := slices.IndexFunc(c.nodes, func(m *machine) bool { return m.id == p.to })
 	if i < 0 || c.nodes[i].node == nil {
 		return
@@ -246,7 +250,7 @@ func (c *cluster) hand(p packet) {
 	}
 }
 
-// step lets a node do one of each of its steps but those it is lazy in.
+// step runs each of a node's steps once, except those in m.suspended.
 func (c *cluster) step(m *machine) (worked bool) {
 	n := m.node
 	for _, s := range []struct {
@@ -255,7 +259,7 @@ func (c *cluster) step(m *machine) (worked bool) {
 	}{{"turn", n.Turn}, {"persist", n.PersistStep}, {"apply", n.ApplyStep}, {"flush", n.FlushStep},
 		{"compact", n.CompactStep}, {"keep", n.KeepStep}, {"fetch", n.FetchStep}, {"serve", n.ServeStep},
 		{"tier", n.TierStep}, {"sign", n.SignStep}} {
-		if m.lazy[s.name] || m.node != n {
+		if m.suspended[s.name] || m.node != n {
 			continue
 		}
 		if c.before != nil {
@@ -274,7 +278,8 @@ func (c *cluster) step(m *machine) (worked bool) {
 	return worked
 }
 
-// settle lets all nodes work and talk until nothing is left to do without time passing.
+// settle runs all nodes and delivers packets until there is no more work without advancing the
+// clock.
 func (c *cluster) settle() {
 	c.t.Helper()
 	for round := 0; ; round++ {
@@ -288,18 +293,18 @@ func (c *cluster) settle() {
 			return
 		}
 		if round == 10_000 {
-			c.t.Fatal("the cluster does not come to rest")
+			c.t.Fatal("the cluster does not become idle")
 		}
 	}
 }
 
-// tick lets time pass.
+// tick advances the clock by the given number of ticks.
 func (c *cluster) tick(ticks int) {
 	c.t.Helper()
 	for range ticks {
 		c.now = c.now.Add(100 * time.Millisecond)
 		for _, m := range c.nodes {
-			if m.node != nil && m.node.Err() == nil && !m.lazy["tick"] {
+			if m.node != nil && m.node.Err() == nil && !m.suspended["tick"] {
 				if err := m.node.Tick(); err != nil && m.node.Err() == nil {
 					c.t.Fatalf("node %d: tick: %v", m.id, err)
 				}
@@ -309,7 +314,7 @@ func (c *cluster) tick(ticks int) {
 	}
 }
 
-// until lets time pass until a condition holds.
+// until advances the clock until a condition holds.
 func (c *cluster) until(what string, holds func() bool) {
 	c.t.Helper()
 	c.settle()
@@ -319,10 +324,10 @@ func (c *cluster) until(what string, holds func() bool) {
 		}
 		c.tick(1)
 	}
-	c.t.Fatalf("it never happens: %s\n%s", what, c)
+	c.t.Fatalf("timed out waiting for: %s\n%s", what, c)
 }
 
-// String says how the nodes are.
+// String returns the status of every node.
 func (c *cluster) String() string {
 	var b strings.Builder
 	for _, m := range c.nodes {
@@ -335,14 +340,14 @@ func (c *cluster) String() string {
 	return b.String()
 }
 
-// leader waits until the nodes that are up and awake follow one leader, who is one of them, and returns it.
+// leader waits until all running, unpaused nodes follow the same leader among them, and returns it.
 func (c *cluster) leader() *Node {
 	c.t.Helper()
 	var leader *Node
 	c.until("a leader", func() bool {
 		var id, term uint64
 		for _, m := range c.nodes {
-			if m.node == nil || m.node.health.removed.Load() || m.lazy["tick"] {
+			if m.node == nil || m.node.health.removed.Load() || m.suspended["tick"] {
 				continue
 			}
 			st := m.node.raft.core.SoftState()
@@ -352,7 +357,7 @@ func (c *cluster) leader() *Node {
 			id, term = st.Leader, st.Term
 		}
 		i := slices.IndexFunc(c.nodes, func(m *machine) bool { return m.id == id })
-		if i < 0 || c.nodes[i].node == nil || c.nodes[i].lazy["tick"] || c.nodes[i].node.health.removed.Load() {
+		if i < 0 || c.nodes[i].node == nil || c.nodes[i].suspended["tick"] || c.nodes[i].node.health.removed.Load() {
 			return false
 		}
 		leader = c.nodes[i].node
@@ -361,7 +366,7 @@ func (c *cluster) leader() *Node {
 	return leader
 }
 
-// follower returns a node that does not lead.
+// follower returns a node that is not the leader.
 func (c *cluster) follower() *Node {
 	c.t.Helper()
 	lead := c.leader()
@@ -376,10 +381,10 @@ func (c *cluster) follower() *Node {
 // write writes through a node and waits for the outcome.
 func (c *cluster) write(n *Node, key, value string) (ledger.Receipt, error) {
 	c.t.Helper()
-	return c.outcome(n.Begin(put(key, value), c.now.Add(10*time.Second)))
+	return c.awaitOutcome(n.Begin(put(key, value), c.now.Add(10*time.Second)))
 }
 
-func (c *cluster) outcome(p *Pending) (ledger.Receipt, error) {
+func (c *cluster) awaitOutcome(p *Pending) (ledger.Receipt, error) {
 	c.t.Helper()
 	c.until("an outcome", func() bool { _, _, done := p.Outcome(); return done })
 	r, err, _ := p.Outcome()
@@ -395,10 +400,10 @@ func (c *cluster) mustWrite(n *Node, key, value string) ledger.Receipt {
 	return r
 }
 
-// read reads through a node, linearizably.
+// read performs a linearizable read through n.
 func (c *cluster) read(n *Node, key string) (string, error) {
 	c.t.Helper()
-	if _, err := c.outcome(n.BeginBarrier(c.now.Add(10 * time.Second))); err != nil {
+	if _, err := c.awaitOutcome(n.BeginBarrier(c.now.Add(10 * time.Second))); err != nil {
 		return "", err
 	}
 	e, err := n.Ledger().Get([]byte(key), ledger.Selector{})
@@ -408,16 +413,16 @@ func (c *cluster) read(n *Node, key string) (string, error) {
 	return string(e.Value), nil
 }
 
-// changed waits for the outcome of a change.
-func (c *cluster) changed(p *PendingChange) error {
+// awaitChange waits for the outcome of a change.
+func (c *cluster) awaitChange(p *PendingChange) error {
 	c.t.Helper()
-	c.until("an outcome of the change", func() bool { _, done := p.Outcome(); return done })
+	c.until("the outcome of the change", func() bool { _, done := p.Outcome(); return done })
 	err, _ := p.Outcome()
 	return err
 }
 
-// agree waits until all nodes that are up hold the same ledger.
-func (c *cluster) agree() {
+// awaitEqualLedgers waits until all running nodes have the same ledger.
+func (c *cluster) awaitEqualLedgers() {
 	c.t.Helper()
 	c.until("equal ledgers", func() bool {
 		var size uint64

@@ -13,7 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestCompact merges on demand, with the goroutines of production: by plan, and all.
+// TestCompact runs planned and full compactions on demand, with the production goroutines.
 func TestCompact(t *testing.T) {
 	n, err := Open(Options{FS: vfs.NewMem(), Dir: "data", NodeID: 1, Heartbeat: 5 * time.Millisecond,
 		Ledger: ledger.Options{SealAge: -1, CompactFanIn: -1}})
@@ -36,7 +36,7 @@ func TestCompact(t *testing.T) {
 	before := len(n.Ledger().Manifest().Segments)
 	r, err := n.Compact(ctx, false)
 	if err != nil || r.Left >= before || r.Merged < 4 || len(r.Segments) == 0 {
-		t.Fatalf("of %d segments: %+v, %v", before, r, err)
+		t.Fatalf("compacting %d segments: %+v, %v", before, r, err)
 	}
 	if r, err = n.Compact(ctx, true); err != nil || r.Left != 1 {
 		t.Fatalf("%+v, %v", r, err)
@@ -54,7 +54,7 @@ func TestCompact(t *testing.T) {
 	n.manualMaintenance.compacting <- struct{}{}
 	var refused *nodeapi.Unavailable
 	if _, err := n.Compact(gone, true); !errors.As(err, &refused) || refused.Reason != nodeapi.Overloaded {
-		t.Fatalf("beside another one: %v", err)
+		t.Fatalf("concurrent compaction: %v", err)
 	}
 	<-n.manualMaintenance.compacting
 }

@@ -10,19 +10,19 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// watcher stands for all witnesses together.
-type watcher struct {
+// fakeWitnesses simulates all witnesses together.
+type fakeWitnesses struct {
 	t      *testing.T
 	key    *sign.Key
-	away   bool // none of them signs
+	down   bool // no witness signs
 	needed bool
 	calls  []time.Time
 	now    func() time.Time
 }
 
-// newWatched is a cluster whose checkpoints are cosigned.
-func newWatched(t *testing.T, needed bool) (*cluster, *watcher) {
-	w := &watcher{t: t, needed: needed}
+// newCosignedCluster returns a cluster whose checkpoints are cosigned.
+func newCosignedCluster(t *testing.T, needed bool) (*cluster, *fakeWitnesses) {
+	w := &fakeWitnesses{t: t, needed: needed}
 	c := newSigningCluster(t, 3, func(o *Options) {
 		w.now = o.Now
 		o.Signing.Cosign, o.Signing.CosignRequired = w.cosign, needed
@@ -32,12 +32,12 @@ func newWatched(t *testing.T, needed bool) (*cluster, *watcher) {
 	return c, w
 }
 
-func (w *watcher) cosign(_ context.Context, s sign.Signed) (string, bool, error) {
+func (w *fakeWitnesses) cosign(_ context.Context, s sign.Signed) (string, bool, error) {
 	w.calls = append(w.calls, w.now())
-	if w.away {
+	if w.down {
 		return s.Note, !w.needed, errors.New("w1 does not answer")
 	}
-	if w.signed(s) {
+	if w.isCosigned(s) {
 		return s.Note, true, nil
 	}
 	note, err := sign.Checkpoint(&s.Checkpoint, w.key)
@@ -48,47 +48,49 @@ func (w *watcher) cosign(_ context.Context, s sign.Signed) (string, bool, error)
 	return s.Note + line, true, nil
 }
 
-func (w *watcher) signed(s sign.Signed) bool {
+func (w *fakeWitnesses) isCosigned(s sign.Signed) bool {
 	_, err := sign.Open(s.Note, w.key.Verifier())
 	return err == nil
 }
 
-// shown says whether all nodes show a checkpoint of as many entries as they have, with the witness's signature or without.
-func (w *watcher) shown(c *cluster, signed bool) bool {
+// allShow reports whether every node shows a checkpoint that covers all its entries, with or
+// without the witness's signature as signed specifies.
+func (w *fakeWitnesses) allShow(c *cluster, signed bool) bool {
 	for _, m := range c.nodes {
-		if s := m.node.ledger.Signing(); s == nil || s.Shown.Size != m.node.ledger.NextSeq() || w.signed(s.Shown) != signed {
+		if s := m.node.ledger.Signing(); s == nil || s.Shown.Size != m.node.ledger.NextSeq() || w.isCosigned(s.Shown) != signed {
 			return false
 		}
 	}
 	return true
 }
 
-// A ledger that can do without its witnesses waits for them once, and gets their signatures when they are back, though nothing was
-// written since.
-func TestWitnessesThatComeLate(t *testing.T) {
-	c, w := newWatched(t, false)
-	c.until("all show a cosigned checkpoint", func() bool { return w.shown(c, true) })
-	w.away = true
+// TestOptionalWitnessesCatchUp checks that a ledger with optional witnesses waits for them once,
+// and obtains their signatures when they return, even without new writes.
+func TestOptionalWitnessesCatchUp(t *testing.T) {
+	c, w := newCosignedCluster(t, false)
+	c.until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
+	w.down = true
 	size := c.mustWrite(c.follower(), "key", "alone").FirstSeq + 1
 	c.mustCover(c.follower(), size)
-	c.until("all show one without the witness", func() bool { return w.shown(c, false) })
+	c.until("all show a checkpoint without a cosignature", func() bool { return w.allShow(c, false) })
 	last := c.leader().log.LastIndex()
 	if c.tick(150); c.leader().log.LastIndex() != last {
-		t.Errorf("%d commands while the witness was away", c.leader().log.LastIndex()-last)
+		t.Errorf("%d commands were logged while the witness was down", c.leader().log.LastIndex()-last)
 	}
-	w.away = false
-	c.until("all show it with the signature", func() bool { return w.shown(c, true) })
+	w.down = false
+	c.until("all show the checkpoint with a cosignature", func() bool { return w.allShow(c, true) })
 	last = c.leader().log.LastIndex()
 	if c.tick(150); c.leader().log.LastIndex() != last {
-		t.Errorf("%d commands while nothing was to be done", c.leader().log.LastIndex()-last)
+		t.Errorf("%d commands were logged while idle", c.leader().log.LastIndex()-last)
 	}
 }
 
-// A checkpoint that needs its witnesses is shown to nobody without them. Signing goes on.
-func TestWitnessesThatAreNeeded(t *testing.T) {
-	c, w := newWatched(t, true)
-	c.until("all show a cosigned checkpoint", func() bool { return w.shown(c, true) })
-	w.away = true
+// TestRequiredWitnesses checks that a checkpoint is not shown without its required cosignatures,
+// and that signing continues.
+func TestRequiredWitnesses(t *testing.T) {
+	c, w := newCosignedCluster(t, true)
+	c.until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
+	w.down = true
 	before := c.node(1).ledger.Signing().Shown
 	size := c.mustWrite(c.follower(), "key", "unseen").FirstSeq + 1
 	for _, n := range []*Node{c.leader(), c.follower()} {
@@ -96,24 +98,25 @@ func TestWitnessesThatAreNeeded(t *testing.T) {
 			t.Errorf("node %d shows %+v, %v", n.opts.NodeID, s, err)
 		}
 	}
-	c.tick(63) // the reason stays when the entry is long overdue
+	c.tick(63) // the reason must remain after the entry is long overdue
 	if p := c.leader().SigningStatus().Problem; !strings.Contains(p, "w1 does not answer") {
-		t.Errorf("the leader says %q", p)
+		t.Errorf("the leader reports the problem %q", p)
 	}
 	for _, m := range c.nodes {
 		if s := m.node.ledger.Signing(); s.Shown != before || s.Newest.Size < size {
 			t.Errorf("node %d: %+v", m.id, s)
 		}
 	}
-	w.away = false
-	c.until("all show it", func() bool { return w.shown(c, true) })
+	w.down = false
+	c.until("all show the checkpoint", func() bool { return w.allShow(c, true) })
 	c.mustCover(c.follower(), size)
 }
 
-// Witnesses get one checkpoint a second at most, however many are signed.
-func TestWitnessesAreNotHurried(t *testing.T) {
-	c, w := newWatched(t, false)
-	c.until("all show a cosigned checkpoint", func() bool { return w.shown(c, true) })
+// TestWitnessRequestsAreRateLimited checks that witnesses receive at most one checkpoint per
+// second, however many are signed.
+func TestWitnessRequestsAreRateLimited(t *testing.T) {
+	c, w := newCosignedCluster(t, false)
+	c.until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
 	w.calls = nil
 	signatures := c.leader().ledger.Signing().Newest.Size
 	for range 30 {
@@ -122,25 +125,26 @@ func TestWitnessesAreNotHurried(t *testing.T) {
 		c.tick(1)
 	}
 	if n := c.leader().ledger.Signing().Newest.Size - signatures; n < 30 {
-		t.Errorf("%d entries are signed", n)
+		t.Errorf("only %d entries were signed", n)
 	}
 	for i := 1; i < len(w.calls); i++ {
 		if d := w.calls[i].Sub(w.calls[i-1]); d < time.Second {
-			t.Errorf("the witnesses were asked again after %v", d)
+			t.Errorf("the witnesses were called again after %v", d)
 		}
 	}
 	if len(w.calls) < 2 {
-		t.Errorf("the witnesses were asked %d times", len(w.calls))
+		t.Errorf("the witnesses were called %d times", len(w.calls))
 	}
 }
 
-// Checkpoints are published while callers keep the leader signing without a pause.
-func TestWitnessesAreAskedUnderDemand(t *testing.T) {
-	c, w := newWatched(t, false)
-	c.until("all show a cosigned checkpoint", func() bool { return w.shown(c, true) })
+// TestWitnessesAreCalledUnderLoad checks that checkpoints are published while callers keep the
+// leader signing continuously.
+func TestWitnessesAreCalledUnderLoad(t *testing.T) {
+	c, w := newCosignedCluster(t, false)
+	c.until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
 	n := c.leader()
 	before := n.ledger.Signing().Shown.Size
-	c.nodes[n.opts.NodeID-1].lazy["sign"] = true
+	c.nodes[n.opts.NodeID-1].suspended["sign"] = true
 	for range 30 {
 		n.BeginCovering(c.mustWrite(n, "key", "v").FirstSeq+1, time.Time{})
 		c.tick(1)
@@ -153,14 +157,15 @@ func TestWitnessesAreAskedUnderDemand(t *testing.T) {
 	}
 }
 
-// A caller that needs witnesses waits for their next turn, a second away, and for their answer.
-func TestWitnessesAreWaitedFor(t *testing.T) {
-	c, w := newWatched(t, true)
-	c.until("all show a cosigned checkpoint", func() bool { return w.shown(c, true) })
+// TestCallerWaitsForWitnesses checks that a caller waits for the next witness round, one second
+// later, and for its response.
+func TestCallerWaitsForWitnesses(t *testing.T) {
+	c, w := newCosignedCluster(t, true)
+	c.until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
 	n := c.follower()
 	p := n.BeginCovering(c.mustWrite(n, "key", "v").FirstSeq+1, time.Time{})
 	c.now = c.now.Add(1500 * time.Millisecond)
 	if _, err, done := p.Outcome(); done {
-		t.Errorf("the caller is told: %v", err)
+		t.Errorf("the call completed early: %v", err)
 	}
 }

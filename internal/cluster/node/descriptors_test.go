@@ -11,7 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// restartFailingOpens starts a machine that is down. Once it runs, its opens fail whenever fails says so.
+// restartFailingOpens starts a machine that is down. Once it is running, its open calls fail
+// whenever fails returns true.
 func (c *cluster) restartFailingOpens(id uint64, fails func() bool) {
 	m := c.member(id)
 	m.opts.AwaitDescriptor = func(error) bool { return true }
@@ -24,7 +25,7 @@ func (c *cluster) restartFailingOpens(id uint64, fails func() bool) {
 	c.restart(id)
 }
 
-func TestNoDescriptorsRefusesWritesAndSaysWhy(t *testing.T) {
+func TestDescriptorShortageRejectsWrites(t *testing.T) {
 	c := newCluster(t, 1, trimEarly)
 	c.leader()
 	c.kill(1)
@@ -50,13 +51,14 @@ func TestNoDescriptorsRefusesWritesAndSaysWhy(t *testing.T) {
 	}
 	short = false
 	c.mustWrite(n, "key", "again")
-	c.until("the status is good", func() bool { return n.Status().WritesFault+n.Status().Warning == "" })
+	c.until("the fault is cleared", func() bool { return n.Status().WritesFault+n.Status().Warning == "" })
 }
 
-// TestNoDescriptorsNowAndThen: a member installs a snapshot, begins log files, flushes and merges while a third of its opens fail.
-func TestNoDescriptorsNowAndThen(t *testing.T) {
+// TestIntermittentDescriptorShortage checks that a member installs a snapshot, creates log files,
+// flushes and compacts while a third of its open calls fail.
+func TestIntermittentDescriptorShortage(t *testing.T) {
 	for seed := range uint64(6) {
-		c, _ := lags(t)
+		c, _ := newLaggingCluster(t)
 		draw, short := rand.New(rand.NewPCG(seed, 0)), true
 		c.restartFailingOpens(3, func() bool { return short && draw.IntN(3) == 0 })
 		n := c.node(3)
@@ -72,6 +74,6 @@ func TestNoDescriptorsNowAndThen(t *testing.T) {
 		}
 		c.fillSegments(2)
 		short = false
-		c.caughtUp()
+		c.awaitCaughtUp()
 	}
 }

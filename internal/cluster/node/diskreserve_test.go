@@ -14,7 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// loggedLines is a log.
+// loggedLines collects log output.
 type loggedLines struct{ lines []string }
 
 func (l *loggedLines) Write(b []byte) (int, error) {
@@ -36,8 +36,9 @@ func isDiskFull(err error) bool {
 	return errors.As(err, &refused) && refused.Reason == nodeapi.DiskFull
 }
 
-// TestReserveIsKept lets clients write until they are refused: the reserve is free then, and what is in memory besides;
-// all that the node does for itself goes on within it, down to a term of its own; and with space the writes go on.
+// TestReserveIsKept writes until writes are rejected. The reserve and the space for the memtables
+// must then be free. The node's own work, including an election, must proceed within the reserve,
+// and writes must resume when there is space.
 func TestReserveIsKept(t *testing.T) {
 	var log loggedLines
 	const reserve = 20 << 20
@@ -70,25 +71,25 @@ func TestReserveIsKept(t *testing.T) {
 	}
 	if st := n.Status(); !strings.Contains(st.WritesFault, "free") || !st.Ready || st.Members[0].Healthy ||
 		st.Members[0].Detail == "" {
-		t.Errorf("the status of a node that is short of space: %+v", st)
+		t.Errorf("status with a low disk: %+v", st)
 	}
 	if log.count("short of disk space") != 1 || log.count("space again") != 0 {
 		t.Errorf("logged: %q", log.lines)
 	}
 	if n.metrics == nil || n.space.reserve.Load() < reserve || n.space.free.Load() <= 0 {
-		t.Errorf("figures: free %d, reserve %d", n.space.free.Load(), n.space.reserve.Load())
+		t.Errorf("free %d, reserve %d", n.space.free.Load(), n.space.reserve.Load())
 	}
 	if got, err := c.read(n, "key-0001"); err != nil || got != value {
 		t.Errorf("a read: %v", err)
 	}
 
-	// A seal, which the reserve is for. What it flushes makes space by the log files that go.
+	// A seal uses the reserve. Flushing lets log files be removed, which frees space.
 	through, _ := n.Ledger().Root()
 	p := &Pending{write: newProposal(ledger.SealNow())}
 	if err := n.submitter.enqueue(p.write); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.outcome(p); err != nil {
+	if _, err := c.awaitOutcome(p); err != nil {
 		t.Fatalf("a seal: %v", err)
 	}
 	c.until("a flush", func() bool {
@@ -99,7 +100,8 @@ func TestReserveIsKept(t *testing.T) {
 		return installed >= through
 	})
 
-	// The rest is taken by others, and the power goes: the node starts, leads, and answers.
+	// Other programs fill the rest of the disk, and the power fails. The node must still start,
+	// become the leader and serve reads.
 	m.fsys.SetLimit(m.fsys.Used())
 	c.tick(11)
 	if _, err := c.write(n, "more", "x"); !isDiskFull(err) {
@@ -127,8 +129,8 @@ func TestReserveIsKept(t *testing.T) {
 	}
 }
 
-// TestReserveHasAMargin: a disk that is about as full as it may be does not turn writes off and on.
-func TestReserveHasAMargin(t *testing.T) {
+// TestReserveHysteresis checks that writes do not flap when the free space is close to the reserve.
+func TestReserveHysteresis(t *testing.T) {
 	const reserve = 8 << 20
 	c := newCluster(t, 1, func(o *Options) { o.DiskReserveBytes = reserve })
 	n, m := c.leader(), c.member(1)
@@ -138,32 +140,32 @@ func TestReserveHasAMargin(t *testing.T) {
 		return n.space.low.Load()
 	}
 	if short(reserve) {
-		t.Error("short with all of the reserve free")
+		t.Error("the disk is low with the whole reserve free")
 	}
 	if !short(reserve - 64<<10) {
-		t.Error("not short with less than the reserve free")
+		t.Error("the disk is not low with less than the reserve free")
 	}
 	if !short(reserve + reserve/16) {
-		t.Error("not short any more as soon as a little more is free")
+		t.Error("the disk recovered within the hysteresis margin")
 	}
 	if short(reserve + reserve/8) {
-		t.Error("short with an eighth more than the reserve free")
+		t.Error("the disk is still low with an eighth more than the reserve free")
 	}
 }
 
-func TestChosenReserve(t *testing.T) {
+func TestDefaultReserve(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	n := c.leader()
 	for total, want := range map[uint64]int64{
 		0: minFreeBytes + 64<<10, 100 << 20: minFreeBytes + 64<<10, 10 << 30: (10 << 30) / 100, 1 << 50: 1 << 30,
 	} {
 		if got := n.disk.baseReserve(total); got != want {
-			t.Errorf("of a disk of %d bytes %d are kept, want %d", total, got, want)
+			t.Errorf("reserve for a disk of %d bytes is %d, want %d", total, got, want)
 		}
 	}
 }
 
-// fillDisk leaves a node without space; freeDisk gives it back.
+// fillDisk leaves a node without free space, and freeDisk reverts that.
 func (c *cluster) fillDisk(id uint64) {
 	m := c.member(id)
 	m.fsys.SetLimit(m.fsys.Used())
@@ -171,7 +173,7 @@ func (c *cluster) fillDisk(id uint64) {
 
 func (c *cluster) freeDisk(id uint64) { c.member(id).fsys.SetLimit(0) }
 
-// healthyMembers lists whom a node thinks healthy.
+// healthyMembers returns the members that n reports as healthy.
 func healthyMembers(n *Node) (ids []uint64) {
 	for _, m := range n.Status().Members {
 		if m.Healthy {
@@ -181,9 +183,10 @@ func healthyMembers(n *Node) (ids []uint64) {
 	return ids
 }
 
-// TestShortFollower: one full disk of three stops nobody, is shown by all, and its node catches up; a second one stops
-// the writes with an answer that names both, and so does one together with a node that is down.
-func TestShortFollower(t *testing.T) {
+// TestFollowerWithFullDisk checks that one full disk of three does not stop writes, is reported by
+// all nodes, and that its node catches up later. A second full disk, or a failed node, causes
+// rejections that name the full disks.
+func TestFollowerWithFullDisk(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead := c.leader()
 	var others []uint64
@@ -200,12 +203,12 @@ func TestShortFollower(t *testing.T) {
 		c.mustWrite(lead, fmt.Sprintf("key-%02d", i), strings.Repeat("x", 8<<10))
 	}
 	if lead = c.leader(); len(healthyMembers(lead)) != 2 {
-		t.Errorf("the leader takes %v for healthy; the disk of node %d is full", healthyMembers(lead), a)
+		t.Errorf("the leader reports %v as healthy, but the disk of node %d is full", healthyMembers(lead), a)
 	}
 	for _, id := range []uint64{a, b} {
 		for _, m := range c.node(id).Status().Members {
 			if m.Healthy == (m.NodeID == a) || (m.Detail != "") != (m.NodeID == a) {
-				t.Errorf("node %d says of node %d: healthy %v, %q; the disk of node %d is full", id, m.NodeID, m.Healthy,
+				t.Errorf("node %d reports node %d as healthy=%v, %q; the disk of node %d is full", id, m.NodeID, m.Healthy,
 					m.Detail, a)
 			}
 		}
@@ -214,7 +217,7 @@ func TestShortFollower(t *testing.T) {
 		t.Errorf("node %d, whose disk is full: warning %q, writes %q", a, st.Warning, st.WritesFault)
 	}
 	if st := lead.Status(); st.WritesFault != "" {
-		t.Errorf("the leader refuses writes: %s", st.WritesFault)
+		t.Errorf("the leader rejects writes: %s", st.WritesFault)
 	}
 
 	refused := func(what string, names ...uint64) {
@@ -236,7 +239,7 @@ func TestShortFollower(t *testing.T) {
 	c.tick(20)
 	c.mustWrite(lead, "key", "value")
 	c.pause(b)
-	c.tick(8) // the leader does not hear of it any more, and leads yet
+	c.tick(8) // the leader sees the node as inactive but has not stepped down yet
 	if lead.status.Load().Leader == lead.opts.NodeID {
 		refused("one full disk, and one node down", a)
 	}
@@ -245,14 +248,15 @@ func TestShortFollower(t *testing.T) {
 	lead = c.leader()
 	c.tick(30)
 	c.mustWrite(c.leader(), "last", "value")
-	c.agree()
+	c.awaitEqualLedgers()
 	if got := healthyMembers(c.leader()); len(got) != 3 {
 		t.Errorf("healthy at the end: %v", got)
 	}
 }
 
-// TestShortLeader: a leader without space hands over to a node that has some, and not to another one.
-func TestShortLeader(t *testing.T) {
+// TestLeaderWithFullDisk checks that a leader without space transfers leadership only to a node
+// that has space.
+func TestLeaderWithFullDisk(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead := c.leader()
 	c.tick(20)
@@ -265,17 +269,17 @@ func TestShortLeader(t *testing.T) {
 		n := c.leader()
 		return n.opts.NodeID != id && n.opts.NodeID != full
 	})
-	c.tick(20) // it hears how the others are
+	c.tick(20) // let the new leader receive the disk reports
 	if _, err := c.write(c.leader(), "key", "value"); !isDiskFull(err) {
-		t.Errorf("two of three disks are full, and a write gets %v", err)
+		t.Errorf("write with two of three disks full: %v", err)
 	}
 	c.freeDisk(full)
 	c.tick(20)
 	c.mustWrite(c.leader(), "key", "value")
 }
 
-// TestFollowerLeavesSpaceForSegments: what a leader sends does not make a follower use up the space in which it can
-// write what it holds in memory into segments.
+// TestFollowerLeavesSpaceForSegments checks that replication does not use up the space that a
+// follower needs to flush its memtables.
 func TestFollowerLeavesSpaceForSegments(t *testing.T) {
 	c := newCluster(t, 3, func(o *Options) {
 		o.WAL.FileBytes, o.Ledger.SealBytes, o.DiskReserveBytes = 1<<20, 1<<30, 1
@@ -288,19 +292,20 @@ func TestFollowerLeavesSpaceForSegments(t *testing.T) {
 		c.mustWrite(lead, fmt.Sprintf("key-%03d", i), strings.Repeat("x", 64<<10))
 	}
 	space, _ := m.fsys.Space("data")
-	// It has made up its mind before the present log file and the next one were filled.
+	// The follower made its decision before the current and the next log file were filled.
 	if least := minFreeBytes + n.Ledger().UnflushedBytes() - 2*n.log.FileBytes(); int64(space.Free) < least || space.Free > minFreeBytes+8<<20 {
-		t.Errorf("%d bytes are free, at least %d should be", space.Free, least)
+		t.Errorf("%d bytes are free, want at least %d", space.Free, least)
 	}
 	if !n.writer.blocked {
-		t.Error("the follower takes all that is sent")
+		t.Error("the follower's log writer is not blocked")
 	}
 	m.fsys.SetLimit(0)
 	c.tick(20)
-	c.agree()
+	c.awaitEqualLedgers()
 }
 
-// TestSpaceUnknown: a file system that does not tell its free space is used until it is full.
+// TestSpaceUnknown checks that a file system that does not report its free space is used until it
+// is full.
 func TestSpaceUnknown(t *testing.T) {
 	fsys := vfs.NewInject(vfs.NewMem(), func(op vfs.Op) vfs.Decision {
 		if op.Kind == vfs.OpSpace {

@@ -20,9 +20,9 @@ func TestFirstStartOnFullDisk(t *testing.T) {
 	n, err := Open(testOptions(fsys))
 	if err == nil {
 		n.Close()
-		t.Error("a node without a log was founded")
+		t.Error("a node was bootstrapped without a log")
 	} else if !vfs.IsNoSpace(err) {
-		t.Errorf("the error does not say that the disk is full: %v", err)
+		t.Errorf("got %v, want a disk full error", err)
 	}
 	fsys.SetLimit(0)
 	n = openNode(t, testOptions(fsys))
@@ -31,12 +31,13 @@ func TestFirstStartOnFullDisk(t *testing.T) {
 	}
 }
 
-// Writes for which a log file would have to be made that does not fit are refused before they enter the log, also when
-// the write itself would fit; and they are taken again when there is space.
-func TestWritesRefusedBeforeTheLogIsFull(t *testing.T) {
+// TestWritesRejectedBeforeLogIsFull checks that a write that needs a log file for which there is no
+// space is rejected before it enters the log, even if the write itself would fit. Writes must
+// resume when there is space.
+func TestWritesRejectedBeforeLogIsFull(t *testing.T) {
 	fsys := vfs.NewMem()
 	opts := testOptions(fsys)
-	opts.WAL.FileBytes = 20 << 20 // more than what is free, less what segments are left
+	opts.WAL.FileBytes = 20 << 20 // more than the free space minus the space kept for segments
 	opts.Ledger.SealBytes = 1 << 30
 	n := openNode(t, opts)
 	fsys.SetLimit(fsys.Used() + 18<<20)
@@ -65,11 +66,11 @@ func TestWritesRefusedBeforeTheLogIsFull(t *testing.T) {
 	}
 }
 
-// TestFullDiskShows: a disk without space for another log file is a warning as long as the present one takes writes,
-// and a fault only then.
-func TestFullDiskShows(t *testing.T) {
+// TestFullDiskInStatus checks that a lack of space for the next log file is a warning while the
+// current file accepts writes, and a fault afterwards.
+func TestFullDiskInStatus(t *testing.T) {
 	fsys := vfs.NewMem()
-	fsys.SetLimit(1 << 20) // a log file, and not enough to leave for segments
+	fsys.SetLimit(1 << 20) // one log file, but not the space kept for segments
 	opts := testOptions(fsys)
 	opts.Ledger.SealBytes = 1 << 30
 	opts.DiskReserveBytes = 1
@@ -82,7 +83,7 @@ func TestFullDiskShows(t *testing.T) {
 		cmd := put("k", strings.Repeat("x", size))
 		for i := 0; ; i++ {
 			if st := n.Status(); i == 0 && size > 0 && (st.WritesFault != "" || st.Warning == "") {
-				t.Errorf("writes of %d bytes fit, and the status says %q, warning %q", size, st.WritesFault, st.Warning)
+				t.Errorf("writes of %d bytes fit, but the fault is %q and the warning is %q", size, st.WritesFault, st.Warning)
 			}
 			_, err := n.Write(ctx, cmd)
 			if err == nil && i < 1000 {
@@ -96,11 +97,11 @@ func TestFullDiskShows(t *testing.T) {
 		}
 	}
 	if st := n.Status(); !strings.Contains(st.WritesFault, "full") {
-		t.Errorf("writes are refused, and the status says %q", st.WritesFault)
+		t.Errorf("writes are rejected, but the fault is %q", st.WritesFault)
 	}
 	fsys.SetLimit(0)
 	if !n.cleaner.prepareNextFile() {
-		t.Fatal("there is space, and no log file")
+		t.Fatal("no log file was preallocated although there is space")
 	}
 	if _, err := n.Write(ctx, put("k", "")); err != nil {
 		t.Fatal(err)
@@ -110,9 +111,9 @@ func TestFullDiskShows(t *testing.T) {
 	}
 }
 
-// TestLogLeavesSpaceForSegments lets the log fill a disk on which a log and segments as large as they may be do not fit
-// together: it stops in time, what it holds can be flushed, and writes go on in the space that this makes. The log has
-// room for the seal that it takes, even when others have taken all of the disk.
+// TestLogLeavesSpaceForSegments uses a disk that cannot hold both the log and the segments at their
+// maximum size. The log must stop growing in time to flush its entries, and writes must resume in
+// the freed space. The log must have space for the seal even if other programs fill the disk.
 func TestLogLeavesSpaceForSegments(t *testing.T) {
 	fsys := vfs.NewMem()
 	const disk = 46 << 20
@@ -121,7 +122,7 @@ func TestLogLeavesSpaceForSegments(t *testing.T) {
 	opts.WAL.FileBytes = 4 << 20
 	opts.Ledger.SealBytes = 24 << 20
 	opts.Ledger.SealAge = time.Hour
-	opts.DiskReserveBytes = 1 // it is the log's own limit that counts here
+	opts.DiskReserveBytes = 1 // so that the log's own limit applies
 	opts.Ledger.Compression = segfile.NoCompression
 	var later atomic.Int64
 	opts.Now = func() time.Time { return time.Now().Add(time.Duration(later.Load())) }
@@ -148,15 +149,15 @@ func TestLogLeavesSpaceForSegments(t *testing.T) {
 		t.Errorf("%d bytes of the log are left for seals", room)
 	}
 	full, _ := n.Ledger().Root()
-	later.Store(int64(2 * time.Hour)) // what is in memory is now old enough to be sealed
+	later.Store(int64(2 * time.Hour)) // the memtable is now old enough to be sealed
 	fsys.SetLimit(fsys.Used())
 	if err := n.ledger.WaitInstalled(ctx, full); !vfs.IsNoSpace(err) {
-		t.Fatalf("no space for segments, and a seal gets %v", err)
+		t.Fatalf("seal without space for segments: %v", err)
 	}
 	fsys.SetLimit(disk)
 	for err := vfs.ErrInjected; err != nil; err = n.ledger.WaitInstalled(ctx, full) {
 		if ctx.Err() != nil {
-			t.Fatalf("flush of what the log took: %v", err)
+			t.Fatalf("flush: %v", err)
 		}
 	}
 	for errors.As(err, &refused) {

@@ -13,9 +13,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A replica that builds another segment than the log records has diverged, and must not go on serving. When the record
-// comes before the segment is built, as after a restart, it is the flusher that finds out.
-func TestNodeFailsWhenItsFlusherFindsThatItDiverged(t *testing.T) {
+// TestFlusherDetectsDivergence checks that a replica fails if it builds a segment that differs from
+// the recorded one. If the record is applied before the segment is built, as after a restart, the
+// flusher detects the difference.
+func TestFlusherDetectsDivergence(t *testing.T) {
 	var hold atomic.Bool
 	hold.Store(true)
 	opts := testOptions(vfs.NewInject(vfs.NewMem(), func(op vfs.Op) vfs.Decision {
@@ -45,6 +46,6 @@ func TestNodeFailsWhenItsFlusherFindsThatItDiverged(t *testing.T) {
 		t.Fatalf("the node failed for another reason: %v", n.Err())
 	}
 	if err := n.Barrier(ctx); err == nil {
-		t.Fatal("reads go on")
+		t.Fatal("the diverged node still serves reads")
 	}
 }

@@ -12,23 +12,23 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// told is one write and what came of it.
-type told struct {
+// A trackedWrite is a write and its outcome.
+type trackedWrite struct {
 	key string
 	p   *Pending
 }
 
-// begin starts a write of a key of its own through a node.
-func (c *cluster) begin(n *Node, key string) told {
-	return told{key, n.Begin(put(key, "value of "+key), c.now.Add(5*time.Second))}
+// beginWrite starts a write of a unique key through n.
+func (c *cluster) beginWrite(n *Node, key string) trackedWrite {
+	return trackedWrite{key, n.Begin(put(key, "value of "+key), c.now.Add(5*time.Second))}
 }
 
-// judge compares what clients were told with what is in the ledger: an acknowledged write is there once, at its seq; one
-// that was refused is not there; of the rest nothing is known, but that it is not there twice. gone says of writes whose
-// node has died with them that nobody was told.
-func (c *cluster) judge(all []told) (acked, refused, unknown int) {
+// checkWrites compares the clients' outcomes with the ledger. An acknowledged write must be present
+// once, at its seq. A rejected write must be absent. Any other write, including one that has no
+// outcome because its node crashed, must be present at most once.
+func (c *cluster) checkWrites(all []trackedWrite) (acked, refused, unknown int) {
 	c.t.Helper()
-	c.agree()
+	c.awaitEqualLedgers()
 	l := c.leader().Ledger()
 	for _, w := range all {
 		versions := 0
@@ -52,15 +52,15 @@ func (c *cluster) judge(all []told) (acked, refused, unknown int) {
 		case err == nil:
 			acked++
 			if versions == 0 || seq != r.FirstSeq {
-				c.t.Errorf("%s was acknowledged at %d, and there are %d versions, at %d", w.key, r.FirstSeq, versions, seq)
+				c.t.Errorf("%s was acknowledged at seq %d, but has %d versions, the last at seq %d", w.key, r.FirstSeq, versions, seq)
 			}
 		case errors.As(err, &u):
 			refused++
 			if versions > 0 {
-				c.t.Errorf("%s was refused (%v), and is there at %d", w.key, err, seq)
+				c.t.Errorf("%s was rejected (%v), but is at seq %d", w.key, err, seq)
 			}
 		default:
-			c.t.Errorf("%s: %v tells nothing of the outcome", w.key, err)
+			c.t.Errorf("%s: error %v does not indicate an outcome", w.key, err)
 		}
 	}
 	return acked, refused, unknown
@@ -69,27 +69,27 @@ func (c *cluster) judge(all []told) (acked, refused, unknown int) {
 func isForward(p packet) bool {
 	return len(p.request) > 0 && requestKind(p.request[0]) == requestForward
 }
-func isAnswer(p packet) bool {
+func isForwardResponse(p packet) bool {
 	return len(p.request) > 0 && requestKind(p.request[0]) == requestForwardResponses
 }
 
-// TestLeaderDiesWithForwardedWrites kills the leader with a follower's write in each phase of its way.
+// TestLeaderDiesWithForwardedWrites kills the leader in each phase of a forwarded write.
 func TestLeaderDiesWithForwardedWrites(t *testing.T) {
 	for _, phase := range []struct {
 		name    string
-		arrange func(c *cluster, leader uint64) // how far the write gets
-		there   bool                            // it must be there in the end
-		absent  bool                            // it cannot be
+		arrange func(c *cluster, leader uint64) // stops the write in this phase
+		there   bool                            // the write must be in the ledger at the end
+		absent  bool                            // the write must not be in the ledger
 	}{
-		{"on its way to the leader", func(c *cluster, leader uint64) { c.hold = isForward }, false, true},
-		{"queued at the leader", func(c *cluster, leader uint64) { c.member(leader).lazy["turn"] = true }, false, true},
-		{"proposed, and not sent on", func(c *cluster, leader uint64) {
+		{"in flight to the leader", func(c *cluster, leader uint64) { c.hold = isForward }, false, true},
+		{"queued at the leader", func(c *cluster, leader uint64) { c.member(leader).suspended["turn"] = true }, false, true},
+		{"proposed but not replicated", func(c *cluster, leader uint64) {
 			c.hold = func(p packet) bool { return p.from == leader }
 		}, false, true},
-		{"replicated, and not acknowledged", func(c *cluster, leader uint64) {
+		{"replicated but not acknowledged", func(c *cluster, leader uint64) {
 			c.hold = func(p packet) bool { return p.to == leader && !isForward(p) }
 		}, true, false},
-		{"applied, and not answered", func(c *cluster, leader uint64) { c.hold = isAnswer }, true, false},
+		{"applied but response not delivered", func(c *cluster, leader uint64) { c.hold = isForwardResponse }, true, false},
 	} {
 		t.Run(phase.name, func(t *testing.T) {
 			c := newCluster(t, 3, nil)
@@ -97,29 +97,29 @@ func TestLeaderDiesWithForwardedWrites(t *testing.T) {
 			c.mustWrite(lead, "before", "")
 			through := c.follower()
 			phase.arrange(c, lead.opts.NodeID)
-			w := c.begin(through, "key")
+			w := c.beginWrite(through, "key")
 			c.settle()
 			c.kill(lead.opts.NodeID)
 			c.hold = nil
-			c.outcome(w.p)
+			c.awaitOutcome(w.p)
 			c.restart(lead.opts.NodeID)
 			c.mustWrite(c.leader(), "after", "")
 			_, err, _ := w.p.Outcome()
 			var u *nodeapi.Unavailable
 			if !errors.As(err, &u) || u.Reason != nodeapi.OutcomeUnknown {
-				t.Errorf("outcome %v, which nobody can know", err)
+				t.Errorf("got %v, want an unknown outcome", err)
 			}
-			c.judge([]told{w})
+			c.checkWrites([]trackedWrite{w})
 			_, err = c.leader().Ledger().Get([]byte("key"), ledger.Selector{})
 			if (phase.there && err != nil) || (phase.absent && err == nil) {
-				t.Errorf("in the end: %v", err)
+				t.Errorf("final read: %v", err)
 			}
 		})
 	}
 }
 
-// TestForwardDeliveredTwice delivers each forward again and again, at once, later, and when its leader leads no more: it
-// is applied once, and what was applied is not refused.
+// TestForwardDeliveredTwice redelivers each batch immediately, later, and after its leader has been
+// deposed. Each write must be applied once, and an applied write must not be rejected.
 func TestForwardDeliveredTwice(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead := c.leader()
@@ -128,27 +128,28 @@ func TestForwardDeliveredTwice(t *testing.T) {
 	c.lost = func(p packet) bool {
 		if isForward(p) {
 			copies = append(copies, p)
-			c.hand(p)
+			c.deliverPacket(p)
 		}
 		return false
 	}
-	var all []told
+	var all []trackedWrite
 	for i := range 10 {
-		all = append(all, c.begin(through, fmt.Sprint("early-", i)))
+		all = append(all, c.beginWrite(through, fmt.Sprint("early-", i)))
 		c.settle()
 	}
 	again := func() {
 		for _, p := range copies {
-			c.hand(p)
+			c.deliverPacket(p)
 		}
 		c.settle()
 	}
 	again()
-	// The leader is cut off with a write, which it loses; the same forward comes again when it follows.
+	// The leader is partitioned and loses a write. The same batch arrives again when it is a
+	// follower.
 	cut := func(p packet) bool { return (p.from == lead.opts.NodeID || p.to == lead.opts.NodeID) && !isForward(p) }
 	deliver := c.lost
 	c.lost = func(p packet) bool { deliver(p); return cut(p) }
-	all = append(all, c.begin(through, "lost"))
+	all = append(all, c.beginWrite(through, "lost"))
 	c.settle()
 	c.until("another leader", func() bool {
 		for _, m := range c.nodes {
@@ -162,14 +163,15 @@ func TestForwardDeliveredTwice(t *testing.T) {
 	c.leader()
 	again()
 	for _, w := range all {
-		c.outcome(w.p)
+		c.awaitOutcome(w.p)
 	}
 	again()
-	c.judge(all)
+	c.checkWrites(all)
 }
 
-// TestNoCircle makes two followers each hold the other for the leader: their clients' writes are not passed on and on.
-func TestNoCircle(t *testing.T) {
+// TestForwardingDoesNotLoop checks that a forwarded write is not forwarded again when two followers
+// each believe that the other is the leader.
+func TestForwardingDoesNotLoop(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead := c.leader()
 	forwards := 0
@@ -178,26 +180,26 @@ func TestNoCircle(t *testing.T) {
 		if isForward(p) {
 			forwards++
 			if p.from != through.opts.NodeID {
-				t.Errorf("node %d passes on what node %d has passed on to it", p.from, through.opts.NodeID)
+				t.Errorf("node %d forwarded a write again that node %d had forwarded", p.from, through.opts.NodeID)
 			}
 		}
 		return false
 	}
-	w := c.begin(through, "key")
-	c.member(lead.opts.NodeID).lazy["turn"] = true
+	w := c.beginWrite(through, "key")
+	c.member(lead.opts.NodeID).suspended["turn"] = true
 	c.settle()
-	if err := lead.raft.core.Transfer(0); err != nil { // it leads no more when it takes the forward in
+	if err := lead.raft.core.Transfer(0); err != nil { // it is no longer the leader when it handles the batch
 		t.Fatal(err)
 	}
-	c.member(lead.opts.NodeID).lazy["turn"] = false
-	c.outcome(w.p)
+	c.member(lead.opts.NodeID).suspended["turn"] = false
+	c.awaitOutcome(w.p)
 	if forwards > 3 {
 		t.Errorf("one write was forwarded %d times", forwards)
 	}
-	c.judge([]told{w})
+	c.checkWrites([]trackedWrite{w})
 }
 
-// TestForwardQueueIsBounded fills the inbox of a node that does nothing.
+// TestForwardQueueIsBounded fills the inbox of a stalled node.
 func TestForwardQueueIsBounded(t *testing.T) {
 	c := newCluster(t, 3, func(o *Options) { o.MaxInbox, o.MaxInboxBytes, o.MaxQueue = 1000, 1<<20, 100 })
 	lead := c.leader()
@@ -219,19 +221,19 @@ func TestForwardQueueIsBounded(t *testing.T) {
 		lead.ReceiveRequest(from, payload())
 	}
 	if n := len(lead.inbox.batch.frames); n > 1000 || lead.inbox.frameBytes > 1<<20 {
-		t.Errorf("%d frames of %d bytes wait", n, lead.inbox.frameBytes)
+		t.Errorf("the inbox holds %d frames of %d bytes", n, lead.inbox.frameBytes)
 	}
 	if _, err := lead.Turn(); err != nil {
 		t.Fatal(err)
 	}
 	if n := lead.queue.count.Load(); n > 100 {
-		t.Errorf("%d writes wait, at most 100 may", n)
+		t.Errorf("%d writes are queued, want at most 100", n)
 	}
 	c.mustWrite(c.follower(), "key", "value")
 }
 
-// TestOutcomesUnderFaults lets clients write through all nodes of a cluster whose messages are lost, held back, repeated
-// and reordered, and whose nodes are lazy, die and come back.
+// TestOutcomesUnderFaults writes through all nodes of a cluster whose messages are dropped,
+// delayed, duplicated and reordered, and whose nodes stall, crash and restart.
 func TestOutcomesUnderFaults(t *testing.T) {
 	seeds := uint64(60)
 	if testing.Short() {
@@ -242,10 +244,10 @@ func TestOutcomesUnderFaults(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		c := newCluster(t, 3, nil)
 		c.leader()
-		var all []told
+		var all []trackedWrite
 		c.lost = func(p packet) bool {
 			if rng.IntN(20) == 0 {
-				c.wire = append(c.wire, p) // and comes again
+				c.wire = append(c.wire, p) // duplicate it
 			}
 			return rng.IntN(30) == 0
 		}
@@ -259,7 +261,7 @@ func TestOutcomesUnderFaults(t *testing.T) {
 			case rng.IntN(25) == 0:
 				c.kill(m.id)
 			default:
-				all = append(all, c.begin(m.node, fmt.Sprintf("%d-%d", seed, step)))
+				all = append(all, c.beginWrite(m.node, fmt.Sprintf("%d-%d", seed, step)))
 			}
 			rng.Shuffle(len(c.wire), func(i, j int) { c.wire[i], c.wire[j] = c.wire[j], c.wire[i] })
 			for range rng.IntN(6) {
@@ -285,33 +287,33 @@ func TestOutcomesUnderFaults(t *testing.T) {
 		}
 		c.tick(60)
 		c.mustWrite(c.leader(), "last", "")
-		a, r, u := c.judge(all)
+		a, r, u := c.checkWrites(all)
 		acked, refused, unknown = acked+a, refused+r, unknown+u
 		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
 	}
-	t.Logf("%d acknowledged, %d refused, %d unknown", acked, refused, unknown)
+	t.Logf("%d acknowledged, %d rejected, %d unknown", acked, refused, unknown)
 	if acked < refused+unknown {
-		t.Error("too few writes got through for the test to mean much")
+		t.Error("too few writes succeeded for a meaningful test")
 	}
 }
 
-// TestIsolatedLeader: a leader that is cut off acknowledges nothing and serves no read; when it is back, its clients'
-// writes are either in the ledger or their clients know that they may not be.
+// TestIsolatedLeader checks that a partitioned leader acknowledges no write and serves no read.
+// After the partition heals, each write is either in the ledger or was reported as unknown.
 func TestIsolatedLeader(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	old := c.leader()
 	c.mustWrite(old, "key", "1")
 	alone := func(p packet) bool { return p.from == old.opts.NodeID || p.to == old.opts.NodeID }
 	c.lost = alone
-	all := []told{c.begin(old, "a"), c.begin(old, "b")}
-	hasty := told{"hasty", old.Begin(put("hasty", ""), c.now.Add(200*time.Millisecond))}
+	all := []trackedWrite{c.beginWrite(old, "a"), c.beginWrite(old, "b")}
+	hasty := trackedWrite{"hasty", old.Begin(put("hasty", ""), c.now.Add(200*time.Millisecond))}
 	c.settle()
 	c.tick(3)
 	var u *nodeapi.Unavailable
 	if _, err, done := hasty.p.Outcome(); !done || !errors.As(err, &u) || u.Reason != nodeapi.OutcomeUnknown {
-		t.Errorf("a write in the log whose client waits no more: %v, %v", err, done)
+		t.Errorf("a proposed write past its deadline: %v, done=%v", err, done)
 	}
 	var other *Node
 	c.until("another leader", func() bool {
@@ -325,18 +327,18 @@ func TestIsolatedLeader(t *testing.T) {
 	stale := old.BeginBarrier(c.now.Add(time.Second))
 	c.settle()
 	if _, err, done := stale.Outcome(); done && err == nil {
-		t.Error("a leader that nobody follows any more serves a read")
+		t.Error("a deposed leader served a read")
 	}
 	if _, _, done := all[0].p.Outcome(); done {
-		t.Error("a write that is on no quorum has an outcome")
+		t.Error("a write without a quorum has an outcome")
 	}
 	c.lost = nil
 	for _, w := range all {
-		if _, err := c.outcome(w.p); err != nil {
-			t.Errorf("%s was replaced, and could have been proposed by the next leader: %v", w.key, err)
+		if _, err := c.awaitOutcome(w.p); err != nil {
+			t.Errorf("%s was overwritten and should have been retried with the next leader: %v", w.key, err)
 		}
 	}
-	if acked, _, _ := c.judge(append(all, hasty)); acked != 2 {
+	if acked, _, _ := c.checkWrites(append(all, hasty)); acked != 2 {
 		t.Errorf("%d of 2 are acknowledged", acked)
 	}
 	if got, err := c.read(old, "key"); err != nil || got != "2" {
@@ -344,8 +346,8 @@ func TestIsolatedLeader(t *testing.T) {
 	}
 }
 
-// TestPausedLeader: a leader that was paused, and does not know yet that another one has taken its place, serves no read
-// and acknowledges no write on what it knew.
+// TestPausedLeader checks that a leader that was replaced during a pause neither serves a read nor
+// acknowledges a write from its outdated state.
 func TestPausedLeader(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	old := c.leader()
@@ -356,26 +358,26 @@ func TestPausedLeader(t *testing.T) {
 	c.pause(old.opts.NodeID)
 	c.tick(30)
 	c.mustWrite(c.leader(), "key", "2")
-	read, write := old.BeginBarrier(c.now.Add(10*time.Second)), c.begin(old, "late")
+	read, write := old.BeginBarrier(c.now.Add(10*time.Second)), c.beginWrite(old, "late")
 	if _, err, done := read.Outcome(); done && err == nil {
-		t.Fatal("it serves a read before it has heard of anybody")
+		t.Fatal("the old leader served a read without contacting a quorum")
 	}
-	// It works at what was asked of it before anything of the others reaches it.
+	// The old leader handles the requests before any message from its peers reaches it.
 	c.hold = func(p packet) bool { return p.to == old.opts.NodeID }
 	c.resume(old.opts.NodeID)
 	c.settle()
 	for _, p := range []*Pending{read, write.p} {
 		if _, err, done := p.Outcome(); done && err == nil {
-			t.Fatal("it answers on its own word")
+			t.Fatal("the old leader completed a request without contacting a quorum")
 		}
 	}
 	c.hold = nil
-	if _, err := c.outcome(read); err != nil {
+	if _, err := c.awaitOutcome(read); err != nil {
 		t.Error(err)
 	}
 	if e, err := old.Ledger().Get([]byte("key"), ledger.Selector{}); err != nil || string(e.Value) != "2" {
-		t.Errorf("it reads %v, %v", e, err)
+		t.Errorf("the old leader reads %v, %v", e, err)
 	}
-	c.outcome(write.p)
-	c.judge([]told{write})
+	c.awaitOutcome(write.p)
+	c.checkWrites([]trackedWrite{write})
 }

@@ -8,11 +8,12 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestLevelRises: the cluster speaks a level when its last member understands it, and every directory says so.
+// TestLevelRises checks that the cluster reaches a feature level once its last member supports it,
+// and that every directory records it.
 func TestLevelRises(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.levels = map[uint64]uint16{1: identity.Level, 2: identity.Level}
-	c.introduced()
+	c.awaitIntroductions()
 	c.tick(50)
 	formats := func(want int) {
 		t.Helper()
@@ -24,10 +25,10 @@ func TestLevelRises(t *testing.T) {
 	}
 	formats(1)
 	if st := c.leader().Status().Members[2]; st.LevelKnown && st.NodeID != c.leader().opts.NodeID {
-		t.Errorf("%+v: nobody has told it", st)
+		t.Errorf("%+v: the level is known although it was never announced", st)
 	}
 	c.levels[3] = identity.Level
-	c.until("all speak it", func() bool {
+	c.until("all members reach the level", func() bool {
 		for _, m := range c.nodes {
 			if m.node.Status().Level != identity.Level {
 				return false
@@ -46,13 +47,13 @@ func TestLevelRises(t *testing.T) {
 	c.levels[3] = 0
 	if lead := c.leader(); lead.opts.NodeID != 3 {
 		if st := lead.Status().Members[2]; st.Healthy || st.Detail == "" {
-			t.Errorf("a program that is too old: %+v", st)
+			t.Errorf("status of a member that is too old: %+v", st)
 		}
 	}
 }
 
-// TestLevelWaitsForSpace: a leader whose disk is full cannot mark its directory. Its log goes on meanwhile, and the level
-// rises when there is space.
+// TestLevelWaitsForSpace checks that a leader that cannot mark its directory because the disk is
+// full keeps writing its log, and raises the level when there is space.
 func TestLevelWaitsForSpace(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	n, fsys := c.node(1), c.member(1).fsys
@@ -66,16 +67,17 @@ func TestLevelWaitsForSpace(t *testing.T) {
 	}
 	fsys.SetLimit(0)
 	c.until("the level rises", func() bool { return n.Status().Level == identity.Level })
-	c.until("it is known that there is space", func() bool { return n.Status().WritesFault == "" })
+	c.until("the disk fault is cleared", func() bool { return n.Status().WritesFault == "" })
 	c.mustWrite(n, "key", "value")
 }
 
-// TestDirectoryIsMarkedFirst: nothing of a level is in a directory whose IDENTITY does not say so.
+// TestDirectoryIsMarkedFirst checks that nothing of a feature level is written before IDENTITY
+// records that level.
 func TestDirectoryIsMarkedFirst(t *testing.T) {
 	mem := vfs.NewMem()
 	opts := testOptions(vfs.NewInject(mem, func(op vfs.Op) vfs.Decision {
 		if op.Kind == vfs.OpRename && path.Base(op.NewName) == identityName {
-			if _, err := mem.Stat(op.NewName); err == nil { // it is written anew
+			if _, err := mem.Stat(op.NewName); err == nil { // the file is being replaced
 				return vfs.Decision{Err: vfs.ErrInjected}
 			}
 		}
@@ -88,10 +90,10 @@ func TestDirectoryIsMarkedFirst(t *testing.T) {
 	}
 	for i := 0; n.Err() == nil; i++ {
 		if i == 1000 {
-			t.Fatal("no level is begun")
+			t.Fatal("the node never tried to raise the level")
 		}
 		for _, step := range []func() (bool, error){func() (bool, error) { return false, n.Tick() }, n.Turn, n.PersistStep, n.ApplyStep, n.KeepStep} {
-			_, _ = step() // Err has it
+			_, _ = step() // errors are checked through Err
 		}
 	}
 	if err := n.Close(); err != nil {
@@ -103,6 +105,6 @@ func TestDirectoryIsMarkedFirst(t *testing.T) {
 	}
 	defer n.Close()
 	if st := n.Status(); st.Level != 0 {
-		t.Errorf("the log has level %d, and IDENTITY could not be written", st.Level)
+		t.Errorf("the log has level %d although IDENTITY could not be written", st.Level)
 	}
 }

@@ -15,13 +15,13 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// hub connects nodes in one process that run with their goroutines.
+// A hub connects nodes that run with their goroutines in one process.
 type hub struct {
 	mu    sync.RWMutex
 	nodes map[uint64]*Node
 }
 
-func (h *hub) to(id uint64) *Node {
+func (h *hub) node(id uint64) *Node {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	return h.nodes[id]
@@ -35,7 +35,7 @@ type link struct {
 func (l link) SetPeers([]raft.Member) {}
 
 func (l link) Send(m raft.Message) {
-	if n := l.h.to(m.To); n != nil {
+	if n := l.h.node(m.To); n != nil {
 		if m, err := raft.ParseMessage(raft.AppendMessage(nil, m)); err == nil {
 			n.Receive(m)
 		}
@@ -43,7 +43,7 @@ func (l link) Send(m raft.Message) {
 }
 
 func (l link) SendRequest(to uint64, payload []byte) bool {
-	n := l.h.to(to)
+	n := l.h.node(to)
 	if n != nil {
 		n.ReceiveRequest(l.from, payload)
 	}
@@ -51,7 +51,7 @@ func (l link) SendRequest(to uint64, payload []byte) bool {
 }
 
 func (l link) SendBulk(to uint64, payload []byte) bool {
-	n := l.h.to(to)
+	n := l.h.node(to)
 	if n != nil {
 		n.ReceiveBulk(l.from, payload)
 	}
@@ -69,7 +69,7 @@ func (h *hub) openWith(t *testing.T, id uint64, fsys vfs.FS, founders []Founder,
 	opts.NodeID, opts.Initial, opts.Network = id, founders, link{h, id}
 	opts.RaftAddr, opts.HTTPAddr, opts.Heartbeat = raftAddr(id), httpAddr(id), 10*time.Millisecond
 	edit(&opts)
-	agree(t, opts.FS, opts)
+	writeAgreement(t, opts.FS, opts)
 	n, err := Open(opts)
 	if err != nil {
 		t.Fatal(err)
@@ -91,8 +91,9 @@ func (h *hub) close(t *testing.T, id uint64) {
 	}
 }
 
-// TestRollingRestart restarts every node of a running cluster in turn, after it has retired, while clients write and read
-// through the others: nothing acknowledged is lost, no read is stale, and no write fails for good.
+// TestRollingRestart retires and restarts each node in turn while clients write and read through
+// the others. No acknowledged write may be lost, no read may be stale, and every write must
+// eventually succeed.
 func TestRollingRestart(t *testing.T) {
 	h := &hub{nodes: make(map[uint64]*Node)}
 	disks := make(map[uint64]vfs.FS)
@@ -107,28 +108,28 @@ func TestRollingRestart(t *testing.T) {
 	var stop atomic.Bool
 	var wg sync.WaitGroup
 	for client := range 6 {
-		wg.Go(func() { h.client(t, client, &stop) })
+		wg.Go(func() { h.runClient(t, client, &stop) })
 	}
 	for id := uint64(1); id <= 3; id++ {
-		h.ready(t)
+		h.awaitReady(t)
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		h.to(id).Retire(ctx)
+		h.node(id).Retire(ctx)
 		cancel()
-		if h.to(id).Status().Role == "leader" {
-			t.Errorf("node %d has retired and leads", id)
+		if h.node(id).Status().Role == "leader" {
+			t.Errorf("node %d is still the leader after Retire", id)
 		}
 		h.close(t, id)
 		h.open(t, id, disks[id], founders)
 	}
-	h.ready(t)
+	h.awaitReady(t)
 	stop.Store(true)
 	wg.Wait()
-	for id := uint64(1); id <= 3; id++ { // on the leader and on those who pass it on
+	for id := uint64(1); id <= 3; id++ { // on the leader and on the followers
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-		if _, err := h.to(id).Write(ctx, put("sealed", fmt.Sprint(id))); err != nil {
+		if _, err := h.node(id).Write(ctx, put("sealed", fmt.Sprint(id))); err != nil {
 			t.Errorf("write through node %d: %v", id, err)
 		}
-		if r, err := h.to(id).Seal(ctx); err != nil || len(r.Segments) == 0 {
+		if r, err := h.node(id).Seal(ctx); err != nil || len(r.Segments) == 0 {
 			t.Errorf("seal through node %d: %+v, %v", id, r, err)
 		}
 		cancel()
@@ -138,22 +139,22 @@ func TestRollingRestart(t *testing.T) {
 	}
 }
 
-func (h *hub) ready(t *testing.T) {
+func (h *hub) awaitReady(t *testing.T) {
 	t.Helper()
 	for id := uint64(1); id <= 3; id++ {
 		select {
-		case <-h.to(id).Ready():
-		case <-h.to(id).Failed():
-			t.Fatalf("node %d failed: %v", id, h.to(id).Err())
+		case <-h.node(id).Ready():
+		case <-h.node(id).Failed():
+			t.Fatalf("node %d failed: %v", id, h.node(id).Err())
 		case <-time.After(20 * time.Second):
-			t.Fatalf("node %d does not get ready: %+v", id, h.to(id).Status())
+			t.Fatalf("node %d did not become ready: %+v", id, h.node(id).Status())
 		}
 	}
 }
 
-// client writes one key again and again, each time through another node, repeats under its idempotency key what it is not
-// sure of, and reads its own writes back through yet another.
-func (h *hub) client(t *testing.T, client int, stop *atomic.Bool) {
+// runClient repeatedly writes one key through rotating nodes, retries with the same idempotency key
+// after an error, and reads each write back through another node.
+func (h *hub) runClient(t *testing.T, client int, stop *atomic.Bool) {
 	key := fmt.Sprint("client-", client)
 	for i := 0; !stop.Load(); i++ {
 		value := fmt.Sprint(i)
@@ -161,7 +162,7 @@ func (h *hub) client(t *testing.T, client int, stop *atomic.Bool) {
 		cmd.IdempotencyKey = fmt.Sprintf("%d-%d", client, i)
 		began := time.Now()
 		for try := 0; ; try++ {
-			n := h.to(uint64((client+i+try)%3 + 1))
+			n := h.node(uint64((client+i+try)%3 + 1))
 			if n == nil {
 				continue
 			}
@@ -177,12 +178,12 @@ func (h *hub) client(t *testing.T, client int, stop *atomic.Bool) {
 				return
 			}
 			if time.Since(began) > 20*time.Second {
-				t.Errorf("a write fails for good: %v", err)
+				t.Errorf("a write keeps failing: %v", err)
 				return
 			}
 		}
 		for try := 0; ; try++ {
-			n := h.to(uint64((client+i+try+1)%3 + 1))
+			n := h.node(uint64((client+i+try+1)%3 + 1))
 			if n == nil {
 				continue
 			}
@@ -191,7 +192,7 @@ func (h *hub) client(t *testing.T, client int, stop *atomic.Bool) {
 			cancel()
 			if err != nil {
 				if time.Since(began) > 20*time.Second {
-					t.Errorf("reads fail for good: %v", err)
+					t.Errorf("reads keep failing: %v", err)
 					return
 				}
 				continue

@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// testOptions are small sizes over a file system.
+// testOptions returns options with small sizes on fsys.
 func testOptions(fsys vfs.FS) Options {
 	return Options{FS: fsys, Dir: "data", NodeID: 1, Heartbeat: 5 * time.Millisecond,
 		WAL: wal.Options{FileBytes: 256 << 10}, Ledger: ledger.Options{SealBytes: 64 << 10, BlockCacheBytes: 1 << 20}}

@@ -8,9 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestOriginIsChosenOnce: a new ledger has the origin that Options say, also when it ends before it has a key. Later it can be left away,
-// and no other one is taken.
-func TestOriginIsChosenOnce(t *testing.T) {
+// TestOriginIsPermanent checks that a new ledger gets the configured origin, even if the node stops
+// before it has a signing key. Later starts may omit the origin but cannot change it.
+func TestOriginIsPermanent(t *testing.T) {
 	fsys := vfs.NewMem()
 	open := func(origin string) (*Node, error) {
 		o := testOptions(fsys)
@@ -23,17 +23,17 @@ func TestOriginIsChosenOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := n.ledger.Origin(); got != "example.com/ledger" {
-			t.Errorf("its origin is %q", got)
+			t.Errorf("origin is %q", got)
 		}
 		if err := n.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if _, err := open("example.com/other"); !errors.As(err, new(*RefusedError)) {
-		t.Errorf("another origin: %v", err)
+		t.Errorf("Open with a different origin: %v", err)
 	}
 	if id, err := identity.Read(fsys, "data"); err != nil || id.Level() != identity.LevelSigned {
-		t.Errorf("%+v, %v: an older program would take another origin", id, err)
+		t.Errorf("%+v, %v: an older version could open the directory and use a different origin", id, err)
 	}
 
 	fsys = vfs.NewMem()

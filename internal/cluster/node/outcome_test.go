@@ -16,16 +16,16 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// attempt is one write and what the client was told of it.
+// An attempt is a write and the result that its client received.
 type attempt struct {
 	key     string
 	receipt ledger.Receipt
 	err     error
 }
 
-// load lets clients write under a prefix, each its own keys one after the other, until an error, or as often as rounds
-// says.
-func load(n *Node, prefix string, clients, rounds int) []attempt {
+// runLoad runs clients that each write their own keys under prefix in sequence, for the given
+// number of rounds or until an error.
+func runLoad(n *Node, prefix string, clients, rounds int) []attempt {
 	var mu sync.Mutex
 	var all []attempt
 	var wg sync.WaitGroup
@@ -47,16 +47,17 @@ func load(n *Node, prefix string, clients, rounds int) []attempt {
 	return all
 }
 
-// checkOutcomes opens what is left of a node and compares it with what its clients were told: what was acknowledged is
-// there, at its seq; what was refused is not; of the rest nothing is known, but that the client was told so.
-func checkOutcomes(t *testing.T, fsys vfs.FS, told []attempt) {
+// checkOutcomes reopens a node and compares its ledger with the clients' results. An acknowledged
+// write must be present at its seq, a rejected write must be absent, and any other write must have
+// been reported as unknown.
+func checkOutcomes(t *testing.T, fsys vfs.FS, attempts []attempt) {
 	t.Helper()
 	n := openNode(t, testOptions(fsys))
 	defer n.Close()
 	if err := n.Err(); err != nil {
 		t.Fatal(err)
 	}
-	for _, a := range told {
+	for _, a := range attempts {
 		e, err := n.Ledger().Get([]byte(a.key), ledger.Selector{})
 		var absent *ledger.NotFoundError
 		if err != nil && !errors.As(err, &absent) {
@@ -65,17 +66,17 @@ func checkOutcomes(t *testing.T, fsys vfs.FS, told []attempt) {
 		var unavailable *nodeapi.Unavailable
 		switch {
 		case a.err == nil && (err != nil || e.Seq != a.receipt.FirstSeq || e.Time != a.receipt.Time):
-			t.Errorf("%s was acknowledged at %d, and is %+v, %v", a.key, a.receipt.FirstSeq, e, err)
+			t.Errorf("%s was acknowledged at seq %d, but reads as %+v, %v", a.key, a.receipt.FirstSeq, e, err)
 		case a.err != nil && !errors.As(a.err, &unavailable):
-			t.Errorf("%s: %v tells nothing of the outcome", a.key, a.err)
+			t.Errorf("%s: error %v does not indicate an outcome", a.key, a.err)
 		case a.err != nil && unavailable.Reason != nodeapi.OutcomeUnknown && err == nil:
-			t.Errorf("%s was refused (%v), and is there at %d", a.key, a.err, e.Seq)
+			t.Errorf("%s was rejected (%v), but is at seq %d", a.key, a.err, e.Seq)
 		}
 	}
 }
 
-// TestOutcomesWhenTheLogFails fails the log's operations, each once, under load.
-func TestOutcomesWhenTheLogFails(t *testing.T) {
+// TestOutcomesWhenLogFails fails each log operation once, under load.
+func TestOutcomesWhenLogFails(t *testing.T) {
 	writes := []vfs.OpKind{vfs.OpCreate, vfs.OpWriteAt, vfs.OpSync, vfs.OpPreallocate, vfs.OpRename, vfs.OpSyncDir}
 	inLog := func(name string) bool { return strings.HasPrefix(name, "data/wal") }
 	for _, persisted := range []bool{false, true} {
@@ -88,16 +89,16 @@ func TestOutcomesWhenTheLogFails(t *testing.T) {
 			}
 			n, err := Open(testOptions(vfs.NewInject(fsys, fault.Hook)))
 			if err != nil {
-				continue // a start that fails acknowledges nothing
+				continue // a failed start acknowledges nothing
 			}
-			told := load(n, "k", 8, 30)
+			attempts := runLoad(n, "k", 8, 30)
 			failed := n.Err() != nil
 			n.Close()
 			for _, keep := range []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom} {
-				checkOutcomes(t, fsys.CrashClone(vfs.CrashOptions{Keep: keep}), told)
+				checkOutcomes(t, fsys.CrashClone(vfs.CrashOptions{Keep: keep}), attempts)
 			}
 			if t.Failed() {
-				t.Fatalf("operation %d of the log failed (done all the same: %v); the node failed: %v", at, persisted, failed)
+				t.Fatalf("log operation %d failed (persisted: %v); node failed: %v", at, persisted, failed)
 			}
 			if fault.Fired() == 0 {
 				break
@@ -106,35 +107,36 @@ func TestOutcomesWhenTheLogFails(t *testing.T) {
 	}
 }
 
-// TestOutcomesWhenTheNodeIsClosed closes the node under load, before, while and after it becomes ready.
-func TestOutcomesWhenTheNodeIsClosed(t *testing.T) {
+// TestOutcomesWhenNodeIsClosed closes the node under load before, while and after it becomes ready.
+func TestOutcomesWhenNodeIsClosed(t *testing.T) {
 	fsys := vfs.NewMem()
 	for round := range 10 {
 		n, err := Open(testOptions(fsys))
 		if err != nil {
 			t.Fatal(err)
 		}
-		var told []attempt
+		var attempts []attempt
 		var wg sync.WaitGroup
-		wg.Go(func() { told = load(n, strconv.Itoa(round), 8, 1000) })
+		wg.Go(func() { attempts = runLoad(n, strconv.Itoa(round), 8, 1000) })
 		if round > 0 {
-			n.Write(context.Background(), put("first", "")) // so that it is the load that is cut
+			// so that Close interrupts the load, not the start
+			n.Write(context.Background(), put("first", ""))
 		}
 		n.Close()
 		wg.Wait()
-		for i := range told {
-			if errors.Is(told[i].err, ledger.ErrClosed) { // found before the write was proposed
-				told[i].err = &nodeapi.Unavailable{Reason: nodeapi.NotReady}
+		for i := range attempts {
+			if errors.Is(attempts[i].err, ledger.ErrClosed) { // returned before the write was proposed
+				attempts[i].err = &nodeapi.Unavailable{Reason: nodeapi.NotReady}
 			}
 		}
 		fsys = fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
-		checkOutcomes(t, fsys, told)
+		checkOutcomes(t, fsys, attempts)
 	}
 }
 
-// TestTimeBeforeTheEpoch writes with a clock that stands before 1970, as that of a machine without a battery may: no
-// entry may get into the log that cannot be applied.
-func TestTimeBeforeTheEpoch(t *testing.T) {
+// TestTimeBeforeEpoch writes with a clock that is set before 1970, as on a machine without a clock
+// battery. No entry that cannot be applied may enter the log.
+func TestTimeBeforeEpoch(t *testing.T) {
 	fsys := vfs.NewMem()
 	opts := testOptions(fsys)
 	opts.Now = func() time.Time { return time.Unix(-1, 0) }

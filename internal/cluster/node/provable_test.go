@@ -9,7 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestProvable: proofs of absence know what was written just now, and nothing is sealed for their sake without need.
+// TestProvable checks that proofs of absence cover the latest writes, and cause no unnecessary
+// seals.
 func TestProvable(t *testing.T) {
 	n := openNode(t, testOptions(vfs.NewMem()))
 	ctx := context.Background()
@@ -39,7 +40,8 @@ func TestProvable(t *testing.T) {
 		t.Fatalf("an empty ledger: as of %d, %v", asOf, found)
 	}
 	first := write("a")
-	if _, asOf, found := latest("b", 0); asOf != first+1 || found { // a proof as of nothing would say nothing
+	// a proof over no entries would be meaningless
+	if _, asOf, found := latest("b", 0); asOf != first+1 || found {
 		t.Fatalf("the first proof: as of %d, %v", asOf, found)
 	}
 	second := write("a")
@@ -48,19 +50,19 @@ func TestProvable(t *testing.T) {
 	}
 	last := write("b")
 	if newest, asOf, _ := latest("a", 0); newest != second || asOf > last {
-		t.Fatalf("a is proven as of %d, for which nothing had to be sealed", asOf)
+		t.Fatalf("a is proven as of %d, after an unnecessary seal", asOf)
 	}
 	if _, asOf, _ := latest("a", last+1); asOf <= last {
 		t.Fatalf("a is proven as of %d, want %d", asOf, last+1)
 	}
 
 	write("a")
-	n.manualMaintenance.sealing <- struct{}{} // another seal
+	n.manualMaintenance.sealing <- struct{}{} // simulate a seal in progress
 	gone, cancel := context.WithCancel(ctx)
 	cancel()
 	var refused *nodeapi.Unavailable
 	if err := n.Provable(gone, []byte("a"), nil, 0); !errors.As(err, &refused) {
-		t.Errorf("the client is gone: %v", err)
+		t.Errorf("with a canceled context: %v", err)
 	}
 	<-n.manualMaintenance.sealing
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// TestQueueIsBounded: where no leader is known, writes and reads wait, as many as may and no more. One write of any size
-// is let in.
+// TestQueueIsBounded checks that writes and reads queue up to their limits while there is no
+// leader, and that an empty queue accepts a write of any size.
 func TestQueueIsBounded(t *testing.T) {
 	const few, bytes = 10, 4 << 10
 	c := newCluster(t, 3, func(o *Options) { o.MaxQueue, o.MaxQueueBytes = few, bytes })
@@ -22,16 +22,16 @@ func TestQueueIsBounded(t *testing.T) {
 	}
 	for i := range 2 * few {
 		if refused := overloaded(n.Begin(put("key", "value"), time.Time{})); refused != (i >= few) {
-			t.Errorf("write %d of %d that may wait: refused %t", i+1, few, refused)
+			t.Errorf("write %d with a limit of %d: rejected=%t", i+1, few, refused)
 		}
 		if refused := overloaded(n.BeginBarrier(time.Time{})); refused != (i >= few) {
-			t.Errorf("read %d of %d that may wait: refused %t", i+1, few, refused)
+			t.Errorf("read %d with a limit of %d: rejected=%t", i+1, few, refused)
 		}
 	}
 	n = c.node(2)
 	for i, size := range []int{2 * bytes, 1} {
 		if refused := overloaded(n.Begin(put("key", strings.Repeat("x", size)), time.Time{})); refused != (i > 0) {
-			t.Errorf("write %d, of %d bytes: refused %t", i+1, size, refused)
+			t.Errorf("write %d of %d bytes: rejected=%t", i+1, size, refused)
 		}
 	}
 }

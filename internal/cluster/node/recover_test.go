@@ -28,13 +28,14 @@ func (c *cluster) recoverMember(id uint64, members ...Founder) *recovery.Recover
 	return r
 }
 
-// lostMajority is a cluster of three with a ledger in segments and log, of which nobody runs any more.
-func lostMajority(t *testing.T) (c *cluster, size uint64, root merkle.Hash) {
+// newStoppedCluster returns a three-node cluster whose nodes are all down and whose ledger is in
+// both segments and the log.
+func newStoppedCluster(t *testing.T) (c *cluster, size uint64, root merkle.Hash) {
 	t.Helper()
-	c = newCluster(t, 3, unmerged)
+	c = newCluster(t, 3, withoutCompaction)
 	lead := c.leader()
-	c.introduced()
-	c.sealed(lead, "sealed", 30)
+	c.awaitIntroductions()
+	c.writeSealed(lead, "sealed", 30)
 	for i := range 10 {
 		c.mustWrite(lead, fmt.Sprintf("key %d", i), "in the log")
 	}
@@ -46,10 +47,11 @@ func lostMajority(t *testing.T) (c *cluster, size uint64, root merkle.Hash) {
 	return c, size, root
 }
 
-// TestRecoverAlone: one of three goes on with the same ledger, by the flags it always had, and others join it anew. What the
-// old cluster says does not reach it.
-func TestRecoverAlone(t *testing.T) {
-	c, size, root := lostMajority(t)
+// TestRecoverSingleSurvivor checks that one of three members continues with the same ledger and
+// unchanged options, that others can join it again, and that it rejects messages from the old
+// cluster.
+func TestRecoverSingleSurvivor(t *testing.T) {
+	c, size, root := newStoppedCluster(t)
 	r := c.recoverMember(1)
 	s := r.Survivor
 	if s.Entries != size || s.Root != root || s.Unread != "" || s.Newest.IsZero() || len(r.Plan.Lost) != 2 || !r.Plan.Alone {
@@ -57,7 +59,7 @@ func TestRecoverAlone(t *testing.T) {
 			r.Plan.Lost, size, root)
 	}
 	if id, err := identity.Read(c.member(1).fsys, "data"); err != nil || id.Format != identity.FormatOf(1) {
-		t.Errorf("%+v, %v: an older program would take it for damaged", id, err)
+		t.Errorf("%+v, %v: an older version would treat the directory as corrupt", id, err)
 	}
 	old := c.member(2)
 	c.restart(1)
@@ -82,16 +84,16 @@ func TestRecoverAlone(t *testing.T) {
 	}
 	c.tick(30)
 	if st := old.node.Status(); st.Leader != 0 || refused == 0 || n.Status().Leader != 1 {
-		t.Errorf("an old member has leader %d, and was refused %d times", st.Leader, refused)
+		t.Errorf("the old member has leader %d and was rejected %d times", st.Leader, refused)
 	}
 	c.edit = nil
 	c.kill(2)
 
 	c.nodes = c.nodes[:1]
 	c.join(n, 2, false)
-	c.agree()
+	c.awaitEqualLedgers()
 
-	for range 2 { // once more: nothing is to be done, then as a survivor of the second cluster
+	for range 2 { // recover again, as a survivor of the second cluster, until there is nothing to do
 		c.kill(1)
 		c.kill(2)
 		again := c.recoverMember(1)
@@ -99,20 +101,20 @@ func TestRecoverAlone(t *testing.T) {
 			break
 		}
 		if !slices.Equal(again.Survivor.Identity.Former(), []string{s.Identity.ClusterID}) {
-			t.Errorf("before it was of %v", again.Survivor.Identity.Former())
+			t.Errorf("former clusters are %v", again.Survivor.Identity.Former())
 		}
 		c.restart(1)
 		c.mustWrite(c.leader(), "after", "the second recovery")
 	}
 	if again := c.recoverMember(1); !again.Plan.Nothing {
-		t.Errorf("a cluster of one is recovered: %+v", again.Plan)
+		t.Errorf("a single-node cluster needs recovery: %+v", again.Plan)
 	}
 }
 
-// TestRecoverCut cuts the power at every file system operation of a recovery. Then the node starts as it would have before, or
-// as recovered, and a second recovery ends well.
-func TestRecoverCut(t *testing.T) {
-	c, size, root := lostMajority(t)
+// TestRecoverWithCrash crashes a recovery at every file system operation. The node must then start
+// either unchanged or recovered, and a second recovery must succeed.
+func TestRecoverWithCrash(t *testing.T) {
+	c, size, root := newStoppedCluster(t)
 	rnd := rand.New(rand.NewPCG(3, 4))
 	keeps := []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom}
 	m := c.member(1)
@@ -142,18 +144,18 @@ func TestRecoverCut(t *testing.T) {
 		if id.Unfinished() {
 			finished++
 		}
-		if i%2 == 0 { // the node starts at once
+		if i%2 == 0 { // start the node without another recovery
 			m.fsys = disk.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
 			c.restart(1)
 			c.tick(30)
 			st := m.node.Status()
 			switch recovered := id.Recovered != nil; {
 			case recovered && (st.Leader != 1 || st.TreeSize != size || st.Root != root):
-				t.Fatalf("disk %d: recovered, and %+v", i, st)
+				t.Fatalf("disk %d: recovered, but status is %+v", i, st)
 			case recovered:
 				after++
 			case st.Leader != 0 || len(st.Members) != 3:
-				t.Fatalf("disk %d: not recovered, and %+v", i, st)
+				t.Fatalf("disk %d: not recovered, but status is %+v", i, st)
 			default:
 				before++
 			}
@@ -164,7 +166,7 @@ func TestRecoverCut(t *testing.T) {
 		c.restart(1)
 		c.tick(3)
 		if st := m.node.Status(); st.Leader != 1 || len(st.Members) != 1 || st.TreeSize != size || st.Root != root {
-			t.Fatalf("disk %d: recovered again, and %+v", i, st)
+			t.Fatalf("disk %d: status after a second recovery is %+v", i, st)
 		}
 		c.kill(1)
 	}
@@ -174,10 +176,10 @@ func TestRecoverCut(t *testing.T) {
 	}
 }
 
-// TestRecoverMoved: three members get new addresses, each by itself, and go on as a cluster that records them. One of them
-// comes later; until then it is like one that is down.
-func TestRecoverMoved(t *testing.T) {
-	c, size, root := lostMajority(t)
+// TestRecoverNewAddresses recovers three members independently with new addresses, which the
+// cluster must then record. One member starts late and is treated as down until then.
+func TestRecoverNewAddresses(t *testing.T) {
+	c, size, root := newStoppedCluster(t)
 	var list []Founder
 	for id := range uint64(3) {
 		list = append(list, Founder{NodeID: id + 1, RaftAddr: fmt.Sprintf("moved-%d:9001", id+1)})
@@ -188,21 +190,21 @@ func TestRecoverMoved(t *testing.T) {
 		r := c.recoverMember(f.NodeID, shuffled...)
 		clusters[r.Plan.ClusterID] = true
 		if again := c.recoverMember(f.NodeID, list...); !again.Plan.Nothing || again.Plan.ClusterID != r.Plan.ClusterID {
-			t.Errorf("the second time: %+v", again.Plan)
+			t.Errorf("plan of a second recovery: %+v", again.Plan)
 		}
 		m := c.member(f.NodeID)
 		if err := c.tryOpen(m); err == nil || !strings.Contains(err.Error(), f.RaftAddr) {
-			t.Errorf("with the old list it starts: %v", err)
+			t.Errorf("Open with the old addresses: %v", err)
 		}
 		m.opts.Initial, m.opts.RaftAddr = list, f.RaftAddr
 	}
 	if len(clusters) != 1 {
-		t.Fatalf("they are of %d clusters", len(clusters))
+		t.Fatalf("the members belong to %d clusters, want 1", len(clusters))
 	}
 	c.restart(1)
 	for _, p := range c.node(1).peers.current {
 		if p.RaftAddr != list[p.ID-1].RaftAddr {
-			t.Errorf("node %d is dialled at %s", p.ID, p.RaftAddr)
+			t.Errorf("node %d is dialed at %s", p.ID, p.RaftAddr)
 		}
 	}
 	c.restart(2)
@@ -218,7 +220,7 @@ func TestRecoverMoved(t *testing.T) {
 		}
 		return true
 	})
-	c.until("nobody goes by the old addresses any more", func() bool {
+	c.until("the old addresses are pruned", func() bool {
 		for _, m := range c.nodes {
 			id, err := identity.Read(m.fsys, "data")
 			if err != nil || slices.ContainsFunc(id.Recovered.Members, func(to identity.MovedMember) bool { return to.Was != "" }) {
@@ -230,5 +232,5 @@ func TestRecoverMoved(t *testing.T) {
 	if got, err := c.node(3).Ledger().RootAt(size); err != nil || got != root {
 		t.Errorf("the first %d entries have root %v, not %v: %v", size, got, root, err)
 	}
-	c.agree()
+	c.awaitEqualLedgers()
 }

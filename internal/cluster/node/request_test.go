@@ -14,8 +14,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// requests are examples of every request, encoded.
-func requests() [][]byte {
+// exampleRequests returns encoded examples of the request kinds.
+func exampleRequests() [][]byte {
 	f := forwardBatch{term: 7, incarnation: 1 << 63, id: 3, commands: []forwardCommand{{remainingMillis: 0, data: []byte("a")}, {remainingMillis: 1500, data: nil}, {remainingMillis: 1, data: bytes.Repeat([]byte("x"), 300)}}}
 	intro := introduction{instance: 9, raftAddr: "a:1", httpAddr: "a:2"}
 	join := membership.Change{Op: membership.Join, Keyed: true, Life: 6, Number: 2,
@@ -27,7 +27,7 @@ func requests() [][]byte {
 	view := leaderStatus{term: 3, last: 9, low: true, members: []raft.PeerStatus{{ID: 2, Match: 8, Active: true}, {ID: 3}},
 		memberDiskLow: []bool{false, true}, keyRevision: 7}
 	disk := diskReport{term: 3, low: true, free: 1 << 40, reserve: 5}
-	all := [][]byte{view.encode(levelKeys), disk.encode(), f.append(nil), encodeForwardResponses(5, someAnswers()), intro.encode(), join.Encode(levelKeys), transfer.Encode(levelKeys),
+	all := [][]byte{view.encode(levelKeys), disk.encode(), f.append(nil), encodeForwardResponses(5, exampleResponses()), intro.encode(), join.Encode(levelKeys), transfer.Encode(levelKeys),
 		report.encode(), (&rootReport{}).encode()}
 	for _, err := range []error{nil, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "no"}, &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: "full"}, errNotLeader} {
 		c := changeResponse{incarnation: 1, number: 2, err: err}
@@ -39,7 +39,7 @@ func requests() [][]byte {
 	return all
 }
 
-func someAnswers() []forwardResponse {
+func exampleResponses() []forwardResponse {
 	return []forwardResponse{
 		{id: 1, ordinal: 0, result: ledger.Result{Receipt: ledger.Receipt{FirstSeq: 4, Count: 2, Time: 5, LeafHash: merkle.Hash{6}, Replayed: true}}},
 		{id: 1, ordinal: 1, result: ledger.Result{Err: &ledger.NotFoundError{Tombstone: true, Seq: 3, OpIndex: 1}}},
@@ -53,7 +53,7 @@ func someAnswers() []forwardResponse {
 	}
 }
 
-// reencode parses a request and encodes what came of it; nil when it is refused.
+// reencode parses a request and encodes the result. It returns nil if the request is rejected.
 func reencode(b []byte) []byte {
 	if len(b) == 0 {
 		return nil
@@ -64,8 +64,8 @@ func reencode(b []byte) []byte {
 			return f.append(nil)
 		}
 	case requestForwardResponses:
-		if life, answers, err := parseForwardResponses(b); err == nil {
-			return encodeForwardResponses(life, answers)
+		if incarnation, responses, err := parseForwardResponses(b); err == nil {
+			return encodeForwardResponses(incarnation, responses)
 		}
 	case requestDiskReport:
 		if r, err := parseDiskReport(b); err == nil {
@@ -99,17 +99,19 @@ func reencode(b []byte) []byte {
 	return nil
 }
 
-// newer is how many bytes members of level 2 have put behind the end of some requests. Without them these are whole.
-var newer = map[requestKind]int{requestChange: 1, requestLeaderStatus: 8}
+// optionalSuffix is the number of bytes that level 2 added to the end of some requests. These
+// requests are also valid without them.
+var optionalSuffix = map[requestKind]int{requestChange: 1, requestLeaderStatus: 8}
 
-// TestRequestsComeBack: what is parsed from an encoding encodes to the same, and nothing cut or lengthened is accepted.
-func TestRequestsComeBack(t *testing.T) {
-	for _, b := range requests() {
+// TestRequestsRoundTrip checks that parsing and encoding are inverses, and that truncated or
+// extended requests are rejected.
+func TestRequestsRoundTrip(t *testing.T) {
+	for _, b := range exampleRequests() {
 		if got := reencode(b); !bytes.Equal(got, b) {
-			t.Errorf("%x comes back as %x", b, got)
+			t.Errorf("%x was re-encoded as %x", b, got)
 		}
 		for n := range b {
-			if reencode(b[:n]) != nil && len(b)-n != newer[requestKind(b[0])] {
+			if reencode(b[:n]) != nil && len(b)-n != optionalSuffix[requestKind(b[0])] {
 				t.Errorf("the first %d of %d bytes of a request of kind %d are accepted", n, len(b), b[0])
 			}
 		}
@@ -119,28 +121,28 @@ func TestRequestsComeBack(t *testing.T) {
 	}
 }
 
-func TestAnswersComeBack(t *testing.T) {
-	want := someAnswers()
-	life, got, err := parseForwardResponses(encodeForwardResponses(3, want))
-	if err != nil || life != 3 || !reflect.DeepEqual(got, want) {
-		t.Errorf("%d, %+v, %v", life, got, err)
+func TestResponsesRoundTrip(t *testing.T) {
+	want := exampleResponses()
+	incarnation, got, err := parseForwardResponses(encodeForwardResponses(3, want))
+	if err != nil || incarnation != 3 || !reflect.DeepEqual(got, want) {
+		t.Errorf("%d, %+v, %v", incarnation, got, err)
 	}
 }
 
-// TestHostileCounts: a count that promises more than there is allocates nothing.
+// TestHostileCounts checks that a count that exceeds the payload causes no large allocation.
 func TestHostileCounts(t *testing.T) {
-	for _, b := range requests() {
+	for _, b := range exampleRequests() {
 		for at := 1; at+4 <= len(b); at++ {
 			hostile := bytes.Clone(b)
 			copy(hostile[at:], []byte{0xff, 0xff, 0xff, 0xff})
-			if grown := allocated(func() { reencode(hostile) }); grown > 64<<10 {
+			if grown := allocatedBytes(func() { reencode(hostile) }); grown > 64<<10 {
 				t.Fatalf("a request of %d bytes and kind %d makes its parser allocate %d", len(hostile), b[0], grown)
 			}
 		}
 	}
 }
 
-func allocated(do func()) uint64 {
+func allocatedBytes(do func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	do()
@@ -148,9 +150,10 @@ func allocated(do func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// FuzzRequests: no request makes a parser panic, and what is accepted is understood: it encodes, and parses to the same.
+// FuzzRequests checks that no request makes a parser panic, and that every accepted request
+// round-trips.
 func FuzzRequests(f *testing.F) {
-	for _, b := range requests() {
+	for _, b := range exampleRequests() {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -20,15 +20,15 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// archived gives the nodes of a cluster a store, without the daemon that fills it.
-func archived(store objstore.Store) func(*Options) {
+// withColdStore gives the nodes an object store, but no tier daemon to fill it.
+func withColdStore(store objstore.Store) func(*Options) {
 	return func(o *Options) {
 		o.Ledger.Cold = tier.NewCold(store, objstore.NewRanges(store, objstore.RangesOptions{Inline: true}))
 		o.Ledger.CompactFanIn = -1
 	}
 }
 
-// upload puts the segments of a node into the store and has the log say so.
+// upload uploads n's segments and records their objects in the log.
 func (c *cluster) upload(n *Node, store objstore.Store) {
 	c.t.Helper()
 	for _, g := range n.ledger.Untiered() {
@@ -60,12 +60,12 @@ func (c *cluster) upload(n *Node, store objstore.Store) {
 	c.settle()
 }
 
-// publication waits until a node's newest state can be published.
+// publication returns n's newest state that can be published.
 func (c *cluster) publication(n *Node) archive.Publication {
 	c.t.Helper()
 	state, _, err := n.ledger.Archive(n.ledger.Candidate())
 	if err != nil || state == nil {
-		c.t.Fatalf("nothing is to be published: %v", err)
+		c.t.Fatalf("no state to publish: %v", err)
 	}
 	text, err := n.ledger.Checkpoint(state.TreeSize)
 	if err != nil {
@@ -79,8 +79,8 @@ func (c *cluster) publish(n *Node, store objstore.Store) error {
 	return archive.Publish(context.Background(), store, c.publication(n))
 }
 
-// sealed writes some entries and has every node put them into a segment.
-func (c *cluster) sealed(n *Node, name string, count int) {
+// writeSealed writes count entries and waits until every node has them in a segment.
+func (c *cluster) writeSealed(n *Node, name string, count int) {
 	c.t.Helper()
 	for i := range count {
 		c.mustWrite(n, fmt.Sprintf("%s/%d", name, i%7), fmt.Sprintf("%s %d", name, i))
@@ -108,15 +108,15 @@ func (c *cluster) sealAll(n *Node) {
 	c.tick(3)
 }
 
-// newArchived is a cluster of three with a published state, and what is published.
-func newArchived(t *testing.T) (*cluster, *objstore.Mem, *archive.Published) {
+// newArchivedCluster returns a three-node cluster, its store and its published state.
+func newArchivedCluster(t *testing.T) (*cluster, *objstore.Mem, *archive.Published) {
 	t.Helper()
 	store := objstore.NewMem(objstore.MemOptions{})
-	c := newCluster(t, 3, archived(store))
+	c := newCluster(t, 3, withColdStore(store))
 	lead := c.leader()
 	for i := range 3 {
-		c.sealed(lead, fmt.Sprintf("part %d", i), 20)
-		if _, err := c.outcome(lead.Begin(&ledger.Command{IdempotencyKey: fmt.Sprintf("once %d", i),
+		c.writeSealed(lead, fmt.Sprintf("part %d", i), 20)
+		if _, err := c.awaitOutcome(lead.Begin(&ledger.Command{IdempotencyKey: fmt.Sprintf("once %d", i),
 			Ops: put("idempotent", fmt.Sprint(i)).Ops}, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
@@ -137,21 +137,22 @@ func newArchived(t *testing.T) (*cluster, *objstore.Mem, *archive.Published) {
 	return c, store, published
 }
 
-// newRestored is a cluster of three that begins with a published state.
-func newRestored(t *testing.T, now time.Time, store objstore.Store, p *archive.Published) *cluster {
+// newRestoredCluster returns a three-node cluster that is restored from a published state.
+func newRestoredCluster(t *testing.T, now time.Time, store objstore.Store, p *archive.Published) *cluster {
 	t.Helper()
 	c := newCluster(t, 3, func(o *Options) {
-		archived(store)(o)
+		withColdStore(store)(o)
 		o.Restore = p
 	})
 	c.now = now
 	return c
 }
 
-// TestRestoreCluster loses all disks of a cluster, and restores it: three founders that begin with the same published state
-// form a cluster with that state, whose ledger goes on, is published, is restored again, and takes in a member.
+// TestRestoreCluster restores a cluster that has lost all its disks. Three initial members with the
+// same published state form a cluster, which accepts writes, publishes, adds a member, and is
+// restored again.
 func TestRestoreCluster(t *testing.T) {
-	old, store, published := newArchived(t)
+	old, store, published := newArchivedCluster(t)
 	lead := old.leader()
 	want := map[string]string{}
 	for i := range 7 {
@@ -166,17 +167,17 @@ func TestRestoreCluster(t *testing.T) {
 	}
 	wasLedger, wasCluster, origin := lead.LedgerID(), lead.ClusterID(), lead.ledger.Origin()
 	for round := range 2 {
-		c := newRestored(t, old.now, store, published)
+		c := newRestoredCluster(t, old.now, store, published)
 		lead := c.leader()
 		if lead.LedgerID() != wasLedger || lead.ClusterID() == wasCluster || lead.ledger.Origin() != origin {
 			t.Fatalf("ledger %s in cluster %s, origin %s", lead.LedgerID(), lead.ClusterID(), lead.ledger.Origin())
 		}
 		for _, m := range c.nodes {
 			if m.node.ClusterID() != lead.ClusterID() {
-				t.Fatal("the founders are of several clusters")
+				t.Fatal("the initial members have different cluster IDs")
 			}
 			if root, err := m.node.ledger.RootAt(published.Checkpoint.Size); err != nil || root != published.Checkpoint.Root {
-				t.Fatalf("node %d has root %s, published is %s: %v", m.id, root, published.Checkpoint.Root, err)
+				t.Fatalf("node %d has root %s, want the published %s: %v", m.id, root, published.Checkpoint.Root, err)
 			}
 			if st := m.node.Status(); len(st.Members) != 3 || st.Members[0].RaftAddr != raftAddr(1) {
 				t.Fatalf("members are %+v", st.Members)
@@ -187,31 +188,31 @@ func TestRestoreCluster(t *testing.T) {
 				t.Fatalf("%s is %q, was %q: %v", key, got, value, err)
 			}
 		}
-		r, err := c.outcome(lead.Begin(&ledger.Command{IdempotencyKey: "once 1", Ops: put("idempotent", "1").Ops}, time.Time{}))
+		r, err := c.awaitOutcome(lead.Begin(&ledger.Command{IdempotencyKey: "once 1", Ops: put("idempotent", "1").Ops}, time.Time{}))
 		if err != nil || !r.Replayed || r.FirstSeq >= published.Checkpoint.Size {
-			t.Fatalf("a write that was done before the restore: %+v, %v", r, err)
+			t.Fatalf("replay of a write from before the restore: %+v, %v", r, err)
 		}
 		c.until("all segments recorded, with objects", func() bool { return len(lead.ledger.Unsettled()) == 0 })
 		name := fmt.Sprintf("restored %d", round)
-		c.sealed(lead, name, 20)
-		c.agree()
+		c.writeSealed(lead, name, 20)
+		c.awaitEqualLedgers()
 		c.upload(lead, store)
 		if err := c.publish(lead, store); err != nil {
 			t.Fatal(err)
 		}
 		next, err := archive.Read(t.Context(), store)
 		if err != nil || next.Checkpoint.Size <= published.Checkpoint.Size || next.Version <= published.Version {
-			t.Fatalf("published is %+v, %v", next, err)
+			t.Fatalf("published state: %+v, %v", next, err)
 		}
 		want[name+"/3"] = name + " 17"
-		// A member joins, and one is wiped out by a power cut: the log begins where the restore ended.
-		j := c.add(4)
-		archived(store)(&j.opts)
+		// A member joins and another loses power. The log starts at the restored seal point.
+		j := c.addMachine(4)
+		withColdStore(store)(&j.opts)
 		j.opts.Join = &JoinInfo{ClusterID: lead.ClusterID(), LedgerID: lead.LedgerID()}
 		for _, m := range c.nodes[:3] {
 			j.opts.Join.Members = append(j.opts.Join.Members, nodeapi.View{NodeID: m.id, RaftAddr: raftAddr(m.id)})
 		}
-		if err := c.changed(lead.BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, time.Time{})); err != nil {
+		if err := c.awaitChange(lead.BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 		c.open(j)
@@ -221,7 +222,7 @@ func TestRestoreCluster(t *testing.T) {
 				c.restart(m.id)
 			}
 		}
-		c.agree()
+		c.awaitEqualLedgers()
 		if j.node.ledger.NextSeq() < next.Checkpoint.Size || j.node.LedgerID() != wasLedger {
 			t.Fatalf("the member that joined has %d entries of ledger %s", j.node.ledger.NextSeq(), j.node.LedgerID())
 		}
@@ -229,17 +230,17 @@ func TestRestoreCluster(t *testing.T) {
 	}
 }
 
-// TestSurvivorConflicts: a member of the old cluster, and that cluster, do not go on as if nothing had happened when it was
-// restored behind them: what they publish is refused, and what is published stays.
+// TestSurvivorConflicts checks that after a restore, a surviving member of the old cluster cannot
+// publish, and that the archive stays unchanged.
 func TestSurvivorConflicts(t *testing.T) {
-	old, store, published := newArchived(t)
+	old, store, published := newArchivedCluster(t)
 	survivor := old.leader()
 	for i := range 10 {
 		old.mustWrite(survivor, fmt.Sprintf("unpublished/%d", i), "lost by the restore")
 	}
-	c := newRestored(t, old.now, store, published)
+	c := newRestoredCluster(t, old.now, store, published)
 	lead := c.leader()
-	c.sealed(lead, "restored", 30)
+	c.writeSealed(lead, "restored", 30)
 	c.upload(lead, store)
 	if err := c.publish(lead, store); err != nil {
 		t.Fatal(err)
@@ -248,27 +249,28 @@ func TestSurvivorConflicts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	old.sealed(survivor, "more", 60)
+	old.writeSealed(survivor, "more", 60)
 	old.upload(survivor, store)
 	var conflict *archive.ConflictError
 	if err := old.publish(survivor, store); !errors.As(err, &conflict) || conflict.Size != after.Checkpoint.Size {
-		t.Fatalf("the survivor publishes: %v", err)
+		t.Fatalf("publish by the survivor: got %v, want a conflict", err)
 	}
 	if now, err := archive.Read(t.Context(), store); err != nil || now.SHA256 != after.SHA256 {
-		t.Fatalf("published is %+v, %v", now, err)
+		t.Fatalf("published state: %+v, %v", now, err)
 	}
-	c.sealed(lead, "again", 10)
+	c.writeSealed(lead, "again", 10)
 	c.upload(lead, store)
 	if err := c.publish(lead, store); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// TestFoundersOfOtherStates: founders that begin with different states, or without one, are of different clusters.
-func TestFoundersOfOtherStates(t *testing.T) {
-	old, store, first := newArchived(t)
+// TestDifferentStatesFormDifferentClusters checks that initial members that restore different
+// states, or none, get different cluster IDs.
+func TestDifferentStatesFormDifferentClusters(t *testing.T) {
+	old, store, first := newArchivedCluster(t)
 	lead := old.leader()
-	old.sealed(lead, "more", 10)
+	old.writeSealed(lead, "more", 10)
 	old.upload(lead, store)
 	if err := old.publish(lead, store); err != nil {
 		t.Fatal(err)
@@ -279,7 +281,7 @@ func TestFoundersOfOtherStates(t *testing.T) {
 	}
 	clusters := map[string]bool{lead.ClusterID(): true}
 	for _, p := range []*archive.Published{first, second} {
-		c := newRestored(t, old.now, store, p)
+		c := newRestoredCluster(t, old.now, store, p)
 		clusters[c.leader().ClusterID()] = true
 	}
 	if len(clusters) != 3 {
@@ -287,14 +289,14 @@ func TestFoundersOfOtherStates(t *testing.T) {
 	}
 }
 
-// TestCrashAtEveryStepOfARestore cuts the power at every file system operation of the start that restores. The next start
-// completes or redoes it; one that is not told to restore goes on with what was decided, or refuses; and none ever begins an
-// empty ledger in that directory.
-func TestCrashAtEveryStepOfARestore(t *testing.T) {
-	_, store, published := newArchived(t)
+// TestCrashAtEveryStepOfRestore crashes a restoring start at every file system operation. The next
+// start must complete or repeat the restore. A start without Options.Restore must complete it or
+// reject the directory, and must never create an empty ledger there.
+func TestCrashAtEveryStepOfRestore(t *testing.T) {
+	_, store, published := newArchivedCluster(t)
 	options := func(fsys vfs.FS, restore bool) Options {
 		opts := testOptions(fsys)
-		archived(store)(&opts)
+		withColdStore(store)(&opts)
 		opts.Manual = true
 		if restore {
 			opts.Restore = published
@@ -322,7 +324,7 @@ func TestCrashAtEveryStepOfARestore(t *testing.T) {
 				return
 			}
 		}
-		t.Fatalf("%s: no write", when)
+		t.Fatalf("%s: the write did not complete", when)
 	}
 	mem := vfs.NewMem()
 	var disks []*vfs.Mem
@@ -346,7 +348,7 @@ func TestCrashAtEveryStepOfARestore(t *testing.T) {
 		}
 		check(when, n)
 		untouched := disk.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
-		names, _ := untouched.List("data") // which may not be there yet
+		names, _ := untouched.List("data") // the directory may not exist yet
 		began := false
 		for _, name := range names {
 			began = began || name != "LOCK"
@@ -357,26 +359,27 @@ func TestCrashAtEveryStepOfARestore(t *testing.T) {
 		case errors.As(err, &refusal) && began:
 			refused++
 		case err != nil:
-			t.Fatalf("%s, without being told to restore: %v", when, err)
-		case !began && n.ledger.NextSeq() == 0: // nothing of the restore is there
+			t.Fatalf("%s, without Options.Restore: %v", when, err)
+		case !began && n.ledger.NextSeq() == 0: // the restore had written nothing
 			empty++
 			n.Close()
 		default:
-			check(when+", without being told to restore", n)
+			check(when+", without Options.Restore", n)
 		}
 	}
 	if refused < 10 || empty == len(disks) || len(disks) < 60 {
-		t.Errorf("of %d crashes %d were refused, and %d began anew", len(disks), refused, empty)
+		t.Errorf("of %d crashes, %d were rejected and %d started empty", len(disks), refused, empty)
 	}
 }
 
-// TestRestoreRefused: what cannot be restored is refused with a reason, and the directory stays free for another try.
-func TestRestoreRefused(t *testing.T) {
-	_, store, published := newArchived(t)
+// TestRestoreRejected checks that an impossible restore is rejected with a reason, and that the
+// directory remains usable for another attempt.
+func TestRestoreRejected(t *testing.T) {
+	_, store, published := newArchivedCluster(t)
 	try := func(edit func(*Options)) error {
 		fsys := vfs.NewMem()
 		opts := testOptions(fsys)
-		archived(store)(&opts)
+		withColdStore(store)(&opts)
 		opts.Restore, opts.Manual = published, true
 		edit(&opts)
 		n, err := Open(opts)
@@ -398,10 +401,10 @@ func TestRestoreRefused(t *testing.T) {
 	if err := try(func(*Options) {}); err != nil {
 		t.Error(err)
 	}
-	// A store that fails is tried again by the next start; a damaged object is said to be damaged.
+	// A corrupt object is reported as such, and the next start retries the store.
 	fsys := vfs.NewMem()
 	opts := testOptions(fsys)
-	archived(store)(&opts)
+	withColdStore(store)(&opts)
 	opts.Restore, opts.Manual = published, true
 	name := published.State.Segments[0].Object.Name
 	var whole []byte

@@ -28,10 +28,10 @@ func newScrubCluster(t *testing.T, size, segments int, tune func(*tier.Options),
 	c := newTierCluster(t, size, tune, edit)
 	c.leader()
 	c.fill(segments)
-	if _, err := c.round(c.leader(), false); err != nil {
+	if _, err := c.runRound(c.leader(), false); err != nil {
 		t.Fatal(err)
 	}
-	c.until("all segments have objects", c.tiered)
+	c.until("all segments have objects", c.allUploaded)
 	return c
 }
 
@@ -44,8 +44,8 @@ func (c *tierCluster) scrub(n *Node) nodeapi.ScrubResult {
 	return r
 }
 
-// found is the only finding of a pass over a node.
-func (c *tierCluster) found(n *Node) nodeapi.ScrubFinding {
+// scrubOneFinding scrubs n and returns the only finding.
+func (c *tierCluster) scrubOneFinding(n *Node) nodeapi.ScrubFinding {
 	c.t.Helper()
 	r := c.scrub(n)
 	if len(r.Findings) != 1 {
@@ -54,8 +54,8 @@ func (c *tierCluster) found(n *Node) nodeapi.ScrubFinding {
 	return r.Findings[0]
 }
 
-// clean says that a pass over every node finds nothing.
-func (c *tierCluster) clean() {
+// expectCleanScrub checks that a scrub finds nothing on any node.
+func (c *tierCluster) expectCleanScrub() {
 	c.t.Helper()
 	for _, m := range c.nodes {
 		if r := c.scrub(m.node); len(r.Findings) > 0 {
@@ -68,8 +68,8 @@ func (c *tierCluster) fileOf(n *Node, i int) string { return n.ledger.Copies()[i
 
 func (c *tierCluster) fsys(n *Node) *vfs.Mem { return c.member(n.opts.NodeID).fsys }
 
-// flip flips one bit of a file.
-func flip(t *testing.T, fsys vfs.FS, name string, at int64) {
+// flipBit flips one bit of a file.
+func flipBit(t *testing.T, fsys vfs.FS, name string, at int64) {
 	t.Helper()
 	f, err := fsys.OpenRW(name)
 	if err != nil {
@@ -86,9 +86,11 @@ func flip(t *testing.T, fsys vfs.FS, name string, at int64) {
 	}
 }
 
-func repairs(n *Node, what, source string) int { return int(scrubbed(n, "repairs", what, source)) }
+func repairCount(n *Node, what, source string) int {
+	return int(scrubCounter(n, "repairs", what, source))
+}
 
-// What is scrubbed, in metrics and findings.
+// The kinds of scrubbed copies, as they appear in metrics and findings.
 const (
 	whatFile   = "file"
 	whatMeta   = "meta"
@@ -97,8 +99,9 @@ const (
 
 func segmentID(r manifest.Recorded) string { return tlog.SegmentID(r.FirstSeq, r.LastSeq) }
 
-// scrubbed is the value of a counter of the scrubber, by the labels what and, where it has that, source.
-func scrubbed(n *Node, name string, labels ...string) float64 {
+// scrubCounter returns the value of a scrubber counter with the label "what" and, if it has one,
+// "source".
+func scrubCounter(n *Node, name string, labels ...string) float64 {
 	families, err := n.opts.Registerer.(*prometheus.Registry).Gather()
 	if err != nil {
 		panic(err)
@@ -120,7 +123,7 @@ func scrubbed(n *Node, name string, labels ...string) float64 {
 	return 0
 }
 
-// evictAll gives up all files of a node.
+// evictAll evicts all of n's segment files.
 func (c *tierCluster) evictAll(n *Node) {
 	c.t.Helper()
 	for _, cp := range n.ledger.Copies() {
@@ -131,7 +134,8 @@ func (c *tierCluster) evictAll(n *Node) {
 	c.settle()
 }
 
-// TestScrubOfHealthyNodes finds nothing, and reads every file of each node, every meta tail, and on the leader every object.
+// TestScrubOfHealthyNodes checks that a scrub finds nothing and reads every file, every meta tail
+// and, on the leader, every object.
 func TestScrubOfHealthyNodes(t *testing.T) {
 	c := newScrubCluster(t, 3, 3, nil, nil)
 	c.evictAll(c.follower())
@@ -154,14 +158,15 @@ func TestScrubOfHealthyNodes(t *testing.T) {
 		if r.Segments != len(copies) || r.Objects != len(recorded) || r.Objects+r.SkippedObjects != len(n.ledger.Objects()) || len(r.Findings) != 0 {
 			t.Fatalf("node %d: %+v of %d copies and %d objects", m.id, r, len(copies), len(recorded))
 		}
-		if r.Bytes < local+objects || r.Bytes > 4*local+objects { // what a table keeps is read twice
-			t.Fatalf("node %d: %d bytes were read of %d and %d", m.id, r.Bytes, local, objects)
+		// the parts that a table caches are read twice
+		if r.Bytes < local+objects || r.Bytes > 4*local+objects {
+			t.Fatalf("node %d: read %d bytes, with %d local and %d in objects", m.id, r.Bytes, local, objects)
 		}
-		counted := scrubbed(n, "bytes", whatFile) +
-			scrubbed(n, "bytes", whatMeta) +
-			scrubbed(n, "bytes", whatObject)
+		counted := scrubCounter(n, "bytes", whatFile) +
+			scrubCounter(n, "bytes", whatMeta) +
+			scrubCounter(n, "bytes", whatObject)
 		if uint64(counted) != r.Bytes {
-			t.Fatalf("node %d: %v bytes are counted, %d were read", m.id, counted, r.Bytes)
+			t.Fatalf("node %d: the metrics count %v bytes, but %d were read", m.id, counted, r.Bytes)
 		}
 		if got := c.store.Count(objstore.OpGet) - gets; got != int64(len(recorded)) {
 			t.Fatalf("node %d: %d requests for %d objects", m.id, got, len(recorded))
@@ -169,51 +174,53 @@ func TestScrubOfHealthyNodes(t *testing.T) {
 	}
 }
 
-// TestScrubRepairsFiles: whatever bit of a segment's file flips, the scrubber finds it, and the file comes from a member.
+// TestScrubRepairsFiles checks that the scrubber finds a flipped bit anywhere in a segment file,
+// and that the file is fetched from a member.
 func TestScrubRepairsFiles(t *testing.T) {
 	c := newScrubCluster(t, 3, 3, nil, nil)
 	n := c.follower()
 	size := int64(n.ledger.Copies()[1].Bytes)
 	rounds := 0
 	for at := int64(3); at < size; at += size/7 + 1 {
-		flip(t, c.fsys(n), c.fileOf(n, 1), at)
-		f := c.found(n)
+		flipBit(t, c.fsys(n), c.fileOf(n, 1), at)
+		f := c.scrubOneFinding(n)
 		if f.File != c.fileOf(n, 1) || f.Segment != n.ledger.Copies()[1].ID || f.Repaired || f.Reason == "" {
-			t.Fatalf("a flip at %d is found as %+v", at, f)
+			t.Fatalf("finding for a flip at %d: %+v", at, f)
 		}
 		c.until("the repair", func() bool { return !n.copier.AwaitsRepair(f.Segment) })
 		rounds++
-		if got := repairs(n, whatFile, "member"); got != rounds {
-			t.Fatalf("%d repairs are counted after %d", got, rounds)
+		if got := repairCount(n, whatFile, "member"); got != rounds {
+			t.Fatalf("the metrics count %d repairs, want %d", got, rounds)
 		}
 	}
-	c.clean()
+	c.expectCleanScrub()
 	c.checkAll()
 }
 
-// TestScrubFindsMissingFiles, though the node has them open.
+// TestScrubFindsMissingFiles checks that a deleted file is detected although the node has it open.
 func TestScrubFindsMissingFiles(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, nil, nil)
 	n := c.follower()
 	if err := c.fsys(n).Remove(c.fileOf(n, 0)); err != nil {
 		t.Fatal(err)
 	}
-	if f := c.found(n); !strings.Contains(f.Reason, "gone from its directory") {
+	if f := c.scrubOneFinding(n); !strings.Contains(f.Reason, "gone from its directory") {
 		t.Fatalf("%+v", f)
 	}
-	c.until("the repair", func() bool { return repairs(n, whatFile, "member") == 1 })
-	c.clean()
+	c.until("the repair", func() bool { return repairCount(n, whatFile, "member") == 1 })
+	c.expectCleanScrub()
 }
 
-// TestScrubAlone: a node without others has its files repaired from the store. When the object is damaged, too, the node
-// says so and goes on, and is repaired once the object is good again.
-func TestScrubAlone(t *testing.T) {
+// TestScrubSingleNode checks that a node without peers repairs its files from the store. If the
+// object is corrupt too, the node reports that and keeps running, and the file is repaired once the
+// object is intact.
+func TestScrubSingleNode(t *testing.T) {
 	c := newScrubCluster(t, 1, 3, nil, nil)
 	n := c.node(1)
-	flip(t, c.fsys(n), c.fileOf(n, 1), 100)
-	id := c.found(n).Segment
-	c.until("the repair", func() bool { return repairs(n, whatFile, "object_store") == 1 })
-	c.clean()
+	flipBit(t, c.fsys(n), c.fileOf(n, 1), 100)
+	id := c.scrubOneFinding(n).Segment
+	c.until("the repair", func() bool { return repairCount(n, whatFile, "object_store") == 1 })
+	c.expectCleanScrub()
 	c.checkAll()
 
 	object := n.ledger.Objects()[2].Object.Name
@@ -222,7 +229,7 @@ func TestScrubAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.store.Tamper(object, func(b []byte) []byte { b[200] ^= 1; return b })
-	flip(t, c.fsys(n), c.fileOf(n, 2), 100)
+	flipBit(t, c.fsys(n), c.fileOf(n, 2), 100)
 	r := c.scrub(n)
 	if len(r.Findings) != 2 || r.Findings[0].Repaired || r.Findings[1].Repaired ||
 		!strings.Contains(r.Findings[1].Reason, "not repaired") {
@@ -233,71 +240,72 @@ func TestScrubAlone(t *testing.T) {
 		t.Errorf("the status lists %+v", d)
 	}
 	gets := 0
-	c.asked = func(_ *machine, r objstore.Request, answered bool) {
+	c.onRequest = func(_ *machine, r objstore.Request, answered bool) {
 		if r.Op == objstore.OpGet && r.Key == object && !answered {
 			gets++
 		}
 	}
 	c.tick(100)
-	if n.Err() != nil || repairs(n, whatFile, "object_store") != 1 || !n.scrubber.HasDamagedObject(r.Findings[1].Segment) {
-		t.Fatalf("after a while: %v, %d repairs", n.Err(), repairs(n, whatFile, "object_store"))
+	if n.Err() != nil || repairCount(n, whatFile, "object_store") != 1 || !n.scrubber.HasDamagedObject(r.Findings[1].Segment) {
+		t.Fatalf("after a while: %v, %d repairs", n.Err(), repairCount(n, whatFile, "object_store"))
 	}
 	if gets == 0 || gets > 10 {
-		t.Fatalf("a damaged object was asked for %d times in ten seconds", gets)
+		t.Fatalf("a corrupt object was requested %d times in ten seconds", gets)
 	}
 	c.store.Tamper(object, func([]byte) []byte { return good })
-	c.tick(int(time.Minute / (100 * time.Millisecond))) // a store that gave damage is asked again
-	c.until("the repair", func() bool { return repairs(n, whatFile, "object_store") == 2 })
-	c.clean()
+	c.tick(int(time.Minute / (100 * time.Millisecond))) // wait until the corrupt object is retried
+	c.until("the repair", func() bool { return repairCount(n, whatFile, "object_store") == 2 })
+	c.expectCleanScrub()
 	c.checkAll()
 	if d := n.Status().Damaged; len(d) != 0 {
-		t.Errorf("all is mended, and the status lists %+v", d)
+		t.Errorf("the status lists %+v after all repairs", d)
 	}
 	if n.scrubber.HasDamagedObject(r.Findings[1].Segment) || id == "" {
-		t.Fatal("the object is distrusted yet")
+		t.Fatal("the object is still marked as corrupt")
 	}
 }
 
-// TestScrubWithoutOthersOrStore: nothing can be repaired, and nothing else happens.
-func TestScrubWithoutOthersOrStore(t *testing.T) {
-	c := newCluster(t, 1, unmerged)
+// TestScrubWithoutPeersOrStore checks that corruption that cannot be repaired has no other effect.
+func TestScrubWithoutPeersOrStore(t *testing.T) {
+	c := newCluster(t, 1, withoutCompaction)
 	c.leader()
 	c.fillSegments(3)
 	n := c.node(1)
-	flip(t, c.member(1).fsys, n.ledger.Copies()[0].File, 100)
+	flipBit(t, c.member(1).fsys, n.ledger.Copies()[0].File, 100)
 	r, err := n.Scrub(context.Background())
 	if err != nil || len(r.Findings) != 1 || r.Findings[0].Repaired || r.Objects != 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	c.tick(30)
 	if n.Err() != nil || n.copier.Progress() != "" {
-		t.Fatal("it does something:", n.Err())
+		t.Fatal("the node failed or started a fetch:", n.Err())
 	}
 }
 
-// TestScrubRenewsMetaTails from their objects; when one is damaged there, too, that is said.
-func TestScrubRenewsMetaTails(t *testing.T) {
+// TestScrubRepairsMetaTails checks that meta tails are repaired from their objects, and that a
+// failed repair is reported.
+func TestScrubRepairsMetaTails(t *testing.T) {
 	c := newScrubCluster(t, 1, 3, nil, nil)
 	n := c.node(1)
 	c.evictAll(n)
 	size := int64(n.ledger.Copies()[1].Bytes)
 	for at := int64(0); at < size; at += size/9 + 1 {
-		flip(t, c.fsys(n), c.fileOf(n, 1), at)
-		f := c.found(n)
+		flipBit(t, c.fsys(n), c.fileOf(n, 1), at)
+		f := c.scrubOneFinding(n)
 		if !strings.HasSuffix(f.File, ".meta") || f.File != c.fileOf(n, 1) || !f.Repaired || f.From != nodeapi.FromStore ||
 			f.Offset > size {
-			t.Fatalf("a flip at %d of %d is found as %+v", at, size, f)
+			t.Fatalf("finding for a flip at %d of %d: %+v", at, size, f)
 		}
 	}
-	c.clean()
+	c.expectCleanScrub()
 	c.checkAll()
 	if err := c.fsys(n).Remove(c.fileOf(n, 0)); err != nil {
 		t.Fatal(err)
 	}
-	if f := c.found(n); !f.Repaired {
+	if f := c.scrubOneFinding(n); !f.Repaired {
 		t.Fatalf("%+v", f)
 	}
-	flip(t, c.fsys(n), c.fileOf(n, 1), size/2)
+	flipBit(t, c.fsys(n), c.fileOf(n, 1), size/2)
 	c.faults = func(r objstore.Request) objstore.Fault {
 		if r.Op == objstore.OpGet {
 			return objstore.Fault{Kind: objstore.Overloaded}
@@ -306,17 +314,18 @@ func TestScrubRenewsMetaTails(t *testing.T) {
 	}
 	r, err := n.Scrub(context.Background())
 	if err == nil || len(r.Findings) != 1 || r.Findings[0].Repaired || !strings.Contains(r.Findings[0].Reason, "not repaired") {
-		t.Fatalf("while the store is away: %+v, %v", r, err)
+		t.Fatalf("while the store is down: %+v, %v", r, err)
 	}
 	c.faults = nil
-	if f := c.found(n); !f.Repaired {
+	if f := c.scrubOneFinding(n); !f.Repaired {
 		t.Fatalf("%+v", f)
 	}
-	c.clean()
+	c.expectCleanScrub()
 }
 
-// TestScrubMendsObjects: whatever is wrong with an object, the leader finds it and puts its own file there.
-func TestScrubMendsObjects(t *testing.T) {
+// TestScrubRepairsObjects checks that the leader detects any kind of corrupt object and replaces it
+// with its own file.
+func TestScrubRepairsObjects(t *testing.T) {
 	c := newScrubCluster(t, 3, 3, nil, nil)
 	lead := c.leader()
 	o := lead.ledger.Objects()[1].Object
@@ -331,20 +340,20 @@ func TestScrubMendsObjects(t *testing.T) {
 	fixed := 0
 	check := func(name string) {
 		t.Helper()
-		f := c.found(lead)
+		f := c.scrubOneFinding(lead)
 		if !f.Repaired || f.From != nodeapi.FromLocal || !strings.HasSuffix(f.File, o.Name) {
 			t.Fatalf("%s: %+v", name, f)
 		}
-		if fixed++; repairs(lead, whatObject, "local_file") != fixed {
-			t.Fatalf("%s: %d repairs are counted after %d", name, repairs(lead, whatObject, "local_file"), fixed)
+		if fixed++; repairCount(lead, whatObject, "local_file") != fixed {
+			t.Fatalf("%s: the metrics count %d repairs, want %d", name, repairCount(lead, whatObject, "local_file"), fixed)
 		}
 		data, head, err := objstore.ReadAll(context.Background(), c.store, o.Name, 1<<30)
 		if err != nil || sha256.Sum256(data) != o.SHA256 || !bytes.Equal(head.SHA256, o.SHA256[:]) {
-			t.Fatalf("%s: the object is not what is recorded: %v", name, err)
+			t.Fatalf("%s: the object does not match its record: %v", name, err)
 		}
 		if m, err := objstore.ParseSegmentMetadata(head.Metadata); err != nil || m.Root != lead.ledger.Objects()[1].Root ||
 			uint64(m.MetaOffset) != o.MetaOffset {
-			t.Fatalf("%s: it says of itself %+v, %v", name, m, err)
+			t.Fatalf("%s: object metadata is %+v, %v", name, m, err)
 		}
 	}
 	for name, change := range bodies {
@@ -363,12 +372,13 @@ func TestScrubMendsObjects(t *testing.T) {
 		t.Fatal(err)
 	}
 	check("another object")
-	c.clean()
+	c.expectCleanScrub()
 	c.checkOneEach()
 }
 
-// TestScrubMendsOnlyWhatIsWrongTwice: what an answer spoils on its way is no damage.
-func TestScrubMendsOnlyWhatIsWrongTwice(t *testing.T) {
+// TestScrubIgnoresTransientCorruption checks that an object is repaired only if two reads are
+// corrupt, because a response can be corrupted in transit.
+func TestScrubIgnoresTransientCorruption(t *testing.T) {
 	c := newScrubCluster(t, 1, 2, nil, nil)
 	n := c.node(1)
 	gets := 0
@@ -381,7 +391,7 @@ func TestScrubMendsOnlyWhatIsWrongTwice(t *testing.T) {
 		return objstore.Fault{}
 	}
 	if r := c.scrub(n); len(r.Findings) != 0 || r.Objects != 2 || gets != 4 {
-		t.Fatalf("%+v by %d requests", r, gets)
+		t.Fatalf("%+v after %d requests", r, gets)
 	}
 	for _, kind := range []objstore.FaultKind{objstore.Overloaded, objstore.Stalled, objstore.Cut, objstore.Refused} {
 		c.faults = func(r objstore.Request) objstore.Fault {
@@ -400,9 +410,10 @@ func TestScrubMendsOnlyWhatIsWrongTwice(t *testing.T) {
 	}
 }
 
-// TestScrubDeletesNothingOnABadWay: an object that is read wrong in another way each time is good, and one that is damaged stays
-// as long as the store does not take what would come in its place.
-func TestScrubDeletesNothingOnABadWay(t *testing.T) {
+// TestScrubDeletesNothingOverFaultyLink checks that an object that reads differently each time is
+// not treated as corrupt, and that a corrupt object is kept while the store rejects its
+// replacement.
+func TestScrubDeletesNothingOverFaultyLink(t *testing.T) {
 	c := newScrubCluster(t, 1, 2, nil, nil)
 	n := c.node(1)
 	o := n.ledger.Objects()[0].Object
@@ -434,7 +445,7 @@ func TestScrubDeletesNothingOnABadWay(t *testing.T) {
 		}
 		return objstore.Fault{}
 	})
-	if f := c.found(n); f.Repaired || deleted() {
+	if f := c.scrubOneFinding(n); f.Repaired || deleted() {
 		t.Fatalf("%+v", f)
 	}
 	with(func(r objstore.Request) objstore.Fault {
@@ -445,7 +456,7 @@ func TestScrubDeletesNothingOnABadWay(t *testing.T) {
 		}
 		return objstore.Fault{}
 	})
-	if f := c.found(n); f.Repaired || deleted() || !strings.Contains(f.Reason, "on the way") {
+	if f := c.scrubOneFinding(n); f.Repaired || deleted() || !strings.Contains(f.Reason, "on the way") {
 		t.Fatalf("%+v", f)
 	}
 	rehearsals := 0
@@ -459,26 +470,28 @@ func TestScrubDeletesNothingOnABadWay(t *testing.T) {
 		return objstore.Fault{}
 	})
 	for range 3 {
-		if f := c.found(n); f.Repaired || rehearsals > 1 {
-			t.Fatalf("%+v, %d rehearsals", f, rehearsals)
+		if f := c.scrubOneFinding(n); f.Repaired || rehearsals > 1 {
+			t.Fatalf("%+v, %d trial uploads", f, rehearsals)
 		}
 	}
 	with(func(objstore.Request) objstore.Fault { return objstore.Fault{} })
-	if f := c.found(n); !f.Repaired || !deleted() {
+	if f := c.scrubOneFinding(n); !f.Repaired || !deleted() {
 		t.Fatalf("%+v", f)
 	}
-	c.clean()
+	c.expectCleanScrub()
 	if err := c.store.Delete(t.Context(), o.Name); err != nil {
 		t.Fatal(err)
 	}
 	deletes = 0
-	if f := c.found(n); !f.Repaired || deleted() { // somebody else may have put it by then
+	// no delete, because another node may have uploaded it in the meantime
+	if f := c.scrubOneFinding(n); !f.Repaired || deleted() {
 		t.Fatalf("%+v", f)
 	}
-	c.clean()
+	c.expectCleanScrub()
 }
 
-// TestRepairKeepsItsFile: a file whose object is being repaired does not go for an eviction that was planned before.
+// TestRepairKeepsItsFile checks that a previously planned eviction does not remove a file whose
+// object is being repaired.
 func TestRepairKeepsItsFile(t *testing.T) {
 	c := newScrubCluster(t, 1, 2, nil, nil)
 	n := c.node(1)
@@ -488,7 +501,7 @@ func TestRepairKeepsItsFile(t *testing.T) {
 	evict := func() {
 		n.tier.Evict(context.Background(), id)
 		if n.ledger.Placed()[0].Cold {
-			t.Fatal("the last file of the segment is gone")
+			t.Fatal("the last file of the segment was evicted")
 		}
 	}
 	c.faults = func(q objstore.Request) objstore.Fault {
@@ -497,10 +510,10 @@ func TestRepairKeepsItsFile(t *testing.T) {
 		}
 		return objstore.Fault{}
 	}
-	if f := c.found(n); f.Repaired {
+	if f := c.scrubOneFinding(n); f.Repaired {
 		t.Fatalf("%+v", f)
 	}
-	evict() // between two tries
+	evict() // between two attempts
 	deleted, tried := false, 0
 	c.faults = func(q objstore.Request) objstore.Fault {
 		if q.Op == objstore.OpDelete && q.Key == r.Object.Name {
@@ -511,29 +524,29 @@ func TestRepairKeepsItsFile(t *testing.T) {
 		}
 		return objstore.Fault{}
 	}
-	c.asked = func(_ *machine, q objstore.Request, _ bool) {
-		if q.Op != objstore.OpHead && n.scrubber.HasDamagedObject(id) { // the repair is at work
+	c.onRequest = func(_ *machine, q objstore.Request, _ bool) {
+		if q.Op != objstore.OpHead && n.scrubber.HasDamagedObject(id) { // the repair is in progress
 			tried++
 			evict()
 		}
 	}
-	if f := c.found(n); f.Repaired || !deleted || tried == 0 {
+	if f := c.scrubOneFinding(n); f.Repaired || !deleted || tried == 0 {
 		t.Fatalf("%+v, deleted %v, %d evictions", f, deleted, tried)
 	}
 	evict()
-	c.faults, c.asked = nil, nil
-	c.until("the object is there again", func() bool {
+	c.faults, c.onRequest = nil, nil
+	c.until("the object is repaired", func() bool {
 		c.tick(20)
 		n.ScrubStep()
 		return !n.scrubber.HasDamagedObject(id)
 	})
 	c.checkAll()
-	c.clean()
+	c.expectCleanScrub()
 }
 
-// TestMendAfterItWasForgotten: a pass has read the object, good, between its repair and what the repair reads last, which
-// fails. What is tried again then must not rely on what was found before.
-func TestMendAfterItWasForgotten(t *testing.T) {
+// TestRepairRetryAfterObjectMarkedGood marks the object as good between its repair and the repair's
+// final read, which fails. The retry must not rely on the earlier finding.
+func TestRepairRetryAfterObjectMarkedGood(t *testing.T) {
 	c := newScrubCluster(t, 1, 2, nil, nil)
 	n := c.node(1)
 	r := n.ledger.Objects()[0]
@@ -550,7 +563,7 @@ func TestMendAfterItWasForgotten(t *testing.T) {
 		}
 		return objstore.Fault{}
 	}
-	if f := c.found(n); f.Repaired || !put {
+	if f := c.scrubOneFinding(n); f.Repaired || !put {
 		t.Fatalf("%+v", f)
 	}
 	gets := int64(0)
@@ -566,30 +579,30 @@ func TestMendAfterItWasForgotten(t *testing.T) {
 		n.ScrubStep()
 	}
 	c.faults = nil
-	c.clean()
+	c.expectCleanScrub()
 	if !slices.Contains(c.objects(), r.Object.Name) {
-		t.Fatal("the good object is gone")
+		t.Fatal("the intact object was deleted")
 	}
 }
 
-// TestScrubMendsObjectsOfEvicted: the leader has no file of the segment, and gets one from a member. When nobody has one,
-// that is said, and every node goes on.
-func TestScrubMendsObjectsOfEvicted(t *testing.T) {
+// TestScrubRepairsObjectsOfEvictedSegments checks that a leader without a local file fetches one
+// from a member. If no member has one, the corruption is reported and all nodes keep running.
+func TestScrubRepairsObjectsOfEvictedSegments(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, nil, nil)
 	lead := c.leader()
 	c.evictAll(lead)
 	r := lead.ledger.Objects()[0]
 	c.store.Tamper(r.Object.Name, func(b []byte) []byte { b[50] ^= 4; return b })
-	f := c.found(lead)
+	f := c.scrubOneFinding(lead)
 	if f.Repaired || !strings.Contains(f.Reason, "from a member") || !lead.scrubber.HasDamagedObject(f.Segment) {
 		t.Fatalf("%+v", f)
 	}
 	c.until("a file of the segment", func() bool { return !lead.ledger.Copies()[0].Meta })
-	requests, underWay := 0, 0
+	requests, inProgress := 0, 0
 	c.faults = func(q objstore.Request) objstore.Fault {
 		if q.Key == r.Object.Name {
 			if requests++; lead.scrubber.UnderRepair(whatObject, f.Segment) {
-				underWay++
+				inProgress++
 			}
 		}
 		return objstore.Fault{}
@@ -600,36 +613,36 @@ func TestScrubMendsObjectsOfEvicted(t *testing.T) {
 		}
 		c.tick(1)
 	}
-	if repairs(lead, whatObject, "local_file") != 1 || lead.scrubber.HasDamagedObject(f.Segment) {
+	if repairCount(lead, whatObject, "local_file") != 1 || lead.scrubber.HasDamagedObject(f.Segment) {
 		t.Fatal("the object is not repaired")
 	}
-	if requests == 0 || underWay != requests { // else who waits for the repair gives it up
-		t.Fatalf("the repair is under way at %d of its %d requests", underWay, requests)
+	if requests == 0 || inProgress != requests { // otherwise a caller that waits for the repair would give up
+		t.Fatalf("the repair was reported as in progress during %d of its %d requests", inProgress, requests)
 	}
 	c.faults = nil
-	c.clean()
+	c.expectCleanScrub()
 	c.checkAll()
 
 	for _, m := range c.nodes {
 		c.evictAll(m.node)
 	}
 	c.store.Tamper(r.Object.Name, func(b []byte) []byte { b[50] ^= 4; return b })
-	if f := c.found(lead); f.Repaired {
+	if f := c.scrubOneFinding(lead); f.Repaired {
 		t.Fatalf("%+v", f)
 	}
-	c.until("nobody has it", func() bool { return !lead.copier.AwaitsRepair(f.Segment) })
+	c.until("the fetch gives up", func() bool { return !lead.copier.AwaitsRepair(f.Segment) })
 	c.tick(50)
 	for _, m := range c.nodes {
 		if m.node.Err() != nil {
 			t.Fatal(m.node.Err())
 		}
 	}
-	if !lead.scrubber.HasDamagedObject(f.Segment) || repairs(lead, whatObject, "local_file") != 1 {
-		t.Fatal("the object is said to be good")
+	if !lead.scrubber.HasDamagedObject(f.Segment) || repairCount(lead, whatObject, "local_file") != 1 {
+		t.Fatal("the object is marked as intact")
 	}
 }
 
-// lockingStore keeps sealed objects for good.
+// lockingStore never deletes segment objects.
 type lockingStore struct{ objstore.Store }
 
 func (s *lockingStore) Delete(ctx context.Context, key string) error {
@@ -639,8 +652,9 @@ func (s *lockingStore) Delete(ctx context.Context, key string) error {
 	return s.Store.Delete(ctx, key)
 }
 
-// TestScrubSaysWhatIsLocked: the store keeps a damaged object under lock. The files of its segment stay.
-func TestScrubSaysWhatIsLocked(t *testing.T) {
+// TestScrubReportsLockedObject checks that a corrupt object under Object Lock is reported, and that
+// the local files of its segment are kept.
+func TestScrubReportsLockedObject(t *testing.T) {
 	c := newScrubCluster(t, 1, 2, func(o *tier.Options) { o.Store = &lockingStore{o.Store} }, nil)
 	n := c.node(1)
 	name := n.ledger.Objects()[0].Object.Name
@@ -653,25 +667,25 @@ func TestScrubSaysWhatIsLocked(t *testing.T) {
 		return objstore.Fault{}
 	}
 	var f nodeapi.ScrubFinding
-	for range 3 { // what is put to try it may be locked as well
-		f = c.found(n)
+	for range 3 { // only one trial upload, because it may be locked as well
+		f = c.scrubOneFinding(n)
 		if f.Repaired || !strings.Contains(f.Reason, objstore.ErrLocked.Error()) || !strings.Contains(f.Reason, "retention") ||
 			rehearsals != 1 {
-			t.Fatalf("%+v after %d rehearsals", f, rehearsals)
+			t.Fatalf("%+v after %d trial uploads", f, rehearsals)
 		}
 	}
 	if got := c.objects(); !slices.Contains(got, name) || !n.scrubber.HasDamagedObject(f.Segment) {
 		t.Fatalf("the store has %q", got)
 	}
-	r, err := c.round(n, true)
+	r, err := c.runRound(n, true)
 	if err != nil || len(r.Evicted) != 1 || r.Evicted[0] == f.Segment || n.ledger.Copies()[0].Meta {
 		t.Fatalf("evicted: %+v, %v", r, err)
 	}
 }
 
-// TestScrubLooksAtWhatReadsMeet: a read that meets damage in an object, or in the meta tail kept of it, has it repaired,
-// also on a node that does not lead, and that scrubs nothing by itself.
-func TestScrubLooksAtWhatReadsMeet(t *testing.T) {
+// TestReadCorruptionTriggersRepair checks that a read that hits corruption in an object or its
+// local meta tail triggers a repair, even on a follower with background scrubbing disabled.
+func TestReadCorruptionTriggersRepair(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, nil, func(o *Options) { o.ScrubBytesPerSecond, o.Ledger.BlockCacheBytes = -1, -1 })
 	n := c.follower()
 	c.evictAll(n)
@@ -695,27 +709,27 @@ func TestScrubLooksAtWhatReadsMeet(t *testing.T) {
 		}
 	}
 	if step(); read() != nil || n.scrubber.Wait() != 0 {
-		t.Fatal("something is wrong from the beginning")
+		t.Fatal("test setup: the read fails or the scrubber has work")
 	}
 	name := n.ledger.Objects()[0].Object.Name
 	c.store.Tamper(name, func(b []byte) []byte { b[50] ^= 4; return b })
 	if err := read(); !vfs.IsCorrupt(err) {
-		t.Fatalf("the damage is not seen: %v", err)
+		t.Fatalf("got %v, want a corruption error", err)
 	}
 	step()
-	if err := read(); err != nil || repairs(n, whatObject, "local_file") != 1 {
+	if err := read(); err != nil || repairCount(n, whatObject, "local_file") != 1 {
 		t.Fatalf("after the repair: %v", err)
 	}
 	meta := n.ledger.Copies()[1]
 	size := int64(meta.Bytes)
 	for at := int64(0); at < size && read() == nil; at += 16 {
-		flip(t, c.fsys(n), meta.File, at)
+		flipBit(t, c.fsys(n), meta.File, at)
 	}
 	if err := read(); !vfs.IsCorrupt(err) {
-		t.Fatalf("the damage is not seen: %v", err)
+		t.Fatalf("got %v, want a corruption error", err)
 	}
 	step()
-	if err := read(); err != nil || repairs(n, whatMeta, "object_store") != 1 {
+	if err := read(); err != nil || repairCount(n, whatMeta, "object_store") != 1 {
 		t.Fatalf("after the repair: %v", err)
 	}
 	c.store.Tamper(name, func(b []byte) []byte { b[50] ^= 4; return b })
@@ -725,13 +739,13 @@ func TestScrubLooksAtWhatReadsMeet(t *testing.T) {
 		step()
 	}
 	if got := c.store.Count(objstore.OpGet) - gets; got > 200 {
-		t.Fatalf("%d requests for a damaged object", got)
+		t.Fatalf("%d requests for a corrupt object", got)
 	}
 }
 
-// TestScrubKeepsItsRate: step reads no more than the rate allows, spreads a pass over its interval, comes by every copy and
-// every object in it, and goes on where it was.
-func TestScrubKeepsItsRate(t *testing.T) {
+// TestScrubRespectsRate checks that ScrubStep stays within the rate limit, spreads a pass over its
+// interval, visits every file and object, and resumes where it stopped.
+func TestScrubRespectsRate(t *testing.T) {
 	const rate = 64 << 10
 	c := newScrubCluster(t, 1, 4, nil, func(o *Options) {
 		o.ScrubBytesPerSecond, o.ScrubInterval, o.ScrubObjectsInterval = rate, 20*time.Second, 60*time.Second
@@ -743,11 +757,11 @@ func TestScrubKeepsItsRate(t *testing.T) {
 	}
 	read := func() (sum float64) {
 		for _, what := range []string{whatFile, whatMeta, whatObject} {
-			sum += scrubbed(n, "bytes", what)
+			sum += scrubCounter(n, "bytes", what)
 		}
 		return sum
 	}
-	count := func(what string) float64 { return scrubbed(n, "copies", what) }
+	count := func(what string) float64 { return scrubCounter(n, "copies", what) }
 	begun := c.now
 	for c.now.Sub(begun) < 120*time.Second {
 		for worked := true; worked; {
@@ -757,26 +771,27 @@ func TestScrubKeepsItsRate(t *testing.T) {
 			}
 		}
 		if most := rate*c.now.Sub(begun).Seconds() + float64(2*largest); read() > most {
-			t.Fatalf("%v bytes are read after %v", read(), c.now.Sub(begun))
+			t.Fatalf("read %v bytes in %v", read(), c.now.Sub(begun))
 		}
 		c.now = c.now.Add(50 * time.Millisecond)
 	}
 	copies := float64(len(n.ledger.Copies()))
 	if got := count(whatFile); got < 5*copies || got > 7*copies {
-		t.Errorf("%v files were read in six intervals, there are %v", got, copies)
+		t.Errorf("read %v files in six intervals, with %v files in total", got, copies)
 	}
 	if got := count(whatObject); got < 1.5*copies || got > 2*copies+1 {
-		t.Errorf("%v objects were read in two intervals, there are %v", got, copies)
+		t.Errorf("read %v objects in two intervals, with %v objects in total", got, copies)
 	}
 }
 
-// TestScrubStepFinds what is damaged by itself, with the same steps every time.
-func TestScrubStepFinds(t *testing.T) {
+// TestScrubStepFindsCorruption checks that background scrubbing finds corruption, with the same
+// steps in every run.
+func TestScrubStepFindsCorruption(t *testing.T) {
 	var last string
 	for range 2 {
 		c := newScrubCluster(t, 1, 3, nil, func(o *Options) { o.ScrubInterval, o.ScrubObjectsInterval = time.Second, time.Second })
 		n := c.node(1)
-		flip(t, c.fsys(n), c.fileOf(n, 2), 77)
+		flipBit(t, c.fsys(n), c.fileOf(n, 2), 77)
 		name := n.ledger.Objects()[0].Object.Name
 		c.store.Tamper(name, func(b []byte) []byte { b[50] ^= 4; return b })
 		var log strings.Builder
@@ -785,12 +800,12 @@ func TestScrubStepFinds(t *testing.T) {
 			fmt.Fprintln(&log, worked, err, n.scrubber.Wait())
 			c.tick(1)
 		}
-		if repairs(n, whatFile, "object_store") != 1 || repairs(n, whatObject, "local_file") != 1 {
-			t.Fatal("it does not repair:\n" + log.String())
+		if repairCount(n, whatFile, "object_store") != 1 || repairCount(n, whatObject, "local_file") != 1 {
+			t.Fatal("the corruption was not repaired:\n" + log.String())
 		}
-		c.clean()
+		c.expectCleanScrub()
 		if last != "" && last != log.String() {
-			t.Fatalf("other steps:\n%s\nand before\n%s", &log, last)
+			t.Fatalf("the steps differ:\n%s\nprevious run:\n%s", &log, last)
 		}
 		last = log.String()
 	}

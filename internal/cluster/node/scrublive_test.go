@@ -15,8 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// liveTiered returns a node with goroutines, alone, over a store, with segments that have objects.
-func liveTiered(t *testing.T, edit func(*Options)) (*Node, *vfs.Mem, *objstore.Mem) {
+// openLiveTiered returns a single node that runs with its goroutines and has uploaded its segments.
+func openLiveTiered(t *testing.T, edit func(*Options)) (*Node, *vfs.Mem, *objstore.Mem) {
 	t.Helper()
 	fsys, store := vfs.NewMem(), objstore.NewMem(objstore.MemOptions{})
 	ranges := objstore.NewRanges(store, objstore.RangesOptions{})
@@ -48,11 +48,11 @@ func liveTiered(t *testing.T, edit func(*Options)) (*Node, *vfs.Mem, *objstore.M
 	return n, fsys, store
 }
 
-// TestScrubWaitsForRepairs: with goroutines, what Scrub has set going is done when it returns, also of an object whose
-// file has to come back first.
+// TestScrubWaitsForRepairs checks that the repairs that Scrub starts are complete when it returns,
+// including that of an object whose file must be fetched first.
 func TestScrubWaitsForRepairs(t *testing.T) {
-	n, fsys, store := liveTiered(t, func(o *Options) { o.ScrubBytesPerSecond = -1 })
-	flip(t, fsys, n.ledger.Copies()[1].File, 100)
+	n, fsys, store := openLiveTiered(t, func(o *Options) { o.ScrubBytesPerSecond = -1 })
+	flipBit(t, fsys, n.ledger.Copies()[1].File, 100)
 	object := n.ledger.Objects()[2].Object.Name
 	store.Tamper(object, func(b []byte) []byte { b[33] ^= 1; return b })
 	r, err := n.Scrub(context.Background())
@@ -70,20 +70,21 @@ func TestScrubWaitsForRepairs(t *testing.T) {
 	}
 }
 
-// TestScrubRuns by itself, and ends with the node, also in the middle of a file.
-func TestScrubRuns(t *testing.T) {
-	n, fsys, _ := liveTiered(t, func(o *Options) { o.ScrubInterval = time.Millisecond })
-	flip(t, fsys, n.ledger.Copies()[1].File, 100)
+// TestScrubRunsInBackground checks that the scrubber runs on its own and stops with the node, even
+// in the middle of a file.
+func TestScrubRunsInBackground(t *testing.T) {
+	n, fsys, _ := openLiveTiered(t, func(o *Options) { o.ScrubInterval = time.Millisecond })
+	flipBit(t, fsys, n.ledger.Copies()[1].File, 100)
 	deadline := time.Now().Add(20 * time.Second)
-	for repairs(n, whatFile, "object_store") == 0 {
+	for repairCount(n, whatFile, "object_store") == 0 {
 		if time.Now().After(deadline) {
 			t.Fatal("nothing is repaired")
 		}
 		time.Sleep(time.Millisecond)
 	}
 
-	slow, _, _ := liveTiered(t, func(o *Options) { o.ScrubBytesPerSecond = 1 })
-	for scrubbed(slow, "bytes", whatFile) == 0 {
+	slow, _, _ := openLiveTiered(t, func(o *Options) { o.ScrubBytesPerSecond = 1 })
+	for scrubCounter(slow, "bytes", whatFile) == 0 {
 		time.Sleep(time.Millisecond)
 	}
 	done := make(chan error)
@@ -97,13 +98,13 @@ func TestScrubRuns(t *testing.T) {
 		t.Fatal("the node does not close")
 	}
 	if _, err := slow.Scrub(context.Background()); err == nil {
-		t.Fatal("a closed node is scrubbed")
+		t.Fatal("Scrub succeeded on a closed node")
 	}
 }
 
-// TestScrubGivenUp: a context ends a pass.
-func TestScrubGivenUp(t *testing.T) {
-	n, _, _ := liveTiered(t, nil)
+// TestScrubCanceled checks that canceling the context ends a pass.
+func TestScrubCanceled(t *testing.T) {
+	n, _, _ := openLiveTiered(t, nil)
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if r, err := n.Scrub(ctx); !errors.Is(err, context.Canceled) || r.Segments != 0 {

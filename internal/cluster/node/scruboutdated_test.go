@@ -11,9 +11,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestBehindAMergeWithoutItsObjects: a member that has evicted what the others have merged, and that can merge it no more
-// since an object is damaged, or swept, takes the others' state. Damage on the way is no reason to.
-func TestBehindAMergeWithoutItsObjects(t *testing.T) {
+// TestLaggingCompactionWithoutInputs covers a member that has evicted the inputs of a compaction
+// that the others have completed. If an input object is corrupt or swept, the member rebuilds from
+// a peer. Corruption in transit must not trigger a rebuild.
+func TestLaggingCompactionWithoutInputs(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		spoil func(s *objstore.Mem, object string)
@@ -32,7 +33,8 @@ func TestBehindAMergeWithoutItsObjects(t *testing.T) {
 			behind := c.follower()
 			id := behind.opts.NodeID
 			c.evictAll(behind)
-			// Else the leader puts the merge there, too, and the member takes that.
+			// Block uploads. Otherwise the leader uploads the compacted segment and the member uses
+			// that.
 			putting := func(r objstore.Request) objstore.Fault {
 				if r.Op == objstore.OpPut && strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
 					return objstore.Fault{Kind: objstore.Refused}
@@ -40,19 +42,19 @@ func TestBehindAMergeWithoutItsObjects(t *testing.T) {
 				return objstore.Fault{}
 			}
 			c.faults = putting
-			c.member(id).lazy["compact"] = true
+			c.member(id).suspended["compact"] = true
 			for _, w := range c.leader().ledger.MergesLeft(true) {
-				if _, err := c.outcome(c.command(c.leader(), w.Data)); err != nil {
+				if _, err := c.awaitOutcome(c.beginCommand(c.leader(), w.Data)); err != nil {
 					t.Fatal(err)
 				}
 			}
-			c.until("the others have merged", func() bool { return c.leader().ledger.MergesDone() })
+			c.until("the other members have compacted", func() bool { return c.leader().ledger.MergesDone() })
 			outdated := behind.ledger.Placed()[0].Segment
 			if _, ok := behind.ledger.Outdated(tlog.SegmentID(outdated.FirstSeq, outdated.LastSeq)); !ok {
 				t.Fatalf("%+v is not outdated", outdated)
 			}
 
-			// On the way only, it is tried again.
+			// Corruption in transit is retried.
 			n := 0
 			c.faults = func(r objstore.Request) objstore.Fault {
 				if n++; r.Op == objstore.OpGet && r.Key == outdated.Object.Name {
@@ -60,7 +62,7 @@ func TestBehindAMergeWithoutItsObjects(t *testing.T) {
 				}
 				return putting(r)
 			}
-			clear(c.member(id).lazy)
+			clear(c.member(id).suspended)
 			for range 5 {
 				behind.ScrubStep()
 				c.tick(1)
@@ -71,7 +73,7 @@ func TestBehindAMergeWithoutItsObjects(t *testing.T) {
 			c.faults = putting
 
 			test.spoil(c.store, outdated.Object.Name)
-			c.until("the node ends", func() bool {
+			c.until("the node fails", func() bool {
 				if behind.Err() == nil {
 					behind.ScrubStep()
 				}
@@ -83,22 +85,22 @@ func TestBehindAMergeWithoutItsObjects(t *testing.T) {
 			}
 			c.kill(id)
 			c.restart(id)
-			c.until("the others' state", func() bool {
+			c.until("the node has rebuilt its state", func() bool {
 				n := c.node(id)
 				return n.Err() == nil && n.Status().Ready && n.ledger.MergesDone()
 			})
 			c.faults = nil
 			c.checkAll()
-			c.clean()
+			c.expectCleanScrub()
 		})
 	}
 }
 
-// TestBehindAMergeThatHasAnObject: a member that has evicted what the others have merged, and whose objects were swept, takes
-// the merge from the store, and not the others' state.
-func TestBehindAMergeThatHasAnObject(t *testing.T) {
+// TestLaggingCompactionUsesOutputObject checks that a member whose compaction inputs were evicted
+// and swept uses the compacted segment from the store instead of rebuilding.
+func TestLaggingCompactionUsesOutputObject(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, nil, nil)
-	behind := c.behindAMerge()
+	behind := c.followerBehindCompaction()
 	id := behind.opts.NodeID
 	outdated := behind.ledger.Placed()[0].Segment
 	if _, ok := behind.ledger.Outdated(tlog.SegmentID(outdated.FirstSeq, outdated.LastSeq)); !ok {
@@ -111,12 +113,12 @@ func TestBehindAMergeThatHasAnObject(t *testing.T) {
 	for key := range c.wrote {
 		if _, err := behind.ledger.Get([]byte(key), ledger.Selector{}); err != nil {
 			if met = errors.As(err, new(*ledger.ColdError)); !met || vfs.IsCorrupt(err) {
-				t.Fatalf("a read of what is merged is told %v", err)
+				t.Fatalf("read of a compacted entry: %v", err)
 			}
 		}
 	}
 	if !met {
-		t.Fatal("no read has met what is missing")
+		t.Fatal("no read hit the missing object")
 	}
 	for range 10 {
 		behind.ScrubStep()
@@ -125,20 +127,21 @@ func TestBehindAMergeThatHasAnObject(t *testing.T) {
 	if err := behind.Err(); err != nil {
 		t.Fatal(err)
 	}
-	clear(c.member(id).lazy)
-	c.until("the merge here", func() bool { return behind.ledger.MergesDone() })
+	clear(c.member(id).suspended)
+	c.until("the compaction is installed locally", func() bool { return behind.ledger.MergesDone() })
 	c.checkAll()
-	c.clean()
+	c.expectCleanScrub()
 }
 
-// TestLeaderBehindADamagedMerge: as above, but the merge's object is damaged, too, and it leads, so that it is the one to
-// make it good. It takes the others' state, and whoever leads then has the file for that.
-func TestLeaderBehindADamagedMerge(t *testing.T) {
+// TestLeaderWithCorruptCompactionOutput is like TestLaggingCompactionUsesOutputObject, but the
+// output object is corrupt too, and the lagging member is the leader, which would have to repair
+// it. It rebuilds from a peer, and the next leader repairs the object.
+func TestLeaderWithCorruptCompactionOutput(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, nil, nil)
-	behind := c.behindAMerge()
+	behind := c.followerBehindCompaction()
 	id := behind.opts.NodeID
 	outdated := behind.ledger.Placed()[0].Segment
-	if err := c.changed(c.leader().BeginTransfer(id, c.now.Add(1e10))); err != nil {
+	if err := c.awaitChange(c.leader().BeginTransfer(id, c.now.Add(1e10))); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.store.Delete(t.Context(), outdated.Object.Name); err != nil {
@@ -146,15 +149,15 @@ func TestLeaderBehindADamagedMerge(t *testing.T) {
 	}
 	merge := behind.ledger.Objects()[0].Object.Name
 	if merge == outdated.Object.Name || !c.store.Tamper(merge, func(b []byte) []byte { b[50] ^= 4; return b }) {
-		t.Fatal("the merge has no object")
+		t.Fatal("the compacted segment has no object")
 	}
-	if f := c.found(behind); f.Repaired || !behind.scrubber.HasDamagedObject(f.Segment) {
+	if f := c.scrubOneFinding(behind); f.Repaired || !behind.scrubber.HasDamagedObject(f.Segment) {
 		t.Fatalf("%+v", f)
 	}
-	for key := range c.wrote { // reads meet what is missing, which is looked at then
+	for key := range c.wrote { // the failed reads trigger a check of the missing object
 		behind.ledger.Get([]byte(key), ledger.Selector{})
 	}
-	c.until("the node ends", func() bool {
+	c.until("the node fails", func() bool {
 		if behind.Err() == nil {
 			behind.ScrubStep()
 		}
@@ -166,34 +169,35 @@ func TestLeaderBehindADamagedMerge(t *testing.T) {
 	}
 	c.kill(id)
 	c.restart(id)
-	c.until("the others' state", func() bool {
+	c.until("the node has rebuilt its state", func() bool {
 		n := c.node(id)
 		return n.Err() == nil && n.Status().Ready && n.ledger.MergesDone()
 	})
-	if f := c.found(c.leader()); !f.Repaired {
+	if f := c.scrubOneFinding(c.leader()); !f.Repaired {
 		t.Fatalf("%+v", f)
 	}
 	c.checkAll()
-	c.clean()
+	c.expectCleanScrub()
 }
 
-// TestFollowerBehindADamagedMerge waits: the leader has the merge's file, and makes its object good.
-func TestFollowerBehindADamagedMerge(t *testing.T) {
+// TestFollowerWithCorruptCompactionOutput checks that a lagging follower waits until the leader has
+// repaired the output object from its own file.
+func TestFollowerWithCorruptCompactionOutput(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, nil, nil)
-	behind := c.behindAMerge()
+	behind := c.followerBehindCompaction()
 	id := behind.opts.NodeID
 	merge := behind.ledger.Objects()[0]
 	if err := c.store.Delete(t.Context(), behind.ledger.Placed()[0].Segment.Object.Name); err != nil {
 		t.Fatal(err)
 	}
 	if !c.store.Tamper(merge.Object.Name, func(b []byte) []byte { b[len(b)-300] ^= 4; return b }) {
-		t.Fatal("the merge has no object")
+		t.Fatal("the compacted segment has no object")
 	}
-	for range 3 { // its meta tail is damaged
+	for range 3 { // the object's meta tail is corrupt
 		behind.ledger.CompactStep()
 	}
 	meet := func() {
-		for range 150 { // seconds: what was looked at is left alone for one minute
+		for range 150 { // seconds; a checked object is not checked again for one minute
 			for key := range c.wrote {
 				behind.ledger.Get([]byte(key), ledger.Selector{})
 			}
@@ -205,29 +209,30 @@ func TestFollowerBehindADamagedMerge(t *testing.T) {
 	}
 	meet()
 	if !behind.scrubber.HasDamagedObject(segmentID(merge)) {
-		t.Fatal("it does not know of the damage")
+		t.Fatal("the follower did not detect the corruption")
 	}
-	if f := c.found(c.leader()); !f.Repaired {
+	if f := c.scrubOneFinding(c.leader()); !f.Repaired {
 		t.Fatalf("%+v", f)
 	}
 	meet()
-	clear(c.member(id).lazy)
-	c.until("the merge here", func() bool { return behind.ledger.MergesDone() })
+	clear(c.member(id).suspended)
+	c.until("the compaction is installed locally", func() bool { return behind.ledger.MergesDone() })
 	c.checkAll()
-	c.clean()
+	c.expectCleanScrub()
 }
 
-// behindAMerge returns a follower that has evicted what the others have merged since. The merge has an object.
-func (c *tierCluster) behindAMerge() *Node {
+// followerBehindCompaction returns a follower that has evicted the inputs of a compaction that the
+// other members have completed and uploaded.
+func (c *tierCluster) followerBehindCompaction() *Node {
 	c.t.Helper()
 	behind := c.follower()
 	c.evictAll(behind)
-	c.member(behind.opts.NodeID).lazy["compact"] = true
+	c.member(behind.opts.NodeID).suspended["compact"] = true
 	for _, w := range c.leader().ledger.MergesLeft(true) {
-		if _, err := c.outcome(c.command(c.leader(), w.Data)); err != nil {
+		if _, err := c.awaitOutcome(c.beginCommand(c.leader(), w.Data)); err != nil {
 			c.t.Fatal(err)
 		}
 	}
-	c.until("the merge has an object", func() bool { return c.leader().ledger.MergesDone() && c.tiered() })
+	c.until("the compacted segment has an object", func() bool { return c.leader().ledger.MergesDone() && c.allUploaded() })
 	return behind
 }

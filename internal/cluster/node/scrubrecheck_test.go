@@ -8,8 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/tier"
 )
 
-// TestFollowerLearnsOfARepair: a follower that could not repair an object keeps its file while it is damaged, and not for good.
-func TestFollowerLearnsOfARepair(t *testing.T) {
+// TestFollowerDetectsRepair checks that a follower that cannot repair an object keeps its file only
+// until the object is intact again.
+func TestFollowerDetectsRepair(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, func(o *tier.Options) { o.Store = &lockingStore{o.Store} }, nil)
 	n := c.follower()
 	object := n.ledger.Objects()[0]
@@ -27,10 +28,10 @@ func TestFollowerLearnsOfARepair(t *testing.T) {
 	flip()
 	n.scrubber.ObjectDamaged(&ledger.ColdError{Segment: segmentID(object)})
 	if !damagedAfter(0) || !damagedAfter(7*time.Hour) {
-		t.Fatal("the damage is not known")
+		t.Fatal("the corruption was not detected")
 	}
 	if flip(); damagedAfter(7 * time.Hour) {
-		t.Fatal("the object is good, and still counts as damaged")
+		t.Fatal("the intact object is still marked as corrupt")
 	}
 	c.evictAll(n)
 }

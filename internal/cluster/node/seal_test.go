@@ -9,7 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestSealWaitsForItsTurn: a seal that waits for another one gives up with its context, or with the node.
+// TestSealWaitsForItsTurn checks that a seal that waits for another gives up when its context is
+// done or the node is closed.
 func TestSealWaitsForItsTurn(t *testing.T) {
 	n := openNode(t, testOptions(vfs.NewMem()))
 	mustRefuseSeal := func(ctx context.Context, want nodeapi.Reason) {
@@ -24,7 +25,7 @@ func TestSealWaitsForItsTurn(t *testing.T) {
 	if _, err := n.Write(ctx, put("key", "value")); err != nil {
 		t.Fatal(err)
 	}
-	n.manualMaintenance.sealing <- struct{}{} // another seal
+	n.manualMaintenance.sealing <- struct{}{} // simulate a seal in progress
 	gone, cancel := context.WithCancel(ctx)
 	cancel()
 	mustRefuseSeal(gone, nodeapi.Overloaded)

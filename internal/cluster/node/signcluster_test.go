@@ -13,7 +13,8 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// newSigningCluster is one whose members all understand signatures. Each keeps its keys from one start to the next.
+// newSigningCluster returns a cluster whose members all support signatures and keep their signing
+// keys across restarts.
 func newSigningCluster(t *testing.T, size int, edit func(*Options)) *cluster {
 	t.Helper()
 	c := newCluster(t, size, func(o *Options) {
@@ -32,11 +33,11 @@ func newSigningCluster(t *testing.T, size int, edit func(*Options)) *cluster {
 	return c
 }
 
-// signs waits until all nodes that run know of a checkpoint that is signed by the same keys.
-func (c *cluster) signs() *sign.State {
+// awaitSigning waits until all running nodes have a signed checkpoint and the same signing state.
+func (c *cluster) awaitSigning() *sign.State {
 	c.t.Helper()
 	var now *sign.State
-	c.until("the ledger has a key", func() bool {
+	c.until("the ledger has a signing key", func() bool {
 		now = nil
 		for _, m := range c.nodes {
 			if m.node == nil {
@@ -62,16 +63,16 @@ func testKey(t testing.TB, origin string, seed byte) *sign.Key {
 	return k
 }
 
-// covering has a checkpoint signed through a node.
+// covering requests a signed checkpoint through n.
 func (c *cluster) covering(n *Node, size uint64) (sign.Signed, error) {
 	c.t.Helper()
 	p := n.BeginCovering(size, time.Time{})
-	c.until("an answer about a signed checkpoint", func() bool { _, _, done := p.Outcome(); return done })
+	c.until("the outcome of BeginCovering", func() bool { _, _, done := p.Outcome(); return done })
 	s, err, _ := p.Outcome()
 	return s, err
 }
 
-// mustCover checks a signed checkpoint as a client would, and that the node has its root.
+// mustCover verifies a signed checkpoint as a client would, and checks that n has its root.
 func (c *cluster) mustCover(n *Node, size uint64) sign.Signed {
 	c.t.Helper()
 	s, err := c.covering(n, size)
@@ -86,10 +87,11 @@ func (c *cluster) mustCover(n *Node, size uint64) sign.Signed {
 	return s
 }
 
-// TestClusterSigns: a new cluster makes one key, covers what is written, on demand and by itself, and is quiet while nothing is.
+// TestClusterSigns checks that a new cluster generates one signing key, signs new entries both on
+// demand and automatically, and logs nothing while idle.
 func TestClusterSigns(t *testing.T) {
 	c := newSigningCluster(t, 3, nil)
-	if s := c.signs(); len(s.Keys) != 1 || s.Changes != 1 || s.Origin != c.node(1).ledger.Origin() {
+	if s := c.awaitSigning(); len(s.Keys) != 1 || s.Changes != 1 || s.Origin != c.node(1).ledger.Origin() {
 		t.Fatalf("%+v", s)
 	}
 	for i, n := range []*Node{c.leader(), c.follower(), c.follower()} {
@@ -107,31 +109,33 @@ func TestClusterSigns(t *testing.T) {
 	}
 	last := c.leader().log.LastIndex()
 	if c.tick(100); c.leader().log.LastIndex() != last {
-		t.Errorf("%d commands while nothing was written", c.leader().log.LastIndex()-last)
+		t.Errorf("%d commands were logged while idle", c.leader().log.LastIndex()-last)
 	}
 }
 
-// lead has a node lead.
-func (c *cluster) lead(id uint64) *Node {
+// makeLeader transfers leadership to node id.
+func (c *cluster) makeLeader(id uint64) *Node {
 	c.t.Helper()
 	c.until("another leader", func() bool {
 		lead := c.leader()
 		if lead.opts.NodeID != id {
-			_ = c.changed(lead.BeginTransfer(id, time.Time{}))
+			_ = c.awaitChange(lead.BeginTransfer(id, time.Time{}))
 		}
 		return c.leader().opts.NodeID == id
 	})
 	return c.node(id)
 }
 
-// TestOthersSign: a leader without the key has a member sign that has it. Without such a one callers wait for a second, and then no more.
-func TestOthersSign(t *testing.T) {
+// TestFollowerSignsForLeader checks that a leader without the signing key delegates to a member
+// that has it. If there is none, the first caller waits for one second and later callers do not
+// wait.
+func TestFollowerSignsForLeader(t *testing.T) {
 	c := newSigningCluster(t, 3, nil)
-	c.signs()
+	c.awaitSigning()
 	holder := c.leader().opts.NodeID
-	lead := c.lead(holder%3 + 1)
+	lead := c.makeLeader(holder%3 + 1)
 	if lead.SigningStatus().HasKey {
-		t.Fatal("the key got there, and no way is safe")
+		t.Fatal("the signing key was sent over an insecure network")
 	}
 	c.mustCover(lead, c.mustWrite(lead, "key", "v").FirstSeq+1)
 	c.kill(holder)
@@ -142,25 +146,26 @@ func TestOthersSign(t *testing.T) {
 			t.Errorf("node %d: %v after %v", n.opts.NodeID, err, c.now.Sub(began))
 		}
 		if _, err, done := n.BeginCovering(size, time.Time{}).Outcome(); !done || !errors.Is(err, sign.ErrNoSigner) {
-			t.Errorf("node %d: %v, %t, and it had waited before", n.opts.NodeID, err, done)
+			t.Errorf("node %d: second call returned %v, done=%t; want an immediate error", n.opts.NodeID, err, done)
 		}
 		if n.SigningStatus().Problem == "" {
-			t.Errorf("node %d: all is well", n.opts.NodeID)
+			t.Errorf("node %d reports no signing problem", n.opts.NodeID)
 		}
 	}
 	c.restart(holder)
-	c.until("it is signed", func() bool { return lead.ledger.Signing().Shown.Size >= size })
+	c.until("the entry is signed", func() bool { return lead.ledger.Signing().Shown.Size >= size })
 	c.mustCover(c.node(holder), size)
 	if p := lead.SigningStatus().Problem; p != "" {
 		t.Error(p)
 	}
 }
 
-// TestKeyIsHandedOver: where there is a safe way all members get the key, and sign without the one that made it.
-func TestKeyIsHandedOver(t *testing.T) {
+// TestSigningKeyIsShared checks that on a secure network all members receive the signing key and
+// can sign without the member that generated it.
+func TestSigningKeyIsShared(t *testing.T) {
 	c := newSigningCluster(t, 3, nil)
 	c.private = true
-	c.signs()
+	c.awaitSigning()
 	c.until("all have the key", func() bool {
 		return !slices.ContainsFunc(c.nodes, func(m *machine) bool { return !m.node.SigningStatus().HasKey })
 	})
@@ -168,8 +173,9 @@ func TestKeyIsHandedOver(t *testing.T) {
 	c.mustCover(c.leader(), c.mustWrite(c.leader(), "key", "v").FirstSeq+1)
 }
 
-// TestGivenKeyGoesFirst: the ledger's first key is the one that an operator gave to any founder.
-func TestGivenKeyGoesFirst(t *testing.T) {
+// TestProvidedKeyIsPreferred checks that the ledger's first signing key is the one that an operator
+// gave to any initial member.
+func TestProvidedKeyIsPreferred(t *testing.T) {
 	const origin = "example.com/ledger"
 	given := testKey(t, origin, 1)
 	for id := range uint64(3) {
@@ -178,19 +184,20 @@ func TestGivenKeyGoesFirst(t *testing.T) {
 				o.Signing.Keys = []*sign.Key{given}
 			}
 		})
-		if s := c.signs(); len(s.Keys) != 1 || s.Keys[0].Verifier != given.Verifier() {
+		if s := c.awaitSigning(); len(s.Keys) != 1 || s.Keys[0].Verifier != given.Verifier() {
 			t.Errorf("given to node %d: %+v", id+1, s)
 		}
 	}
 }
 
-// TestRecoveredLedgerHasAnotherOrigin: what was signed may be gone, so a ledger that is recovered signs under an origin of its own. With
-// the newest checkpoint that is known outside it goes on under the old one, if all of that is there.
+// TestRecoveredLedgerHasAnotherOrigin checks that a recovered ledger signs under a new origin,
+// because signed entries may have been lost. It keeps the old origin if it is given the newest
+// public checkpoint and has all the entries that it covers.
 func TestRecoveredLedgerHasAnotherOrigin(t *testing.T) {
 	for name, known := range map[string]func(c *cluster, last sign.Signed) string{
-		"nothing known": func(*cluster, sign.Signed) string { return "" },
-		"all is there":  func(_ *cluster, last sign.Signed) string { return last.Note },
-		"too much is known": func(c *cluster, last sign.Signed) string {
+		"no checkpoint":         func(*cluster, sign.Signed) string { return "" },
+		"checkpoint is covered": func(_ *cluster, last sign.Signed) string { return last.Note },
+		"checkpoint is ahead": func(c *cluster, last sign.Signed) string {
 			last.Size++
 			for _, m := range c.nodes {
 				if keys := m.opts.Signing.Keys; len(keys) > 0 {
@@ -204,7 +211,7 @@ func TestRecoveredLedgerHasAnotherOrigin(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newSigningCluster(t, 3, nil)
 			c.private = true
-			before := c.signs()
+			before := c.awaitSigning()
 			last := c.mustCover(c.leader(), c.mustWrite(c.leader(), "key", "v").FirstSeq+1)
 			c.tick(20)
 			for _, m := range c.nodes {
@@ -214,12 +221,12 @@ func TestRecoveredLedgerHasAnotherOrigin(t *testing.T) {
 			m := c.member(1)
 			m.opts.Signing.LastCheckpoint = known(c, last)
 			c.restart(1)
-			after := c.signs()
-			goesOn := name == "all is there"
-			if goesOn != (after.Origin == before.Origin) || after.Cluster != m.node.ClusterID() || after.Changes != 2 {
+			after := c.awaitSigning()
+			keepsOrigin := name == "checkpoint is covered"
+			if keepsOrigin != (after.Origin == before.Origin) || after.Cluster != m.node.ClusterID() || after.Changes != 2 {
 				t.Errorf("before %+v, after %+v", before, after)
 			}
-			if !goesOn && (after.Origin != before.Origin+"/"+m.node.ClusterID()[:8] || after.Keys[0] == before.Keys[0]) {
+			if !keepsOrigin && (after.Origin != before.Origin+"/"+m.node.ClusterID()[:8] || after.Keys[0] == before.Keys[0]) {
 				t.Errorf("%+v", after)
 			}
 			c.mustCover(m.node, c.mustWrite(m.node, "key", "v").FirstSeq+1)
@@ -227,27 +234,29 @@ func TestRecoveredLedgerHasAnotherOrigin(t *testing.T) {
 	}
 }
 
-// TestNewLeaderIsWaitedFor: callers who gave up while nobody could sign do not keep the next ones from waiting under a new leader.
-func TestNewLeaderIsWaitedFor(t *testing.T) {
+// TestCallersWaitForNewLeader checks that callers wait again under a new leader, even if earlier
+// callers gave up because no member could sign.
+func TestCallersWaitForNewLeader(t *testing.T) {
 	c := newSigningCluster(t, 3, nil)
-	c.signs()
+	c.awaitSigning()
 	holder := c.leader().opts.NodeID
-	other := c.lead(c.follower().opts.NodeID)
+	other := c.makeLeader(c.follower().opts.NodeID)
 	c.kill(holder)
 	size := c.mustWrite(other, "key", "v").FirstSeq + 1
 	if _, err := c.covering(other, size); !errors.Is(err, sign.ErrNoSigner) {
 		t.Fatalf("without the key: %v", err)
 	}
-	c.lead(1 + 2 + 3 - holder - other.opts.NodeID)
+	c.makeLeader(1 + 2 + 3 - holder - other.opts.NodeID)
 	if _, err, done := other.BeginCovering(size, time.Time{}).Outcome(); done {
-		t.Errorf("nobody waits for the new leader: %v", err)
+		t.Errorf("the caller did not wait for the new leader: %v", err)
 	}
 }
 
-// TestLastCheckpointIsLeftBehind: a setting that has kept the origin once does not do so again, when more was signed since.
-func TestLastCheckpointIsLeftBehind(t *testing.T) {
+// TestLastCheckpointAppliesOnce checks that a LastCheckpoint setting that preserved the origin once
+// does not do so again after more has been signed.
+func TestLastCheckpointAppliesOnce(t *testing.T) {
 	c := newSigningCluster(t, 1, nil)
-	origin, m := c.signs().Origin, c.member(1)
+	origin, m := c.awaitSigning().Origin, c.member(1)
 	for _, keeps := range []bool{true, false} {
 		last := c.mustCover(m.node, c.mustWrite(m.node, "key", "v").FirstSeq+1)
 		m.opts.Signing.LastCheckpoint = cmp.Or(m.opts.Signing.LastCheckpoint, last.Note)
@@ -260,8 +269,8 @@ func TestLastCheckpointIsLeftBehind(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.restart(1)
-		if now := c.signs().Origin; keeps != (now == origin) {
-			t.Fatalf("it goes on as %s", now)
+		if now := c.awaitSigning().Origin; keeps != (now == origin) {
+			t.Fatalf("origin after recovery is %s", now)
 		}
 	}
 }

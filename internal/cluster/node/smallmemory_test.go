@@ -12,7 +12,7 @@ func TestSmallFollowerUnderLargeLeader(t *testing.T) {
 	c.kill(small.id)
 	small.opts.Ledger.SealBytes, small.opts.Ledger.MemtableBytes = seal, most
 	c.restart(small.id)
-	c.caughtUp()
+	c.awaitCaughtUp()
 	write := func(bound int64) {
 		t.Helper()
 		for range 60 {
@@ -26,8 +26,8 @@ func TestSmallFollowerUnderLargeLeader(t *testing.T) {
 	if made := len(lead.ledger.Manifest().Segments); made == 0 {
 		t.Fatal("nothing was sealed")
 	}
-	small.lazy["flush"] = true
+	small.suspended["flush"] = true
 	write(most + 2*value)
-	small.lazy["flush"] = false
-	c.caughtUp()
+	small.suspended["flush"] = false
+	c.awaitCaughtUp()
 }

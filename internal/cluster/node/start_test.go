@@ -9,12 +9,13 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestCrashAtEveryStepOfAStart cuts the power at every file system operation of the first start of a node, of its first
-// writes, and of the starts that follow such a crash: it must just start, with what was acknowledged.
-func TestCrashAtEveryStepOfAStart(t *testing.T) {
+// TestCrashAtEveryStepOfStart crashes a node at every file system operation of its first start, its
+// first writes, and the starts after such a crash. It must always start, with all acknowledged
+// writes.
+func TestCrashAtEveryStepOfStart(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	keeps := []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom, vfs.KeepRandom}
-	// run starts a node, writes and seals, and returns the disk before each operation.
+	// run starts a node, writes and seals, and returns an image of the disk before each operation.
 	run := func(fsys *vfs.Mem, writes bool) (disks []*vfs.Mem) {
 		opts := testOptions(vfs.NewInject(fsys, vfs.OnOp(func(vfs.Op) {
 			disks = append(disks, fsys.CrashClone(vfs.CrashOptions{Keep: keeps[len(disks)%len(keeps)], Rand: rnd}))
@@ -30,7 +31,7 @@ func TestCrashAtEveryStepOfAStart(t *testing.T) {
 			t.Fatal(err)
 		}
 		if e, err := n.Ledger().Get([]byte("first"), ledger.Selector{}); err == nil && string(e.Value) != "value" {
-			t.Fatalf("the first write has become %+v", e)
+			t.Fatalf("the first write reads as %+v", e)
 		}
 		if writes {
 			if _, err := n.Write(ctx, put("first", "value")); err != nil {
@@ -54,6 +55,6 @@ func TestCrashAtEveryStepOfAStart(t *testing.T) {
 		}
 	}
 	if starts < 200 {
-		t.Errorf("only %d starts: the operations are not seen", starts)
+		t.Errorf("only %d starts: the hook misses operations", starts)
 	}
 }

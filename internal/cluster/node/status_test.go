@@ -14,9 +14,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestFlushFailureShows: segments that cannot be written show in the status with the cause, first while writes go on,
-// then as the reason for which they are refused. Both pass when the fault does.
-func TestFlushFailureShows(t *testing.T) {
+// TestFlushFailureInStatus checks that the cause of a failing flush appears first as a warning
+// while writes continue, and then as the reason for rejecting them. Both clear when the flush
+// succeeds.
+func TestFlushFailureInStatus(t *testing.T) {
 	var fail atomic.Bool
 	fail.Store(true)
 	tries := make(chan struct{}, 2)
@@ -43,7 +44,7 @@ func TestFlushFailureShows(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-tries
-	<-tries // by now the failure of the first one is noted
+	<-tries // the first failure has been recorded by now
 	cause := syscall.EIO.Error()
 	if st := n.Status(); !strings.Contains(st.Warning, cause) || st.WritesFault != "" {
 		t.Errorf("while a flush fails: warning %q, writes %q", st.Warning, st.WritesFault)
@@ -51,7 +52,7 @@ func TestFlushFailureShows(t *testing.T) {
 	var err error
 	for i := 0; err == nil; i++ {
 		if i == 1000 {
-			t.Fatal("writes are taken without end")
+			t.Fatal("writes are never rejected")
 		}
 		_, err = n.Write(ctx, put("key", strings.Repeat("x", 10<<10)))
 	}
@@ -60,7 +61,7 @@ func TestFlushFailureShows(t *testing.T) {
 		t.Errorf("with too much to flush: %v", err)
 	}
 	if st := n.Status(); !strings.Contains(st.WritesFault, cause) {
-		t.Errorf("while writes are refused: %q", st.WritesFault)
+		t.Errorf("fault while writes are rejected: %q", st.WritesFault)
 	}
 	fail.Store(false)
 	for errors.As(err, &refused) {

@@ -15,27 +15,27 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestTierUploadsOnce: the leader uploads what is sealed, the log records it, and every node gives up its own files, down to
-// its bound. Another leader finds nothing to do.
+// TestTierUploadsOnce checks that the leader uploads sealed segments, that the log records them,
+// and that every node evicts its files down to its limit. The next leader uploads nothing again.
 func TestTierUploadsOnce(t *testing.T) {
 	c := newTierCluster(t, 3, func(o *tier.Options) { o.MaxLocalBytes = 1 }, nil)
 	c.fill(4)
-	c.until("objects", c.tiered)
-	c.until("evictions", func() bool { return c.everywhere(func(n *Node) bool { return c.colds(n) >= 4 }) })
+	c.until("objects", c.allUploaded)
+	c.until("evictions", func() bool { return c.onAllNodes(func(n *Node) bool { return c.coldCount(n) >= 4 }) })
 	c.checkOneEach()
 	c.checkAll()
 	if c.removed == 0 {
-		t.Fatal("no removal was looked at")
+		t.Fatal("no eviction was checked")
 	}
 	puts := c.store.Count(objstore.OpPut)
 	lead := c.leader()
 	other := c.follower()
-	if err := c.changed(lead.BeginTransfer(other.opts.NodeID, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(lead.BeginTransfer(other.opts.NodeID, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
-	c.until("the other leads", func() bool { return other.tier.Leads() })
+	c.until("the other node is the leader", func() bool { return other.tier.Leads() })
 	c.tick(30)
-	if now := c.store.Count(objstore.OpPut); now > puts+8 { // the sweep's clock, no more
+	if now := c.store.Count(objstore.OpPut); now > puts+8 { // only the sweep's clock probes
 		t.Fatalf("%d puts by the next leader", now-puts)
 	}
 	c.checkOneEach()
@@ -45,17 +45,17 @@ func TestTierUploadsOnce(t *testing.T) {
 	}
 }
 
-// TestTierRounds: any node can be asked for a round. All that is recorded is uploaded whatever its age, and that node gives up
-// all that it may.
+// TestTierRounds checks that any node can run a round, which uploads all recorded segments
+// regardless of age and evicts all eligible files on that node.
 func TestTierRounds(t *testing.T) {
 	c := newTierCluster(t, 3, func(o *tier.Options) { o.MinAge = 100 * time.Hour }, nil)
 	c.fill(3)
 	c.tick(30)
 	if got := c.objects(); len(got) > 0 {
-		t.Fatalf("uploaded before its time: %q", got)
+		t.Fatalf("uploaded too early: %q", got)
 	}
 	lost := 2
-	c.lost = func(p packet) bool { // the first ask, and the first answer
+	c.lost = func(p packet) bool { // drop the first request and the first response
 		if len(p.request) > 0 && requestKind(p.request[0]) >= requestTier && lost > 0 {
 			lost--
 			return true
@@ -63,21 +63,21 @@ func TestTierRounds(t *testing.T) {
 		return false
 	}
 	n := c.follower()
-	r, err := c.round(n, true)
+	r, err := c.runRound(n, true)
 	if err != nil || len(r.Uploaded) != 3 || len(r.Evicted) != 3 || r.Waiting != 0 || r.UploadedBytes == 0 ||
 		r.EvictedBytes == 0 || lost != 0 {
 		t.Fatalf("%+v, %v, %d", r, err, lost)
 	}
 	for _, m := range c.nodes {
-		if cold := c.colds(m.node); (cold == 3) != (m.node == n) {
+		if cold := c.coldCount(m.node); (cold == 3) != (m.node == n) {
 			t.Fatalf("node %d has %d cold segments", m.id, cold)
 		}
 	}
-	if uploads := counted(t, c.leader(), "scribe_tier_uploads_total"); uploads == 0 {
+	if uploads := counterValue(t, c.leader(), "scribe_tier_uploads_total"); uploads == 0 {
 		t.Error("no upload is counted")
 	}
 	c.checkOneEach()
-	r, err = c.round(c.leader(), true)
+	r, err = c.runRound(c.leader(), true)
 	if err != nil || len(r.Uploaded) != 0 || len(r.Evicted) != 3 {
 		t.Fatalf("%+v, %v", r, err)
 	}
@@ -87,34 +87,34 @@ func TestTierRounds(t *testing.T) {
 	}
 }
 
-// TestTierRoundWithoutLeader: nobody leads, so nobody uploads, and whoever waits is told.
+// TestTierRoundWithoutLeader checks that a round fails when there is no leader to upload.
 func TestTierRoundWithoutLeader(t *testing.T) {
 	c := newTierCluster(t, 3, nil, nil)
 	c.fill(1)
-	c.until("objects", c.tiered)
+	c.until("objects", c.allUploaded)
 	n := c.follower()
 	for _, m := range c.nodes {
 		if m.node != n {
 			c.kill(m.id)
 		}
 	}
-	_, err := c.round(n, false)
+	_, err := c.runRound(n, false)
 	var refused *nodeapi.Unavailable
 	if !errors.As(err, &refused) || refused.Reason != nodeapi.NoLeader && refused.Reason != nodeapi.OutcomeUnknown {
 		t.Fatal(err)
 	}
 }
 
-// TestTierRoundGivenUp: a node that was asked as the leader, and is none by the time it gives up, does not answer as if all
-// were done.
-func TestTierRoundGivenUp(t *testing.T) {
+// TestTierRoundAfterLosingLeadership checks that a node that accepted a round as the leader and was
+// then deposed does not report success.
+func TestTierRoundAfterLosingLeadership(t *testing.T) {
 	c := newTierCluster(t, 3, nil, nil)
 	lead := c.leader()
 	m := c.member(lead.opts.NodeID)
-	m.lazy["tier"] = true
+	m.suspended["tier"] = true
 	c.fill(1)
 	from := c.follower().opts.NodeID
-	ask := append([]byte{tier.KindRequest}, make([]byte, 20)...) // life u64 · number u64 · wait u32
+	ask := append([]byte{tier.KindRequest}, make([]byte, 20)...) // incarnation u64 · number u64 · wait u32
 	ask[8], ask[16], ask[17] = 1, 1, 1
 	if err := lead.loop.tierMessenger.handleRequest(from, ask); err != nil {
 		t.Fatal(err)
@@ -131,23 +131,24 @@ func TestTierRoundGivenUp(t *testing.T) {
 			c.kill(other.id)
 		}
 	}
-	c.until("nobody leads", func() bool { return lead.Status().Leader == 0 })
+	c.until("there is no leader", func() bool { return lead.Status().Leader == 0 })
 	c.tick(300)
-	clear(m.lazy)
-	c.until("an answer", func() bool { return answered != "" })
+	clear(m.suspended)
+	c.until("a response", func() bool { return answered != "" })
 	if !strings.HasSuffix(answered, "does not lead any more") {
 		t.Fatalf("%q", answered)
 	}
 }
 
-// TestTierPolicy: what is least read goes first, what is pinned and what is young stays, and what is read often comes back.
+// TestTierPolicy checks that the least-read segments are evicted first, that pinned and young
+// segments stay, and that frequently read segments are downloaded again.
 func TestTierPolicy(t *testing.T) {
 	var most int64 = 1 << 40
 	c := newTierCluster(t, 1, func(o *tier.Options) {
 		o.Pins, o.FetchReads = [][]byte{[]byte("key-00001")}, 20
 	}, nil)
 	c.fill(5)
-	c.until("objects", c.tiered)
+	c.until("objects", c.allUploaded)
 	n := c.nodes[0].node
 	placed := n.ledger.Placed()
 	read := func(segment, times int) {
@@ -167,56 +168,57 @@ func TestTierPolicy(t *testing.T) {
 	n.tier.Tune(func(o *tier.Options) { o.MaxLocalBytes = most })
 	n.tier.Tune(func(o *tier.Options) { o.MinAge = 100 * time.Hour })
 	c.tick(30)
-	if cold := c.colds(n); cold != 0 {
-		t.Fatalf("%d segments went before their time", cold)
+	if cold := c.coldCount(n); cold != 0 {
+		t.Fatalf("%d segments were evicted too early", cold)
 	}
 	n.tier.Tune(func(o *tier.Options) { o.MinAge = 0 })
 	c.tick(30)
-	// 3 and 4 are not read at all, 2 is colder than 1, and 0 is pinned.
+	// Segments 3 and 4 are never read, 2 is read less than 1, and 0 is pinned.
 	got := ""
 	for _, p := range n.ledger.Placed()[:5] {
 		got += map[bool]string{true: "c", false: "."}[p.Cold]
 	}
 	if got != "...cc" {
-		t.Fatalf("cold are %s", got)
+		t.Fatalf("cold segments are %s", got)
 	}
-	// The bound is lifted, and segment 4 is read.
+	// Lift the limit and read segment 4.
 	n.tier.Tune(func(o *tier.Options) { o.MaxLocalBytes = 0 })
 	c.tick(30)
 	read(4, 19)
 	c.tick(30)
-	if got := c.colds(n); got != 2 {
+	if got := c.coldCount(n); got != 2 {
 		t.Fatalf("%d are cold after 19 reads", got)
 	}
 	read(4, 1)
-	c.until("it is back", func() bool { return !n.ledger.Placed()[4].Cold })
+	c.until("the segment is downloaded", func() bool { return !n.ledger.Placed()[4].Cold })
 	if !n.ledger.Placed()[3].Cold {
-		t.Fatal("another one is back")
+		t.Fatal("another segment was downloaded")
 	}
-	r, err := c.round(n, true)
+	r, err := c.runRound(n, true)
 	if err != nil || len(r.Evicted) != 3 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	c.tick(30)
 	if p := n.ledger.Placed(); p[0].Cold || !p[1].Cold || !p[2].Cold || !p[4].Cold {
-		t.Fatal("the pinned one went, or another one came back")
+		t.Fatal("the pinned segment was evicted, or another one was downloaded")
 	}
 	c.checkAll()
 }
 
-// TestTierProblems: a store that is not there, refuses, belongs to another ledger, or cannot do what is needed. The node says so
-// in one line, keeps taking writes, and evicts nothing; when it is put right everything is uploaded.
+// TestTierProblems covers a store that is unreachable, denies access or lacks a required feature.
+// The node must report the problem in one line, keep accepting writes and evict nothing. Once the
+// store is fixed, everything is uploaded.
 func TestTierProblems(t *testing.T) {
 	for _, x := range []struct {
 		name    string
 		tune    func(*tierCluster, *tier.Options)
 		problem string
-		mend    func(*tierCluster)
+		fix     func(*tierCluster)
 	}{
 		{"no bucket", func(c *tierCluster, o *tier.Options) {
 			c.faults = func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Refused} }
 		}, "the store refuses access", func(c *tierCluster) { c.faults = nil }},
-		{"unconditional", func(c *tierCluster, o *tier.Options) { o.Store = &careless{Store: o.Store} },
+		{"unconditional", func(c *tierCluster, o *tier.Options) { o.Store = &unconditionalStore{Store: o.Store} },
 			"mem lacks conditional puts", nil},
 		{"no lock", func(c *tierCluster, o *tier.Options) { o.LockWanted = true }, "mem lacks Object Lock", nil},
 		{"silent", func(c *tierCluster, o *tier.Options) {
@@ -236,16 +238,16 @@ func TestTierProblems(t *testing.T) {
 				st.ColdSegments != 0 || len(c.objects()) > 0 && c.faults == nil {
 				t.Fatalf("%+v", st)
 			}
-			r, err := c.round(m.node, true)
+			r, err := c.runRound(m.node, true)
 			if !errors.Is(err, objstore.ErrUnavailable) || !strings.Contains(err.Error(), x.problem) || r.Waiting != 2 {
 				t.Fatalf("%+v, %v", r, err)
 			}
 			c.checkAll()
-			if x.mend == nil {
+			if x.fix == nil {
 				return
 			}
-			x.mend(c)
-			c.until("objects", func() bool { return c.tiered() && c.colds(m.node) >= 2 })
+			x.fix(c)
+			c.until("objects", func() bool { return c.allUploaded() && c.coldCount(m.node) >= 2 })
 			if st := m.node.TierStatus(); !st.Usable || st.Problem != "" {
 				t.Fatalf("%+v", st)
 			}
@@ -255,21 +257,21 @@ func TestTierProblems(t *testing.T) {
 	}
 }
 
-// careless is a store that overwrites.
-type careless struct{ objstore.Store }
+// unconditionalStore ignores the conditions of a put and overwrites the object.
+type unconditionalStore struct{ objstore.Store }
 
-func (s *careless) Put(ctx context.Context, key string, body objstore.Body, o objstore.PutOptions) (objstore.Object, error) {
+func (s *unconditionalStore) Put(ctx context.Context, key string, body objstore.Body, o objstore.PutOptions) (objstore.Object, error) {
 	if err := s.Delete(ctx, key); err != nil {
 		return objstore.Object{}, err
 	}
 	return s.Store.Put(ctx, key, body, o)
 }
 
-// TestTierForeign: the bucket is another ledger's, or that of one with this one's id which has gone another way.
+// TestTierForeign covers a bucket that belongs to another ledger.
 func TestTierForeign(t *testing.T) {
-	theirs := newTierCluster(t, 3, nil, nil) // another list of founders, and so another id
+	theirs := newTierCluster(t, 3, nil, nil) // different initial members, and therefore a different ID
 	theirs.fill(2)
-	if r, err := theirs.round(theirs.leader(), true); err != nil || r.Published == 0 {
+	if r, err := theirs.runRound(theirs.leader(), true); err != nil || r.Published == 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	ours := newTierCluster(t, 1, func(o *tier.Options) { o.MaxLocalBytes = 1 }, nil)
@@ -292,13 +294,14 @@ func TestTierForeign(t *testing.T) {
 	ours.checkAll()
 }
 
-// TestTierParted: what is published is of a ledger with this one's id that has gone another way, as after a restore from a copy
-// while the old cluster goes on. Nothing is evicted for it, and nothing of what is there is touched.
-func TestTierParted(t *testing.T) {
+// TestTierDiverged covers an archive from a ledger with the same ID but a different history, as
+// after a restore from a copy while the old cluster keeps running. Nothing may be evicted, and the
+// archive must not be modified.
+func TestTierDiverged(t *testing.T) {
 	c := newTierCluster(t, 1, nil, nil)
 	c.fill(1)
 	m := c.nodes[0]
-	if r, err := c.round(m.node, false); err != nil || r.Published == 0 {
+	if r, err := c.runRound(m.node, false); err != nil || r.Published == 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	other := newTierCluster(t, 1, nil, nil)
@@ -307,10 +310,10 @@ func TestTierParted(t *testing.T) {
 	o.fsys = m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
 	other.now, other.serial = c.now, c.serial+1000
 	other.restart(o.id)
-	other.fill(2) // over a store of its own, from which it is cut off now
+	other.fill(2) // into its own store, which it loses below
 	o.opts.Tier.MaxLocalBytes = 1
 	c.fill(1)
-	if r, err := c.round(m.node, false); err != nil || r.Waiting != 0 {
+	if r, err := c.runRound(m.node, false); err != nil || r.Waiting != 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	names := c.objects()
@@ -323,7 +326,7 @@ func TestTierParted(t *testing.T) {
 	if st.Usable || !strings.Contains(st.Problem, "they have parted") || st.Waiting == 0 {
 		t.Fatalf("%+v", st)
 	}
-	if _, err := other.round(o.node, true); !errors.Is(err, objstore.ErrUnavailable) {
+	if _, err := other.runRound(o.node, true); !errors.Is(err, objstore.ErrUnavailable) {
 		t.Fatal(err)
 	}
 	if now := c.objects(); !slices.Equal(now, names) {
@@ -331,15 +334,16 @@ func TestTierParted(t *testing.T) {
 	}
 }
 
-// TestTierSameEachTime: in manual mode all depends on what the node was given: two runs ask the store for the same.
-func TestTierSameEachTime(t *testing.T) {
+// TestTierIsDeterministic checks that two runs in manual mode send the same requests to the store.
+func TestTierIsDeterministic(t *testing.T) {
 	run := func() (asked []objstore.Request) {
 		c := newTierCluster(t, 3, func(o *tier.Options) { o.MaxLocalBytes = 20 << 10 }, func(o *Options) {
 			o.Ledger.CompactFanIn = 2
 		})
 		faults := objstore.FaultMix{Overloaded: .1, AnswerLost: .1, Cut: .1, Flipped: .1}.Draw(7)
 		c.faults = func(r objstore.Request) objstore.Fault {
-			if strings.HasPrefix(r.Key, objstore.ScratchPrefix) { // among them are puts at once, in any order
+			// these include concurrent puts in any order
+			if strings.HasPrefix(r.Key, objstore.ScratchPrefix) {
 				return objstore.Fault{}
 			}
 			asked = append(asked, r)

@@ -24,24 +24,25 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// tierCluster is a cluster over one object store, whose faults and clock are the test's. It looks at every change of every
-// disk: no file of a segment goes too early.
+// A tierCluster is a cluster with one object store, whose faults and clock the test controls. It
+// inspects every disk operation to check that no segment file is evicted too early.
 type tierCluster struct {
 	*cluster
 	store  *objstore.Mem
 	faults func(objstore.Request) objstore.Fault
-	// asked is told of every request of a node, before it is made and after it was answered. It may make the node's power fail.
-	asked func(m *machine, r objstore.Request, answered bool)
-	wrote map[string]string // what clients were told is there
-	// published are the objects that the newest published state names.
+	// onRequest is called before and after each store request of a node. It may cut the node's
+	// power.
+	onRequest func(m *machine, r objstore.Request, answered bool)
+	wrote     map[string]string // the acknowledged writes
+	// published holds the objects that the newest published state refers to.
 	published map[string]bool
 	serial,
-	removed int // files of segments that went for their objects
+	removed int // the number of evicted segment files
 }
 
-var errPowerCut = errors.New("the power is gone")
+var errPowerCut = errors.New("power failure")
 
-// newTierCluster founds a cluster whose nodes have a cold tier.
+// newTierCluster bootstraps a cluster whose nodes have a cold tier.
 func newTierCluster(t *testing.T, size int, tune func(*tier.Options), edit func(*Options)) *tierCluster {
 	t.Helper()
 	c := &tierCluster{cluster: &cluster{t: t, now: time.Unix(1_800_000_000, 0)}, wrote: map[string]string{}}
@@ -58,7 +59,7 @@ func newTierCluster(t *testing.T, size int, tune func(*tier.Options), edit func(
 		founders = append(founders, Founder{NodeID: id, RaftAddr: raftAddr(id)})
 	}
 	for _, f := range founders {
-		m := c.add(f.NodeID)
+		m := c.addMachine(f.NodeID)
 		m.opts.Initial = founders
 		m.opts.Ledger.CompactFanIn = -1
 		store := &nodeStore{c.store, c, m}
@@ -72,27 +73,27 @@ func newTierCluster(t *testing.T, size int, tune func(*tier.Options), edit func(
 		if edit != nil {
 			edit(&m.opts)
 		}
-		agree(t, m.fsys, m.opts)
-		m.hook = func(op vfs.Op) vfs.Decision { return c.touch(m, op) }
+		writeAgreement(t, m.fsys, m.opts)
+		m.hook = func(op vfs.Op) vfs.Decision { return c.inspectOp(m, op) }
 		c.open(m)
 	}
 	return c
 }
 
-// touch watches a change of a disk.
-func (c *tierCluster) touch(m *machine, op vfs.Op) vfs.Decision {
+// inspectOp inspects a disk operation.
+func (c *tierCluster) inspectOp(m *machine, op vfs.Op) vfs.Decision {
 	if m.down {
 		return vfs.Decision{Err: errPowerCut}
 	}
-	if segmentGoes(op) {
+	if removesSegment(op) {
 		c.checkRemoval(m, op.Name)
 	}
 	return vfs.Decision{}
 }
 
-// readPublished reads the newest published state, as far as there is one.
+// readPublished reads the newest published state, if there is one.
 func (c *tierCluster) readPublished() {
-	defer c.well()()
+	defer c.suspendFaults()()
 	p, err := archive.Read(context.Background(), c.store)
 	if err != nil {
 		return
@@ -103,14 +104,15 @@ func (c *tierCluster) readPublished() {
 	}
 }
 
-// segmentGoes says that with this change a segment's file is gone for good. One that is put aside is damaged.
-func segmentGoes(op vfs.Op) bool {
+// removesSegment reports whether op permanently removes a segment file. Quarantining a corrupt file
+// does not count.
+func removesSegment(op vfs.Op) bool {
 	return (op.Kind == vfs.OpRemove || op.Kind == vfs.OpRename && path.Dir(op.NewName) != "data/damaged") &&
 		path.Dir(op.Name) == "data/segments" && path.Ext(op.Name) == ".seg"
 }
 
-// checkRemoval holds the one rule of eviction against a file that is about to go: what a power cut at this moment would leave
-// must be enough to read the segment.
+// checkRemoval checks the eviction invariant for a file that is about to be removed: the state
+// after a power failure at this moment must be enough to read the segment.
 func (c *tierCluster) checkRemoval(m *machine, name string) {
 	disk := m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
 	encoded, err := vfs.ReadFile(disk, "data/MANIFEST", 1<<30)
@@ -126,35 +128,35 @@ func (c *tierCluster) checkRemoval(m *machine, name string) {
 		return tlog.SegmentID(g.FirstSeq, g.LastSeq) == id
 	})
 	if i < 0 {
-		return // it was merged
+		return // the segment was compacted
 	}
 	c.removed++
 	g := &state.Segments[i]
 	if !g.Object.Exists() {
-		c.t.Fatalf("node %d: the file of segment %s goes, and the manifest on disk lists no object", m.id, id)
+		c.t.Fatalf("node %d: the file of segment %s is being removed, but the durable manifest lists no object", m.id, id)
 	}
 	meta, err := vfs.ReadFile(disk, strings.TrimSuffix(name, ".seg")+".meta", 1<<30)
 	if err != nil || uint64(len(meta)) != g.Object.Bytes-g.Object.MetaOffset {
-		c.t.Fatalf("node %d: the file of segment %s goes, and of its meta tail %d bytes are durable: %v", m.id, id, len(meta),
+		c.t.Fatalf("node %d: the file of segment %s is being removed, but only %d bytes of its meta tail are durable: %v", m.id, id, len(meta),
 			err)
 	}
 	c.checkObject(g)
 }
 
-// well takes the faults away until what it returns is called.
-func (c *tierCluster) well() (back func()) {
+// suspendFaults disables the store's faults until the returned function is called.
+func (c *tierCluster) suspendFaults() (back func()) {
 	faults := c.faults
 	c.faults = nil
 	return func() { c.faults = faults }
 }
 
-// checkObject reads an object and holds it against what the log says of it.
+// checkObject reads an object and verifies it against its record.
 func (c *tierCluster) checkObject(g *manifest.Segment) {
 	c.t.Helper()
-	defer c.well()()
+	defer c.suspendFaults()()
 	data, o, err := objstore.ReadAll(context.Background(), c.store, g.Object.Name, 1<<30)
 	if err != nil || sha256.Sum256(data) != g.Object.SHA256 || !bytes.Equal(o.SHA256, g.Object.SHA256[:]) {
-		c.t.Fatalf("object %s is not what is recorded: %v", g.Object.Name, err)
+		c.t.Fatalf("object %s does not match its record: %v", g.Object.Name, err)
 	}
 	expect := sstable.Info{ID: tlog.SegmentID(g.FirstSeq, g.LastSeq), FirstSeq: g.FirstSeq, LastSeq: g.LastSeq,
 		Entries: g.LastSeq - g.FirstSeq + 1, Root: g.Root, MinKey: g.MinKey, MaxKey: g.MaxKey, FirstTime: g.FirstTime,
@@ -164,25 +166,25 @@ func (c *tierCluster) checkObject(g *manifest.Segment) {
 		err = table.Verify(context.Background(), nil)
 	}
 	if err != nil || table.MetaOffset() != g.Object.MetaOffset {
-		c.t.Fatalf("object %s is not its segment: %v", g.Object.Name, err)
+		c.t.Fatalf("object %s does not contain its segment: %v", g.Object.Name, err)
 	}
 }
 
-// cut ends a node's power in the middle of a step.
-func (c *tierCluster) cut(m *machine, keep vfs.Keep) {
+// cutPower cuts a node's power in the middle of a step.
+func (c *tierCluster) cutPower(m *machine, keep vfs.Keep) {
 	m.fsys = m.fsys.CrashClone(vfs.CrashOptions{Keep: keep})
 	m.down = true
 	c.wire = slices.DeleteFunc(c.wire, func(p packet) bool { return p.to == m.id || p.from == m.id })
 }
 
-// nodeStore is the object store as one node reaches it.
+// nodeStore is one node's connection to the object store.
 type nodeStore struct {
 	objstore.Store
 	c *tierCluster
 	m *machine
 }
 
-func relay[T any](s *nodeStore, r objstore.Request, do func() (T, error)) (T, error) {
+func relayRequest[T any](s *nodeStore, r objstore.Request, do func() (T, error)) (T, error) {
 	var none T
 	for _, answered := range []bool{false, true} {
 		if s.m.down {
@@ -193,8 +195,8 @@ func relay[T any](s *nodeStore, r objstore.Request, do func() (T, error)) (T, er
 		if answered {
 			out, err = do()
 		}
-		if s.c.asked != nil {
-			s.c.asked(s.m, r, answered)
+		if s.c.onRequest != nil {
+			s.c.onRequest(s.m, r, answered)
 		}
 		if answered && r.Key == objstore.LatestName && (r.Op == objstore.OpPut || r.Op == objstore.OpReplace) {
 			s.c.readPublished()
@@ -207,32 +209,32 @@ func relay[T any](s *nodeStore, r objstore.Request, do func() (T, error)) (T, er
 }
 
 func (s *nodeStore) Put(ctx context.Context, key string, body objstore.Body, o objstore.PutOptions) (objstore.Object, error) {
-	return relay(s, objstore.Request{Op: objstore.OpPut, Key: key, Len: body.Size}, func() (objstore.Object, error) {
+	return relayRequest(s, objstore.Request{Op: objstore.OpPut, Key: key, Len: body.Size}, func() (objstore.Object, error) {
 		return s.Store.Put(ctx, key, body, o)
 	})
 }
 
 func (s *nodeStore) Replace(ctx context.Context, key string, body objstore.Body, match string, o objstore.PutOptions,
 ) (objstore.Object, error) {
-	return relay(s, objstore.Request{Op: objstore.OpReplace, Key: key, Len: body.Size}, func() (objstore.Object, error) {
+	return relayRequest(s, objstore.Request{Op: objstore.OpReplace, Key: key, Len: body.Size}, func() (objstore.Object, error) {
 		return s.Store.Replace(ctx, key, body, match, o)
 	})
 }
 
 func (s *nodeStore) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
-	return relay(s, objstore.Request{Op: objstore.OpGet, Key: key, Off: off, Len: n}, func() (*objstore.Reader, error) {
+	return relayRequest(s, objstore.Request{Op: objstore.OpGet, Key: key, Off: off, Len: n}, func() (*objstore.Reader, error) {
 		return s.Store.Get(ctx, key, off, n)
 	})
 }
 
 func (s *nodeStore) Delete(ctx context.Context, key string) error {
-	_, err := relay(s, objstore.Request{Op: objstore.OpDelete, Key: key}, func() (struct{}, error) {
+	_, err := relayRequest(s, objstore.Request{Op: objstore.OpDelete, Key: key}, func() (struct{}, error) {
 		return struct{}{}, s.Store.Delete(ctx, key)
 	})
 	return err
 }
 
-// fill writes until there are so many more segments, all of them recorded everywhere.
+// fill writes until the given number of new segments is recorded on all nodes.
 func (c *tierCluster) fill(segments int) {
 	c.t.Helper()
 	lead := c.leader()
@@ -242,11 +244,11 @@ func (c *tierCluster) fill(segments int) {
 		lead = c.leader()
 	}
 	c.until("segments on all nodes", func() bool {
-		return c.everywhere(func(n *Node) bool { return len(n.ledger.Manifest().Segments) >= want })
+		return c.onAllNodes(func(n *Node) bool { return len(n.ledger.Manifest().Segments) >= want })
 	})
 }
 
-// writeSome writes keys that the test knows from then on, in one batch each.
+// writeSome writes the given number of new keys in one batch and remembers them.
 func (c *tierCluster) writeSome(keys int) {
 	c.t.Helper()
 	var cmd ledger.Command
@@ -256,7 +258,7 @@ func (c *tierCluster) writeSome(keys int) {
 		value := strings.Repeat(fmt.Sprintf("%s-%d ", key, c.serial), 20)
 		cmd.Ops = append(cmd.Ops, ledger.WriteOp{Op: tlog.OpPut, Key: []byte(key), Value: []byte(value)})
 	}
-	if _, err := c.outcome(c.leader().Begin(&cmd, c.now.Add(10*time.Second))); err != nil {
+	if _, err := c.awaitOutcome(c.leader().Begin(&cmd, c.now.Add(10*time.Second))); err != nil {
 		c.t.Fatalf("write: %v\n%s", err, c)
 	}
 	for _, op := range cmd.Ops {
@@ -264,21 +266,21 @@ func (c *tierCluster) writeSome(keys int) {
 	}
 }
 
-func (c *tierCluster) everywhere(holds func(*Node) bool) bool {
+func (c *tierCluster) onAllNodes(holds func(*Node) bool) bool {
 	return !slices.ContainsFunc(c.nodes, func(m *machine) bool { return m.node != nil && !holds(m.node) })
 }
 
-// tiered says whether every recorded segment has an object, on every node that is up.
-func (c *tierCluster) tiered() bool {
-	return c.everywhere(func(n *Node) bool {
+// allUploaded reports whether every recorded segment has an object, on every running node.
+func (c *tierCluster) allUploaded() bool {
+	return c.onAllNodes(func(n *Node) bool {
 		return !slices.ContainsFunc(n.ledger.Recorded(), func(r manifest.Recorded) bool { return !r.Object.Exists() })
 	})
 }
 
-// checkAll reads everything that was written on every node, and every object that is recorded.
+// checkAll reads every written key on every node, and every recorded object.
 func (c *tierCluster) checkAll() {
 	c.t.Helper()
-	c.agree()
+	c.awaitEqualLedgers()
 	for _, m := range c.nodes {
 		if m.node == nil {
 			continue
@@ -297,10 +299,10 @@ func (c *tierCluster) checkAll() {
 	}
 }
 
-// objects are the names of the segments' objects in the store.
+// objects returns the names of the segment objects in the store.
 func (c *tierCluster) objects() (names []string) {
 	c.t.Helper()
-	defer c.well()()
+	defer c.suspendFaults()()
 	page, err := c.store.List(context.Background(), objstore.SegmentPrefix, "", 0)
 	if err != nil {
 		c.t.Fatal(err)
@@ -311,7 +313,8 @@ func (c *tierCluster) objects() (names []string) {
 	return names
 }
 
-// checkOneEach says that the store has one object for each recorded segment, and nothing else of segments.
+// checkOneEach checks that the store has exactly one object for each recorded segment and no other
+// segment objects.
 func (c *tierCluster) checkOneEach() {
 	c.t.Helper()
 	var want []string
@@ -319,14 +322,14 @@ func (c *tierCluster) checkOneEach() {
 		want = append(want, r.Object.Name)
 	}
 	if got := c.objects(); !slices.Equal(got, want) {
-		c.t.Fatalf("the store has the objects\n%q, recorded are\n%q", got, want)
+		c.t.Fatalf("the store has the objects\n%q, want the recorded\n%q", got, want)
 	}
 	if left, err := c.store.Uploads(context.Background(), "", objstore.Upload{}, 0); err != nil || len(left.Uploads) > 0 {
-		c.t.Fatalf("uploads are left open: %v, %v", left.Uploads, err)
+		c.t.Fatalf("incomplete uploads remain: %v, %v", left.Uploads, err)
 	}
 }
 
-func (c *tierCluster) colds(n *Node) (cold int) {
+func (c *tierCluster) coldCount(n *Node) (cold int) {
 	for _, p := range n.ledger.Placed() {
 		if p.Cold {
 			cold++
@@ -335,8 +338,8 @@ func (c *tierCluster) colds(n *Node) (cold int) {
 	return cold
 }
 
-// round has a node do a round of tiering.
-func (c *tierCluster) round(n *Node, evict bool) (nodeapi.TierResult, error) {
+// runRound runs a tiering round on n.
+func (c *tierCluster) runRound(n *Node, evict bool) (nodeapi.TierResult, error) {
 	c.t.Helper()
 	p := n.BeginTier(evict, c.now.Add(time.Minute))
 	c.until("the outcome of a round", func() bool { _, _, done := p.Outcome(); return done })

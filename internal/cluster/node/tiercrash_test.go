@@ -14,20 +14,20 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// tierSteps are the steps by which a segment moves into the object store, in their order.
+// tierSteps lists, in order, the steps by which a segment moves to the object store.
 var tierSteps = []string{
-	"upload begins", "upload is done", // the object is there
-	"read-back begins", "read-back is answered", // it is what it should be
-	"propose",             // the log is asked to record it
-	"apply on the leader", // it is recorded
+	"upload begins", "upload is done", // the object exists
+	"read-back begins", "read-back is answered", // the object is verified
+	"propose",             // its record is proposed
+	"apply on the leader", // its record is applied
 	"apply on a follower",
-	// The leader gives up its file.
+	// The leader evicts its file.
 	"manifest is written", "manifest is in place", "manifest is durable",
 	"meta tail is begun", "meta tail is asked for", "meta tail is in place", "meta tail is durable",
 	"view is swapped, and the file is removed",
 }
 
-// stepper names the steps of one segment's way as a cluster takes them.
+// A stepper detects the steps of one segment as a cluster performs them.
 type stepper struct {
 	c    *tierCluster
 	lead uint64
@@ -35,7 +35,7 @@ type stepper struct {
 	at   func(step string, m *machine)
 }
 
-// reach tells of a step when it comes for the first time.
+// reach reports a step the first time it occurs.
 func (s *stepper) reach(step string, m *machine) {
 	if !slices.Contains(s.seen, step) {
 		s.seen = append(s.seen, step)
@@ -44,7 +44,7 @@ func (s *stepper) reach(step string, m *machine) {
 }
 
 func (s *stepper) watch() {
-	s.c.asked = func(m *machine, r objstore.Request, answered bool) {
+	s.c.onRequest = func(m *machine, r objstore.Request, answered bool) {
 		if m.id != s.lead || !strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
 			return
 		}
@@ -67,9 +67,9 @@ func (s *stepper) watch() {
 		switch {
 		case step == "turn" && m.id == s.lead && len(n.tier.Wants()) > 0:
 			s.reach("propose", m)
-		case step == "apply" && n.appliesTiered() && m.id == s.lead:
+		case step == "apply" && n.hasQueuedObjectRecord() && m.id == s.lead:
 			s.reach("apply on the leader", m)
-		case step == "apply" && n.appliesTiered() && slices.Contains(s.seen, "apply on the leader"):
+		case step == "apply" && n.hasQueuedObjectRecord() && slices.Contains(s.seen, "apply on the leader"):
 			s.reach("apply on a follower", m)
 		}
 	}
@@ -77,15 +77,15 @@ func (s *stepper) watch() {
 		inner := m.hook
 		m.hook = func(op vfs.Op) vfs.Decision {
 			if m.id == s.lead && !m.down && slices.Contains(s.seen, "apply on the leader") {
-				s.disk(m, op)
+				s.inspectOp(m, op)
 			}
 			return inner(op)
 		}
 	}
 }
 
-// disk names the steps of an eviction by the changes of the disk that they begin with.
-func (s *stepper) disk(m *machine, op vfs.Op) {
+// inspectOp identifies the steps of an eviction by the disk operations that start them.
+func (s *stepper) inspectOp(m *machine, op vfs.Op) {
 	name := path.Base(op.Name)
 	swapped := slices.Contains(s.seen, "meta tail is in place")
 	switch {
@@ -101,13 +101,13 @@ func (s *stepper) disk(m *machine, op vfs.Op) {
 		s.reach("meta tail is in place", m)
 	case op.Kind == vfs.OpSyncDir && name == "segments" && swapped:
 		s.reach("meta tail is durable", m)
-	case segmentGoes(op):
+	case removesSegment(op):
 		s.reach("view is swapped, and the file is removed", m)
 	}
 }
 
-// appliesTiered says whether the next step of the apply loop applies that a segment has an object.
-func (n *Node) appliesTiered() bool {
+// hasQueuedObjectRecord reports whether the apply queue contains the record of a segment's object.
+func (n *Node) hasQueuedObjectRecord() bool {
 	n.applyQueue.mu.Lock()
 	defer n.applyQueue.mu.Unlock()
 	return slices.ContainsFunc(n.applyQueue.batches, func(b applyBatch) bool {
@@ -117,9 +117,9 @@ func (n *Node) appliesTiered() bool {
 	})
 }
 
-// TestTierSteps cuts the leader's power, and has another node lead while the step is under way, at each step of a segment's way
-// into the object store. No file goes too early; in the end there is one object for the segment, which all have recorded and
-// gone over to, everything is there, and nothing is left over.
+// TestTierSteps crashes or deposes the leader at each step of moving a segment to the object store.
+// No file may be evicted too early. In the end, the segment must have exactly one object, which all
+// nodes have recorded and use, with no data lost and nothing left over.
 func TestTierSteps(t *testing.T) {
 	var seen []string
 	for _, what := range []string{"nothing", "power cut", "end of the process", "another leader"} {
@@ -144,8 +144,8 @@ func runTierSteps(t *testing.T, what, step string) *stepper {
 	c := newTierCluster(t, 3, func(o *tier.Options) { o.MaxLocalBytes = 1 }, nil)
 	lead := c.leader().opts.NodeID
 	s := &stepper{c: c, lead: lead, at: func(string, *machine) {}}
-	for _, m := range c.nodes { // nothing is uploaded before the stage is set
-		m.lazy["tier"] = true
+	for _, m := range c.nodes { // upload nothing until the setup is complete
+		m.suspended["tier"] = true
 	}
 	c.fill(1)
 	done := false
@@ -156,11 +156,11 @@ func runTierSteps(t *testing.T, what, step string) *stepper {
 		done = true
 		switch what {
 		case "power cut":
-			c.cut(m, vfs.KeepNone)
+			c.cutPower(m, vfs.KeepNone)
 		case "end of the process":
-			c.cut(m, vfs.KeepAll)
+			c.cutPower(m, vfs.KeepAll)
 		case "another leader":
-			c.overtake(m)
+			c.deposeDuringStep(m)
 		}
 	}
 	for _, m := range c.nodes {
@@ -168,23 +168,23 @@ func runTierSteps(t *testing.T, what, step string) *stepper {
 	}
 	s.watch()
 	for _, m := range c.nodes {
-		m.lazy["tier"] = true
+		m.suspended["tier"] = true
 		c.restart(m.id)
-		m.lazy["tier"] = true
+		m.suspended["tier"] = true
 	}
 	first := c.leader()
 	if first.opts.NodeID != lead {
-		if err := c.changed(first.BeginTransfer(lead, c.now.Add(1e10))); err != nil {
+		if err := c.awaitChange(first.BeginTransfer(lead, c.now.Add(1e10))); err != nil {
 			t.Fatal(err)
 		}
 	}
 	c.until("the leader is ready", func() bool { return c.node(lead).tier.Leads() })
 	for _, m := range c.nodes {
-		clear(m.lazy)
+		clear(m.suspended)
 	}
 	c.tick(60)
 	if what != "nothing" && !done {
-		t.Fatalf("step %q never came: %q", step, s.seen)
+		t.Fatalf("step %q never occurred: %q", step, s.seen)
 	}
 	for _, m := range c.nodes {
 		if m.node == nil {
@@ -192,7 +192,7 @@ func runTierSteps(t *testing.T, what, step string) *stepper {
 		}
 	}
 	c.until("everything is in the store and nowhere else", func() bool {
-		return c.tiered() && c.everywhere(func(n *Node) bool { return c.colds(n) == len(n.ledger.Recorded()) })
+		return c.allUploaded() && c.onAllNodes(func(n *Node) bool { return c.coldCount(n) == len(n.ledger.Recorded()) })
 	})
 	c.checkOneEach()
 	c.checkAll()
@@ -205,8 +205,9 @@ func runTierSteps(t *testing.T, what, step string) *stepper {
 	return s
 }
 
-// overtake has the other nodes elect a leader, and do all that they can do, while a node is in the middle of a step.
-func (c *tierCluster) overtake(m *machine) {
+// deposeDuringStep makes the other nodes elect a leader and do all the work they can, while m is in
+// the middle of a step.
+func (c *tierCluster) deposeDuringStep(m *machine) {
 	c.pause(m.id)
 	deaf := func(p packet) bool { return p.to == m.id || p.from == m.id }
 	c.lost = deaf
@@ -215,23 +216,23 @@ func (c *tierCluster) overtake(m *machine) {
 	c.resume(m.id)
 }
 
-// TestTierTwoUploaders: two nodes that both take themselves for the leader upload the same segment at once, request by request.
-// One object comes of it.
+// TestTierTwoUploaders checks that two nodes that both act as the leader and upload the same
+// segment, with interleaved requests, create a single object.
 func TestTierTwoUploaders(t *testing.T) {
 	c := newTierCluster(t, 3, nil, func(o *Options) {
-		// The file of each member is another one: the object is that of the faster one.
+		// Each member's file differs, so the object comes from the faster uploader.
 		o.Ledger.BlockBytes = 2048 << (o.NodeID % 3)
 	})
 	for _, m := range c.nodes {
-		m.lazy["tier"] = true
+		m.suspended["tier"] = true
 	}
 	c.fill(3)
-	clear(c.nodes[0].lazy)
-	clear(c.nodes[1].lazy)
+	clear(c.nodes[0].suspended)
+	clear(c.nodes[1].suspended)
 	a, b := c.nodes[0].node, c.nodes[1].node
 	c.until("the stores are open", func() bool { return a.TierStatus().Usable && b.TierStatus().Usable })
 	depth := 0
-	c.asked = func(m *machine, r objstore.Request, _ bool) {
+	c.onRequest = func(m *machine, r objstore.Request, _ bool) {
 		if depth > 0 || !strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
 			return
 		}
@@ -248,11 +249,11 @@ func TestTierTwoUploaders(t *testing.T) {
 		}
 	}
 	c.tick(30)
-	c.asked = nil
+	c.onRequest = nil
 	for _, m := range c.nodes {
-		clear(m.lazy)
+		clear(m.suspended)
 	}
-	c.until("objects", c.tiered)
+	c.until("objects", c.allUploaded)
 	c.checkOneEach()
 	c.checkAll()
 }

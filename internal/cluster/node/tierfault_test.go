@@ -12,8 +12,10 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// TestTierFaults: for five minutes the store does one thing wrong to every request, or all of them to some. Writes go on, what is
-// recorded is right, nothing goes that is not, and once the store is well everything is uploaded. Later nothing is left over.
+// TestTierFaults injects one kind of fault into every store request, or a mix into some, for five
+// minutes. Writes must continue, recorded objects must be correct, and only recorded segments may
+// be evicted. Once the store recovers, everything must be uploaded, and eventually nothing may be
+// left over.
 func TestTierFaults(t *testing.T) {
 	every := func(kind objstore.FaultKind) func(objstore.Request) objstore.Fault {
 		return func(r objstore.Request) objstore.Fault {
@@ -25,7 +27,7 @@ func TestTierFaults(t *testing.T) {
 		name   string
 		faults func(objstore.Request) objstore.Fault
 	}{
-		{"503", every(objstore.Overloaded)}, {"stalled", every(objstore.Stalled)}, {"answers lost", every(objstore.AnswerLost)},
+		{"503", every(objstore.Overloaded)}, {"stalled", every(objstore.Stalled)}, {"responses lost", every(objstore.AnswerLost)},
 		{"slow", every(objstore.Slow)}, {"cut", every(objstore.Cut)}, {"flipped", every(objstore.Flipped)}, {"refused", every(objstore.Refused)},
 		{"mix 1", mix.Draw(1)}, {"mix 2", mix.Draw(2)}, {"mix 3", mix.Draw(3)},
 	} {
@@ -33,7 +35,7 @@ func TestTierFaults(t *testing.T) {
 			t.Parallel()
 			c := newTierCluster(t, 3, func(o *tier.Options) { o.MaxLocalBytes = 40 << 10 }, nil)
 			c.fill(1)
-			c.until("the first object", c.tiered)
+			c.until("the first object", c.allUploaded)
 			c.faults = x.faults
 			for range 5 * 60 / 10 {
 				c.writeSome(2)
@@ -41,8 +43,8 @@ func TestTierFaults(t *testing.T) {
 				c.now = c.now.Add(9 * time.Second)
 			}
 			for _, m := range c.nodes {
-				if c.colds(m.node) > len(c.leader().ledger.Objects()) {
-					t.Fatalf("node %d has gone over to more than is recorded", m.id)
+				if c.coldCount(m.node) > len(c.leader().ledger.Objects()) {
+					t.Fatalf("node %d has evicted more segments than have objects", m.id)
 				}
 			}
 			for _, p := range c.leader().ledger.Placed() {
@@ -51,8 +53,8 @@ func TestTierFaults(t *testing.T) {
 				}
 			}
 			c.faults = nil
-			c.now = c.now.Add(2 * time.Minute) // no pause is longer
-			c.until("objects", c.tiered)
+			c.now = c.now.Add(2 * time.Minute) // longer than the maximum backoff
+			c.until("objects", c.allUploaded)
 			c.checkOneEachButUploads()
 			c.checkAll()
 			for range 12 { // an hour and a half
@@ -65,8 +67,9 @@ func TestTierFaults(t *testing.T) {
 	}
 }
 
-// TestUploadsPause: a store that refuses uploads is asked less and less, and again once a minute at least.
-func TestUploadsPause(t *testing.T) {
+// TestUploadsBackOff checks that rejected uploads are retried with a growing delay, but at least
+// once per minute.
+func TestUploadsBackOff(t *testing.T) {
 	c := newTierCluster(t, 1, nil, nil)
 	asked := 0
 	c.faults = func(r objstore.Request) objstore.Fault {
@@ -74,7 +77,7 @@ func TestUploadsPause(t *testing.T) {
 			return objstore.Fault{}
 		}
 		if asked++; asked > 1000 {
-			t.Fatal("there is no end to it")
+			t.Fatal("the upload is retried without backoff")
 		}
 		return objstore.Fault{Kind: objstore.Overloaded}
 	}
@@ -84,13 +87,13 @@ func TestUploadsPause(t *testing.T) {
 		for range 60 {
 			c.tick(10)
 		}
-		if n := asked - before; n == 0 || n > 60 || minute > 2 && n > 18 { // six tries an upload
-			t.Errorf("minute %d: %d tries", minute, n)
+		if n := asked - before; n == 0 || n > 60 || minute > 2 && n > 18 { // six attempts per upload
+			t.Errorf("minute %d: %d attempts", minute, n)
 		}
 	}
 	c.faults = nil
 	c.now = c.now.Add(time.Minute)
-	c.until("objects", c.tiered)
+	c.until("objects", c.allUploaded)
 }
 
 func (c *tierCluster) checkOneEachButUploads() {
@@ -100,7 +103,7 @@ func (c *tierCluster) checkOneEachButUploads() {
 		want = append(want, r.Object.Name)
 	}
 	if got := c.objects(); !slices.Equal(got, want) {
-		c.t.Fatalf("the store has the objects\n%q, recorded are\n%q", got, want)
+		c.t.Fatalf("the store has the objects\n%q, want the recorded\n%q", got, want)
 	}
 }
 
@@ -112,9 +115,10 @@ func (c *tierCluster) checkNoScratch() {
 	}
 }
 
-// TestTierSweepsMerges: the objects of what was merged go once the merged segment has its object and is published, and not
-// before, whatever fails for how long; and what nobody knows goes when it is old enough.
-func TestTierSweepsMerges(t *testing.T) {
+// TestTierSweepsCompactionInputs checks that the input objects of a compaction are deleted only
+// after the output is uploaded and published, whatever fails in between, and that unknown objects
+// are deleted once they are old enough.
+func TestTierSweepsCompactionInputs(t *testing.T) {
 	c := newTierCluster(t, 3, nil, func(o *Options) { o.Ledger.CompactFanIn = 2 })
 	var refused func(objstore.Request) bool
 	c.faults = func(r objstore.Request) objstore.Fault {
@@ -147,11 +151,11 @@ func TestTierSweepsMerges(t *testing.T) {
 		}
 		hours(1)
 		if refused == nil {
-			c.until("objects", c.tiered)
+			c.until("objects", c.allUploaded)
 			continue
 		}
 		lead := c.leader()
-		if err := c.changed(lead.BeginTransfer(c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
+		if err := c.awaitChange(lead.BeginTransfer(c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
 			t.Fatal(err)
 		}
 		hours(3)
@@ -165,32 +169,34 @@ func TestTierSweepsMerges(t *testing.T) {
 	c.checkAll()
 }
 
-// TestSweepLeavesInputsAWhile: the object of a segment that was merged goes when the merge's is as old as what goes must be,
-// however old its own is: a member that is behind has that time to take the merge from the store.
+// TestSweepDelaysInputDeletion checks that a compaction input is deleted only once the output
+// object has reached DeleteAfter, however old the input is. That gives a lagging member time to use
+// the output.
 //
-// The store says of the merge's object that it is older, as S3 does of what was made of parts: its time is when that began.
-func TestSweepLeavesInputsAWhile(t *testing.T) {
-	c := newTierCluster(t, 3, func(o *tier.Options) { o.DeleteAfter, o.Store = time.Hour, backdated{o.Store} }, nil)
+// The store reports an earlier creation time for the output, as S3 does for a multipart upload,
+// whose time is that of its start.
+func TestSweepDelaysInputDeletion(t *testing.T) {
+	c := newTierCluster(t, 3, func(o *tier.Options) { o.DeleteAfter, o.Store = time.Hour, backdatedStore{o.Store} }, nil)
 	c.fill(3)
-	c.until("objects", c.tiered)
+	c.until("objects", c.allUploaded)
 	c.now = c.now.Add(24 * time.Hour)
 	c.tick(20)
 	inputs := c.objects()
 	for _, w := range c.leader().ledger.MergesLeft(true) {
-		if _, err := c.outcome(c.command(c.leader(), w.Data)); err != nil {
+		if _, err := c.awaitOutcome(c.beginCommand(c.leader(), w.Data)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c.until("the merge in the archive", func() bool {
+	c.until("the compacted segment is published", func() bool {
 		r := c.leader().ledger.Recorded()
-		return c.tiered() && c.published[r[0].Object.Name] && !slices.Contains(inputs, r[0].Object.Name)
+		return c.allUploaded() && c.published[r[0].Object.Name] && !slices.Contains(inputs, r[0].Object.Name)
 	})
 	for range 5 {
 		c.now = c.now.Add(10 * time.Minute)
 		c.tick(20)
 	}
 	if left := c.objects(); len(left) < len(inputs)+1 {
-		t.Fatalf("of %q and the merge there are %q left", inputs, left)
+		t.Fatalf("inputs %q were deleted too early; remaining objects are %q", inputs, left)
 	}
 	for range 5 {
 		c.now = c.now.Add(10 * time.Minute)
@@ -200,10 +206,10 @@ func TestSweepLeavesInputsAWhile(t *testing.T) {
 	c.checkAll()
 }
 
-// backdated is a store that says of each object that it was made ten hours before it was.
-type backdated struct{ objstore.Store }
+// backdatedStore reports each segment object as ten hours older than it is.
+type backdatedStore struct{ objstore.Store }
 
-func (s backdated) Head(ctx context.Context, key string) (objstore.Object, error) {
+func (s backdatedStore) Head(ctx context.Context, key string) (objstore.Object, error) {
 	o, err := s.Store.Head(ctx, key)
 	if strings.HasPrefix(key, objstore.SegmentPrefix) {
 		o.Modified = o.Modified.Add(-10 * time.Hour)
@@ -211,7 +217,8 @@ func (s backdated) Head(ctx context.Context, key string) (objstore.Object, error
 	return o, err
 }
 
-// checkDeletion holds the rule of the sweep against an object that is about to go: no member needs it.
+// checkDeletion checks the sweep invariant for an object that is about to be deleted: no member
+// needs it.
 func (c *tierCluster) checkDeletion(name string) {
 	c.t.Helper()
 	p, err := objstore.ParseSegmentName(name)
@@ -224,12 +231,12 @@ func (c *tierCluster) checkDeletion(name string) {
 		}
 		for _, r := range m.node.ledger.Recorded() {
 			if r.Object.Name == name || objstore.SegmentName(r.FirstSeq, r.LastSeq, r.Root) == name {
-				c.t.Fatalf("node %d: %s goes, and is recorded, or will be", m.id, name)
+				c.t.Fatalf("node %d: %s is being deleted, but is or will be recorded", m.id, name)
 			}
 		}
 		for _, g := range m.node.ledger.Placed() {
 			if g.Cold && g.Object.Name == name {
-				c.t.Errorf("node %d: %s goes, and is read here", m.id, name)
+				c.t.Errorf("node %d: %s is being deleted, but is in use", m.id, name)
 			}
 		}
 	}
@@ -239,7 +246,7 @@ func (c *tierCluster) checkDeletion(name string) {
 		}
 		h, ok := m.node.ledger.Holder(manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq})
 		if !ok || !h.Object.Exists() || c.published[name] {
-			c.t.Fatalf("%s goes, and what it was merged into has no object, or is not published", name)
+			c.t.Fatalf("%s is being deleted, but the compacted segment is not uploaded or not published", name)
 		}
 	}
 }

@@ -17,10 +17,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// latest reads what is published, whatever faults there are.
+// latest reads the newest publication with faults suspended.
 func (c *tierCluster) latest() archive.Latest {
 	c.t.Helper()
-	defer c.well()()
+	defer c.suspendFaults()()
 	now, err := archive.ReadLatest(context.Background(), c.store)
 	if err != nil {
 		c.t.Fatal(err)
@@ -30,17 +30,17 @@ func (c *tierCluster) latest() archive.Latest {
 
 func (c *tierCluster) owner() archive.Owner { return c.latest().Owner }
 
-// take has another cluster, of which there is nothing more, take the archive over.
-func (c *tierCluster) take(cluster string) {
+// takeOver makes another, fictitious cluster take over the archive.
+func (c *tierCluster) takeOver(cluster string) {
 	c.t.Helper()
-	defer c.well()()
+	defer c.suspendFaults()()
 	if _, err := archive.TakeOver(context.Background(), c.store, func(archive.Latest) string { return cluster }); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-// giveBack takes the owner out of latest, as an operator does.
-func (c *tierCluster) giveBack() {
+// clearOwner removes the owner from the "latest" object, as an operator would.
+func (c *tierCluster) clearOwner() {
 	c.t.Helper()
 	b, o, err := objstore.ReadAll(context.Background(), c.store, objstore.LatestName, 1<<20)
 	if err != nil {
@@ -59,22 +59,22 @@ func (c *tierCluster) giveBack() {
 	}
 }
 
-func (c *tierCluster) allLost() bool {
-	return c.everywhere(func(n *Node) bool {
+func (c *tierCluster) allReportTakeover() bool {
+	return c.onAllNodes(func(n *Node) bool {
 		st := n.TierStatus()
 		return !st.Usable && strings.Contains(st.Problem, "belongs to cluster")
 	})
 }
 
-// TestArchiveTaken: the archive is taken over at any moment of a cluster's life: before each of its requests. From the next
-// look on it uploads, publishes, sweeps and evicts nothing. The log has it in one line. When the archive is given back it
-// goes on.
-func TestArchiveTaken(t *testing.T) {
+// TestArchiveTakenOver takes over the archive before each kind of store request. From its next
+// ownership check, the cluster must not upload, publish, sweep or evict, and must log that once. It
+// resumes when the archive is returned.
+func TestArchiveTakenOver(t *testing.T) {
 	for _, when := range []struct {
 		name string
 		at   func(r objstore.Request) bool
 	}{
-		{"at rest", nil},
+		{"idle", nil},
 		{"uploading", func(r objstore.Request) bool {
 			return r.Op == objstore.OpPut && strings.HasPrefix(r.Key, objstore.SegmentPrefix)
 		}},
@@ -84,7 +84,7 @@ func TestArchiveTaken(t *testing.T) {
 		{"publishing", func(r objstore.Request) bool {
 			return r.Op == objstore.OpPut && strings.HasPrefix(r.Key, objstore.ManifestPrefix)
 		}},
-		{"moving latest", func(r objstore.Request) bool { return r.Op == objstore.OpReplace && r.Key == objstore.LatestName }},
+		{"updating latest", func(r objstore.Request) bool { return r.Op == objstore.OpReplace && r.Key == objstore.LatestName }},
 		{"deleting", func(r objstore.Request) bool {
 			return r.Op == objstore.OpDelete && strings.HasPrefix(r.Key, objstore.SegmentPrefix)
 		}},
@@ -100,46 +100,46 @@ func TestArchiveTaken(t *testing.T) {
 			})
 			c.writeSome(80)
 			c.until("a segment", func() bool { return len(c.leader().ledger.Recorded()) > 0 })
-			if r, err := c.round(c.leader(), false); err != nil || r.Published == 0 {
+			if r, err := c.runRound(c.leader(), false); err != nil || r.Published == 0 {
 				t.Fatalf("%+v, %v", r, err)
 			}
 			taken := false
-			c.asked = func(_ *machine, r objstore.Request, answered bool) {
+			c.onRequest = func(_ *machine, r objstore.Request, answered bool) {
 				if when.at != nil && !taken && !answered && when.at(r) {
 					taken = true
-					c.take("another")
+					c.takeOver("another")
 				}
 			}
 			for i := 0; when.at != nil && !taken; i++ {
 				if i > 300 {
-					t.Fatal("it never comes to that")
+					t.Fatal("the request never occurred")
 				}
 				c.writeSome(8)
 				c.tick(1)
 			}
 			if when.at == nil {
-				c.take("another")
+				c.takeOver("another")
 			}
 			then := c.latest()
 			if then.Owner.Cluster != "another" {
 				t.Fatalf("the owner is %+v", then.Owner)
 			}
-			c.until("every node knows", c.allLost)
+			c.until("every node reports the takeover", c.allReportTakeover)
 			names := c.objects()
 			for _, m := range c.nodes {
 				m.node.tier.Tune(func(o *tier.Options) { o.MaxLocalBytes = 1 })
 			}
-			colds := c.allColds()
+			colds := c.totalColdCount()
 			c.writeSome(50)
 			for _, m := range c.nodes {
-				if _, err := c.round(m.node, true); !errors.Is(err, objstore.ErrUnavailable) {
+				if _, err := c.runRound(m.node, true); !errors.Is(err, objstore.ErrUnavailable) {
 					t.Fatalf("node %d: %v", m.id, err)
 				}
 			}
 			c.now = c.now.Add(2 * time.Hour)
 			c.tick(100)
-			if now := c.objects(); !slices.Equal(now, names) || c.latest() != then || c.allColds() > colds {
-				t.Fatalf("%q, before %q; %+v, before %+v; %d and %d cold", now, names, c.latest(), then, c.allColds(), colds)
+			if now := c.objects(); !slices.Equal(now, names) || c.latest() != then || c.totalColdCount() > colds {
+				t.Fatalf("%q, before %q; %+v, before %+v; %d and %d cold", now, names, c.latest(), then, c.totalColdCount(), colds)
 			}
 			for _, m := range c.nodes {
 				if m.node.scrubber.ReadsObjects() {
@@ -151,53 +151,53 @@ func TestArchiveTaken(t *testing.T) {
 			}
 			c.checkAll()
 			if n := strings.Count(log.String(), "not this cluster's"); n != 1 {
-				t.Errorf("%d lines of the log tell of it:\n%s", n, &log)
+				t.Errorf("the takeover was logged %d times, want 1:\n%s", n, &log)
 			}
-			c.asked = nil
-			c.giveBack()
+			c.onRequest = nil
+			c.clearOwner()
 			c.until("all is uploaded and published", func() bool {
 				lead := c.leader()
-				return c.tiered() && lead.TierStatus().Usable && lead.TierStatus().Published == lead.ledger.Candidate().TreeSize
+				return c.allUploaded() && lead.TierStatus().Usable && lead.TierStatus().Published == lead.ledger.Candidate().TreeSize
 			})
 			if got := c.owner().Cluster; got != c.leader().ClusterID() {
 				t.Fatalf("the owner is %s", got)
 			}
-			c.until("evictions", func() bool { return c.everywhere(func(n *Node) bool { return c.colds(n) > 0 }) })
+			c.until("evictions", func() bool { return c.onAllNodes(func(n *Node) bool { return c.coldCount(n) > 0 }) })
 			c.checkAll()
 		})
 	}
 }
 
-func (c *tierCluster) allColds() (n int) {
+func (c *tierCluster) totalColdCount() (n int) {
 	for _, m := range c.nodes {
 		if m.node != nil {
-			n += c.colds(m.node)
+			n += c.coldCount(m.node)
 		}
 	}
 	return n
 }
 
-// TestFollowerLooks: a follower that was asked to give up its files looks first, however long its last round is ago, and
-// gives up nothing while it cannot.
-func TestFollowerLooks(t *testing.T) {
+// TestFollowerChecksOwner checks that a follower verifies the archive's owner before every
+// requested eviction, and evicts nothing while it cannot.
+func TestFollowerChecksOwner(t *testing.T) {
 	c := newTierCluster(t, 3, nil, nil)
 	c.fill(3)
-	c.until("objects", c.tiered)
+	c.until("objects", c.allUploaded)
 	n := c.follower()
 	for _, m := range c.nodes {
 		m.node.tier.ScheduleRound(c.now.Add(100 * time.Hour))
 	}
-	c.asked = func(m *machine, r objstore.Request, answered bool) { // once the leader is through
+	c.onRequest = func(m *machine, r objstore.Request, answered bool) { // after the leader has finished
 		if m.node == n && r.Key == objstore.LatestName && !answered {
-			c.asked = nil
-			c.take("another")
+			c.onRequest = nil
+			c.takeOver("another")
 		}
 	}
-	if r, err := c.round(n, true); err == nil || !strings.Contains(err.Error(), "belongs to cluster another") || len(r.Evicted) > 0 {
+	if r, err := c.runRound(n, true); err == nil || !strings.Contains(err.Error(), "belongs to cluster another") || len(r.Evicted) > 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	c.giveBack()
-	c.until("it knows", func() bool { return n.TierStatus().Usable })
+	c.clearOwner()
+	c.until("the store is usable again", func() bool { return n.TierStatus().Usable })
 	for _, m := range c.nodes {
 		m.node.tier.ScheduleRound(c.now)
 	}
@@ -209,21 +209,21 @@ func TestFollowerLooks(t *testing.T) {
 	}
 	n.tier.Tune(func(o *tier.Options) { o.MaxLocalBytes = 1 })
 	c.tick(100)
-	if r, err := c.round(n, true); !errors.Is(err, objstore.ErrUnavailable) || len(r.Evicted) > 0 || c.colds(n) > 0 {
+	if r, err := c.runRound(n, true); !errors.Is(err, objstore.ErrUnavailable) || len(r.Evicted) > 0 || c.coldCount(n) > 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	c.faults = nil
-	c.until("evictions", func() bool { return c.colds(n) >= 3 })
+	c.until("evictions", func() bool { return c.coldCount(n) >= 3 })
 	c.checkAll()
 }
 
-// TestSweepLooks: a leader that sweeps looks before each page, however long its last round is ago: an object that it would
-// delete may be the next owner's.
-func TestSweepLooks(t *testing.T) {
+// TestSweepChecksOwner checks that a sweeping leader verifies the archive's owner before each page,
+// because an unknown object may belong to the next owner.
+func TestSweepChecksOwner(t *testing.T) {
 	c := newTierCluster(t, 1, nil, nil)
 	c.fill(2)
 	n := c.leader()
-	if _, err := c.round(n, false); err != nil {
+	if _, err := c.runRound(n, false); err != nil {
 		t.Fatal(err)
 	}
 	theirs := objstore.SegmentName(0, 0, [32]byte{7})
@@ -239,20 +239,21 @@ func TestSweepLooks(t *testing.T) {
 	}
 	put()
 	if later(); slices.Contains(c.objects(), theirs) {
-		t.Fatal("what is left over stays")
+		t.Fatal("the leftover object was not deleted")
 	}
-	c.take("another")
+	c.takeOver("another")
 	put()
-	if later(); !slices.Contains(c.objects(), theirs) || !c.allLost() {
-		t.Fatalf("an object of the next owner is gone; %+v", n.TierStatus())
+	if later(); !slices.Contains(c.objects(), theirs) || !c.allReportTakeover() {
+		t.Fatalf("an object of the next owner was deleted; %+v", n.TierStatus())
 	}
 }
 
-// TestUnpublishable: whoever asks for a round is told that the archive could not be published, also through a follower.
-func TestUnpublishable(t *testing.T) {
+// TestPublishFailureIsReported checks that the caller of a round, also on a follower, gets an error
+// if the archive cannot be published.
+func TestPublishFailureIsReported(t *testing.T) {
 	c := newTierCluster(t, 3, nil, nil)
 	c.fill(2)
-	c.until("objects", c.tiered)
+	c.until("objects", c.allUploaded)
 	c.faults = func(r objstore.Request) objstore.Fault {
 		if strings.HasPrefix(r.Key, objstore.ManifestPrefix) {
 			return objstore.Fault{Kind: objstore.Refused}
@@ -261,29 +262,30 @@ func TestUnpublishable(t *testing.T) {
 	}
 	c.fill(1)
 	for _, n := range []*Node{c.leader(), c.follower()} {
-		if _, err := c.round(n, false); !errors.Is(err, objstore.ErrUnavailable) || !strings.Contains(err.Error(), "publish") {
+		if _, err := c.runRound(n, false); !errors.Is(err, objstore.ErrUnavailable) || !strings.Contains(err.Error(), "publish") {
 			t.Fatal(err)
 		}
 	}
 	c.faults = nil
-	if r, err := c.round(c.follower(), false); err != nil || r.Published != c.leader().ledger.Candidate().TreeSize {
-		t.Fatalf("%+v, %v", r, err) // at once: no pause is waited for
+	if r, err := c.runRound(c.follower(), false); err != nil || r.Published != c.leader().ledger.Candidate().TreeSize {
+		t.Fatalf("%+v, %v", r, err) // immediately, without backoff
 	}
 }
 
-// taking has a founder of a cluster begin as a start that restores does.
-func taking(t *testing.T, o *Options) {
+// mustTakeArchive prepares o as a restoring start would.
+func mustTakeArchive(t *testing.T, o *Options) {
 	var err error
 	if *o, err = TakeArchive(t.Context(), *o); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// TestTakeArchive: founders leave the archive to the leader that they will have, and one that cannot be restored leaves it too.
+// TestTakeArchive checks that multiple initial members leave the takeover to their future leader,
+// and that a rejected restore does not take over the archive.
 func TestTakeArchive(t *testing.T) {
 	old := newTierCluster(t, 1, nil, nil)
 	old.fill(2)
-	if _, err := old.round(old.leader(), false); err != nil {
+	if _, err := old.runRound(old.leader(), false); err != nil {
 		t.Fatal(err)
 	}
 	before := old.latest()
@@ -296,46 +298,46 @@ func TestTakeArchive(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := old.restored(p, func(*tier.Options) {}, func(o *Options) {
-		if taking(t, o); old.latest() != before {
-			t.Fatalf("node %d makes %+v of %+v", o.NodeID, old.latest(), before)
+	c := old.restoreCluster(p, func(*tier.Options) {}, func(o *Options) {
+		if mustTakeArchive(t, o); old.latest() != before {
+			t.Fatalf("node %d changed the archive to %+v from %+v", o.NodeID, old.latest(), before)
 		}
 	})
-	c.until("the archive is theirs", func() bool { return c.owner().Cluster == c.leader().ClusterID() })
+	c.until("the new cluster owns the archive", func() bool { return c.owner().Cluster == c.leader().ClusterID() })
 	after := c.latest()
 	if after.Version != before.Version+1 || after.Owner.Restored != before.ManifestSHA256 {
 		t.Fatalf("%+v", after)
 	}
-	old.until("the old one knows", old.allLost)
+	old.until("the old cluster reports the takeover", old.allReportTakeover)
 	c.fill(2)
-	if r, err := c.round(c.leader(), true); err != nil || r.Published <= after.TreeSize {
+	if r, err := c.runRound(c.leader(), true); err != nil || r.Published <= after.TreeSize {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	then := c.latest()
-	// The same founders have lost everything, and begin once more.
-	again := c.restored(p, func(*tier.Options) {}, func(o *Options) {
+	// The same members lose everything and are restored again.
+	again := c.restoreCluster(p, func(*tier.Options) {}, func(o *Options) {
 		o.Seed = 2
-		taking(t, o)
+		mustTakeArchive(t, o)
 	})
-	again.until("the archive is theirs", func() bool { return again.owner().Cluster == again.leader().ClusterID() })
+	again.until("the new cluster owns the archive", func() bool { return again.owner().Cluster == again.leader().ClusterID() })
 	if again.owner().Cluster == then.Owner.Cluster {
-		t.Fatal("two clusters have one id")
+		t.Fatal("two clusters have the same ID")
 	}
-	again.until("all of them know", func() bool { return again.everywhere(func(n *Node) bool { return n.TierStatus().Usable }) })
+	again.until("the store is usable on all nodes", func() bool { return again.onAllNodes(func(n *Node) bool { return n.TierStatus().Usable }) })
 	again.fill(1)
-	if r, err := again.round(again.follower(), true); err != nil || r.Published <= then.TreeSize {
+	if r, err := again.runRound(again.follower(), true); err != nil || r.Published <= then.TreeSize {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	c.until("the cluster before knows", c.allLost)
+	c.until("the previous cluster reports the takeover", c.allReportTakeover)
 	again.checkAll()
 }
 
-// TestTakeArchiveAlone restores a ledger alone: with a start that was cut short behind its log, and with another one that takes
-// the archive between that start and the next.
-func TestTakeArchiveAlone(t *testing.T) {
+// TestTakeArchiveSingleNode restores a single node whose first start is interrupted after it
+// created its log, with and without another takeover before the next start.
+func TestTakeArchiveSingleNode(t *testing.T) {
 	old := newTierCluster(t, 1, nil, nil)
 	old.fill(2)
-	if _, err := old.round(old.leader(), false); err != nil {
+	if _, err := old.runRound(old.leader(), false); err != nil {
 		t.Fatal(err)
 	}
 	for _, between := range []bool{false, true} {
@@ -353,50 +355,51 @@ func TestTakeArchiveAlone(t *testing.T) {
 			}
 			return hook(op)
 		}
-		taking(t, &m.opts)
+		mustTakeArchive(t, &m.opts)
 		if err := c.tryOpen(m); !errors.Is(err, errPowerCut) {
 			t.Fatalf("after %d changes: %v", cuts, err)
 		}
 		m.hook, m.fsys, m.opts.FoundAs = hook, m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), ""
 		if between {
 			other := Options{NodeID: 1, Seed: 7, Tier: m.opts.Tier}
-			taking(t, &other)
+			mustTakeArchive(t, &other)
 		}
-		taking(t, &m.opts)
+		mustTakeArchive(t, &m.opts)
 		c.open(m)
-		c.until("the archive is its", func() bool { return c.owner().Cluster == c.leader().ClusterID() })
+		c.until("the new cluster owns the archive", func() bool { return c.owner().Cluster == c.leader().ClusterID() })
 		since := c.owner().Since
 		c.fill(1)
-		if r, err := c.round(c.leader(), true); err != nil || len(r.Evicted) == 0 || c.owner().Since != since {
+		if r, err := c.runRound(c.leader(), true); err != nil || len(r.Evicted) == 0 || c.owner().Since != since {
 			t.Fatalf("%+v, %v", r, err)
 		}
 		c.checkAll()
 	}
-	old.until("the old one knows", old.allLost)
+	old.until("the old cluster reports the takeover", old.allReportTakeover)
 }
 
-// TestTakenOnce: a restored cluster takes the archive that it was restored from once, and never again from another one.
-func TestTakenOnce(t *testing.T) {
+// TestArchiveIsTakenOverOnce checks that a restored cluster takes over its archive once, and never
+// takes it back from a later owner.
+func TestArchiveIsTakenOverOnce(t *testing.T) {
 	old := newTierCluster(t, 1, nil, nil)
 	old.fill(2)
-	if _, err := old.round(old.leader(), false); err != nil {
+	if _, err := old.runRound(old.leader(), false); err != nil {
 		t.Fatal(err)
 	}
 	p, err := archive.Read(t.Context(), old.store)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := old.restored(p, func(*tier.Options) {}, func(*Options) {})
-	c.until("the archive is the first one's", func() bool { return c.owner().Cluster == c.leader().ClusterID() })
-	c.take("another")
+	c := old.restoreCluster(p, func(*tier.Options) {}, func(*Options) {})
+	c.until("the restored cluster owns the archive", func() bool { return c.owner().Cluster == c.leader().ClusterID() })
+	c.takeOver("another")
 	then := c.latest()
-	c.until("it knows", c.allLost)
+	c.until("the cluster reports the takeover", c.allReportTakeover)
 	for _, m := range c.nodes {
 		c.kill(m.id)
 		c.restart(m.id)
 	}
 	c.tick(200)
-	if !c.allLost() || c.latest() != then {
+	if !c.allReportTakeover() || c.latest() != then {
 		t.Fatalf("%+v, was %+v", c.latest(), then)
 	}
 	if id := c.leader().identity.record; id.Restored == nil || id.Restored.Version != p.Version || id.Restored.Manifest == (merkle.Hash{}) {

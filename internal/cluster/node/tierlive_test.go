@@ -17,14 +17,14 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// openTiered opens a member that runs with its goroutines, over a store that the others have too.
+// openTiered opens a member that runs with its goroutines and shares store with the other members.
 func (h *hub) openTiered(t *testing.T, id uint64, founders []Founder, store objstore.Store) *Node {
 	t.Helper()
 	ranges := objstore.NewRanges(store, objstore.RangesOptions{Deadline: 2 * time.Second})
 	opts := testOptions(vfs.NewMem())
 	opts.NodeID, opts.Initial, opts.Network = id, founders, link{h, id}
 	opts.RaftAddr, opts.HTTPAddr, opts.Heartbeat = raftAddr(id), httpAddr(id), 10*time.Millisecond
-	agree(t, opts.FS, opts)
+	writeAgreement(t, opts.FS, opts)
 	opts.Ledger.SealBytes = 16 << 10
 	opts.Tier = &tier.Options{Store: store, Ranges: ranges, Interval: 20 * time.Millisecond, MinAge: 24 * time.Hour}
 	n, err := Open(opts)
@@ -42,8 +42,8 @@ func (h *hub) openTiered(t *testing.T, id uint64, founders []Founder, store objs
 	return n
 }
 
-// TestTierLive: members with their goroutines tier on demand, each asked in turn; a store that stalls holds up neither writes nor
-// the end of a node, and who waits is told.
+// TestTierLive runs a tiering round on each member in turn, with real goroutines. A stalled store
+// must block neither writes nor Close, and a waiting caller must get an error.
 func TestTierLive(t *testing.T) {
 	var stalled atomic.Bool
 	store := objstore.NewMem(objstore.MemOptions{Now: time.Now, Faults: func(objstore.Request) objstore.Fault {
@@ -75,7 +75,7 @@ func TestTierLive(t *testing.T) {
 		}
 		evicted := 0
 		var r nodeapi.TierResult
-		for left := true; left; { // again, for a segment that came meanwhile or behind the round, of a merge
+		for left := true; left; { // repeat for segments that a flush or compaction created in the meantime
 			var err error
 			if r, err = nodes[i].Tier(ctx, true); err != nil {
 				t.Fatalf("node %d: %+v, %v", i+1, r, err)
@@ -117,15 +117,15 @@ func TestTierLive(t *testing.T) {
 		if err := n.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(begun); took > 10*time.Second { // the store's own deadline is 30
+		if took := time.Since(begun); took > 10*time.Second { // the store's own timeout is 30 s
 			t.Fatalf("closing node %d took %v", n.opts.NodeID, took)
 		}
 	}
 }
 
-// TestTierBesideStalledUpload: while the store takes no upload, and does not refuse one either, the daemon goes on: whoever
-// waits for a round is told when the time is up, and files whose objects are there go.
-func TestTierBesideStalledUpload(t *testing.T) {
+// TestTierDuringStalledUpload checks that the daemon keeps running while an upload hangs, so that a
+// round ends at its deadline.
+func TestTierDuringStalledUpload(t *testing.T) {
 	var stalled atomic.Bool
 	store := objstore.NewMem(objstore.MemOptions{Now: time.Now, Faults: func(q objstore.Request) objstore.Fault {
 		if stalled.Load() && (q.Op == objstore.OpPut || q.Op == objstore.OpBegin || q.Op == objstore.OpPart) {

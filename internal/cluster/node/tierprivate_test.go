@@ -13,22 +13,23 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// TestPrivateStore: a member on its own uses a store that nobody else reaches. Once there is another member it leaves the
-// store as it is, and gives that member what is in it; once it is alone again it goes on.
+// TestPrivateStore covers a single member with a store that no other node can reach. While there is
+// a second member, it must not modify the store and must serve its content to that member. It
+// resumes tiering when it is the only member again.
 func TestPrivateStore(t *testing.T) {
 	c := newTierCluster(t, 1, func(o *tier.Options) { o.Private, o.MaxLocalBytes = true, 1 },
 		func(o *Options) { o.KeepLogBytes, o.WAL.FileBytes = -1, 16<<10 })
 	c.fill(5)
 	first := c.nodes[0]
-	c.until("evictions", func() bool { return c.colds(first.node) >= 5 })
-	evicted := c.colds(first.node)
+	c.until("evictions", func() bool { return c.coldCount(first.node) >= 5 })
+	evicted := c.coldCount(first.node)
 
 	second := c.join(first.node, 2, false)
-	if second.opts.Tier != nil || counted(t, second.node, "scribe_node_snapshots_installed_total") != 1 {
+	if second.opts.Tier != nil || counterValue(t, second.node, "scribe_node_snapshots_installed_total") != 1 {
 		t.Fatal("the other member did not take a snapshot, or has a store")
 	}
-	if n := c.colds(second.node); n != 0 || len(second.node.ledger.Placed()) < 5 {
-		t.Fatalf("it has %d cold segments", n)
+	if n := c.coldCount(second.node); n != 0 || len(second.node.ledger.Placed()) < 5 {
+		t.Fatalf("the other member has %d cold segments", n)
 	}
 	c.kill(second.id)
 	second.opts.Ledger.CompactFanIn = -1
@@ -37,17 +38,17 @@ func TestPrivateStore(t *testing.T) {
 	withheld := func(when string) {
 		t.Helper()
 		st := first.node.TierStatus()
-		if st.Usable || !strings.Contains(st.Problem, private) || c.colds(first.node) != evicted {
-			t.Fatalf("%s: %d of %d segments are cold; %+v", when, c.colds(first.node), evicted, st)
+		if st.Usable || !strings.Contains(st.Problem, private) || c.coldCount(first.node) != evicted {
+			t.Fatalf("%s: %d of %d segments are cold; %+v", when, c.coldCount(first.node), evicted, st)
 		}
 		var late *nodeapi.TierError
-		if _, err := c.round(first.node, true); !errors.As(err, &late) || !strings.Contains(late.Problem, private) {
+		if _, err := c.runRound(first.node, true); !errors.As(err, &late) || !strings.Contains(late.Problem, private) {
 			t.Fatalf("%s: %v", when, err)
 		}
 	}
 	withheld("with two members")
 	var asked []objstore.Request
-	c.asked = func(_ *machine, r objstore.Request, answered bool) {
+	c.onRequest = func(_ *machine, r objstore.Request, answered bool) {
 		if answered && r.Op != objstore.OpGet {
 			asked = append(asked, r)
 		}
@@ -59,27 +60,27 @@ func TestPrivateStore(t *testing.T) {
 	withheld("after writes")
 	c.kill(first.id)
 	c.restart(first.id)
-	c.until("it serves", func() bool { return first.node.Status().Ready })
+	c.until("the node is ready", func() bool { return first.node.Status().Ready })
 	c.tick(30)
-	withheld("after a start")
-	if err := c.changed(c.leader().BeginTransfer(second.id, c.now.Add(10*time.Second))); err != nil {
+	withheld("after a restart")
+	if err := c.awaitChange(c.leader().BeginTransfer(second.id, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
-	c.until("the other leads", func() bool { return c.leader() == second.node })
+	c.until("the other member is the leader", func() bool { return c.leader() == second.node })
 	withheld("as a follower")
 	if len(asked) != 0 || !slices.Equal(c.objects(), objects) {
 		t.Fatalf("the store was changed: %v", asked)
 	}
-	c.asked = nil // what follows asks from several goroutines
+	c.onRequest = nil // the following code sends requests from several goroutines
 	c.checkAll()
 
-	if err := c.changed(first.node.BeginLeave(second.id, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(first.node.BeginLeave(second.id, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.kill(second.id)
-	c.until("objects of all", func() bool { return first.node.TierStatus().Usable && c.tiered() })
-	c.until("the archive follows", func() bool { return first.node.TierStatus().Published > 0 && len(c.published) >= 8 })
-	c.until("evictions", func() bool { return c.colds(first.node) > evicted })
+	c.until("all segments have objects", func() bool { return first.node.TierStatus().Usable && c.allUploaded() })
+	c.until("the archive is published", func() bool { return first.node.TierStatus().Published > 0 && len(c.published) >= 8 })
+	c.until("evictions", func() bool { return c.coldCount(first.node) > evicted })
 	for _, name := range objects {
 		if !c.published[name] {
 			t.Fatalf("%s is not published", name)
@@ -88,15 +89,15 @@ func TestPrivateStore(t *testing.T) {
 	c.checkAll()
 }
 
-// TestPrivateStoreIsSucceeded: members that are given a store which all of them reach, in the place of one's own, bring there
-// what is recorded: a pass of the scrubber puts the objects out of files, of which the other member has those that the
-// first one had evicted.
-func TestPrivateStoreIsSucceeded(t *testing.T) {
+// TestPrivateStoreIsReplaced gives the members a shared store in place of a private one. A scrub
+// must upload the recorded objects from local files, using the second member's files for the
+// segments that the first had evicted.
+func TestPrivateStoreIsReplaced(t *testing.T) {
 	c := newTierCluster(t, 1, func(o *tier.Options) { o.Private = true },
 		func(o *Options) { o.KeepLogBytes, o.WAL.FileBytes = -1, 16<<10 })
 	first := c.nodes[0]
 	c.fill(4)
-	if _, err := c.round(first.node, true); err != nil || c.colds(first.node) < 4 {
+	if _, err := c.runRound(first.node, true); err != nil || c.coldCount(first.node) < 4 {
 		t.Fatal(err)
 	}
 	second := c.join(first.node, 2, false)
@@ -119,9 +120,9 @@ func TestPrivateStoreIsSucceeded(t *testing.T) {
 		}
 		return slices.Equal(c.objects(), objects)
 	})
-	c.clean()
+	c.expectCleanScrub()
 	c.fill(1)
-	if _, err := c.round(c.leader(), false); err != nil {
+	if _, err := c.runRound(c.leader(), false); err != nil {
 		t.Fatal(err)
 	}
 	if p, err := archive.Read(t.Context(), shared); err != nil || len(p.State.Segments) < 4 {

@@ -12,7 +12,7 @@ func keepPrefix(prefix string) func(*tier.Options) {
 	return func(o *tier.Options) { o.Region = &tier.RegionRule{Prefixes: [][]byte{[]byte(prefix)}} }
 }
 
-// TestTierRegionRule has segments whose key ranges all span every prefix.
+// TestTierRegionRule uses segments whose key ranges all span every prefix.
 func TestTierRegionRule(t *testing.T) {
 	c := newTierCluster(t, 1, func(o *tier.Options) { keepPrefix("us/")(o); o.MinAge, o.FetchReads = 100*time.Hour, 1 }, nil)
 	n := c.leader()
@@ -35,7 +35,7 @@ func TestTierRegionRule(t *testing.T) {
 		}
 	}
 	expect("without objects", "...")
-	if _, err := c.round(n, false); err != nil {
+	if _, err := c.runRound(n, false); err != nil {
 		t.Fatal(err)
 	}
 	expect("with objects", "c.c")
@@ -45,22 +45,23 @@ func TestTierRegionRule(t *testing.T) {
 		}
 	}
 	expect("after reads", "c.c")
-	if r, err := c.round(n, true); err != nil || len(r.Evicted) > 0 {
+	if r, err := c.runRound(n, true); err != nil || len(r.Evicted) > 0 {
 		t.Fatalf("a request to evict: %+v, %v", r, err)
 	}
 	c.fsys(n).SetLimit(c.fsys(n).Used() + 20<<20)
 	expect("on a disk that is nearly full", "ccc")
 	c.freeDisk(1)
-	expect("with room again", "c.c")
+	expect("with free space again", "c.c")
 }
 
-// TestSnapshotFollowsTheRegionRule: no segment is copied only to be evicted.
-func TestSnapshotFollowsTheRegionRule(t *testing.T) {
-	c, lag := laggingTier(t, 3, nil)
+// TestSnapshotFollowsRegionRule checks that a snapshot does not copy segments that would be evicted
+// immediately.
+func TestSnapshotFollowsRegionRule(t *testing.T) {
+	c, lag := newLaggingTierCluster(t, 3, nil)
 	keepPrefix("us/")(lag.opts.Tier)
-	lag.opts.Tier.Interval = time.Hour // no round evicts what was copied
-	c.caughtUpWith(lag)
-	if cold := c.colds(lag.node); cold < 3 {
+	lag.opts.Tier.Interval = time.Hour // so that no round evicts the copied segments
+	c.restartAndCatchUp(lag)
+	if cold := c.coldCount(lag.node); cold < 3 {
 		t.Errorf("%d of %d segments were left in the store", cold, len(lag.node.ledger.Placed()))
 	}
 }

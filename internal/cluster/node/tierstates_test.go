@@ -9,7 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// TestTierSweepsStates: what was published before the newest state goes in time, whoever leads by then; its checkpoints stay.
+// TestTierSweepsStates checks that superseded published states are eventually deleted, even after a
+// leader change, and that their checkpoints are kept.
 func TestTierSweepsStates(t *testing.T) {
 	c := newTierCluster(t, 3, nil, nil)
 	listed := func(prefix string) (keys []string) {
@@ -24,25 +25,25 @@ func TestTierSweepsStates(t *testing.T) {
 	}
 	for range 4 {
 		c.fill(1)
-		if r, err := c.round(c.leader(), false); err != nil || r.Published == 0 {
+		if r, err := c.runRound(c.leader(), false); err != nil || r.Published == 0 {
 			t.Fatalf("%+v, %v", r, err)
 		}
 	}
 	states, tiles, ends := listed(objstore.ManifestPrefix), listed(objstore.TilePrefix), listed(objstore.CheckpointPrefix)
 	if len(states) < 4 || len(ends) < 4 {
-		t.Fatalf("published are %q", states)
+		t.Fatalf("published states: %q", states)
 	}
 	c.tick(50)
 	if now := listed(objstore.ManifestPrefix); !slices.Equal(now, states) {
-		t.Fatalf("swept before their time: %q of %q are left", now, states)
+		t.Fatalf("swept too early: %q of %q remain", now, states)
 	}
-	if err := c.changed(c.leader().BeginTransfer(c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(c.leader().BeginTransfer(c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.now = c.now.Add(2 * time.Hour)
 	c.until("the sweep", func() bool { return len(listed(objstore.ManifestPrefix)) == 1 })
 	if now := listed(objstore.TilePrefix); !slices.Equal(now, tiles) {
-		t.Fatalf("tiles %q, before the sweep %q, and none is full", now, tiles)
+		t.Fatalf("tiles are %q, were %q before the sweep, and none is full", now, tiles)
 	}
 	if now := listed(objstore.CheckpointPrefix); !slices.Equal(now, ends) {
 		t.Fatalf("checkpoints %q, before the sweep %q", now, ends)

@@ -9,14 +9,15 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// badSector is a part of a segment's file that the disk does not give, until another file takes its place.
+// A badSector is a range of a segment file that is unreadable until the file is replaced.
 type badSector struct {
 	file     string
 	from, to int64
 }
 
-// spoil opens a node anew on a disk with bad sectors, and returns them: what is taken out can be read again.
-func (c *tierCluster) spoil(id uint64, sectors ...badSector) (left *[]badSector, err error) {
+// reopenWithBadSectors reopens a node on a disk with bad sectors and returns their list. Removing a
+// sector from the list makes it readable again.
+func (c *tierCluster) reopenWithBadSectors(id uint64, sectors ...badSector) (left *[]badSector, err error) {
 	c.t.Helper()
 	m := c.member(id)
 	hook := m.hook
@@ -38,31 +39,32 @@ func (c *tierCluster) spoil(id uint64, sectors ...badSector) (left *[]badSector,
 	return left, c.tryOpen(m)
 }
 
-// TestUnreadableSectorIsRepaired: the file comes from another member, as that of one with a flipped bit does.
+// TestUnreadableSectorIsRepaired checks that the file is fetched from another member, as it is for
+// a flipped bit.
 func TestUnreadableSectorIsRepaired(t *testing.T) {
 	c := newTierCluster(t, 3, nil, nil)
 	c.leader()
 	c.fill(3)
 	n := c.follower()
 	file := c.fileOf(n, 1)
-	left, err := c.spoil(n.opts.NodeID, badSector{file, 100, 101})
+	left, err := c.reopenWithBadSectors(n.opts.NodeID, badSector{file, 100, 101})
 	if err != nil {
 		t.Fatal(err)
 	}
 	n = c.node(n.opts.NodeID)
-	if f := c.found(n); f.File != file || f.Offset > 100 {
+	if f := c.scrubOneFinding(n); f.File != file || f.Offset > 100 {
 		t.Fatalf("%+v", f)
 	}
-	c.until("the repair", func() bool { return repairs(n, whatFile, "member") == 1 })
+	c.until("the repair", func() bool { return repairCount(n, whatFile, "member") == 1 })
 	if len(*left) > 0 {
-		t.Fatal("the file is there yet")
+		t.Fatal("the bad file was not replaced")
 	}
-	c.clean()
+	c.expectCleanScrub()
 	c.checkAll()
 }
 
-// TestStartsWithUnreadableIndex: a node that cannot open a segment reads its object instead, at once, and without one takes the
-// segment from the others.
+// TestStartsWithUnreadableIndex checks that a node that cannot open a segment immediately uses its
+// object instead, or fetches the segment from its peers if there is no object.
 func TestStartsWithUnreadableIndex(t *testing.T) {
 	for name, objects := range map[string]bool{"with an object": true, "without": false} {
 		t.Run(name, func(t *testing.T) {
@@ -71,62 +73,64 @@ func TestStartsWithUnreadableIndex(t *testing.T) {
 			c.fill(3)
 			n := c.follower()
 			if objects {
-				if _, err := c.round(c.leader(), false); err != nil {
+				if _, err := c.runRound(c.leader(), false); err != nil {
 					t.Fatal(err)
 				}
-				c.until("all segments have objects", c.tiered)
+				c.until("all segments have objects", c.allUploaded)
 				if err := n.ledger.ListObject(n.ledger.Copies()[1].ID); err != nil {
 					t.Fatal(err)
 				}
 			}
 			size := int64(n.ledger.Copies()[1].Bytes)
-			left, err := c.spoil(n.opts.NodeID, badSector{c.fileOf(n, 1), size - 600, size - 500})
+			left, err := c.reopenWithBadSectors(n.opts.NodeID, badSector{c.fileOf(n, 1), size - 600, size - 500})
 			if err != nil {
 				t.Fatal(err)
 			}
 			n = c.node(n.opts.NodeID)
 			if n.rebuilding.Load() == objects {
-				t.Fatalf("the whole state is rebuilt: %v", objects)
+				t.Fatalf("the node must rebuild only without an object; has an object: %v", objects)
 			}
-			c.until("the state", func() bool { return !n.rebuilding.Load() })
+			c.until("the rebuild is complete", func() bool { return !n.rebuilding.Load() })
 			if len(*left) > 0 {
-				t.Fatal("the file is there yet")
+				t.Fatal("the bad file was not replaced")
 			}
-			c.clean()
+			c.expectCleanScrub()
 			c.checkAll()
 		})
 	}
 }
 
-// TestUploadsGoPastUnreadableFile: the leader uploads all segments but the one whose file it cannot read.
-func TestUploadsGoPastUnreadableFile(t *testing.T) {
+// TestUploadsSkipUnreadableFile checks that the leader uploads all segments except the one whose
+// file it cannot read.
+func TestUploadsSkipUnreadableFile(t *testing.T) {
 	c := newTierCluster(t, 1, nil, nil)
 	c.leader()
 	c.fill(4)
-	left, err := c.spoil(1, badSector{c.fileOf(c.leader(), 0), 0, 100})
+	left, err := c.reopenWithBadSectors(1, badSector{c.fileOf(c.leader(), 0), 0, 100})
 	if err != nil {
 		t.Fatal(err)
 	}
 	n := c.leader()
-	if _, err := c.round(n, false); err == nil {
+	if _, err := c.runRound(n, false); err == nil {
 		t.Fatal("a file that cannot be read was uploaded")
 	}
 	c.until("the other objects", func() bool { return len(n.ledger.Objects()) >= 3 })
-	*left = nil // the disk has found the bytes after all
-	c.until("all objects", c.tiered)
+	*left = nil // the sector becomes readable again
+	c.until("all objects", c.allUploaded)
 }
 
-// TestRepairsTakeTurns: of two members each has a bad sector in the same segment, and one in another. What one has whole the
-// other gets, though the segment that neither has comes first; both go on; and that one is repaired once a disk gives it.
+// TestRepairsTakeTurns gives two members a bad sector each in the same segment, and one each in
+// different segments. Each must repair the segment that the other has intact, although the shared
+// one comes first. Both keep running, and the shared segment is repaired once one disk can read it.
 func TestRepairsTakeTurns(t *testing.T) {
 	c := newTierCluster(t, 2, nil, nil)
 	c.leader()
 	c.fill(3)
-	a, err := c.spoil(1, badSector{c.fileOf(c.node(1), 0), 50, 60}, badSector{c.fileOf(c.node(1), 1), 50, 60})
+	a, err := c.reopenWithBadSectors(1, badSector{c.fileOf(c.node(1), 0), 50, 60}, badSector{c.fileOf(c.node(1), 1), 50, 60})
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := c.spoil(2, badSector{c.fileOf(c.node(2), 0), 500, 510}, badSector{c.fileOf(c.node(2), 2), 50, 60})
+	b, err := c.reopenWithBadSectors(2, badSector{c.fileOf(c.node(2), 0), 500, 510}, badSector{c.fileOf(c.node(2), 2), 50, 60})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +140,7 @@ func TestRepairsTakeTurns(t *testing.T) {
 			t.Fatalf("node %d: %+v", m.id, r.Findings)
 		}
 	}
-	c.until("the repair of what the other has", func() bool { return len(*a) == 1 && len(*b) == 1 })
+	c.until("each member repairs the segment that the other has intact", func() bool { return len(*a) == 1 && len(*b) == 1 })
 	c.tick(100)
 	for _, m := range c.nodes {
 		if err := m.node.Err(); err != nil {
@@ -145,6 +149,6 @@ func TestRepairsTakeTurns(t *testing.T) {
 	}
 	*a = nil
 	c.until("all repairs", func() bool { return len(*b) == 0 && c.node(1).copier.FetchWait() == 0 })
-	c.clean()
+	c.expectCleanScrub()
 	c.checkAll()
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// TestWaiters plays a node that leads now and then, whose entries stand at places that others take, against a plain list
-// of who waits where. What is applied decides, in order; a proposal is found, or lost, exactly when its index is applied.
+// TestWaiters compares waiters with a plain list, for a node that is the leader intermittently and
+// whose entries are overwritten by other leaders. A proposal must be found or lost exactly when its
+// index is applied.
 func TestWaiters(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var w waiters
@@ -74,13 +75,14 @@ func TestWaiters(t *testing.T) {
 			}
 		}
 		if w.isEmpty() != (len(waiting) == 0) {
-			t.Fatalf("%d wait, and empty says %v", len(waiting), w.isEmpty())
+			t.Fatalf("%d proposals are waiting, but isEmpty = %v", len(waiting), w.isEmpty())
 		}
 	})
 }
 
-// TestWaitersDropAfter: who waits for what nobody will tell of is answered, who waits for what is committed waits on.
-func TestWaitersDropAfter(t *testing.T) {
+// TestWaitersRejectAfter checks that the waiters after the index are resolved, and that the others
+// keep waiting.
+func TestWaitersRejectAfter(t *testing.T) {
 	var w waiters
 	batch := []*proposal{newProposal(nil), newProposal(nil), newProposal(nil)}
 	w.add(raft.Position{Index: 4, Term: 1}, batch)
@@ -89,10 +91,10 @@ func TestWaitersDropAfter(t *testing.T) {
 	w.rejectAfter(5, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown})
 	for i, p := range append(batch, late) {
 		if answered := len(p.done) == 1; answered != (i >= 2) {
-			t.Errorf("proposal %d: answered %v", i, answered)
+			t.Errorf("proposal %d: resolved = %v", i, answered)
 		}
 	}
 	if p, _ := w.pop(raft.Position{Index: 4, Term: 1}); p != batch[0] {
-		t.Error("the first waits no more")
+		t.Error("the first proposal is no longer waiting")
 	}
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// TestChangeWithoutALeader: a change that nobody can make is answered when it is clear that there is no leader, long before
-// its deadline, and as one that was not made.
-func TestChangeWithoutALeader(t *testing.T) {
+// TestChangeWithoutLeader checks that a change fails as not applied once it is clear that there is
+// no leader, long before its deadline.
+func TestChangeWithoutLeader(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	left := c.leader()
 	for _, m := range c.nodes {
@@ -26,24 +26,24 @@ func TestChangeWithoutALeader(t *testing.T) {
 	began := left.raft.ticks
 	p := left.BeginLeave(9, c.now.Add(time.Minute))
 	var unavailable *nodeapi.Unavailable
-	if err := c.changed(p); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NoLeader {
+	if err := c.awaitChange(p); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NoLeader {
 		t.Fatalf("%v", err)
 	}
 	if took := left.raft.ticks - began; took < noLeaderTicks || took > 2*noLeaderTicks {
-		t.Errorf("answered after %d ticks; a leader is given %d to appear", took, noLeaderTicks)
+		t.Errorf("failed after %d ticks, want at least %d and at most twice that", took, noLeaderTicks)
 	}
 }
 
-// TestChangeBeyondItsDeadline: what was asked of a process that was then stopped for long is not done when it goes on. By now
-// the node that was to leave may be another one.
-func TestChangeBeyondItsDeadline(t *testing.T) {
+// TestChangePastDeadline checks that a process that resumes after a long pause does not execute an
+// expired change. Another node may have the ID by then.
+func TestChangePastDeadline(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	for _, asked := range []*Node{c.leader(), c.follower()} {
 		before := asked.Probe().Members
 		p := asked.BeginLeave(before.Members[0].ID, c.now.Add(time.Second))
 		c.now = c.now.Add(time.Minute)
 		var unavailable *nodeapi.Unavailable
-		if err := c.changed(p); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NotReady {
+		if err := c.awaitChange(p); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NotReady {
 			t.Fatalf("node %d: %v", asked.opts.NodeID, err)
 		}
 		c.tick(20)
@@ -53,12 +53,13 @@ func TestChangeBeyondItsDeadline(t *testing.T) {
 	}
 }
 
-// TestRefusedByPeers: what the peers say who do not let a node in is its fault, said once, until it has a leader.
-func TestRefusedByPeers(t *testing.T) {
+// TestRejectedByPeers checks that the first rejection by a peer becomes the node's fault until it
+// has a leader.
+func TestRejectedByPeers(t *testing.T) {
 	c := newCluster(t, 3, nil)
-	c.introduced()
+	c.awaitIntroductions()
 	n := c.follower()
-	n.Refused(1, "heard of a leader, so it does not count")
+	n.Refused(1, "ignored because there is a leader")
 	if st := n.Status(); st.Fault != "" {
 		t.Errorf("%+v", st)
 	}
@@ -82,9 +83,9 @@ func TestRefusedByPeers(t *testing.T) {
 	c.until("a leader, and no fault", func() bool { st := n.Status(); return st.Ready && st.Fault == "" })
 }
 
-// TestPlaceKeepsItsRole: a place that somebody has kept by hand, for a node that was not there yet, is for the role that was asked
-// for then.
-func TestPlaceKeepsItsRole(t *testing.T) {
+// TestReservedIDKeepsItsRole checks that a node that joins under a manually reserved ID gets the
+// role of the reservation.
+func TestReservedIDKeepsItsRole(t *testing.T) {
 	for _, role := range []raft.MemberRole{raft.Joining, raft.Learner} {
 		members, err := raft.NewMembership(raft.Member{ID: 1, Instance: 1, Role: raft.Voter, RaftAddr: raftAddr(1)},
 			raft.Member{ID: 4, Role: role, RaftAddr: raftAddr(4)})
@@ -99,9 +100,10 @@ func TestPlaceKeepsItsRole(t *testing.T) {
 	}
 }
 
-// TestBehindAsksForNoPlace: a node that is behind sees its id as a learner's that had it before. It does not ask for that one's
-// place, since it may have its own by now, and another role.
-func TestBehindAsksForNoPlace(t *testing.T) {
+// TestLaggingNodeDoesNotReclaimID checks that a lagging node does not reclaim its ID from an
+// earlier learner in its outdated membership. The node may already be a member with a different
+// role.
+func TestLaggingNodeDoesNotReclaimID(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	m := c.join(c.leader(), 4, true)
 	c.kill(4)
@@ -115,10 +117,10 @@ func TestBehindAsksForNoPlace(t *testing.T) {
 	}
 	c.lost = func(p packet) bool {
 		if p.from == 4 && len(p.request) > 0 && requestKind(p.request[0]) == requestChange {
-			t.Error("it asks for the place")
+			t.Error("the node tried to reclaim its ID")
 		}
 		return false
 	}
 	c.restart(4)
-	c.until("it is refused", func() bool { c.tick(1); return m.node.Status().Fault != "" })
+	c.until("the node is rejected", func() bool { c.tick(1); return m.node.Status().Fault != "" })
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// TestLogGivesBackBeforeRefusals: while log files are there that nobody needs, spare ones or those of entries in segments, which
-// are kept for members that lag, no write is refused for want of the space that they take.
-func TestLogGivesBackBeforeRefusals(t *testing.T) {
+// TestLogReclaimsSpaceBeforeRejecting checks that no write is rejected for lack of space while the
+// log has spare files, or flushed files that it retains for lagging members.
+func TestLogReclaimsSpaceBeforeRejecting(t *testing.T) {
 	const reserve, file = 8 << 20, 1 << 20
-	for name, size := range map[string]int{"spare files": 1, "files for a member that lags": 3} {
+	for name, size := range map[string]int{"spare files": 1, "files retained for a lagging member": 3} {
 		t.Run(name, func(t *testing.T) {
 			var log loggedLines
 			c := newCluster(t, size, func(o *Options) {
@@ -32,7 +32,7 @@ func TestLogGivesBackBeforeRefusals(t *testing.T) {
 			}
 			c.tick(20)
 			if lead != c.leader() {
-				t.Fatal("another node leads")
+				t.Fatal("the leader changed")
 			}
 			m := c.member(lead.opts.NodeID)
 			kept := lead.log.DiskBytes()
@@ -42,20 +42,21 @@ func TestLogGivesBackBeforeRefusals(t *testing.T) {
 			m.fsys.SetLimit(m.fsys.Used() + reserve + lead.Ledger().UnflushedBytes() - file/2)
 			c.tick(20)
 			if _, err := c.write(lead, "more", "x"); err != nil {
-				t.Fatalf("half a log file is missing, the log has %d bytes, it had %d: %v", lead.log.DiskBytes(), kept, err)
+				t.Fatalf("write with half a log file too little free; the log has %d bytes and had %d: %v", lead.log.DiskBytes(), kept, err)
 			}
 			if log.count("short of disk space") > 0 {
-				t.Error("writes were refused for a while")
+				t.Error("the disk was temporarily reported as low")
 			}
 			if !lead.log.Prepared() {
-				t.Error("the next log file went, too")
+				t.Error("the next log file was released too")
 			}
 		})
 	}
 }
 
-// TestLargeValueTakesTheSpaceOfSpares: it needs a log file of its own, for which there is room where spare ones are.
-func TestLargeValueTakesTheSpaceOfSpares(t *testing.T) {
+// TestLargeValueUsesSpaceOfSpares checks that spare files are released to make space for a value
+// that needs its own log file.
+func TestLargeValueUsesSpaceOfSpares(t *testing.T) {
 	const file = 1 << 20
 	c := newCluster(t, 1, func(o *Options) {
 		o.WAL.FileBytes, o.DiskReserveBytes = file, 1

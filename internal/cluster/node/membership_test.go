@@ -23,7 +23,7 @@ func TestThreeNodesForm(t *testing.T) {
 	for _, m := range c.nodes {
 		c.mustWrite(m.node, "b", fmt.Sprint(m.id))
 	}
-	c.agree()
+	c.awaitEqualLedgers()
 	for _, m := range c.nodes {
 		if got, err := c.read(m.node, "b"); err != nil || got != "3" {
 			t.Errorf("node %d reads %q, %v", m.id, got, err)
@@ -34,14 +34,14 @@ func TestThreeNodesForm(t *testing.T) {
 		select {
 		case <-m.node.Ready():
 		default:
-			t.Errorf("node %d does not say that it is ready", m.id)
+			t.Errorf("the Ready channel of node %d is not closed", m.id)
 		}
 	}
-	c.introduced()
+	c.awaitIntroductions()
 }
 
-// introduced waits until the membership says of all members who they are.
-func (c *cluster) introduced() {
+// awaitIntroductions waits until the membership records the instance and addresses of all members.
+func (c *cluster) awaitIntroductions() {
 	c.t.Helper()
 	c.until("all members known", func() bool {
 		for _, m := range c.nodes {
@@ -59,14 +59,15 @@ func (c *cluster) introduced() {
 	})
 }
 
-// join makes a new node a member, asked for through some node, and waits until it votes, if it is to.
+// join adds a new node through the given member. Unless it is a learner, join waits until it is a
+// voter.
 func (c *cluster) join(through *Node, id uint64, learner bool) *machine {
 	c.t.Helper()
-	m := c.add(id)
+	m := c.addMachine(id)
 	instance := uint64(identity.DrawInstance(identity.SystemRand()))
 	p := through.BeginJoin(nodeapi.JoinRequest{NodeID: id, Instance: instance, RaftAddr: raftAddr(id), HTTPAddr: httpAddr(id),
 		Learner: learner}, c.now.Add(10*time.Second))
-	if err := c.changed(p); err != nil {
+	if err := c.awaitChange(p); err != nil {
 		c.t.Fatalf("join of node %d: %v", id, err)
 	}
 	m.opts.Join = &JoinInfo{ClusterID: through.ClusterID(), LedgerID: through.LedgerID(), Members: through.Status().Members,
@@ -83,28 +84,30 @@ func (c *cluster) join(through *Node, id uint64, learner bool) *machine {
 	return m
 }
 
-// TestNoVoteBeforeAnAnswer: who joins gets no vote before its node has answered, however little there is to catch up with.
-func TestNoVoteBeforeAnAnswer(t *testing.T) {
+// TestNoPromotionBeforeResponse checks that a joining node does not become a voter before it has
+// responded, however short the log is.
+func TestNoPromotionBeforeResponse(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead := c.leader()
 	p := lead.BeginJoin(nodeapi.JoinRequest{NodeID: 4, Instance: 7, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, c.now.Add(10*time.Second))
-	if err := c.changed(p); err != nil {
+	if err := c.awaitChange(p); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(30)
 	if got := voters(c.leader()); len(got) != 3 {
-		t.Errorf("voters %v, and node 4 was never there", got)
+		t.Errorf("voters are %v although node 4 never responded", got)
 	}
-	if err := c.changed(lead.BeginPromote(4, c.now.Add(10*time.Second))); err == nil {
-		t.Error("it is promoted when somebody asks")
+	if err := c.awaitChange(lead.BeginPromote(4, c.now.Add(10*time.Second))); err == nil {
+		t.Error("an explicit promotion succeeded")
 	}
 }
 
-// TestLateLeave: a request to remove a member, which is on its way for long, does not remove the next one under the id.
+// TestLateLeave checks that a delayed duplicate of a removal does not remove the next member with
+// the same ID.
 func TestLateLeave(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead, asked := c.leader(), c.follower()
-	c.introduced()
+	c.awaitIntroductions()
 	var gone uint64
 	for _, m := range c.nodes {
 		if m.node != lead && m.node != asked {
@@ -118,12 +121,12 @@ func TestLateLeave(t *testing.T) {
 		}
 		return p
 	}
-	if err := c.changed(asked.BeginLeave(gone, c.now.Add(10*time.Second))); err != nil || late == nil {
+	if err := c.awaitChange(asked.BeginLeave(gone, c.now.Add(10*time.Second))); err != nil || late == nil {
 		t.Fatal(err)
 	}
 	c.edit = nil
 	p := lead.BeginJoin(nodeapi.JoinRequest{NodeID: gone, Instance: 7, RaftAddr: raftAddr(gone), HTTPAddr: httpAddr(gone)}, c.now.Add(10*time.Second))
-	if err := c.changed(p); err != nil {
+	if err := c.awaitChange(p); err != nil {
 		t.Fatal(err)
 	}
 	if err := lead.loop.router.handleRequest(asked.opts.NodeID, late); err != nil {
@@ -148,11 +151,11 @@ func voters(n *Node) (ids []uint64) {
 func TestGrowAndShrink(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.leader()
-	var all []told
+	var all []trackedWrite
 	writes := func() {
 		for _, m := range c.nodes {
 			if m.node != nil && !m.node.health.removed.Load() {
-				w := c.begin(m.node, fmt.Sprintf("key-%d", len(all)))
+				w := c.beginWrite(m.node, fmt.Sprintf("key-%d", len(all)))
 				all = append(all, w)
 			}
 		}
@@ -169,35 +172,37 @@ func TestGrowAndShrink(t *testing.T) {
 		lead := c.leader()
 		p := c.follower().BeginLeave(lead.opts.NodeID, c.now.Add(10*time.Second))
 		writes()
-		if err := c.changed(p); err != nil {
-			t.Fatalf("the leader, node %d, leaves: %v\n%s", lead.opts.NodeID, err, c)
+		if err := c.awaitChange(p); err != nil {
+			t.Fatalf("remove the leader, node %d: %v\n%s", lead.opts.NodeID, err, c)
 		}
-		c.until("the node that left knows", func() bool { return strings.Contains(lead.Status().Fault, "removed") })
+		c.until("the removed node knows of its removal", func() bool { return strings.Contains(lead.Status().Fault, "removed") })
 		writes()
 	}
 	for _, w := range all {
-		c.outcome(w.p)
+		c.awaitOutcome(w.p)
 	}
 	if got := voters(c.leader()); len(got) != 3 {
 		t.Fatalf("voters %v", got)
 	}
-	acked, refused, unknown := c.judge(all)
-	t.Logf("%d acknowledged, %d refused, %d unknown", acked, refused, unknown)
+	acked, refused, unknown := c.checkWrites(all)
+	t.Logf("%d acknowledged, %d rejected, %d unknown", acked, refused, unknown)
 	c.tick(5)
-	for _, id := range voters(c.leader()) { // with nothing else left of the directory, a node asks these for the state
+	// the contacts let a node rebuild when the rest of its directory is lost
+	for _, id := range voters(c.leader()) {
 		got, err := identity.Read(c.member(id).fsys, "data")
 		var others []uint64
 		for _, m := range got.Contacts {
 			others = append(others, m.NodeID)
 		}
 		if want := slices.DeleteFunc(voters(c.leader()), func(x uint64) bool { return x == id }); err != nil || !slices.Equal(others, want) {
-			t.Errorf("node %d would ask %v for the state, and the others are %v, %v", id, others, want, err)
+			t.Errorf("node %d has contacts %v, want %v: %v", id, others, want, err)
 		}
 	}
 }
 
-// TestRepeatedChangesHold: what holds already is no error, and what cannot be is refused for its reason.
-func TestRepeatedChangesHold(t *testing.T) {
+// TestChangesAreIdempotent checks that a change that is already in effect succeeds, and that an
+// impossible one fails with the right problem.
+func TestChangesAreIdempotent(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead := c.leader()
 	c.join(lead, 4, true)
@@ -209,25 +214,25 @@ func TestRepeatedChangesHold(t *testing.T) {
 			want nodeapi.Problem
 		}{
 			{"join again", through.BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, deadline), 0},
-			{"join elsewhere", through.BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: "other:1"}, deadline), nodeapi.Conflict},
-			{"join at another's address", through.BeginJoin(nodeapi.JoinRequest{NodeID: 9, RaftAddr: raftAddr(1)}, deadline), nodeapi.Conflict},
+			{"join at a different address", through.BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: "other:1"}, deadline), nodeapi.Conflict},
+			{"join at another member's address", through.BeginJoin(nodeapi.JoinRequest{NodeID: 9, RaftAddr: raftAddr(1)}, deadline), nodeapi.Conflict},
 			{"join without an address", through.BeginJoin(nodeapi.JoinRequest{NodeID: 9}, deadline), nodeapi.Invalid},
 			{"join as 0", through.BeginJoin(nodeapi.JoinRequest{RaftAddr: "x:1"}, deadline), nodeapi.Invalid},
-			{"leave of a stranger", through.BeginLeave(77, deadline), 0},
-			{"promote a stranger", through.BeginPromote(77, deadline), nodeapi.Unknown},
+			{"remove an unknown node", through.BeginLeave(77, deadline), 0},
+			{"promote an unknown node", through.BeginPromote(77, deadline), nodeapi.Unknown},
 			{"promote a voter", through.BeginPromote(1, deadline), 0},
-			{"transfer to a stranger", through.BeginTransfer(77, deadline), nodeapi.Unknown},
+			{"transfer to an unknown node", through.BeginTransfer(77, deadline), nodeapi.Unknown},
 			{"transfer to a learner", through.BeginTransfer(4, deadline), nodeapi.Conflict},
 			{"transfer to the leader", through.BeginTransfer(lead.opts.NodeID, deadline), 0},
 		} {
-			err := c.changed(x.p)
+			err := c.awaitChange(x.p)
 			var refused *nodeapi.ChangeError
 			if x.want == 0 && err != nil || x.want != 0 && (!errors.As(err, &refused) || refused.Problem != x.want) {
 				t.Errorf("%s through node %d: %v, want problem %d", x.name, through.opts.NodeID, err, x.want)
 			}
 		}
 	}
-	if err := c.changed(c.follower().BeginPromote(4, deadline)); err != nil {
+	if err := c.awaitChange(c.follower().BeginPromote(4, deadline)); err != nil {
 		t.Errorf("promote a learner: %v", err)
 	}
 	if got := voters(c.leader()); len(got) != 4 {
@@ -239,27 +244,28 @@ func TestLastVoterStays(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	n := c.leader()
 	var refused *nodeapi.ChangeError
-	if err := c.changed(n.BeginLeave(1, c.now.Add(time.Second))); !errors.As(err, &refused) || refused.Problem != nodeapi.Conflict {
-		t.Errorf("the last voter leaves: %v", err)
+	if err := c.awaitChange(n.BeginLeave(1, c.now.Add(time.Second))); !errors.As(err, &refused) || refused.Problem != nodeapi.Conflict {
+		t.Errorf("remove the last voter: %v", err)
 	}
-	if err := c.changed(n.BeginTransfer(0, c.now.Add(time.Second))); !errors.As(err, &refused) || refused.Problem != nodeapi.Conflict {
-		t.Errorf("the only voter hands over: %v", err)
+	if err := c.awaitChange(n.BeginTransfer(0, c.now.Add(time.Second))); !errors.As(err, &refused) || refused.Problem != nodeapi.Conflict {
+		t.Errorf("transfer from the only voter: %v", err)
 	}
 }
 
-// TestTransfer moves the leadership to each node in turn, through each node; no write fails of it.
+// TestTransfer transfers leadership to each node in turn, through each node. No write may fail as a
+// result.
 func TestTransfer(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.leader()
-	var all []told
+	var all []trackedWrite
 	for i, m := range c.nodes {
 		through := c.nodes[(i+1)%3].node
 		p := through.BeginTransfer(m.id, c.now.Add(10*time.Second))
 		for j, x := range c.nodes {
-			all = append(all, c.begin(x.node, fmt.Sprintf("key-%d-%d", i, j)))
+			all = append(all, c.beginWrite(x.node, fmt.Sprintf("key-%d-%d", i, j)))
 		}
 		before := c.now
-		if err := c.changed(p); err != nil {
+		if err := c.awaitChange(p); err != nil {
 			t.Fatal(err)
 		}
 		if got := c.leader().opts.NodeID; got != m.id {
@@ -270,16 +276,16 @@ func TestTransfer(t *testing.T) {
 		}
 	}
 	for _, w := range all {
-		if _, err := c.outcome(w.p); err != nil {
+		if _, err := c.awaitOutcome(w.p); err != nil {
 			t.Errorf("%s: %v", w.key, err)
 		}
 	}
-	c.judge(all)
+	c.checkWrites(all)
 }
 
-// TestTransferToWhoAsks: a transfer that names nobody moves the leadership once, also when the leader chooses the node that was
-// asked for it.
-func TestTransferToWhoAsks(t *testing.T) {
+// TestTransferToRequester checks that a transfer without a target moves leadership exactly once,
+// even if the leader picks the node that forwarded the request.
+func TestTransferToRequester(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	chosen := 0
 	for range 3 {
@@ -288,13 +294,13 @@ func TestTransferToWhoAsks(t *testing.T) {
 			if m.id == before {
 				continue
 			}
-			if err := c.changed(m.node.BeginTransfer(0, c.now.Add(10*time.Second))); err != nil {
+			if err := c.awaitChange(m.node.BeginTransfer(0, c.now.Add(10*time.Second))); err != nil {
 				t.Fatal(err)
 			}
 			c.tick(20)
 			after := c.leader().opts.NodeID
 			if after == before {
-				t.Errorf("node %d leads again, after a transfer through node %d", after, m.id)
+				t.Errorf("node %d is the leader again after a transfer through node %d", after, m.id)
 			}
 			if after == m.id {
 				chosen++
@@ -302,16 +308,17 @@ func TestTransferToWhoAsks(t *testing.T) {
 		}
 	}
 	if chosen == 0 {
-		t.Error("no leader has chosen the node that was asked")
+		t.Error("no leader picked the requesting node")
 	}
 }
 
-// TestWipedFounder: a founder that comes back with an empty disk has forgotten what it promised. It founds nothing, and
-// one that is made a founder all the same is refused until it is removed and joined anew.
-func TestWipedFounder(t *testing.T) {
+// TestWipedInitialMember covers an initial member that returns with an empty disk and has lost its
+// votes and entries. It must not bootstrap again. If it is forced to, it must be rejected until it
+// is removed and joins again.
+func TestWipedInitialMember(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.leader()
-	c.introduced()
+	c.awaitIntroductions()
 	c.mustWrite(c.leader(), "a", "1")
 	wiped := c.follower().opts.NodeID
 	c.kill(wiped)
@@ -323,10 +330,10 @@ func TestWipedFounder(t *testing.T) {
 		return false
 	}
 	if err := c.tryOpen(m); !errors.As(err, new(*RefusedError)) {
-		t.Fatalf("it founds again: %v", err)
+		t.Fatalf("Open returned %v, want a RefusedError", err)
 	}
 	m.opts.Seed = 0
-	agree(t, m.fsys, m.opts)
+	writeAgreement(t, m.fsys, m.opts)
 	record, err := bootstrap.ReadRecord(m.fsys, m.opts.Dir)
 	if err != nil {
 		t.Fatal(err)
@@ -336,40 +343,40 @@ func TestWipedFounder(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.open(m)
-	c.kill(wiped) // and as a version that recorded no founding has left it, it learns of that from the others only
+	c.kill(wiped) // without a bootstrap record, as in older versions, only its peers can detect the problem
 	if err := m.fsys.Remove(path.Join(m.opts.Dir, bootstrap.RecordName)); err != nil {
 		t.Fatal(err)
 	}
 	c.restart(wiped)
 	c.tick(60)
 	if st := m.node.Status(); st.Ready || st.TreeSize > 0 || !strings.Contains(st.Fault, "join it anew") {
-		t.Fatalf("a wiped node is taken back: %+v", st)
+		t.Fatalf("the wiped node was accepted: %+v", st)
 	}
 	if !told {
-		t.Error("nobody has told it why")
+		t.Error("the wiped node received no rejection")
 	}
 	c.lost = nil
 	if lead := c.leaderOf(1 + wiped%3); lead == nil || lead.opts.NodeID == wiped {
-		t.Fatal("the wiped node disturbs the others")
+		t.Fatal("the wiped node disrupted the cluster")
 	}
-	// Removed and joined anew, with yet another disk.
+	// Remove the node and join it again with another empty disk.
 	other := c.node(1 + wiped%3)
-	if err := c.changed(other.BeginLeave(wiped, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(other.BeginLeave(wiped, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	m.node = nil
 	p := other.BeginJoin(nodeapi.JoinRequest{NodeID: wiped, RaftAddr: raftAddr(wiped), HTTPAddr: httpAddr(wiped)}, c.now.Add(10*time.Second))
-	if err := c.changed(p); err != nil {
+	if err := c.awaitChange(p); err != nil {
 		t.Fatal(err)
 	}
 	m.fsys, m.opts.Initial = vfs.NewMem(), nil
 	m.opts.Join = &JoinInfo{ClusterID: other.ClusterID(), Members: other.Status().Members}
 	c.open(m)
-	c.until("it votes again", func() bool { return len(voters(c.leader())) == 3 && m.node.Status().Ready })
-	c.agree()
+	c.until("the node is a voter again", func() bool { return len(voters(c.leader())) == 3 && m.node.Status().Ready })
+	c.awaitEqualLedgers()
 }
 
-// leaderOf is the leader that a node follows.
+// leaderOf returns the leader that node id follows.
 func (c *cluster) leaderOf(id uint64) *Node {
 	st := c.node(id).raft.core.SoftState()
 	if st.Leader == 0 {
@@ -378,15 +385,16 @@ func (c *cluster) leaderOf(id uint64) *Node {
 	return c.node(st.Leader)
 }
 
-// TestRemovedNodeIsQuiet: a node that was down when it was removed comes back, and disturbs nobody.
-func TestRemovedNodeIsQuiet(t *testing.T) {
+// TestRemovedNodeDoesNotDisrupt checks that a node that was down when it was removed causes no
+// election when it returns.
+func TestRemovedNodeDoesNotDisrupt(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.leader()
-	c.introduced()
+	c.awaitIntroductions()
 	gone := c.follower().opts.NodeID
 	c.kill(gone)
 	lead := c.leader()
-	if err := c.changed(lead.BeginLeave(gone, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(lead.BeginLeave(gone, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(30)
@@ -394,7 +402,7 @@ func TestRemovedNodeIsQuiet(t *testing.T) {
 	c.restart(gone)
 	c.tick(100)
 	if now := lead.raft.core.SoftState(); now.Term != term || now.Role != raft.Leader {
-		t.Errorf("the removed node made the cluster elect again: term %d, now %+v", term, now)
+		t.Errorf("the removed node caused an election: term was %d, now %+v", term, now)
 	}
 	if st := c.node(gone).Status(); st.Ready {
 		t.Errorf("the removed node is ready: %+v", st)
@@ -402,61 +410,63 @@ func TestRemovedNodeIsQuiet(t *testing.T) {
 	c.mustWrite(lead, "key", "value")
 }
 
-// TestFullLeaderHandsOver: a leader whose disk is full would refuse every write; one that has space takes over.
-func TestFullLeaderHandsOver(t *testing.T) {
+// TestFullLeaderTransfersLeadership checks that a node with space replaces a leader whose disk is
+// full, which would reject every write.
+func TestFullLeaderTransfersLeadership(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	full := c.leader()
 	c.mustWrite(full, "before", "")
 	disk := c.member(full.opts.NodeID).fsys
 	disk.SetLimit(disk.Used() + 1<<10)
-	var all []told
+	var all []trackedWrite
 	for i := 0; c.leader() == full; i++ {
 		if i == 300 {
-			t.Fatalf("a leader without space keeps the lead\n%s", c)
+			t.Fatalf("a leader without space did not transfer leadership\n%s", c)
 		}
 		key := fmt.Sprintf("key-%03d", i)
-		all = append(all, told{key, full.Begin(put(key, strings.Repeat("x", 2000)), c.now.Add(5*time.Second))})
+		all = append(all, trackedWrite{key, full.Begin(put(key, strings.Repeat("x", 2000)), c.now.Add(5*time.Second))})
 		c.tick(1)
 	}
 	c.mustWrite(c.leader(), "after", "")
 	disk.SetLimit(0)
 	for _, w := range all {
-		c.outcome(w.p)
+		c.awaitOutcome(w.p)
 	}
-	c.judge(all)
+	c.checkWrites(all)
 }
 
-// TestAdmission: a node that lags behind cannot know who was replaced since, so it lets in whoever it has not heard is gone.
-func TestAdmission(t *testing.T) {
+// TestAdmit checks that a node admits every peer that it does not know to be removed, because it
+// may be unaware of a replacement.
+func TestAdmit(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.leader()
-	c.introduced()
+	c.awaitIntroductions()
 	away := c.follower()
 	lead := c.leader()
 	out := 6 - away.opts.NodeID - lead.opts.NodeID
 	before := c.node(out).Instance()
 	if away.Admit(out, before) != nil || away.Admit(out, before+1) != nil {
-		t.Error("a member that may be behind judges by what it knows")
+		t.Error("a peer that was not removed was rejected")
 	}
-	if err := c.changed(lead.BeginLeave(out, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(lead.BeginLeave(out, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(5)
 	if away.Admit(out, before) == nil || away.Admit(out, before+1) != nil {
-		t.Error("who was removed is let in, or other data under its id is not")
+		t.Error("the removed instance must be rejected and a new instance admitted")
 	}
 	p := lead.BeginJoin(nodeapi.JoinRequest{NodeID: out, Instance: before, RaftAddr: raftAddr(out)}, c.now.Add(10*time.Second))
-	if err := c.changed(p); err == nil {
-		t.Error("who was removed joins with the data that it had")
+	if err := c.awaitChange(p); err == nil {
+		t.Error("a removed instance joined again")
 	}
 	p = lead.BeginJoin(nodeapi.JoinRequest{NodeID: out, Instance: before + 1, RaftAddr: raftAddr(out)}, c.now.Add(10*time.Second))
-	if err := c.changed(p); err != nil {
+	if err := c.awaitChange(p); err != nil {
 		t.Fatal(err)
 	}
 	if m, _ := lead.status.Load().Members.Get(out); m.Instance != before+1 {
-		t.Errorf("instance %x is recorded for %x", m.Instance, before+1)
+		t.Errorf("recorded instance is %x, want %x", m.Instance, before+1)
 	}
 	if away.Admit(out, before) == nil {
-		t.Error("the old node is let in beside the new one")
+		t.Error("the removed instance was admitted after its replacement joined")
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestSignedAlone: a node that is alone makes its key, and signs what it has.
-func TestSignedAlone(t *testing.T) {
+// TestSingleNodeSigns checks that a single node generates a signing key and signs its entries.
+func TestSingleNodeSigns(t *testing.T) {
 	opts := testOptions(vfs.NewMem())
 	var stored []*sign.Key
 	opts.Signing.Store = func(k *sign.Key) error { stored = append(stored, k); return nil }
@@ -42,6 +42,6 @@ func TestSignedAlone(t *testing.T) {
 		t.Errorf("%+v, %v", c, err)
 	}
 	if _, err := n.Covering(ctx, 4); !errors.Is(err, merkle.ErrRange) {
-		t.Errorf("more than there is: %v", err)
+		t.Errorf("Covering beyond the ledger's size: %v", err)
 	}
 }

@@ -20,55 +20,55 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-var errStoreAway = errors.New("the store is away")
+var errStoreDown = errors.New("the store is down")
 
-// shelf is an object store of which all that matters is whether it is there.
-type shelf struct {
-	held    map[string][]byte
-	away    bool
-	refuses bool
+// fakeCold is a minimal object store that can be made unavailable.
+type fakeCold struct {
+	held         map[string][]byte
+	down         bool
+	deniesAccess bool
 }
 
-func (s *shelf) Open(o manifest.Object, meta io.ReaderAt) (segfile.Source, error) {
-	return &shelved{s, o, meta}, nil
+func (s *fakeCold) Open(o manifest.Object, meta io.ReaderAt) (segfile.Source, error) {
+	return &fakeColdObject{s, o, meta}, nil
 }
 
-func (s *shelf) Fetch(_ context.Context, o manifest.Object, off, n uint64) (io.ReadCloser, error) {
-	if s.away {
-		return nil, errStoreAway
+func (s *fakeCold) Fetch(_ context.Context, o manifest.Object, off, n uint64) (io.ReadCloser, error) {
+	if s.down {
+		return nil, errStoreDown
 	}
 	return io.NopCloser(bytes.NewReader(s.held[o.Name][off : off+n])), nil
 }
 
-type shelved struct {
-	s    *shelf
+type fakeColdObject struct {
+	s    *fakeCold
 	o    manifest.Object
 	meta io.ReaderAt
 }
 
-func (x *shelved) Name() string { return "shelf/" + x.o.Name }
-func (x *shelved) Size() int64  { return int64(x.o.Bytes) }
+func (x *fakeColdObject) Name() string { return "shelf/" + x.o.Name }
+func (x *fakeColdObject) Size() int64  { return int64(x.o.Bytes) }
 
-func (x *shelved) ReadAt(p []byte, off int64) (int, error) {
+func (x *fakeColdObject) ReadAt(p []byte, off int64) (int, error) {
 	if off >= int64(x.o.MetaOffset) {
 		return x.meta.ReadAt(p, off-int64(x.o.MetaOffset))
 	}
-	if x.s.away {
-		return 0, errStoreAway
+	if x.s.down {
+		return 0, errStoreDown
 	}
-	if x.s.refuses {
+	if x.s.deniesAccess {
 		return 0, &objstore.UnavailableError{Object: x.o.Name, Err: objstore.ErrRefused}
 	}
 	return copy(p, x.s.held[x.o.Name][off:]), nil
 }
 
-// newShelved founds a cluster whose members have a store and no cache of blocks.
-func newShelved(t *testing.T, size int) (*cluster, *shelf) {
-	s := &shelf{held: map[string][]byte{}}
+// newColdCluster bootstraps a cluster whose members have an object store and no block cache.
+func newColdCluster(t *testing.T, size int) (*cluster, *fakeCold) {
+	s := &fakeCold{held: map[string][]byte{}}
 	return newCluster(t, size, func(o *Options) { o.Ledger.Cold, o.Ledger.BlockCacheBytes = s, -1 }), s
 }
 
-func (c *cluster) command(n *Node, data []byte) *Pending {
+func (c *cluster) beginCommand(n *Node, data []byte) *Pending {
 	p := &Pending{write: newProposal(bytes.Clone(data))}
 	if err := n.submitter.enqueue(p.write); err != nil {
 		c.t.Fatal(err)
@@ -76,11 +76,11 @@ func (c *cluster) command(n *Node, data []byte) *Pending {
 	return p
 }
 
-// shelve seals what there is, and leaves it to the store alone.
-func (c *cluster) shelve(s *shelf) {
+// moveToCold seals all entries, moves the segments to the store and evicts the local files.
+func (c *cluster) moveToCold(s *fakeCold) {
 	c.t.Helper()
 	lead := c.leader()
-	sealed, err := c.outcome(c.command(lead, ledger.SealNow()))
+	sealed, err := c.awaitOutcome(c.beginCommand(lead, ledger.SealNow()))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -104,11 +104,11 @@ func (c *cluster) shelve(s *shelf) {
 		}
 		o := manifest.Object{Name: id, Bytes: uint64(len(b)), SHA256: sha256.Sum256(b), MetaOffset: r.MetaOffset()}
 		s.held[id] = b
-		if _, err := c.outcome(c.command(lead, ledger.TieredWant(g, o).Data)); err != nil {
+		if _, err := c.awaitOutcome(c.beginCommand(lead, ledger.TieredWant(g, o).Data)); err != nil {
 			c.t.Fatal(err)
 		}
 	}
-	c.agree()
+	c.awaitEqualLedgers()
 	c.settle()
 	for _, m := range c.nodes {
 		for _, g := range m.node.ledger.Manifest().Segments {
@@ -125,113 +125,116 @@ func ifSeq(key string, seq uint64) *ledger.Command {
 	return cmd
 }
 
-// TestConditionsWithoutTheStore: a conditional write on a key whose newest version is in the store only is looked up once,
-// by the node that its client asked. From there on nobody needs the store for it, and without the store nothing is proposed.
-func TestConditionsWithoutTheStore(t *testing.T) {
-	c, s := newShelved(t, 3)
+// TestPreconditionsOnColdSegments checks that the precondition of a write on a cold key is looked
+// up once, by the node that received the write. Applying it does not need the store. If the lookup
+// fails, nothing is proposed.
+func TestPreconditionsOnColdSegments(t *testing.T) {
+	c, s := newColdCluster(t, 3)
 	lead, through := c.leader(), c.follower()
 	a, b := c.mustWrite(lead, "a", "1"), c.mustWrite(lead, "b", "1")
-	c.shelve(s)
+	c.moveToCold(s)
 	deadline := c.now.Add(10 * time.Second)
-	// Both are looked up while the store is there, and applied when it is away: one through the leader, one through a
-	// follower. A third one loses against the first.
+	// Two writes, through the leader and through a follower, are looked up while the store is up
+	// and applied while it is down. A third write conflicts with the first.
 	first, second := lead.Begin(ifSeq("a", a.FirstSeq), deadline), through.Begin(ifSeq("b", b.FirstSeq), deadline)
 	third := through.Begin(ifSeq("a", a.FirstSeq), deadline)
-	s.away = true
-	if _, err := c.outcome(first); err != nil {
+	s.down = true
+	if _, err := c.awaitOutcome(first); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.outcome(second); err != nil {
+	if _, err := c.awaitOutcome(second); err != nil {
 		t.Fatal(err)
 	}
 	var failed *ledger.PreconditionError
-	if _, err := c.outcome(third); !errors.As(err, &failed) || failed.Seq <= b.FirstSeq {
-		t.Fatalf("the one that came later: %v", err)
+	if _, err := c.awaitOutcome(third); !errors.As(err, &failed) || failed.Seq <= b.FirstSeq {
+		t.Fatalf("the conflicting write: %v", err)
 	}
-	c.agree()
+	c.awaitEqualLedgers()
 	for _, n := range []*Node{lead, through} {
-		if _, err := c.outcome(n.Begin(ifSeq("b", 1), deadline)); !errors.As(err, &failed) {
-			t.Fatalf("what is in memory now needs no store: %v", err)
+		if _, err := c.awaitOutcome(n.Begin(ifSeq("b", 1), deadline)); !errors.As(err, &failed) {
+			t.Fatalf("a precondition on a memtable entry must not need the store: %v", err)
 		}
 		if _, err := c.write(n, "c", "an unconditional write"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	s.away = false
+	s.down = false
 	c.mustWrite(lead, "d", "1")
-	c.shelve(s)
-	s.away = true
+	c.moveToCold(s)
+	s.down = true
 	before := c.leader().ledger.AppliedIndex()
 	for _, n := range []*Node{lead, through} {
 		var cold *ledger.ColdError
-		if _, err := c.outcome(n.Begin(ifSeq("d", 1), deadline)); !errors.As(err, &cold) || !errors.Is(err, errStoreAway) {
-			t.Fatalf("a write that cannot be looked up: %v", err)
+		if _, err := c.awaitOutcome(n.Begin(ifSeq("d", 1), deadline)); !errors.As(err, &cold) || !errors.Is(err, errStoreDown) {
+			t.Fatalf("write with a failed lookup: %v", err)
 		}
 	}
 	c.settle()
 	if now := c.leader().ledger.AppliedIndex(); now != before {
 		t.Fatalf("%d entries were proposed", now-before)
 	}
-	c.agree()
+	c.awaitEqualLedgers()
 }
 
-// TestStuckApplyTakesTheOthersState: a member cannot apply an entry, since an object is damaged, or refused, that the others do not
-// need any more. It waits as long as nobody has a state beyond that entry, and then takes that.
-func TestStuckApplyTakesTheOthersState(t *testing.T) {
+// TestStuckApplyRebuildsFromPeer covers a member that cannot apply an entry because an object,
+// which the other members no longer need, is corrupt or inaccessible. The member waits until a peer
+// has a state past that entry, and then rebuilds from it.
+func TestStuckApplyRebuildsFromPeer(t *testing.T) {
 	t.Run("damaged", func(t *testing.T) {
-		testStuckApply(t, func(s *shelf) {
+		testStuckApply(t, func(s *fakeCold) {
 			for name := range s.held {
 				s.held[name][20] ^= 1
 			}
 		})
 	})
-	t.Run("refused", func(t *testing.T) { testStuckApply(t, func(s *shelf) { s.refuses = true }) })
+	t.Run("refused", func(t *testing.T) { testStuckApply(t, func(s *fakeCold) { s.deniesAccess = true }) })
 }
 
-func testStuckApply(t *testing.T, spoil func(*shelf)) {
-	c, s := newShelved(t, 3)
+func testStuckApply(t *testing.T, breakStore func(*fakeCold)) {
+	c, s := newColdCluster(t, 3)
 	a := c.mustWrite(c.leader(), "a", "1")
-	c.shelve(s)
+	c.moveToCold(s)
 	lead, behind := c.leader(), c.follower()
 	id := behind.opts.NodeID
 	data, err := command.EncodeWrite(ifSeq("a", a.FirstSeq))
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.member(id).lazy["apply"] = true
-	if _, err := c.outcome(c.command(lead, data)); err != nil {
+	c.member(id).suspended["apply"] = true
+	if _, err := c.awaitOutcome(c.beginCommand(lead, data)); err != nil {
 		t.Fatal(err)
 	}
-	spoil(s)
-	clear(c.member(id).lazy)
+	breakStore(s)
+	clear(c.member(id).suspended)
 	c.tick(1000)
 	if _, damage := behind.ledger.ApplyStuck(); damage == nil || behind.Err() != nil || behind.copier.Progress() != "asking for the manifest" {
 		t.Fatalf("%v, %v, %q", damage, behind.Err(), behind.copier.Progress())
 	}
 	for i := range 3 {
 		c.mustWrite(lead, "b", string(rune('0'+i)))
-		if _, err := c.outcome(c.command(lead, ledger.SealNow())); err != nil {
+		if _, err := c.awaitOutcome(c.beginCommand(lead, ledger.SealNow())); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c.until("the node ends", func() bool { c.tick(10); return behind.Err() != nil })
+	c.until("the node fails", func() bool { c.tick(10); return behind.Err() != nil })
 	if !vfs.IsCorrupt(behind.Err()) || !behind.WantsRebuild() {
 		t.Fatal(behind.Err())
 	}
 	least := behind.rebuilder.minIndex.Load()
 	c.kill(id)
 	c.restart(id)
-	c.until("the others' state", func() bool {
+	c.until("the node has rebuilt its state", func() bool {
 		n := c.node(id)
 		return n.Err() == nil && n.Status().Ready && n.applied.index.Load() == lead.applied.index.Load()
 	})
 	if got := c.node(id).rebuilder.minIndex.Load(); got != least || got == 0 {
-		t.Errorf("it took a state as of %d or later, and was told of %d", got, least)
+		t.Errorf("the minimum snapshot index is %d after the restart, want %d", got, least)
 	}
 }
 
-// TestApplierSkips: what cannot be applied is passed over for a snapshot that covers it.
-func TestApplierSkips(t *testing.T) {
+// TestApplyQueueSkipsToSnapshot checks that queued entries are skipped in favor of a snapshot that
+// covers them.
+func TestApplyQueueSkipsToSnapshot(t *testing.T) {
 	entries := func(index uint64) applyBatch { return applyBatch{entries: []raft.Entry{{Index: index}}} }
 	a := applyQueue{batches: []applyBatch{entries(1), entries(2)}}
 	if a.hasSnapshot() || a.skipToSnapshot() || len(a.batches) != 2 {
@@ -244,27 +247,27 @@ func TestApplierSkips(t *testing.T) {
 	}
 }
 
-// TestApplyWaitsForTheStore: a command without findings, as logs have them from before, stops the apply loop while the
-// store is away, and no more than that: what came before it is applied and answered, nothing has failed, and once the
-// store is back all goes on in order.
-func TestApplyWaitsForTheStore(t *testing.T) {
-	c, s := newShelved(t, 3)
+// TestApplyWaitsForStore checks that a command without precondition lookups, as older logs contain,
+// only blocks the apply loop while the store is down. Earlier entries are applied and acknowledged,
+// the node does not fail, and later entries are applied in order once the store is back.
+func TestApplyWaitsForStore(t *testing.T) {
+	c, s := newColdCluster(t, 3)
 	a := c.mustWrite(c.leader(), "a", "1")
-	c.shelve(s)
+	c.moveToCold(s)
 	lead := c.leader()
 	data, err := command.EncodeWrite(ifSeq("a", a.FirstSeq))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.away = true
-	before, old, after := c.begin(lead, "before"), c.command(lead, data), c.begin(lead, "after")
+	s.down = true
+	before, old, after := c.beginWrite(lead, "before"), c.beginCommand(lead, data), c.beginWrite(lead, "after")
 	c.tick(20)
 	if _, err, done := before.p.Outcome(); !done || err != nil {
-		t.Fatalf("what came before: %v, %v", done, err)
+		t.Fatalf("the earlier write: done=%v, %v", done, err)
 	}
 	for _, p := range []*Pending{old, after.p} {
 		if _, err, done := p.Outcome(); done {
-			t.Fatalf("it has an outcome without the store: %v", err)
+			t.Fatalf("the write completed while the store was down: %v", err)
 		}
 	}
 	for _, m := range c.nodes {
@@ -272,15 +275,15 @@ func TestApplyWaitsForTheStore(t *testing.T) {
 			t.Fatalf("node %d: %v, %v, %v", m.id, worked, err, m.node.Err())
 		}
 	}
-	s.away = false
-	first, err := c.outcome(old)
+	s.down = false
+	first, err := c.awaitOutcome(old)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if second, err := c.outcome(after.p); err != nil || second.FirstSeq != first.FirstSeq+1 {
+	if second, err := c.awaitOutcome(after.p); err != nil || second.FirstSeq != first.FirstSeq+1 {
 		t.Fatalf("entry %d, and then %d, %v", first.FirstSeq, second.FirstSeq, err)
 	}
-	c.agree()
+	c.awaitEqualLedgers()
 	if got, err := c.read(c.follower(), "a"); err != nil || !strings.HasPrefix(got, "of its time") {
 		t.Fatalf("%q, %v", got, err)
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// installWithoutSpaceFor starts node 3, which needs a snapshot, on a disk that has no space for one file. The installation must wait
-// for that file, and go on when there is space.
+// installWithoutSpaceFor starts node 3, which needs a snapshot, on a disk that has no space for the
+// named file. The installation must wait, and continue when there is space.
 func (c *cluster) installWithoutSpaceFor(file string) {
 	c.t.Helper()
 	m, full := c.member(3), true
@@ -24,26 +24,27 @@ func (c *cluster) installWithoutSpaceFor(file string) {
 	}
 	c.restart(3)
 	n := m.node
-	c.until("the snapshot is due", func() bool { return n.writer.isAwaitingInstall() || n.Err() != nil })
+	c.until("the snapshot is ready to install", func() bool { return n.writer.isAwaitingInstall() || n.Err() != nil })
 	c.tick(10)
 	if n.Err() != nil || n.copier.Installed() != 0 {
 		c.t.Fatalf("without space for %s: the node has failed with %v, and installed index %d", file, n.Err(), n.copier.Installed())
 	}
 	full = false
 	c.until("the snapshot is installed", func() bool { return n.copier.Installed() > 0 })
-	c.agree()
+	c.awaitEqualLedgers()
 }
 
-// lagsBehindLevel is lags, and the cluster's level has risen while node 3 is down.
-func lagsBehindLevel(t *testing.T) *cluster {
-	c, _ := lags(t)
+// newLaggingUpgradedCluster is like newLaggingCluster, but also raises the feature level while node
+// 3 is down.
+func newLaggingUpgradedCluster(t *testing.T) *cluster {
+	c, _ := newLaggingCluster(t)
 	c.levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.Level}
 	c.until("the level rises", func() bool { return c.leader().Status().Level == identity.Level })
 	return c
 }
 
-func TestSnapshotWaitsForTheMarkOfItsLevel(t *testing.T) {
-	c := lagsBehindLevel(t)
+func TestSnapshotWaitsForLevelMarker(t *testing.T) {
+	c := newLaggingUpgradedCluster(t)
 	c.fillSegments(2)
 	c.installWithoutSpaceFor(identity.FileName)
 	if id, err := identity.Read(c.member(3).fsys, "data"); err != nil || id.Format != identity.FormatOf(identity.Level) {
@@ -51,9 +52,10 @@ func TestSnapshotWaitsForTheMarkOfItsLevel(t *testing.T) {
 	}
 }
 
-// TestSnapshotWaitsForTheMarkOfItsKeys: a mark that followed the installation would be missing for good after a crash between the two.
-func TestSnapshotWaitsForTheMarkOfItsKeys(t *testing.T) {
-	c := lagsBehindLevel(t)
+// TestSnapshotWaitsForKeyMarker checks that the marker is written before the installation. In the
+// other order, a crash between the two would lose the marker permanently.
+func TestSnapshotWaitsForKeyMarker(t *testing.T) {
+	c := newLaggingUpgradedCluster(t)
 	lead := c.leader()
 	c.mustAddKey(lead, "", "root", access.Admin)
 	for keyed := lead.log.LastIndex(); lead.log.FirstIndex() <= keyed; c.tick(1) {
@@ -63,6 +65,6 @@ func TestSnapshotWaitsForTheMarkOfItsKeys(t *testing.T) {
 	}
 	c.installWithoutSpaceFor(identity.KeysName)
 	if !identity.HasKeys(c.member(3).fsys, "data") {
-		t.Error("the directory does not say that it holds keys")
+		t.Error("the access key marker is missing")
 	}
 }

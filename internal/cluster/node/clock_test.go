@@ -20,7 +20,7 @@ const (
 	to1970   = -1_800_000_000 * time.Second
 )
 
-// wallClocks says how wrong the wall clock of each node is.
+// wallClocks holds the error of each node's wall clock.
 type wallClocks map[uint64]time.Duration
 
 func (w wallClocks) install(o *Options) {
@@ -31,31 +31,32 @@ func isClockPacket(p packet) bool {
 	return len(p.request) > 0 && requestKind(p.request[0]) == requestClock
 }
 
-// writesOnTime writes through a node, and expects an entry that is this far ahead of the test's clock.
-func (c *cluster) writesOnTime(n *Node, ahead time.Duration) {
+// expectEntryTime writes through n and checks that the entry's timestamp is ahead of the test's
+// clock by the given duration.
+func (c *cluster) expectEntryTime(n *Node, ahead time.Duration) {
 	c.t.Helper()
 	if got := time.UnixMicro(c.mustWrite(n, "key", "").Time).Sub(c.now); (got - ahead).Abs() > time.Second {
 		c.t.Fatalf("the entry is %v ahead, want %v", got, ahead)
 	}
 }
 
-func TestWriteDisplacedBehindItsDeadlineIsAnswered(t *testing.T) {
+func TestWriteDisplacedAfterDeadlineIsResolved(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	old := c.leader()
 	id := old.opts.NodeID
 	c.lost = func(p packet) bool { return p.from == id || p.to == id }
 	p := old.Begin(put("key", ""), c.now.Add(time.Second))
 	c.settle()
-	c.member(id).lazy["tick"] = true
+	c.member(id).suspended["tick"] = true
 	c.tick(30)
 	c.lost = nil
 	var refusal *nodeapi.Unavailable
-	if _, err := c.outcome(p); !errors.As(err, &refusal) || refusal.Reason != nodeapi.NoLeader {
+	if _, err := c.awaitOutcome(p); !errors.As(err, &refusal) || refusal.Reason != nodeapi.NoLeader {
 		t.Fatal(err)
 	}
 }
 
-func TestDeadlinesIgnoreLeaps(t *testing.T) {
+func TestDeadlinesIgnoreClockJumps(t *testing.T) {
 	for name, leap := range map[string]func(*cluster, wallClocks){
 		"forward":          func(_ *cluster, w wallClocks) { w[1] = time.Hour },
 		"back":             func(_ *cluster, w wallClocks) { w[1] = -time.Hour },
@@ -64,32 +65,32 @@ func TestDeadlinesIgnoreLeaps(t *testing.T) {
 		walls := wallClocks{}
 		c := newCluster(t, 1, walls.install)
 		n := c.leader()
-		c.member(1).lazy["persist"] = true
+		c.member(1).suspended["persist"] = true
 		p := n.Begin(put("key", ""), c.now.Add(2*time.Second))
 		c.tick(1)
 		leap(c, walls)
 		for _, want := range []bool{false, true} {
 			c.tick(15)
 			if _, _, done := p.Outcome(); done != want {
-				t.Errorf("%s: answered is %t", name, done)
+				t.Errorf("%s: done = %t", name, done)
 			}
 		}
 	}
 }
 
-func TestOneWrongClockDoesNotMoveTheLedgersTime(t *testing.T) {
+func TestOneWrongClockDoesNotMoveLedgerTime(t *testing.T) {
 	for _, size := range []int{2, 3} {
 		for _, by := range []time.Duration{oneDay, tenYears, -oneDay, to1970} {
 			t.Run(fmt.Sprint(size, by), func(t *testing.T) {
 				walls := wallClocks{}
 				c := newCluster(t, size, walls.install)
 				lead := c.leader()
-				c.writesOnTime(lead, 0)
+				c.expectEntryTime(lead, 0)
 				for _, wrong := range []*Node{lead, c.follower()} {
 					walls[wrong.opts.NodeID] = by
-					c.writesOnTime(lead, 0) // before any tick
+					c.expectEntryTime(lead, 0) // before any tick
 					c.tick(20)
-					c.writesOnTime(lead, 0)
+					c.expectEntryTime(lead, 0)
 					if r := wrong.Clock(); r.Offset() != by || r.Warning() == "" {
 						t.Errorf("%+v", r)
 					}
@@ -104,13 +105,14 @@ func TestOneWrongClockDoesNotMoveTheLedgersTime(t *testing.T) {
 	}
 }
 
-func TestLedgerFollowsWhenAllClocksLeap(t *testing.T) {
+func TestLedgerFollowsWhenAllClocksJump(t *testing.T) {
 	for _, size := range []int{1, 2, 3} {
 		walls := wallClocks{1: to1970, 2: to1970, 3: to1970}
 		c := newCluster(t, size, walls.install)
-		for _, by := range []time.Duration{to1970, 0, oneDay} { // they start, find the network, and sleep
+		// boot without a clock, synchronize, and wake from sleep
+		for _, by := range []time.Duration{to1970, 0, oneDay} {
 			walls[1], walls[2], walls[3] = by, by, by
-			c.writesOnTime(c.leader(), by)
+			c.expectEntryTime(c.leader(), by)
 			c.tick(3)
 		}
 	}
@@ -122,26 +124,26 @@ func TestNewLeaderWaitsForOtherClocks(t *testing.T) {
 	c.lost = isClockPacket
 	walls[1] = oneDay
 	if c.leader() != c.node(1) {
-		if err := c.changed(c.leader().BeginTransfer(1, time.Time{})); err != nil {
+		if err := c.awaitChange(c.leader().BeginTransfer(1, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 	}
 	c.leader().Begin(put("first", ""), time.Time{})
 	c.tick(1)
 	c.lost = nil
-	c.writesOnTime(c.node(1), 0)
+	c.expectEntryTime(c.node(1), 0)
 }
 
-func TestMembersThatTellNoTimeHoldNothingUp(t *testing.T) {
+func TestSilentClocksDoNotBlockWrites(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.lost = isClockPacket
-	c.writesOnTime(c.leader(), 0)
+	c.expectEntryTime(c.leader(), 0)
 	if w := c.leader().Clock().Warning(); w != "" {
 		t.Error(w)
 	}
 }
 
-func TestAgesGoOnInALedgerThatIsAhead(t *testing.T) {
+func TestAgesAdvanceWhenLedgerIsAhead(t *testing.T) {
 	walls := wallClocks{1: tenYears}
 	var log bytes.Buffer
 	c := newTierCluster(t, 1, func(o *tier.Options) { o.MinAge, o.MaxLocalBytes = 8*time.Second, 1 }, func(o *Options) {
@@ -149,12 +151,12 @@ func TestAgesGoOnInALedgerThatIsAhead(t *testing.T) {
 		o.Ledger.SealAge, o.Logger = 4*time.Second, slog.New(slog.NewTextHandler(&log, nil))
 	})
 	n := c.leader()
-	c.writesOnTime(n, tenYears)
+	c.expectEntryTime(n, tenYears)
 	clear(walls)
 	for _, want := range []struct{ ticks, sealed, objects int }{{30, 0, 0}, {30, 1, 0}, {60, 1, 1}} {
 		c.tick(want.ticks)
-		if sealed := len(n.ledger.Recorded()); sealed != want.sealed || len(c.objects()) != want.objects || c.colds(n) != want.objects {
-			t.Fatalf("%d segments, %d of them cold, objects %v; want %+v", sealed, c.colds(n), c.objects(), want)
+		if sealed := len(n.ledger.Recorded()); sealed != want.sealed || len(c.objects()) != want.objects || c.coldCount(n) != want.objects {
+			t.Fatalf("%d segments, %d of them cold, objects %v; want %+v", sealed, c.coldCount(n), c.objects(), want)
 		}
 	}
 	if n.Clock().Trouble() != clock.Ahead || strings.Count(log.String(), "is ahead of the clock") != 1 {
@@ -162,14 +164,14 @@ func TestAgesGoOnInALedgerThatIsAhead(t *testing.T) {
 	}
 }
 
-func TestAgesOutlastRestarts(t *testing.T) {
+func TestAgesSurviveRestarts(t *testing.T) {
 	for _, ahead := range []time.Duration{0, tenYears} {
 		walls := wallClocks{1: ahead}
 		c := newTierCluster(t, 1, func(o *tier.Options) { o.MinAge = 8 * time.Second }, func(o *Options) {
 			walls.install(o)
 			o.Ledger.SealAge = 4 * time.Second
 		})
-		c.writesOnTime(c.leader(), ahead)
+		c.expectEntryTime(c.leader(), ahead)
 		clear(walls)
 		for range 6 {
 			c.kill(1)
@@ -182,16 +184,16 @@ func TestAgesOutlastRestarts(t *testing.T) {
 	}
 }
 
-func TestFirstWriteLongAfterAnElectionWaitsForNoClock(t *testing.T) {
+func TestWriteLongAfterElectionDoesNotWaitForClocks(t *testing.T) {
 	c := newCluster(t, 3, nil)
-	c.lost = isClockPacket // as members of an older version do
-	if err := c.changed(c.leader().BeginTransfer(c.follower().opts.NodeID, time.Time{})); err != nil {
+	c.lost = isClockPacket // like members of an older version
+	if err := c.awaitChange(c.leader().BeginTransfer(c.follower().opts.NodeID, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(20)
 	p := c.leader().Begin(put("key", ""), time.Time{})
 	c.settle()
 	if _, err, done := p.Outcome(); !done || err != nil {
-		t.Errorf("answered is %t: %v", done, err)
+		t.Errorf("done = %t: %v", done, err)
 	}
 }

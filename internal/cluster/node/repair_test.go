@@ -8,13 +8,14 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestDamageIsFoundEarly: what a merge meets while the node is being opened is repaired as well.
-func TestDamageIsFoundEarly(t *testing.T) {
+// TestCorruptionFoundDuringOpen checks that corruption that a compaction finds while the node is
+// opening is also repaired.
+func TestCorruptionFoundDuringOpen(t *testing.T) {
 	r := &segmentRepairer{opts: &Options{Logger: slog.New(slog.DiscardHandler)}}
 	r.reportCorruption(&vfs.CorruptError{File: "data/segments/early.seg"})
 	r.setCopier(catchup.New(catchup.Options{}))
 	r.reportCorruption(&vfs.CorruptError{File: "data/segments/late.seg"})
 	if d := r.copier.Damaged(); len(d) != 2 || d["early"] == "" || d["late"] == "" {
-		t.Fatalf("in doubt are %v", d)
+		t.Fatalf("segments awaiting repair: %v", d)
 	}
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// keeping has a node make and take keys, which it keeps in memory alone.
-func keeping(o *Options) { o.Signing.Store = func(*sign.Key) error { return nil } }
+// withMemoryKeys lets a node generate and accept signing keys, which it keeps only in memory.
+func withMemoryKeys(o *Options) { o.Signing.Store = func(*sign.Key) error { return nil } }
 
-// signedBy are the keys that have signed a checkpoint of all that there is.
+// signedBy returns the verifier keys that have signed a checkpoint of the whole ledger.
 func signedBy(t *testing.T, n *Node) (keys []string) {
 	t.Helper()
 	s, err := n.Covering(t.Context(), n.ledger.NextSeq())
@@ -33,8 +33,8 @@ func signedBy(t *testing.T, n *Node) (keys []string) {
 	return keys
 }
 
-// hasKey waits until a ledger has its first key.
-func hasKey(t *testing.T, nodes ...*Node) *sign.State {
+// awaitSigningKey waits until the ledger has its first signing key on all nodes.
+func awaitSigningKey(t *testing.T, nodes ...*Node) *sign.State {
 	t.Helper()
 	for _, n := range nodes {
 		for late := time.Now().Add(20 * time.Second); n.ledger.Signing() == nil; <-time.After(time.Millisecond) {
@@ -46,14 +46,14 @@ func hasKey(t *testing.T, nodes ...*Node) *sign.State {
 	return nodes[0].ledger.Signing()
 }
 
-// TestReplaceKey: both keys sign for as long as is asked for, the change is an entry that the key before has signed, and changes that
-// meet each other are all made.
+// TestReplaceKey checks that both signing keys sign for the requested period, that the rotation is
+// an entry signed by the previous key, and that concurrent rotations all succeed.
 func TestReplaceKey(t *testing.T) {
 	opts := testOptions(vfs.NewMem())
-	keeping(&opts)
+	withMemoryKeys(&opts)
 	n := openNode(t, opts)
 	defer n.Close()
-	first := hasKey(t, n).Keys[0].Verifier
+	first := awaitSigningKey(t, n).Keys[0].Verifier
 	replace := func(r nodeapi.KeyReplacement) (nodeapi.ReplacedKey, error) {
 		return n.ReplaceKey(t.Context(), "root", r)
 	}
@@ -63,7 +63,7 @@ func TestReplaceKey(t *testing.T) {
 		t.Fatalf("%+v, %v", out, err)
 	}
 	if by := signedBy(t, n); !slices.Equal(by, []string{out.Key, first}) {
-		t.Errorf("signed by %v, of %s and %s", by, out.Key, first)
+		t.Errorf("signed by %v, want %s and %s", by, out.Key, first)
 	}
 	changes, err := n.ledger.KeyChanges()
 	if err != nil || len(changes) != 1 {
@@ -72,7 +72,7 @@ func TestReplaceKey(t *testing.T) {
 	if c, signed, err := sign.ParseChange(changes[0], first); err != nil || !slices.Contains(signed, first) || c.Reason != sign.Replaced {
 		t.Errorf("%+v, signed by %v, %v", c, signed, err)
 	}
-	// What the ledger has written itself does not keep its reserved prefix from being one.
+	// The ledger's own entries do not prevent the prefix from being reserved.
 	if err := n.ChangeKeys(t.Context(), "", func(keys *access.Table) (access.Change, error) {
 		return keys.Add(access.Key{Name: "root", Role: access.Admin, Secrets: []access.Secret{{}}}, "", n.opts.Now())
 	}); err != nil {
@@ -91,15 +91,15 @@ func TestReplaceKey(t *testing.T) {
 		t.Errorf("%+v, %v", out, err)
 	}
 	if by := signedBy(t, n); !slices.Equal(by, []string{given.Verifier()}) {
-		t.Errorf("signed by %v, of %s alone", by, given)
+		t.Errorf("signed by %v, want only %s", by, given)
 	}
 	if s := n.ledger.Signing().Shown.Note; strings.Count(s, "\n— ") != 1 {
 		t.Errorf("a key that was given twice signs twice: %s", s)
 	} else if _, err := sign.Open(s, out.Key, out.Key); err != nil {
-		t.Errorf("a public key that is given twice: %v", err)
+		t.Errorf("open with a duplicate verifier key: %v", err)
 	}
 	if _, err := replace(nodeapi.KeyReplacement{Key: first}); !errors.As(err, new(*nodeapi.ChangeError)) {
-		t.Errorf("a key that was replaced comes back: %v", err)
+		t.Errorf("reusing a replaced key: %v", err)
 	}
 
 	var wg sync.WaitGroup
@@ -119,13 +119,13 @@ func TestReplaceKey(t *testing.T) {
 	}
 }
 
-// tellingLink tells the level of the others, which are of this program.
-type tellingLink struct{ link }
+// currentLevelLink is a link that reports the current feature level for all peers.
+type currentLevelLink struct{ link }
 
-func (tellingLink) PeerLevel(uint64) (uint16, bool) { return identity.Level, true }
+func (currentLevelLink) PeerLevel(uint64) (uint16, bool) { return identity.Level, true }
 
-// TestReplaceKeyElsewhere: a member without the key says who has it. Once that is gone, the ledger gets a new one that nobody before has
-// signed.
+// TestReplaceKeyElsewhere checks that a member without the signing key names the member that has
+// it. Once that member is gone, the ledger can get a new key that the previous key has not signed.
 func TestReplaceKeyElsewhere(t *testing.T) {
 	h := &hub{nodes: make(map[uint64]*Node)}
 	var founders []Founder
@@ -134,13 +134,13 @@ func TestReplaceKeyElsewhere(t *testing.T) {
 	}
 	for _, f := range founders {
 		n := h.openWith(t, f.NodeID, vfs.NewMem(), founders, func(o *Options) {
-			o.Network = tellingLink{link{h, o.NodeID}}
-			keeping(o)
+			o.Network = currentLevelLink{link{h, o.NodeID}}
+			withMemoryKeys(o)
 		})
 		defer n.Close()
 	}
-	h.ready(t)
-	first := hasKey(t, h.to(1), h.to(2), h.to(3)).Keys[0].Verifier
+	h.awaitReady(t)
+	first := awaitSigningKey(t, h.node(1), h.node(2), h.node(3)).Keys[0].Verifier
 	var holder, other *Node
 	for _, n := range h.nodes {
 		if n.SigningStatus().HasKey {
@@ -165,7 +165,7 @@ func TestReplaceKeyElsewhere(t *testing.T) {
 	h.close(t, holder.opts.NodeID)
 	var elsewhere *nodeapi.KeyElsewhereError
 	if _, err := other.ReplaceKey(t.Context(), "", nodeapi.KeyReplacement{}); !errors.As(err, &elsewhere) || elsewhere.NodeID != 0 {
-		t.Errorf("nobody has the key: %v", err)
+		t.Errorf("when no member has the key: %v", err)
 	}
 	out, err := other.ReplaceKey(t.Context(), "", nodeapi.KeyReplacement{Lost: true, KeepOld: time.Hour})
 	if err != nil {

@@ -17,19 +17,19 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestTierDamagedFile: a bit of the leader's file has flipped since it was written. It is not uploaded: the file is made good from a
-// peer, and then it is.
-func TestTierDamagedFile(t *testing.T) {
+// TestTierCorruptFile checks that a leader's file with a flipped bit is repaired from a peer before
+// it is uploaded.
+func TestTierCorruptFile(t *testing.T) {
 	c := newTierCluster(t, 3, nil, nil)
 	for _, m := range c.nodes {
-		m.lazy["tier"] = true
+		m.suspended["tier"] = true
 	}
 	c.fill(2)
 	lead := c.leader()
 	m := c.member(lead.opts.NodeID)
-	flip(t, m.fsys, "data/segments/"+lead.ledger.Manifest().Segments[1].ID+".seg", 100) // among the entries
+	flipBit(t, m.fsys, "data/segments/"+lead.ledger.Manifest().Segments[1].ID+".seg", 100) // within the entries
 	for _, m := range c.nodes {
-		clear(m.lazy)
+		clear(m.suspended)
 	}
 	c.tick(5)
 	if len(c.objects()) > 1 {
@@ -38,7 +38,7 @@ func TestTierDamagedFile(t *testing.T) {
 	if st := lead.TierStatus(); !strings.Contains(st.Problem, "upload: verify the file") {
 		t.Fatalf("%+v", st)
 	}
-	c.until("objects", c.tiered)
+	c.until("objects", c.allUploaded)
 	c.checkOneEach()
 	c.checkAll()
 	if st := lead.TierStatus(); st.Problem != "" {
@@ -46,47 +46,48 @@ func TestTierDamagedFile(t *testing.T) {
 	}
 }
 
-// TestTierReadsBack: the store keeps something else than it was given, and says that all is well. That is not recorded, and no
-// file goes for it, until the store has kept what it was given.
+// TestTierReadsBack covers a store that silently corrupts an upload. The object must not be
+// recorded, and no file evicted, until the store holds the correct content.
 func TestTierReadsBack(t *testing.T) {
 	c := newTierCluster(t, 3, func(o *tier.Options) { o.MaxLocalBytes = 1 }, nil)
-	spoilt, puts, wrong := "", 0, byte(0)
-	c.asked = func(_ *machine, r objstore.Request, answered bool) {
+	corrupted, puts, wrong := "", 0, byte(0)
+	c.onRequest = func(_ *machine, r objstore.Request, answered bool) {
 		if !answered || r.Op != objstore.OpPut || !strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
 			return
 		}
-		if spoilt == "" {
-			spoilt = r.Key
+		if corrupted == "" {
+			corrupted = r.Key
 			c.store.Tamper(r.Key, func(b []byte) []byte { wrong = b[len(b)/2] ^ 1; return b })
 		}
-		if r.Key == spoilt {
+		if r.Key == corrupted {
 			puts++
-			c.store.Tamper(r.Key, func(b []byte) []byte { b[len(b)/2] = wrong; return b }) // also behind a put that changed nothing
+			// also after a put that changed nothing
+			c.store.Tamper(r.Key, func(b []byte) []byte { b[len(b)/2] = wrong; return b })
 		}
 	}
 	c.fill(2)
 	c.tick(100)
 	lead := c.leader()
 	first := lead.ledger.Recorded()[0]
-	if objstore.SegmentName(first.FirstSeq, first.LastSeq, first.Root) != spoilt || first.Object.Exists() ||
+	if objstore.SegmentName(first.FirstSeq, first.LastSeq, first.Root) != corrupted || first.Object.Exists() ||
 		!lead.ledger.Recorded()[1].Object.Exists() {
-		t.Fatalf("%q was spoilt, and recorded is %+v", spoilt, lead.ledger.Recorded())
+		t.Fatalf("%q was corrupted, but the records are %+v", corrupted, lead.ledger.Recorded())
 	}
 	for _, m := range c.nodes {
 		if p := m.node.ledger.Placed(); p[0].Cold || !p[1].Cold {
 			t.Fatalf("node %d: %+v", m.id, p)
 		}
 	}
-	if st := lead.TierStatus(); !strings.Contains(st.Problem, spoilt) {
+	if st := lead.TierStatus(); !strings.Contains(st.Problem, corrupted) {
 		t.Fatalf("%+v", st)
 	}
-	if puts > 3 { // in 10 seconds, each time twice
-		t.Errorf("it was put %d times", puts)
+	if puts > 3 { // in 10 seconds, with two puts per attempt
+		t.Errorf("the object was uploaded %d times", puts)
 	}
 	c.checkAll()
-	c.asked = nil
+	c.onRequest = nil
 	c.now = c.now.Add(time.Hour)
-	c.until("the object", c.tiered)
+	c.until("the object", c.allUploaded)
 	c.checkOneEach()
 	if st := lead.TierStatus(); st.Problem != "" {
 		t.Fatalf("%+v", st)
@@ -94,9 +95,10 @@ func TestTierReadsBack(t *testing.T) {
 	c.checkAll()
 }
 
-// TestTierObjectRots: an object rots before the log has recorded it, when the leader that has put it is gone. The next one puts it
-// again, also where the store keeps the damaged one, which goes once it is free.
-func TestTierObjectRots(t *testing.T) {
+// TestTierObjectCorruptedBeforeRecord corrupts an object after its uploader has lost leadership and
+// before it is recorded. The next leader uploads it again, even if the corrupt object is locked,
+// and deletes that one once the lock expires.
+func TestTierObjectCorruptedBeforeRecord(t *testing.T) {
 	for _, locked := range []bool{false, true} {
 		retention := time.Duration(0)
 		if locked {
@@ -111,7 +113,7 @@ func TestTierObjectRots(t *testing.T) {
 		}, nil)
 		c.store = store
 		n := c.node(1)
-		c.nodes[0].lazy["tier"] = true
+		c.nodes[0].suspended["tier"] = true
 		c.fill(2)
 		g := n.ledger.Placed()[0]
 		if err := n.tier.UploadSegment(t.Context(), &g.Segment); err != nil {
@@ -119,13 +121,13 @@ func TestTierObjectRots(t *testing.T) {
 		}
 		name := objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root)
 		store.Tamper(name, func(b []byte) []byte { b[len(b)/2] ^= 1; return b })
-		clear(c.nodes[0].lazy)
-		c.until("objects, and that the files go", func() bool { return c.tiered() && c.colds(n) == 2 })
+		clear(c.nodes[0].suspended)
+		c.until("the segments are uploaded and evicted", func() bool { return c.allUploaded() && c.coldCount(n) == 2 })
 		if got := n.ledger.Recorded()[0].Object.Name; (got != name) != locked {
 			t.Errorf("locked %v: the object is %s", locked, got)
 		}
 		c.checkAll()
-		if _, err := c.round(n, false); err != nil {
+		if _, err := c.runRound(n, false); err != nil {
 			t.Fatal(err)
 		}
 		for range 20 {
@@ -137,12 +139,12 @@ func TestTierObjectRots(t *testing.T) {
 	}
 }
 
-// TestTierOtherObject: where the segment's object would be stands another one that says of itself that it is the segment. Its
-// bytes say otherwise, and it is not recorded, nor overwritten.
-func TestTierOtherObject(t *testing.T) {
+// TestTierImpostorObject puts another object under the segment's name, with metadata that claims to
+// be the segment. It must be neither recorded nor overwritten.
+func TestTierImpostorObject(t *testing.T) {
 	c := newTierCluster(t, 1, func(o *tier.Options) { o.MaxLocalBytes = 1 }, nil)
 	m := c.nodes[0]
-	m.lazy["tier"] = true
+	m.suspended["tier"] = true
 	c.fill(2)
 	placed := m.node.ledger.Placed()
 	other, err := vfs.ReadFile(m.fsys, "data/segments/"+tlog.SegmentID(placed[1].FirstSeq, placed[1].LastSeq)+".seg", 1<<30)
@@ -156,34 +158,34 @@ func TestTierOtherObject(t *testing.T) {
 	if _, err := c.store.Put(context.Background(), name, objstore.BytesBody(other), objstore.PutOptions{Metadata: says.Metadata()}); err != nil {
 		t.Fatal(err)
 	}
-	clear(m.lazy)
+	clear(m.suspended)
 	c.tick(100)
 	if r := m.node.ledger.Recorded(); r[0].Object.Name != objstore.SegmentNameN(g.FirstSeq, g.LastSeq, g.Root, 1) ||
 		!r[1].Object.Exists() {
-		t.Fatalf("recorded are %+v", r)
+		t.Fatalf("records: %+v", r)
 	}
 	if there, _, err := objstore.ReadAll(context.Background(), c.store, name, 1<<30); err != nil || !bytes.Equal(there, other) {
-		t.Fatalf("what stood there is not what it was: %v", err)
+		t.Fatalf("the existing object was modified: %v", err)
 	}
 	c.checkAll()
 }
 
-// TestScrubKeepsTheName: an object that has another name than the segment's first one is made anew under its own.
-func TestScrubKeepsTheName(t *testing.T) {
+// TestScrubKeepsObjectName checks that an object with a numbered name is recreated under that name.
+func TestScrubKeepsObjectName(t *testing.T) {
 	c := newTierCluster(t, 1, nil, nil)
 	m := c.nodes[0]
-	m.lazy["tier"] = true
+	m.suspended["tier"] = true
 	c.fill(2)
 	g := m.node.ledger.Placed()[0]
 	first := objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root)
 	if _, err := c.store.Put(t.Context(), first, objstore.BytesBody([]byte("another thing")), objstore.PutOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	clear(m.lazy)
-	c.until("objects", c.tiered)
+	clear(m.suspended)
+	c.until("objects", c.allUploaded)
 	name := m.node.ledger.Recorded()[0].Object.Name
 	if name == first {
-		t.Fatal("the object has the name of another one")
+		t.Fatal("the object reuses a name that is taken")
 	}
 	if err := c.store.Delete(t.Context(), name); err != nil {
 		t.Fatal(err)
@@ -191,11 +193,12 @@ func TestScrubKeepsTheName(t *testing.T) {
 	if r := c.scrub(m.node); len(r.Findings) != 1 || !r.Findings[0].Repaired {
 		t.Fatalf("%+v", r.Findings)
 	}
-	c.clean()
+	c.expectCleanScrub()
 }
 
-// TestColdSaysWhatIsThere: the error of an object that is another than recorded names both SHA-256s as they are written.
-func TestColdSaysWhatIsThere(t *testing.T) {
+// TestColdErrorNamesBothHashes checks that the error for a mismatched object contains both SHA-256
+// hashes in hex.
+func TestColdErrorNamesBothHashes(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	if _, err := store.Put(t.Context(), "segments/x", objstore.BytesBody([]byte("other")), objstore.PutOptions{}); err != nil {
 		t.Fatal(err)

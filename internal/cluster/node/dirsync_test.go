@@ -11,15 +11,16 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A name that a process changed and did not live to sync is seen by the next process, and a power cut may still undo
-// it. What the next process does on the strength of it must not outlive it.
-func TestManifestSyncedBeforeTheLogIsTrimmed(t *testing.T) {
+// TestManifestSyncedBeforeLogIsTrimmed covers a rename that a process made but did not sync. The
+// next process sees it, but a power failure can still undo it, so nothing that depends on the
+// rename may become durable first.
+func TestManifestSyncedBeforeLogIsTrimmed(t *testing.T) {
 	fsys := vfs.NewMem()
 	openNode(t, testOptions(fsys)).Close()
 
-	// The first process puts the new manifest in place, and ends before it has synced the directory.
+	// The first process renames the new manifest and exits before it has synced the directory.
 	renamed, inPlace := make(chan struct{}), false
-	opts := testOptions(vfs.NewInject(fsys, func(op vfs.Op) vfs.Decision { // one call at a time
+	opts := testOptions(vfs.NewInject(fsys, func(op vfs.Op) vfs.Decision { // calls are serialized
 		switch {
 		case op.Kind == vfs.OpRename && op.NewName == "data/MANIFEST":
 			if !inPlace {
@@ -47,7 +48,7 @@ func TestManifestSyncedBeforeTheLogIsTrimmed(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// The second one reads it, and drops the log files that it makes superfluous.
+	// The second process reads the manifest and removes the log files that it covers.
 	trimmed := make(chan struct{})
 	var once sync.Once
 	opts.FS = vfs.NewInject(fsys, vfs.OnOp(func(op vfs.Op) {
@@ -60,7 +61,7 @@ func TestManifestSyncedBeforeTheLogIsTrimmed(t *testing.T) {
 	expectAfterPowerCut(t, fsys, n)
 }
 
-// expectAfterPowerCut closes n and opens what is durable then: it must give the same ledger.
+// expectAfterPowerCut closes n and checks that the durable state contains the same ledger.
 func expectAfterPowerCut(t *testing.T, fsys *vfs.Mem, n *Node) {
 	t.Helper()
 	size, root := n.Ledger().Root()

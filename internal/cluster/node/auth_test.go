@@ -16,14 +16,14 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// newKeyedCluster is one whose members all understand keys.
+// newKeyedCluster returns a cluster whose members all support access keys.
 func newKeyedCluster(t *testing.T, size int, edit func(*Options)) *cluster {
 	c := newCluster(t, size, edit)
 	c.levels = make(map[uint64]uint16)
 	for _, m := range c.nodes {
 		c.levels[m.id] = identity.Level
 	}
-	c.until("the members speak of keys", func() bool {
+	c.until("all members reach the level for access keys", func() bool {
 		for _, m := range c.nodes {
 			if m.node.Status().Level < levelKeys {
 				return false
@@ -34,10 +34,10 @@ func newKeyedCluster(t *testing.T, size int, edit func(*Options)) *cluster {
 	return c
 }
 
-// addKey makes a key through a node, as an admin of that name.
+// addKey adds an access key through n on behalf of principal.
 func (c *cluster) addKey(n *Node, principal, name string, role access.Role) error {
 	c.t.Helper()
-	_, err := c.outcome(n.BeginKeys(principal, c.now.Add(10*time.Second), func(t *access.Table) (access.Change, error) {
+	_, err := c.awaitOutcome(n.BeginKeys(principal, c.now.Add(10*time.Second), func(t *access.Table) (access.Change, error) {
 		return t.Add(access.Key{Name: name, Role: role, Secrets: []access.Secret{{SHA256: access.Hash{byte(len(t.Keys()) + 1)}}}}, "", c.now)
 	}))
 	return err
@@ -54,17 +54,18 @@ func (c *cluster) writeAs(n *Node, principal, key string) error {
 	c.t.Helper()
 	cmd := put(key, "v")
 	cmd.Principal = principal
-	_, err := c.outcome(n.Begin(cmd, c.now.Add(10*time.Second)))
+	_, err := c.awaitOutcome(n.Begin(cmd, c.now.Add(10*time.Second)))
 	return err
 }
 
-// TestProtectionEverywhere: the first key, made through any node, protects the ledger on all of them, and who wrote an entry stands in
-// it whichever node took the write.
-func TestProtectionEverywhere(t *testing.T) {
+// TestProtectionAppliesToAllNodes checks that the first access key, added through any node,
+// protects the ledger on all nodes, and that an entry records its principal whichever node received
+// the write.
+func TestProtectionAppliesToAllNodes(t *testing.T) {
 	c := newKeyedCluster(t, 3, nil)
 	c.mustWrite(c.follower(), "early", "v")
 	c.mustAddKey(c.follower(), "", "root", access.Admin)
-	c.agree()
+	c.awaitEqualLedgers()
 	lead := c.leader()
 	for _, m := range c.nodes {
 		keys, err := m.node.Access()
@@ -72,26 +73,26 @@ func TestProtectionEverywhere(t *testing.T) {
 			t.Errorf("node %d has the keys %+v, %v", m.id, keys.Keys(), err)
 		}
 		if err := c.writeAs(m.node, "", "anonymous"); !errors.Is(err, ledger.ErrAnonymous) {
-			t.Errorf("node %d takes a write of nobody: %v", m.id, err)
+			t.Errorf("node %d accepted an anonymous write: %v", m.id, err)
 		}
 		if err := c.writeAs(m.node, "app", access.DefaultPrefix+"keys/eve"); !errors.Is(err, ledger.ErrReserved) {
-			t.Errorf("node %d takes a client's write of a key: %v", m.id, err)
+			t.Errorf("node %d accepted a client write under the reserved prefix: %v", m.id, err)
 		}
 		if err := c.writeAs(m.node, "app", "known"); err != nil {
-			t.Errorf("node %d refuses a write of somebody: %v", m.id, err)
+			t.Errorf("node %d rejected an authenticated write: %v", m.id, err)
 		} else if e, err := m.node.ledger.Get([]byte("known"), ledger.Selector{}); err != nil || e.Principal != "app" {
 			t.Errorf("through node %d: %+v, %v", m.id, e, err)
 		}
 		if err := c.addKey(m.node, "", "eve", access.Admin); !errors.Is(err, ledger.ErrAnonymous) {
-			t.Errorf("node %d lets nobody make a key: %v", m.id, err)
+			t.Errorf("node %d accepted an anonymous key change: %v", m.id, err)
 		}
 		c.mustAddKey(m.node, "root", "of-"+string(rune('0'+m.id)), access.Writer)
 	}
 }
 
-// TestKeysWaitForTheLastMember: while one member runs an older version nothing of keys gets into the log, whoever proposes it, and the
-// refusal names the member.
-func TestKeysWaitForTheLastMember(t *testing.T) {
+// TestKeysWaitForLastMember checks that no access key enters the log through any node while one
+// member runs an older version, and that the rejection names that member.
+func TestKeysWaitForLastMember(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: levelKeys - 1}
 	c.leader()
@@ -105,12 +106,13 @@ func TestKeysWaitForTheLastMember(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, n := range []*Node{c.leader(), c.follower()} { // which have seen a membership that did not last
+	// as if they had seen a membership that was never committed
+	for _, n := range []*Node{c.leader(), c.follower()} {
 		p := &Pending{write: newProposal(bytes.Clone(data))}
 		if err := n.submitter.enqueue(p.write); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.outcome(p); !errors.As(err, &refusal) || n.ledger.Access().Protected() {
+		if _, err := c.awaitOutcome(p); !errors.As(err, &refusal) || n.ledger.Access().Protected() {
 			t.Errorf("proposed through node %d: %v", n.opts.NodeID, err)
 		}
 	}
@@ -119,12 +121,13 @@ func TestKeysWaitForTheLastMember(t *testing.T) {
 	c.mustAddKey(c.node(1), "", "root", access.Admin)
 }
 
-// TestKeysGetOld: a node that hears of no leader goes on with its keys for a while, by its own clock, and then serves nobody; also one
-// that stood still, or was started anew.
-func TestKeysGetOld(t *testing.T) {
+// TestKeysExpireWithoutLeader checks that a node without a leader uses its access keys for the
+// grace period, by its own clock, and then rejects all clients. The same applies after a pause or a
+// restart.
+func TestKeysExpireWithoutLeader(t *testing.T) {
 	c := newKeyedCluster(t, 3, func(o *Options) { o.OfflineGrace = 5 * time.Second })
 	c.mustAddKey(c.leader(), "", "root", access.Admin)
-	c.agree()
+	c.awaitEqualLedgers()
 	cut := c.follower()
 	id := cut.opts.NodeID
 	serves := func(when string, want bool) {
@@ -136,31 +139,32 @@ func TestKeysGetOld(t *testing.T) {
 	}
 	c.lost = func(p packet) bool { return p.from == id || p.to == id }
 	c.tick(40)
-	serves("4 s after it was cut off", true)
+	serves("4 s after the partition", true)
 	c.tick(30)
-	serves("7 s after it was cut off", false)
+	serves("7 s after the partition", false)
 	c.kill(id)
 	c.restart(id)
 	c.tick(5)
-	serves("started anew, and still cut off", false)
+	serves("restarted while partitioned", false)
 	c.lost = nil
-	c.agree()
-	c.until("it is ready", func() bool { return c.node(id).Status().Ready })
+	c.awaitEqualLedgers()
+	c.until("the node is ready", func() bool { return c.node(id).Status().Ready })
 	serves("back", true)
 
 	c.pause(id)
 	c.lost = func(p packet) bool { return p.from == id || p.to == id }
 	c.tick(100)
-	serves("it stands still", false)
+	serves("paused", false)
 	c.resume(id)
 	c.tick(1)
-	serves("it goes on, and still knows the leader of that time", false)
+	serves("resumed with an outdated leader", false)
 	c.lost = nil
-	c.until("it hears of a leader", func() bool { _, err := c.node(id).Access(); return err == nil })
+	c.until("the node finds a leader", func() bool { _, err := c.node(id).Access(); return err == nil })
 }
 
-// TestKeysAfterASlowStart: a node whose first tick comes late, as a large log takes long to read, has its keys once it leads.
-func TestKeysAfterASlowStart(t *testing.T) {
+// TestKeysAfterSlowStart checks that a node whose first tick is late, as with a large log, can use
+// its access keys once it is the leader.
+func TestKeysAfterSlowStart(t *testing.T) {
 	c := newKeyedCluster(t, 1, nil)
 	c.mustAddKey(c.leader(), "", "root", access.Admin)
 	c.kill(1)
@@ -175,50 +179,52 @@ func TestKeysAfterASlowStart(t *testing.T) {
 	}
 }
 
-// TestNeverTakenForOpen: a node that was away while protection began is not open to anybody once it hears of the leader, though it has
-// yet to apply the first key; nor is one that has the first key in its log, or has lost its state.
-func TestNeverTakenForOpen(t *testing.T) {
+// TestNeverTreatedAsUnprotected covers a node that was partitioned when the ledger became
+// protected. It must reject anonymous clients once it contacts the leader, even before it applies
+// the first key, and also when it restarts with that key only in its log.
+func TestNeverTreatedAsUnprotected(t *testing.T) {
 	c := newKeyedCluster(t, 3, nil)
 	away := c.follower()
 	id := away.opts.NodeID
 	c.lost = func(p packet) bool { return p.from == id || p.to == id }
-	c.until("another two go on", func() bool { return c.node(id).raft.core.SoftState().Leader == 0 })
-	lead := c.leaderBut(id)
+	c.until("the partitioned node loses its leader", func() bool { return c.node(id).raft.core.SoftState().Leader == 0 })
+	lead := c.leaderExcluding(id)
 	c.mustAddKey(lead, "", "root", access.Admin)
 	if keys, err := c.node(id).Access(); err != nil || keys.Protected() {
-		t.Fatalf("what it has was open to everybody: %v, %v", keys, err)
+		t.Fatalf("the partitioned node should still see an unprotected ledger: %v, %v", keys, err)
 	}
-	c.member(id).lazy["apply"] = true
+	c.member(id).suspended["apply"] = true
 	c.lost = nil
-	c.until("it is told", func() bool { _, err := c.node(id).Access(); return err != nil })
+	c.until("the node learns that the ledger is protected", func() bool { _, err := c.node(id).Access(); return err != nil })
 
-	// Who sees an open ledger there, and wants a member gone, is refused by the leader.
+	// The leader rejects a removal that was requested on a node that still saw an unprotected
+	// ledger.
 	gone := c.node(id).BeginLeave(lead.opts.NodeID, c.now.Add(10*time.Second))
-	if refusal := (*nodeapi.Unavailable)(nil); !errors.As(c.changed(gone), &refusal) || len(lead.Status().Members) != 3 {
+	if refusal := (*nodeapi.Unavailable)(nil); !errors.As(c.awaitChange(gone), &refusal) || len(lead.Status().Members) != 3 {
 		t.Errorf("a member was removed without a key: %+v", lead.Status().Members)
 	}
 
-	c.until("the first key is in its log", func() bool { return c.node(id).identity.mayHoldKeys.Load() })
+	c.until("the first key is in the node's log", func() bool { return c.node(id).identity.mayHoldKeys.Load() })
 	c.kill(id)
 	c.lost = func(p packet) bool { return p.from == id || p.to == id }
 	c.restart(id)
-	c.member(id).lazy["apply"] = true
+	c.member(id).suspended["apply"] = true
 	if _, err := c.node(id).Access(); err == nil {
-		t.Error("started anew, with the first key in its log, it is open")
+		t.Error("the ledger is unprotected after a restart with the first key in the log")
 	}
-	clear(c.member(id).lazy)
+	clear(c.member(id).suspended)
 	c.lost = nil
-	c.agree()
-	c.until("it has the keys", func() bool { keys, err := c.node(id).Access(); return err == nil && keys.Protected() })
-	if err := c.changed(c.node(id).BeginTransfer(id, c.now.Add(10*time.Second))); err != nil {
-		t.Errorf("asked for with a key: %v", err)
+	c.awaitEqualLedgers()
+	c.until("the node has the keys", func() bool { keys, err := c.node(id).Access(); return err == nil && keys.Protected() })
+	if err := c.awaitChange(c.node(id).BeginTransfer(id, c.now.Add(10*time.Second))); err != nil {
+		t.Errorf("authenticated transfer: %v", err)
 	}
 }
 
-// leaderBut returns the leader that all but one follow.
-func (c *cluster) leaderBut(but uint64) (lead *Node) {
+// leaderExcluding returns a leader other than the given node.
+func (c *cluster) leaderExcluding(but uint64) (lead *Node) {
 	c.t.Helper()
-	c.until("a leader of the others", func() bool {
+	c.until("a leader among the other nodes", func() bool {
 		for _, m := range c.nodes {
 			if st := m.node.raft.core.SoftState(); m.id != but && st.Role == raft.Leader {
 				lead = m.node

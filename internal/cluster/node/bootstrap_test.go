@@ -8,8 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A directory goes on only under the list of founders it was founded with, or under none.
-func TestFoundersMustMatch(t *testing.T) {
+// TestInitialMembersMustMatch checks that a directory opens only with the initial members that it
+// was bootstrapped with, or with none.
+func TestInitialMembersMustMatch(t *testing.T) {
 	fsys := vfs.NewMem()
 	opts := testOptions(fsys)
 	opts.RaftAddr = "a:1"

@@ -10,15 +10,16 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestChangeKeys lives as a node does: protected in its first moment, by two who want to be the first, with changes that meet each
-// other; started again it has its keys from the first request on.
+// TestChangeKeys runs a node with its goroutines. Several callers race to add the first access key
+// immediately after the start, and then make concurrent changes. After a restart, the keys must be
+// available from the first request.
 func TestChangeKeys(t *testing.T) {
 	opts := testOptions(vfs.NewMem())
 	n, err := Open(opts)
 	if err != nil {
 		t.Fatal(err)
 	}
-	errClosed := errors.New("somebody was first")
+	errClosed := errors.New("the ledger is already protected")
 	add := func(principal, name string, secret byte) error {
 		return n.ChangeKeys(t.Context(), principal, func(keys *access.Table) (access.Change, error) {
 			if keys.Protected() && principal == "" {
@@ -28,7 +29,7 @@ func TestChangeKeys(t *testing.T) {
 		})
 	}
 	if err := n.Record(t.Context(), "app", "members/1", []byte("{}")); err != nil || n.ledger.NextSeq() != 0 {
-		t.Errorf("an audit trail in an open ledger: %v", err)
+		t.Errorf("Record on an unprotected ledger: %v", err)
 	}
 	var wg sync.WaitGroup
 	firsts, laters := make([]error, 4), make([]error, 8)
@@ -50,7 +51,7 @@ func TestChangeKeys(t *testing.T) {
 	wg.Wait()
 	keys, err := n.Access()
 	if err := errors.Join(append(laters, err)...); err != nil || made != 1 || len(keys.Keys()) != 1+len(laters) {
-		t.Errorf("%d first keys, and then %d in all: %v", made, len(keys.Keys()), err)
+		t.Errorf("%d first keys were added, and %d keys in total: %v", made, len(keys.Keys()), err)
 	}
 	if err := n.Record(t.Context(), "root", "members/1", []byte("{}")); err != nil {
 		t.Error(err)
@@ -59,7 +60,7 @@ func TestChangeKeys(t *testing.T) {
 		t.Errorf("the audit trail has %+v, %v", e, err)
 	}
 	if n.Record(t.Context(), "root", "keys/eve", []byte("{}")) == nil {
-		t.Error("the audit trail makes keys")
+		t.Error("Record wrote the entry of an access key")
 	}
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
@@ -70,12 +71,13 @@ func TestChangeKeys(t *testing.T) {
 	defer n.Close()
 	n.AwaitLeader(t.Context())
 	if again, err := n.Access(); err != nil || string(again.Encode()) != string(keys.Encode()) {
-		t.Errorf("started again it has %+v, %v", again.Keys(), err)
+		t.Errorf("keys after a restart: %+v, %v", again.Keys(), err)
 	}
 }
 
-// TestReservedPrefixIsEmpty: what clients have written below a prefix keeps it from becoming the reserved one.
-func TestReservedPrefixIsEmpty(t *testing.T) {
+// TestReservedPrefixMustBeEmpty checks that a prefix with client entries cannot become the reserved
+// prefix.
+func TestReservedPrefixMustBeEmpty(t *testing.T) {
 	n := openNode(t, testOptions(vfs.NewMem()))
 	defer n.Close()
 	if _, err := n.Write(t.Context(), put("mine/keys/x", "v")); err != nil {
@@ -87,7 +89,7 @@ func TestReservedPrefixIsEmpty(t *testing.T) {
 		})
 	}
 	if err := protect("mine/"); err == nil || n.ledger.Access().Protected() {
-		t.Errorf("it became the reserved prefix: %v", err)
+		t.Errorf("a prefix with entries was reserved: %v", err)
 	}
 	if err := protect("sys/"); err != nil {
 		t.Error(err)

@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// reopen opens a node again that wants to be.
+// reopen reopens m's node if it wants a rebuild, and reports whether it did.
 func (c *cluster) reopen(m *machine) bool {
 	c.t.Helper()
 	if m.node == nil || !m.node.WantsRebuild() {
@@ -23,12 +23,12 @@ func (c *cluster) reopen(m *machine) bool {
 	return true
 }
 
-// rollBack puts the directory of a follower back from a copy that lacks what was written since, and the level that the cluster
-// speaks.
+// rollBack restores a follower's directory from an older copy, which lacks the later writes and the
+// cluster's current feature level.
 func (c *cluster) rollBack() (lead *Node, m *machine) {
 	c.t.Helper()
 	lead = c.leader()
-	c.introduced()
+	c.awaitIntroductions()
 	c.mustWrite(lead, "a", "1")
 	c.tick(5)
 	m = c.member(c.follower().opts.NodeID)
@@ -37,7 +37,7 @@ func (c *cluster) rollBack() (lead *Node, m *machine) {
 	for _, x := range c.nodes {
 		c.levels[x.id] = identity.Level
 	}
-	c.until("the cluster speaks the newest level", func() bool { return m.node.Status().Level == identity.Level })
+	c.until("the cluster reaches the newest level", func() bool { return m.node.Status().Level == identity.Level })
 	for range 5 {
 		c.mustWrite(lead, "b", "2")
 	}
@@ -48,38 +48,39 @@ func (c *cluster) rollBack() (lead *Node, m *machine) {
 	return lead, m
 }
 
-// TestDirectoryPutBack: the directory of a member is put back from an older copy. The leader and the member say so, and it
-// comes back by itself as another, with a vote and all entries.
-func TestDirectoryPutBack(t *testing.T) {
+// TestRollback restores a member's directory from an older copy. Both the leader and the member
+// must report it, and the member must return automatically as a voter with a new instance and all
+// entries.
+func TestRollback(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead, m := c.rollBack()
 	before := m.node.Instance()
 
 	var leaderSays, itSays bool
-	c.until("it is opened again", func() bool {
+	c.until("the node is reopened", func() bool {
 		leaderSays = leaderSays || strings.Contains(c.statusOf(lead, m.id).Detail, "put back")
 		itSays = itSays || strings.Contains(m.node.Status().Fault, "put back")
 		return c.reopen(m)
 	})
 	if !leaderSays || !itSays {
-		t.Errorf("said by the leader: %v, by the member: %v", leaderSays, itSays)
+		t.Errorf("reported by the leader: %v, by the member: %v", leaderSays, itSays)
 	}
 	if m.node.Instance() == before {
-		t.Error("it has the instance of what has made the promises")
+		t.Error("the node kept its old instance")
 	}
 	if id, err := identity.Read(m.fsys, m.opts.Dir); err != nil || id.Format != identity.FormatOf(identity.Level) {
-		t.Errorf("%+v, %v: an older program would open what it does not understand", id, err)
+		t.Errorf("%+v, %v: an older version could open the directory", id, err)
 	}
-	c.until("it votes again", func() bool {
+	c.until("the node is a voter again", func() bool {
 		x, ok := lead.status.Load().Members.Get(m.id)
 		return ok && x.Role == raft.Voter && x.Instance == m.node.Instance() && m.node.Status().Ready
 	})
 	if st := m.node.Status(); st.Fault != "" || !c.statusOf(lead, m.id).Healthy {
-		t.Errorf("it is not well again: %+v", st)
+		t.Errorf("the node did not become healthy: %+v", st)
 	}
-	c.agree()
+	c.awaitEqualLedgers()
 	if lead.Admit(m.id, before) == nil {
-		t.Error("what it was before is let in")
+		t.Error("the old instance was admitted")
 	}
 }
 
@@ -92,12 +93,12 @@ func (c *cluster) statusOf(n *Node, id uint64) (out nodeapi.View) {
 	return out
 }
 
-// TestPutBackBesideOneThatIsDown: the others are too few to take the vote away. The cluster goes on all the same, once a
-// leader has brought the member what it lacks.
-func TestPutBackBesideOneThatIsDown(t *testing.T) {
+// TestRollbackWhileMemberIsDown covers the case in which the other voters are too few to demote the
+// member. The cluster must continue once a leader has replicated the missing entries to it.
+func TestRollbackWhileMemberIsDown(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead := c.leader()
-	c.introduced()
+	c.awaitIntroductions()
 	c.mustWrite(lead, "a", "1")
 	c.tick(5)
 	var others []*machine
@@ -115,7 +116,7 @@ func TestPutBackBesideOneThatIsDown(t *testing.T) {
 	c.restart(others[0].id)
 	c.lost = func(p packet) bool {
 		if len(p.request) > 0 && requestKind(p.request[0]) == requestRollback {
-			t.Error("a member whose program is not known to understand it is told")
+			t.Error("a rollback notice was sent to a member that is not known to support it")
 		}
 		return false
 	}
@@ -126,9 +127,10 @@ func TestPutBackBesideOneThatIsDown(t *testing.T) {
 	}
 }
 
-// TestPutBackKnowsItsPlace: a member that is told to come back as another before it knows that it has lost its vote waits until it
-// knows. As another it is not believed by the leader, and would not learn of it.
-func TestPutBackKnowsItsPlace(t *testing.T) {
+// TestRollbackWaitsForDemotion checks that a member does not change its instance before it has
+// applied its demotion. The leader would ignore the new instance, which could then never learn of
+// the demotion.
+func TestRollbackWaitsForDemotion(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead, m := c.rollBack()
 
@@ -139,18 +141,18 @@ func TestPutBackKnowsItsPlace(t *testing.T) {
 		}
 		return p.to == m.id && p.message.Kind == raft.MsgAppend
 	}
-	c.until("it is told to come back as another", func() bool { return c.reopen(m) || told > 2 })
+	c.until("the node is told to change its instance", func() bool { return c.reopen(m) || told > 2 })
 	c.lost = nil
-	c.until("it votes again", func() bool {
+	c.until("the node is a voter again", func() bool {
 		x, ok := lead.status.Load().Members.Get(m.id)
 		return !c.reopen(m) && ok && x.Role == raft.Voter && x.Instance == m.node.Instance() && m.node.Status().Ready
 	})
-	c.agree()
+	c.awaitEqualLedgers()
 }
 
-// TestPutBackWhileTheLeaderChanges: the leader is gone as soon as it has begun to take the vote of a member that was put back. The
-// next one, which finds nothing wrong with that member, gives the vote back.
-func TestPutBackWhileTheLeaderChanges(t *testing.T) {
+// TestRollbackDuringLeaderChange partitions the leader as soon as it starts to demote a rolled-back
+// member. The next leader, which has not detected the rollback, must make the member a voter again.
+func TestRollbackDuringLeaderChange(t *testing.T) {
 	c := newCluster(t, 5, nil)
 	lead, m := c.rollBack()
 
@@ -173,9 +175,9 @@ func TestPutBackWhileTheLeaderChanges(t *testing.T) {
 		return false
 	})
 	c.lost = nil
-	c.until("it votes again", func() bool {
+	c.until("the node is a voter again", func() bool {
 		x, ok := c.leader().status.Load().Members.Get(m.id)
 		return !c.reopen(m) && ok && x.Role == raft.Voter && x.Instance == m.node.Instance() && m.node.Status().Ready
 	})
-	c.agree()
+	c.awaitEqualLedgers()
 }

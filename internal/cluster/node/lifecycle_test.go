@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// heldFile is a log file whose writes call hold first.
+// A heldFile is a log file that calls hold before each write.
 type heldFile struct {
 	vfs.File
 	hold func()
@@ -21,7 +21,7 @@ func (f heldFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.File.WriteAt(p, off)
 }
 
-// heldFS hands out its log files as heldFile.
+// heldFS opens log files as heldFile.
 type heldFS struct {
 	vfs.FS
 	hold func()
@@ -38,8 +38,9 @@ func (h heldFS) wrap(name string, open func(string) (vfs.File, error)) (vfs.File
 	return heldFile{f, h.hold}, nil
 }
 
-// TestStepsShowAStalledLoop: an idle node is in no step, and a write that hangs in the disk keeps the log writer in one.
-func TestStepsShowAStalledLoop(t *testing.T) {
+// TestStepsShowStalledLoop checks that an idle node is in no step, and that a hanging disk write
+// keeps the log writer in one.
+func TestStepsShowStalledLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var hangs atomic.Bool
 		entered, release := make(chan struct{}), make(chan struct{})
@@ -52,7 +53,7 @@ func TestStepsShowAStalledLoop(t *testing.T) {
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if steps := n.Steps(); len(steps) != 0 || n.steps.raft.count.Load() == 0 || n.steps.applier.count.Load() == 0 {
-			t.Errorf("an idle node is in the steps %v, or a loop counts none", steps)
+			t.Errorf("an idle node is in steps %v, or a loop has counted none", steps)
 		}
 		hangs.Store(true)
 		written := make(chan error)
@@ -62,7 +63,7 @@ func TestStepsShowAStalledLoop(t *testing.T) {
 		}()
 		<-entered
 		if steps := n.Steps(); steps["log writer"] == 0 {
-			t.Errorf("the disk hangs, and the steps are %v", steps)
+			t.Errorf("steps during a hanging write: %v", steps)
 		}
 		close(release)
 		if err := <-written; err != nil {

@@ -7,10 +7,11 @@ import (
 	"time"
 )
 
-// overtaken makes a cluster of three in which a leader was cut off with a long log that nobody else has, and has installed a
-// snapshot from the middle of its indexes. Its log still holds that other history up to beyond the snapshot, the keeper has
-// trimmed what the snapshot covers, and every entry is in a log file of its own.
-func overtaken(t *testing.T) (c *cluster, id uint64) {
+// newStaleLogCluster returns a three-node cluster in which a partitioned leader appended many
+// unreplicated entries and then installed a snapshot whose index lies among them. Its log still
+// holds the stale entries after the snapshot, the log cleaner has trimmed those up to the snapshot,
+// and each entry is in its own log file.
+func newStaleLogCluster(t *testing.T) (c *cluster, id uint64) {
 	c = newCluster(t, 3, func(o *Options) {
 		trimEarly(o)
 		o.WAL.FileBytes = 4 << 10
@@ -18,7 +19,7 @@ func overtaken(t *testing.T) (c *cluster, id uint64) {
 	old := c.leader()
 	id = old.opts.NodeID
 	c.fillSegments(1)
-	c.agree()
+	c.awaitEqualLedgers()
 	c.lost = func(p packet) bool { return p.to == id || p.from == id }
 	for i := range 120 {
 		old.Begin(put(fmt.Sprint("never/", i), strings.Repeat("n", 3000)), c.now.Add(time.Hour))
@@ -39,11 +40,11 @@ func overtaken(t *testing.T) (c *cluster, id uint64) {
 	}
 	c.lost = nil
 	m := c.member(id)
-	m.lazy["apply"] = true
-	c.until("the core wants it installed", func() bool {
+	m.suspended["apply"] = true
+	c.until("the snapshot is ready to install", func() bool {
 		return old.writer.isAwaitingInstall()
 	})
-	m.lazy["apply"], m.lazy["persist"] = false, true // as a full disk does
+	m.suspended["apply"], m.suspended["persist"] = false, true // as on a full disk
 	c.until("the snapshot is installed", func() bool { return old.copier.Installed() > 0 })
 	at := old.copier.Installed()
 	if last := old.log.LastIndex(); last <= at {
@@ -53,23 +54,23 @@ func overtaken(t *testing.T) (c *cluster, id uint64) {
 	return c, id
 }
 
-// TestLogOfAnotherHistoryBeginsAnew: the power fails between the installation of a snapshot and the new beginning of the log,
-// which still holds another history behind the snapshot's index.
-func TestLogOfAnotherHistoryBeginsAnew(t *testing.T) {
-	c, id := overtaken(t)
+// TestStaleLogIsResetAfterCrash crashes a node between the installation of a snapshot and the reset
+// of its log, which still holds stale entries after the snapshot index.
+func TestStaleLogIsResetAfterCrash(t *testing.T) {
+	c, id := newStaleLogCluster(t)
 	c.kill(id)
 	c.restart(id)
-	c.caughtUp()
+	c.awaitCaughtUp()
 }
 
-// TestForgottenInstallationIsSettled: an earlier version took that log for the right one, forgot the installation, and could
-// not start any more. This one can.
-func TestForgottenInstallationIsSettled(t *testing.T) {
-	c, id := overtaken(t)
+// TestStaleLogIsResetWithoutMarker covers a directory in which an earlier version removed the
+// installation marker without resetting the log, and then failed to start.
+func TestStaleLogIsResetWithoutMarker(t *testing.T) {
+	c, id := newStaleLogCluster(t)
 	c.kill(id)
 	if err := c.member(id).fsys.Remove("data/INSTALL"); err != nil {
 		t.Fatal(err)
 	}
 	c.restart(id)
-	c.caughtUp()
+	c.awaitCaughtUp()
 }

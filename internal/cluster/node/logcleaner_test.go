@@ -10,8 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// TestMargin: of the flushed log files go what nobody needs, what is too old and what is too much, oldest first.
-func TestMargin(t *testing.T) {
+// TestRetention checks that flushed log files are removed, oldest first, if they are unneeded, too
+// old or over the size limit.
+func TestRetention(t *testing.T) {
 	spans := []wal.Span{{Last: 10, Bytes: 100}, {Last: 20, Bytes: 100}, {Last: 30, Bytes: 100}, {Last: 40, Bytes: 100},
 		{Last: 45, Bytes: 100}}
 	for name, c := range map[string]struct {
@@ -19,31 +20,32 @@ func TestMargin(t *testing.T) {
 		flushed uint64
 		want    uint64
 	}{
-		"no margin":                {retention{}, 45, 40},
-		"no margin, less flushed":  {retention{}, 39, 30},
-		"nothing flushed":          {retention{}, 9, 0},
-		"all fit":                  {retention{bytes: 400}, 45, 0},
-		"too many":                 {retention{bytes: 399}, 45, 10},
-		"two files":                {retention{bytes: 200}, 45, 20},
-		"two files, less flushed":  {retention{bytes: 200}, 35, 10},
-		"needed from 21 on":        {retention{bytes: 400, needed: 20}, 45, 20},
-		"needed within a file":     {retention{bytes: 400, needed: 19}, 45, 10},
-		"nobody needs any":         {retention{bytes: 400, needed: 1 << 60}, 45, 40},
-		"needed but too many":      {retention{bytes: 100, needed: 10}, 45, 30},
-		"aged":                     {retention{bytes: 400, aged: 35}, 45, 30},
-		"aged beyond what flushed": {retention{bytes: 400, aged: 1 << 60}, 25, 20},
+		"no retention":                  {retention{}, 45, 40},
+		"no retention, less flushed":    {retention{}, 39, 30},
+		"nothing flushed":               {retention{}, 9, 0},
+		"all fit":                       {retention{bytes: 400}, 45, 0},
+		"too many":                      {retention{bytes: 399}, 45, 10},
+		"two files":                     {retention{bytes: 200}, 45, 20},
+		"two files, less flushed":       {retention{bytes: 200}, 35, 10},
+		"needed from 21 on":             {retention{bytes: 400, needed: 20}, 45, 20},
+		"needed within a file":          {retention{bytes: 400, needed: 19}, 45, 10},
+		"none needed":                   {retention{bytes: 400, needed: 1 << 60}, 45, 40},
+		"needed but too many":           {retention{bytes: 100, needed: 10}, 45, 30},
+		"aged":                          {retention{bytes: 400, aged: 35}, 45, 30},
+		"aged beyond the flushed index": {retention{bytes: 400, aged: 1 << 60}, 25, 20},
 	} {
 		if got := c.m.trimIndex(c.flushed, spans); got != c.want {
-			t.Errorf("%s: goes up to %d, want %d", name, got, c.want)
+			t.Errorf("%s: trimIndex = %d, want %d", name, got, c.want)
 		}
 	}
 	if got := (retention{}).trimIndex(100, nil); got != 0 {
-		t.Errorf("of no files, %d go", got)
+		t.Errorf("trimIndex without files = %d, want 0", got)
 	}
 }
 
-// TestMarginNeverTakesWhatIsNotFlushed, nor the active file, whatever the margin.
-func TestMarginNeverTakesWhatIsNotFlushed(t *testing.T) {
+// TestRetentionKeepsUnflushedFiles checks that no retention removes unflushed entries or the active
+// file.
+func TestRetentionKeepsUnflushedFiles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var spans []wal.Span
 		last := uint64(0)
@@ -53,28 +55,29 @@ func TestMarginNeverTakesWhatIsNotFlushed(t *testing.T) {
 		}
 		n := func(label string) uint64 { return rapid.Uint64Range(0, 50).Draw(t, label) }
 		m, flushed := retention{bytes: int64(n("bytes kept")), needed: n("needed"), aged: n("aged")}, n("flushed")
-		goes := m.trimIndex(flushed, spans)
+		trimmed := m.trimIndex(flushed, spans)
 		var kept int64
 		for i, s := range spans {
-			stays := s.Last > goes || i == len(spans)-1
+			stays := s.Last > trimmed || i == len(spans)-1
 			switch {
 			case !stays && s.Last > flushed:
-				t.Fatalf("file %d goes, which ends at %d, with %d flushed", i, s.Last, flushed)
+				t.Fatalf("file %d, which ends at %d, is removed with only %d flushed", i, s.Last, flushed)
 			case stays && s.Last <= flushed && i < len(spans)-1:
 				kept += s.Bytes
 				if s.Last <= m.needed || s.Last <= m.aged {
-					t.Fatalf("file %d stays, which nobody may want", i)
+					t.Fatalf("file %d is kept although it is unneeded or too old", i)
 				}
 			}
 		}
 		if kept > m.bytes {
-			t.Fatalf("%d bytes are kept of at most %d", kept, m.bytes)
+			t.Fatalf("%d bytes are kept, want at most %d", kept, m.bytes)
 		}
 	})
 }
 
-// TestCovered: the age of the flushed log is known coarsely and bounded, and never overestimated.
-func TestCovered(t *testing.T) {
+// TestFlushHistory checks that the history is bounded and never overestimates the age of the
+// flushed log.
+func TestFlushHistory(t *testing.T) {
 	var c flushHistory
 	now := time.Unix(0, 0)
 	for i := range uint64(10_000) {
@@ -84,20 +87,20 @@ func TestCovered(t *testing.T) {
 			t.Fatalf("%d marks are kept", len(c))
 		}
 		if aged := c.expiredIndex(now, time.Hour); aged > 0 && aged+3600 > i+1 {
-			t.Fatalf("after %d seconds, what stands up to %d counts as an hour old", i+1, aged)
+			t.Fatalf("after %d seconds, entries up to %d count as an hour old", i+1, aged)
 		}
 	}
 	if aged := c.expiredIndex(now.Add(2*time.Hour), time.Hour); aged != 10_000 {
-		t.Fatalf("two hours later, up to %d is an hour old", aged)
+		t.Fatalf("two hours later, only entries up to %d count as an hour old", aged)
 	}
 	if c.record(10_000, now) {
-		t.Fatal("what is known is news")
+		t.Fatal("a known index was recorded as new")
 	}
 }
 
-// TestClusterKeepsAMargin: a member that was away for a little while goes on with the log, though all it missed is in
-// segments, and the margin is given up when it is too old.
-func TestClusterKeepsAMargin(t *testing.T) {
+// TestClusterRetainsLog checks that a member that was briefly down catches up from the log although
+// the missed entries are in segments, and that the retained log is removed once it is too old.
+func TestClusterRetainsLog(t *testing.T) {
 	c := newCluster(t, 3, func(o *Options) {
 		trimEarly(o)
 		o.KeepLogBytes, o.KeepLogAge = 1<<20, time.Minute
@@ -114,16 +117,16 @@ func TestClusterKeepsAMargin(t *testing.T) {
 		}
 	}
 	c.restart(away)
-	c.caughtUp()
-	if n := counted(t, c.node(away), "scribe_node_snapshots_installed_total"); n != 0 {
+	c.awaitCaughtUp()
+	if n := counterValue(t, c.node(away), "scribe_node_snapshots_installed_total"); n != 0 {
 		t.Fatal("a snapshot was installed")
 	}
-	// Everybody has everything now, which the leader knows: it keeps nothing more.
+	// The leader knows that all members have caught up, so it retains nothing.
 	c.fillSegments(1)
 	c.tick(20)
 	lead := c.leader()
 	if first, sealed := lead.log.FirstIndex(), lead.cleaner.compacted.Load(); first+200 < sealed || first < next {
-		t.Fatalf("the leader's log begins at %d, sealed is %d", first, sealed)
+		t.Fatalf("the leader's log starts at %d with entries sealed up to %d", first, sealed)
 	}
 	c.kill(away)
 	c.tick(700) // more than a minute
@@ -136,16 +139,17 @@ func TestClusterKeepsAMargin(t *testing.T) {
 	}
 }
 
-// TestJoinsBySnapshot: a new member, which finds the beginning of the log gone, takes over the state and becomes a voter.
+// TestJoinsBySnapshot checks that a new member installs a snapshot and becomes a voter when the
+// start of the log has been trimmed.
 func TestJoinsBySnapshot(t *testing.T) {
 	c := newCluster(t, 3, trimEarly)
 	c.leader()
 	c.fillSegments(4)
-	c.agree()
-	m := c.add(4)
+	c.awaitEqualLedgers()
+	m := c.addMachine(4)
 	trimEarly(&m.opts)
 	change := c.leader().BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, c.now.Add(time.Minute))
-	if err := c.changed(change); err != nil {
+	if err := c.awaitChange(change); err != nil {
 		t.Fatal(err)
 	}
 	var contacts []nodeapi.View
@@ -155,12 +159,12 @@ func TestJoinsBySnapshot(t *testing.T) {
 	m.opts.Join = &JoinInfo{ClusterID: c.node(1).identity.record.ClusterID, Members: contacts}
 	c.open(m)
 	c.until("node 4 votes", func() bool { return c.leader().raft.core.Status().Members.IsVoter(4) })
-	if n := counted(t, m.node, "scribe_node_snapshots_installed_total"); n != 1 {
-		t.Fatalf("%v snapshots were installed", n)
+	if n := counterValue(t, m.node, "scribe_node_snapshots_installed_total"); n != 1 {
+		t.Fatalf("installed %v snapshots, want 1", n)
 	}
-	c.caughtUp()
+	c.awaitCaughtUp()
 	c.kill(4)
 	c.fillSegments(1)
 	c.restart(4)
-	c.caughtUp()
+	c.awaitCaughtUp()
 }

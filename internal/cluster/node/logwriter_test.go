@@ -8,9 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestPromiseLeavesAfterTheSync: the reply to a candidate promises a vote that survives a crash. It leaves once the log
-// writer has synced the vote, and never when the sync failed.
-func TestPromiseLeavesAfterTheSync(t *testing.T) {
+// TestVoteIsSentAfterSync checks that a vote reply, which promises that the vote survives a crash,
+// is sent only after the log writer has synced the vote, and never if the sync fails.
+func TestVoteIsSentAfterSync(t *testing.T) {
 	for _, fails := range []bool{false, true} {
 		fault, armed := vfs.FailFrom(0, nil).Kinds(vfs.OpSync), false
 		c := &cluster{t: t}
@@ -22,7 +22,7 @@ func TestPromiseLeavesAfterTheSync(t *testing.T) {
 		}))
 		opts.Manual, opts.RaftAddr, opts.Network = true, raftAddr(1), &testNetwork{c: c, from: 1}
 		opts.Initial = []Founder{{NodeID: 1, RaftAddr: raftAddr(1)}, {NodeID: 2, RaftAddr: raftAddr(2)}, {NodeID: 3, RaftAddr: raftAddr(3)}}
-		agree(t, opts.FS, opts)
+		writeAgreement(t, opts.FS, opts)
 		n, err := Open(opts)
 		if err != nil {
 			t.Fatal(err)
@@ -37,12 +37,12 @@ func TestPromiseLeavesAfterTheSync(t *testing.T) {
 			})
 		}
 		armed = fails
-		n.Receive(raft.Message{Kind: raft.MsgVote, ClusterID: id, From: 2, To: 1, Instance: founderInstance(opts.Seed, 2), Term: 7})
+		n.Receive(raft.Message{Kind: raft.MsgVote, ClusterID: id, From: 2, To: 1, Instance: initialInstance(opts.Seed, 2), Term: 7})
 		if _, err := n.Turn(); err != nil || voted() {
 			t.Fatalf("before the sync: voted %t, %v", voted(), err)
 		}
 		if _, err := n.PersistStep(); (err != nil) != fails || voted() == fails {
-			t.Errorf("a sync that fails %t: voted %t, %v", fails, voted(), err)
+			t.Errorf("sync fails: %t, voted: %t, %v", fails, voted(), err)
 		}
 		n.Close()
 	}

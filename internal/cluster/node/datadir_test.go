@@ -11,11 +11,12 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// identityName is the file that says whose a data directory is.
+// identityName is the file that identifies the owner of a data directory.
 const identityName = identity.FileName
 
-// founded is the data directory of a node that was founded, took a write and was stopped.
-func founded(t *testing.T, id uint64) (*vfs.Mem, *identity.Record) {
+// newUsedDirectory returns the directory of a node that was bootstrapped, accepted a write and was
+// stopped.
+func newUsedDirectory(t *testing.T, id uint64) (*vfs.Mem, *identity.Record) {
 	t.Helper()
 	fsys := vfs.NewMem()
 	opts := testOptions(fsys)
@@ -30,7 +31,7 @@ func founded(t *testing.T, id uint64) (*vfs.Mem, *identity.Record) {
 	return fsys, n.identity.record
 }
 
-// moveLog puts a log in the place of another.
+// moveLog replaces the log in to with the log in from.
 func moveLog(t *testing.T, from, to vfs.FS) {
 	t.Helper()
 	for _, fsys := range []vfs.FS{to, from} {
@@ -53,8 +54,8 @@ func moveLog(t *testing.T, from, to vfs.FS) {
 	}
 }
 
-// mustRefuse wants the directory to be refused in a line that has all the words.
-func mustRefuse(t *testing.T, opts Options, words ...string) {
+// mustReject checks that Open rejects the directory with an error that contains all the words.
+func mustReject(t *testing.T, opts Options, words ...string) {
 	t.Helper()
 	n, err := Open(opts)
 	if err == nil {
@@ -63,27 +64,27 @@ func mustRefuse(t *testing.T, opts Options, words ...string) {
 	}
 	var refused *RefusedError
 	if !errors.As(err, &refused) {
-		t.Fatalf("an error of another kind: %v", err)
+		t.Fatalf("got %v, want a RefusedError", err)
 	}
 	for _, word := range words {
 		if !strings.Contains(err.Error(), word) {
-			t.Errorf("%v\ndoes not say %q", err, word)
+			t.Errorf("%v\ndoes not contain %q", err, word)
 		}
 	}
 }
 
-// TestLogOfAnotherNode moves in the log of another cluster's node, of the same id and of another one, and that of
-// another node of this cluster.
+// TestLogOfAnotherNode substitutes the log of a node from another cluster, with the same and with a
+// different node ID, and the log of another node of the same cluster.
 func TestLogOfAnotherNode(t *testing.T) {
-	other, otherID := founded(t, 2)
+	other, otherID := newUsedDirectory(t, 2)
 	for _, id := range []uint64{1, 2} {
-		fsys, own := founded(t, id)
+		fsys, own := newUsedDirectory(t, id)
 		moveLog(t, other, fsys)
 		opts := testOptions(fsys)
 		opts.NodeID = id
-		mustRefuse(t, opts, otherID.ClusterID, own.ClusterID, "folder wal")
+		mustReject(t, opts, otherID.ClusterID, own.ClusterID, "folder wal")
 	}
-	fsys, own := founded(t, 1)
+	fsys, own := newUsedDirectory(t, 1)
 	sibling := *own
 	sibling.NodeID = 2
 	if err := sibling.Write(fsys, "data"); err != nil {
@@ -91,24 +92,25 @@ func TestLogOfAnotherNode(t *testing.T) {
 	}
 	opts := testOptions(fsys)
 	opts.NodeID = 2
-	mustRefuse(t, opts, "node 1 of", "node 2 of")
+	mustReject(t, opts, "node 1 of", "node 2 of")
 	if err := own.Write(fsys, "data"); err != nil {
 		t.Fatal(err)
 	}
 	openNode(t, testOptions(fsys))
 }
 
-// TestLogWithoutIdentity: a log that was used is nobody's to found a cluster on.
+// TestLogWithoutIdentity checks that no cluster is bootstrapped on a log that has been used.
 func TestLogWithoutIdentity(t *testing.T) {
-	fsys, own := founded(t, 1)
+	fsys, own := newUsedDirectory(t, 1)
 	if err := fsys.Remove("data/" + identityName); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, testOptions(fsys), own.ClusterID, identityName)
+	mustReject(t, testOptions(fsys), own.ClusterID, identityName)
 }
 
-// TestSegmentsAlone: what is left of a ledger is nobody's to found a cluster on, and stays.
-func TestSegmentsAlone(t *testing.T) {
+// TestSegmentsWithoutIdentity checks that no cluster is bootstrapped on leftover segments, and that
+// they are kept.
+func TestSegmentsWithoutIdentity(t *testing.T) {
 	fsys := vfs.NewMem()
 	if err := fsys.MkdirAll("data/segments"); err != nil {
 		t.Fatal(err)
@@ -117,31 +119,32 @@ func TestSegmentsAlone(t *testing.T) {
 	if err := vfs.WriteFileAtomic(fsys, "data/segments", left, []byte("entries")); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, testOptions(fsys), "segments of a ledger", identityName)
+	mustReject(t, testOptions(fsys), "segments of a ledger", identityName)
 	if _, err := identity.ClusterOf(fsys, "data"); err == nil {
-		t.Error("a founder would call it new")
+		t.Error("ClusterOf treats the directory as new")
 	}
 	if _, err := fsys.Stat("data/segments/" + left); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestPartOfADirectory: a folder that belongs to a node's data is no place for another node's.
-func TestPartOfADirectory(t *testing.T) {
-	fsys, _ := founded(t, 1)
+// TestNestedDataDirectory checks that a subdirectory of a node's data cannot be another node's data
+// directory.
+func TestNestedDataDirectory(t *testing.T) {
+	fsys, _ := newUsedDirectory(t, 1)
 	for _, dir := range []string{"data/wal", "data/segments/", "data/cold"} {
 		opts := testOptions(fsys)
 		opts.Dir = dir
-		mustRefuse(t, opts, "a part of the data directory data;")
+		mustReject(t, opts, "a part of the data directory data;")
 	}
 	opts := testOptions(fsys)
 	opts.Dir = "data/node-2"
 	openNode(t, opts)
 }
 
-// TestFirstStartCutShort: a start that was cut short before it wrote IDENTITY is finished by the next one, under the
-// cluster id that the log names, if it is the same node's.
-func TestFirstStartCutShort(t *testing.T) {
+// TestInterruptedFirstStart checks that the same node completes a first start that was interrupted
+// before IDENTITY was written, with the cluster ID from the log.
+func TestInterruptedFirstStart(t *testing.T) {
 	cut := func(op vfs.Op) vfs.Decision {
 		if strings.HasPrefix(op.Name, "data/"+identityName) && op.Kind == vfs.OpCreate {
 			return vfs.Decision{Err: vfs.ErrInjected}
@@ -157,10 +160,10 @@ func TestFirstStartCutShort(t *testing.T) {
 	}
 	opts := testOptions(fsys)
 	opts.NodeID = 2
-	mustRefuse(t, opts, "node 1", "node 2")
+	mustReject(t, opts, "node 1", "node 2")
 	n := openNode(t, testOptions(fsys))
 	if owner := n.log.Owner(); owner.Node != 1 || owner.Cluster.String() != n.Status().ClusterID {
-		t.Errorf("the log of %s in cluster %s", owner, n.Status().ClusterID)
+		t.Errorf("the log belongs to %s, but the cluster is %s", owner, n.Status().ClusterID)
 	}
 	if err := n.Close(); err != nil {
 		t.Fatal(err)

@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// endAll ends every node at once and leaves of each disk what keep says.
-func (c *cluster) endAll(keep vfs.Keep) {
+// killAll kills all nodes simultaneously. keep selects the unsynced data that survives.
+func (c *cluster) killAll(keep vfs.Keep) {
 	for _, m := range c.nodes {
 		disk := m.fsys.CrashClone(vfs.CrashOptions{Keep: keep})
 		c.kill(m.id)
@@ -20,15 +20,15 @@ func (c *cluster) endAll(keep vfs.Keep) {
 	}
 }
 
-// TestSurvivorKnowsWhatWasCommitted: whoever is started again alone, after all were killed, has what it had before, though the
-// log's last record is older.
-func TestSurvivorKnowsWhatWasCommitted(t *testing.T) {
+// TestCommitHintSurvivesRestart checks that a node that restarts alone, after all were killed, has
+// applied everything that it had before, although the commit index in its log is older.
+func TestCommitHintSurvivesRestart(t *testing.T) {
 	for id := uint64(1); id <= 3; id++ {
 		c := newCluster(t, 3, nil)
-		c.agree()
+		c.awaitEqualLedgers()
 		c.mustWrite(c.leader(), "last", "word")
 		c.tick(10)
-		c.endAll(vfs.KeepAll)
+		c.killAll(vfs.KeepAll)
 		c.restart(id)
 		c.settle()
 		n := c.node(id)
@@ -41,19 +41,20 @@ func TestSurvivorKnowsWhatWasCommitted(t *testing.T) {
 	}
 }
 
-// TestSurvivorDoesNotDenyWhatItCannotKnow: after a power cut the log's last record is all there is, and what follows it is
-// neither read nor denied, until a majority runs.
-func TestSurvivorDoesNotDenyWhatItCannotKnow(t *testing.T) {
+// TestUndecidedWritesAfterPowerLoss checks that after a power failure, which loses the hint, the
+// writes after the log's commit index are neither visible nor reported as absent until a majority
+// is running.
+func TestUndecidedWritesAfterPowerLoss(t *testing.T) {
 	c := newCluster(t, 3, nil)
-	c.agree()
+	c.awaitEqualLedgers()
 	c.mustWrite(c.leader(), "m/last", "word")
 	c.tick(10)
-	c.endAll(vfs.KeepNone)
+	c.killAll(vfs.KeepNone)
 	c.restart(1)
 	c.settle()
 	n := c.node(1)
 	if _, err := n.Ledger().Get([]byte("m/last"), ledger.Selector{}); err == nil {
-		t.Fatal("the write is known as committed, so this tests nothing")
+		t.Fatal("test setup: the write is already known to be committed")
 	}
 	for _, x := range []struct {
 		start, end string
@@ -70,22 +71,23 @@ func TestSurvivorDoesNotDenyWhatItCannotKnow(t *testing.T) {
 	}
 	c.restart(2)
 	c.restart(3)
-	c.caughtUp()
+	c.awaitCaughtUp()
 	if err := n.Undecided(nil, nil); err != nil {
-		t.Errorf("a majority runs: %v", err)
+		t.Errorf("with a majority running: %v", err)
 	}
 	if e, err := n.Ledger().Get([]byte("m/last"), ledger.Selector{}); err != nil || string(e.Value) != "word" {
-		t.Errorf("a majority runs, and the read gives %v, %v", e, err)
+		t.Errorf("read with a majority running: %v, %v", e, err)
 	}
 }
 
-// TestCommittedIsNotBelievedBlindly: the file counts only where the log has the very entry that it names.
-func TestCommittedIsNotBelievedBlindly(t *testing.T) {
+// TestInvalidCommitHintIsIgnored checks that the hint is used only if the log contains exactly the
+// entry that it names.
+func TestInvalidCommitHintIsIgnored(t *testing.T) {
 	c := newCluster(t, 3, nil)
-	c.agree()
+	c.awaitEqualLedgers()
 	c.mustWrite(c.leader(), "last", "word")
 	c.tick(10)
-	c.endAll(vfs.KeepAll)
+	c.killAll(vfs.KeepAll)
 	m := c.member(1)
 	name := "data/" + commitHintName
 	b, err := vfs.ReadFile(m.fsys, name, commitHintBytes)
@@ -101,20 +103,20 @@ func TestCommittedIsNotBelievedBlindly(t *testing.T) {
 	beyond.Index += 100
 	another.Term++
 	for what, content := range map[string][]byte{
-		"the end of the log is passed": encodeCommitHint(cluster, beyond),
-		"another term":                 encodeCommitHint(cluster, another),
-		"another cluster":              encodeCommitHint(raft.ClusterID{1}, said),
-		"torn":                         append(bytes.Clone(b[:40]), make([]byte, 8)...),
-		"short":                        b[:20],
-		"long":                         append(bytes.Clone(b), 0),
-		"empty":                        {},
+		"past the end of the log": encodeCommitHint(cluster, beyond),
+		"another term":            encodeCommitHint(cluster, another),
+		"another cluster":         encodeCommitHint(raft.ClusterID{1}, said),
+		"torn":                    append(bytes.Clone(b[:40]), make([]byte, 8)...),
+		"short":                   b[:20],
+		"long":                    append(bytes.Clone(b), 0),
+		"empty":                   {},
 	} {
 		if err := vfs.WriteFileAtomic(m.fsys, "data", commitHintName, content); err != nil {
 			t.Fatal(err)
 		}
 		c.restart(1)
 		if _, err := m.node.Ledger().Get([]byte("last"), ledger.Selector{}); err == nil {
-			t.Errorf("%s: it is believed", what)
+			t.Errorf("%s: the hint was used", what)
 		}
 		c.settle()
 		if commit := m.node.raft.core.Status().Commit; commit >= said.Index {

@@ -1,0 +1,91 @@
+package node
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// delayAppends holds back the entries that are sent to n.
+func (c *cluster) delayAppends(n *Node) {
+	c.hold = func(p packet) bool { return p.to == n.opts.NodeID && p.message.Kind == raft.MsgAppend }
+}
+
+// beginConfirmedWrite starts a write through a follower. On return, the leader has confirmed it and
+// the follower has not applied it.
+func beginConfirmedWrite(t *testing.T) (c *cluster, through *Node, w trackedWrite) {
+	t.Helper()
+	c = newCluster(t, 3, nil)
+	c.mustWrite(c.leader(), "before", "")
+	through = c.follower()
+	c.delayAppends(through)
+	w = c.beginWrite(through, "key")
+	c.settle()
+	if r, err, done := w.p.Outcome(); done {
+		t.Fatalf("the write completed with %+v, %v before the follower applied it", r, err)
+	}
+	if _, err := c.leader().Ledger().Get([]byte("key"), ledger.Selector{}); err != nil {
+		t.Fatalf("the leader has not applied the write: %v", err)
+	}
+	return c, through, w
+}
+
+// TestFollowerAppliesBeforeAcknowledging checks that a follower does not acknowledge a write that
+// it cannot read yet.
+func TestFollowerAppliesBeforeAcknowledging(t *testing.T) {
+	c, through, w := beginConfirmedWrite(t)
+	c.hold = nil
+	c.settle()
+	if r, err, done := w.p.Outcome(); !done || err != nil || r.Count != 1 {
+		t.Fatalf("outcome %+v, %v, %v", r, err, done)
+	}
+	if _, err := through.Ledger().Get([]byte("key"), ledger.Selector{}); err != nil {
+		t.Errorf("the acknowledged write is not readable on the follower: %v", err)
+	}
+}
+
+// TestConfirmedWriteOfLostLeader checks that the outcome is unknown if all members that have the
+// write fail.
+func TestConfirmedWriteOfLostLeader(t *testing.T) {
+	c, through, w := beginConfirmedWrite(t)
+	for _, m := range c.nodes {
+		if m.node != through {
+			c.kill(m.id)
+		}
+	}
+	c.wire, c.hold = nil, nil
+	_, err := c.awaitOutcome(w.p)
+	var u *nodeapi.Unavailable
+	if !errors.As(err, &u) || u.Reason != nodeapi.OutcomeUnknown {
+		t.Errorf("got %v, want an unknown outcome", err)
+	}
+}
+
+// TestWriteThroughLaggingFollower checks that a lagging follower still acknowledges writes that the
+// cluster has committed.
+func TestWriteThroughLaggingFollower(t *testing.T) {
+	c, through, w := beginConfirmedWrite(t)
+	c.tick(localApplyTimeouts*through.opts.ElectionTicks + 2)
+	if r, err, done := w.p.Outcome(); !done || err != nil || r.Count != 1 {
+		t.Errorf("outcome %+v, %v, %v", r, err, done)
+	}
+}
+
+// TestWriteThroughRemovedNode checks that a node that is removed during a write returns the
+// leader's outcome.
+func TestWriteThroughRemovedNode(t *testing.T) {
+	c, through, w := beginConfirmedWrite(t)
+	if err := c.awaitChange(c.leader().BeginLeave(through.opts.NodeID, time.Time{})); err != nil {
+		t.Fatal(err)
+	}
+	c.until("the follower has no leader", func() bool { return through.Status().Leader == 0 })
+	through.Refused(0, "it was removed from the cluster")
+	c.tick(1)
+	if r, err, done := w.p.Outcome(); !done || err != nil || r.Count != 1 {
+		t.Errorf("outcome %+v, %v, %v", r, err, done)
+	}
+}
