@@ -81,7 +81,7 @@ func (a *admission) checkLogSpace(size, count int) *nodeapi.Unavailable {
 	if err == nil && !a.disk.logFull.Load() {
 		return nil
 	}
-	detail := "the log could not get space when it last tried"
+	detail := "the last attempt to allocate log space failed"
 	if err != nil {
 		detail = err.Error()
 	}
@@ -118,7 +118,7 @@ func (a *admission) spaceFault() string {
 		return a.descriptors.describeFault()
 	}
 	if a.disk.logFull.Load() && !a.disk.fitsInLog(smallWriteBytes, 1) {
-		return "the disk is full: the log could not get space when it last tried"
+		return "the disk is full: the last attempt to allocate log space failed"
 	}
 	return ""
 }
@@ -139,13 +139,13 @@ func (a *admission) warning() string {
 		return a.descriptors.describeFault()
 	}
 	if _, err := a.ledger.Installed(); err != nil {
-		return "segments cannot be written, so the log grows; it is tried again: " + err.Error()
+		return "segments cannot be written, so the log is growing; retrying: " + err.Error()
 	}
 	if d := a.disk.describeLowDisk(); d != "" && a.status.Load().Role != raft.Leader {
-		return "the disk is full: " + d + "; what it cannot store it must fetch later"
+		return "the disk is full: " + d + "; this node will fetch the missing entries once it has space"
 	}
 	if a.disk.logFull.Load() {
-		return "no space for the next log file; writes are refused once the present one is full"
+		return "no space for the next log file; writes are refused once the current one is full"
 	}
 	return ""
 }

@@ -107,7 +107,7 @@ func (a *applier) step() (worked bool, err error) {
 	if b.install != nil {
 		if err = a.applySnapshot(*b.install); errors.Is(err, ledger.ErrNoRoom) {
 			a.applyQueue.pushFront(b)
-			a.opts.Logger.Warn("a snapshot waits for disk space", "error", err, "retry_in", spaceRetry)
+			a.opts.Logger.Warn("snapshot installation is waiting for disk space", "error", err, "retry_in", spaceRetry)
 			return false, ErrBlocked
 		}
 	}
@@ -119,7 +119,7 @@ func (a *applier) step() (worked bool, err error) {
 				return true, nil
 			}
 			a.applyQueue.pushFront(applyBatch{entries: left})
-			a.opts.Logger.Warn("apply waits for a segment in the object store", "error", err, "retry_in", spaceRetry)
+			a.opts.Logger.Warn("apply is waiting for a segment from the object store", "error", err, "retry_in", spaceRetry)
 			return len(left) < len(b.entries), ErrBlocked
 		}
 	}
@@ -161,7 +161,7 @@ func (a *applier) applySnapshot(snap raft.Snapshot) error {
 	a.applied.term.Store(snap.Term)
 	for _, p := range a.waiters.removeThrough(snap.Index) {
 		p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
-			Detail: "this node fell behind and took over another member's state; the write may be in it"}})
+			Detail: "this node fell behind and installed a snapshot, which may contain the write"}})
 	}
 	a.reads.releaseThrough(snap.Index)
 	a.inbox.reportProgress(0, snap.Index, nil)
@@ -223,7 +223,7 @@ func (a *applier) applyRun(entries []raft.Entry) (done int, err error) {
 			a.commands = append(a.commands, ledger.Committed{Index: e.Index, Term: e.Term, Data: e.Data})
 		case raft.EntryMembers, raft.EntryNoop:
 		default:
-			return 0, fmt.Errorf("apply entry %d of term %d: kind %d is not known to this version", e.Index, e.Term, e.Kind)
+			return 0, fmt.Errorf("apply entry %d of term %d: this version does not support entry kind %d", e.Index, e.Term, e.Kind)
 		}
 	}
 	a.results, err = a.ledger.ApplyBatch(a.commands, a.results[:0])
@@ -284,7 +284,7 @@ func (a *applier) retryProposal(p *proposal) {
 		p.resolve(brokenChain())
 	case p.isExpired(a.clock.now()): // it is in no queue, so no tick would expire it
 		p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NoLeader,
-			Detail: "the leader changed, and no time was left to try again; the write was not applied"}})
+			Detail: "the leader changed and the deadline passed before a retry; the write was not applied"}})
 	default:
 		// The log owns the proposed data.
 		p.data = raft.AppendData(make([]byte, 0, len(p.data)), p.data)

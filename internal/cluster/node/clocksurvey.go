@@ -136,8 +136,8 @@ func (cs *clockSurveyor) logFaults(now instant) {
 	}
 	cs.logged, cs.quietUntil = report.Trouble(), now+instant(clockLogInterval)
 	if cs.logged == clock.None {
-		cs.opts.Logger.Info("clocks and the ledger's time agree again")
+		cs.opts.Logger.Info("clocks agree with the ledger's time again")
 		return
 	}
-	cs.opts.Logger.Warn("a clock is wrong, or was", "problem", report.Warning())
+	cs.opts.Logger.Warn("clock fault detected", "problem", report.Warning())
 }

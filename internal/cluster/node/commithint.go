@@ -65,7 +65,7 @@ func (h *commitHint) write(index uint64, now time.Time) {
 		_, err = h.file.WriteAt(encodeCommitHint(cluster, raft.Position{Index: index, Term: term}), 0)
 	}
 	if err != nil {
-		h.opts.Logger.Debug("how far the log is committed could not be noted", "error", err)
+		h.opts.Logger.Debug("failed to write the commit hint", "error", err)
 		return
 	}
 	h.index = index

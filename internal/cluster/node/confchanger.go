@@ -67,7 +67,7 @@ func (cc *confChanger) addLocal(changes []*confChange) {
 // addChange queues c, or rejects it if too many changes are waiting.
 func (cc *confChanger) addChange(c *confChange) {
 	if len(cc.waiting) >= maxChanges {
-		cc.finishChange(c, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many changes of the cluster wait already"})
+		cc.finishChange(c, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many cluster changes are pending"})
 		return
 	}
 	if c.deadline == 0 {
@@ -151,7 +151,7 @@ func (cc *confChanger) expire() {
 		}
 		rejection := &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "no leader was found in time to change the cluster"}
 		if c.tried {
-			rejection = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the change of the cluster was not confirmed in time"}
+			rejection = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the cluster change was not confirmed in time"}
 		}
 		cc.finishChange(c, rejection)
 		return true
@@ -174,7 +174,7 @@ func (cc *confChanger) step() error {
 		if !c.tried && now > c.deadline {
 			// A process that was paused for a long time may find an outdated request. For example,
 			// the node to remove may have joined again.
-			cc.finishChange(c, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the change of the cluster was not begun before its deadline"})
+			cc.finishChange(c, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the cluster change was not started before its deadline"})
 			return true
 		}
 		finished, err := cc.advanceChange(c, &st)
@@ -257,7 +257,7 @@ func (cc *confChanger) authorizeChange(c *confChange, st *raft.Status) (wait boo
 	case cc.applied.term.Load() != st.Term:
 		return true, nil
 	case cc.ledger.Access().Protected():
-		return false, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node that was asked did not know yet that the ledger is protected; ask again, with a key"}
+		return false, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node that received the request did not know yet that the ledger is protected; retry with an access key"}
 	}
 	c.authorized = true
 	return false, nil
@@ -275,13 +275,13 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 	case c.started && st.Transferee != 0:
 		return false, nil
 	case c.started:
-		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "the transfer was given up: the other node did not take over in time"}
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "the leadership transfer was aborted: the other node did not take over in time"}
 	case c.NodeID == 0 && st.Members.SoleVoter(cc.opts.NodeID):
-		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "there is no other voter to lead"}
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "there is no other voter to transfer leadership to"}
 	case c.NodeID != 0 && !ok:
 		return true, membership.Unknown(c.NodeID)
 	case c.NodeID != 0 && !st.Members.IsVoter(c.NodeID):
-		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: fmt.Sprintf("node %d is a %s and cannot lead", c.NodeID, m.Role)}
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: fmt.Sprintf("node %d is a %s and cannot be the leader", c.NodeID, m.Role)}
 	}
 	switch err := cc.raft.core.Transfer(cmp.Or(c.NodeID, cc.regions.Successor(st))); {
 	case err == nil:
@@ -384,7 +384,7 @@ func (cc *confChanger) proposeAutomatic() error {
 func (cc *confChanger) logReplacement(id uint64) {
 	if id != 0 {
 		cc.metrics.replaced.Inc()
-		cc.opts.Logger.Warn("a member is being removed: nobody has heard it for cluster.replace_after", "node", id)
+		cc.opts.Logger.Warn("removing a member that has been unreachable for cluster.replace_after", "node", id)
 	}
 }
 

@@ -56,7 +56,7 @@ func (d *dirOpener) open() (*identity.Record, error) {
 		err = id.Write(opts.FS, opts.Dir)
 	}
 	if err := id.ReadAgreed(opts.FS, opts.Dir); err != nil {
-		opts.Logger.Warn("the record of the founding cannot be read; nothing needs it where the members know each other", "problem", err)
+		opts.Logger.Warn("cannot read the bootstrap record; it is not needed once the members know each other", "problem", err)
 	}
 	return id, err
 }
@@ -68,7 +68,7 @@ func checkDirectory(id *identity.Record, opts Options, names []string) error {
 		return id.Check(opts.Dir, opts.NodeID, opts.Initial)
 	}
 	if opts.Restore == nil && slices.ContainsFunc(names, ledger.IsOfInstallation) {
-		return &RefusedError{Dir: opts.Dir, Reason: "a restore into it was cut short; start the restore again, or use an empty directory"}
+		return &RefusedError{Dir: opts.Dir, Reason: "a restore into it was interrupted; run the restore again, or use an empty directory"}
 	}
 	return identity.CheckNew(opts.FS, opts.Dir)
 }
@@ -96,11 +96,10 @@ func (d *dirOpener) initDirectory() (*identity.Record, error) {
 	}
 	switch existing := d.log.Owner(); {
 	case existing.Node != owner.Node:
-		return nil, &RefusedError{Dir: d.opts.Dir, Reason: fmt.Sprintf("it was made for node %d, and this is node %d; use "+
-			"another directory, or node id %d", existing.Node, owner.Node, existing.Node)}
+		return nil, &RefusedError{Dir: d.opts.Dir, Reason: fmt.Sprintf("it belongs to node %d, but this is node %d; use another directory or node ID %d", existing.Node, owner.Node, existing.Node)}
 	case existing.Cluster != owner.Cluster && !d.opts.bootstrapsAlone():
-		return nil, &RefusedError{Dir: d.opts.Dir, Reason: fmt.Sprintf("a start that was cut short has begun it for cluster "+
-			"%s, and this node belongs to cluster %s; use an empty directory", existing.Cluster, owner.Cluster)}
+		return nil, &RefusedError{Dir: d.opts.Dir, Reason: fmt.Sprintf("an interrupted start initialized it for cluster %s, but this node belongs to cluster "+
+			"%s; use an empty directory", existing.Cluster, owner.Cluster)}
 	default:
 		id.ClusterID = existing.Cluster.String()
 	}
@@ -140,9 +139,9 @@ func (d *dirOpener) newIdentity() (*identity.Record, error) {
 		return id, d.loadAgreement(id)
 	default:
 		cluster := identity.DrawCluster(d.rand)
-		if opts.FoundAs != "" {
+		if opts.BootstrapClusterID != "" {
 			var err error
-			if cluster, err = raft.ParseClusterID(opts.FoundAs); err != nil {
+			if cluster, err = raft.ParseClusterID(opts.BootstrapClusterID); err != nil {
 				return nil, err
 			}
 		}
@@ -162,14 +161,14 @@ func (d *dirOpener) loadAgreement(id *identity.Record) error {
 	plan := opts.Plan()
 	own := slices.IndexFunc(plan.Founders, func(f Founder) bool { return f.NodeID == opts.NodeID })
 	if own < 0 {
-		return reject("node %d is not among the founders %s", opts.NodeID, bootstrap.List(plan.Founders))
+		return reject("node %d is not among the initial members %s", opts.NodeID, bootstrap.List(plan.Founders))
 	}
 	record, err := bootstrap.ReadRecord(opts.FS, opts.Dir)
 	switch {
 	case err != nil:
 		return err
 	case record == nil || record.Agreed == nil:
-		return reject("the founders %s have not agreed on a cluster yet", bootstrap.List(plan.Founders))
+		return reject("the initial members %s have not agreed on a cluster yet", bootstrap.List(plan.Founders))
 	case !record.Founds(plan):
 		return reject("%s", bootstrap.OtherPlan)
 	}
@@ -190,9 +189,9 @@ func (d *dirOpener) checkFirstLogFile() error {
 		return err
 	}
 	if err := d.log.Prepare(); err != nil {
-		return fmt.Errorf("make the first log file: %w", err)
+		return fmt.Errorf("create the first log file: %w", err)
 	}
-	return errors.New("the first log file could not be made, and now there is space for it; start again")
+	return errors.New("the first log file could not be created, but there is space now; start the node again")
 }
 
 // openLog opens the existing log that belongs to id.
@@ -202,8 +201,8 @@ func (d *dirOpener) openLog(id *identity.Record) error {
 		return err
 	}
 	if !has {
-		return &RefusedError{Dir: d.opts.Dir, Reason: "its log, the folder " + identity.LogDir + ", is missing, and with it what " +
-			"was not in segments yet; restore it, or rebuild the whole directory from a backup or the other members"}
+		return &RefusedError{Dir: d.opts.Dir, Reason: "its log directory " + identity.LogDir + " is missing, along with the entries " +
+			"that were not in segments yet; restore it, or rebuild the whole directory from a backup or the other members"}
 	}
 	owner, err := id.LogOwner()
 	if err != nil {
@@ -212,8 +211,7 @@ func (d *dirOpener) openLog(id *identity.Record) error {
 	err = d.openLogAs(owner, false)
 	var foreign *wal.OwnerError
 	if errors.As(err, &foreign) {
-		return &RefusedError{Dir: d.opts.Dir, Reason: fmt.Sprintf("its log, the folder %s, is that of %s, and %s says %s; "+
-			"restore the one that belongs here", identity.LogDir, foreign.Has, identity.FileName, foreign.Want)}
+		return &RefusedError{Dir: d.opts.Dir, Reason: fmt.Sprintf("its log directory %s belongs to %s, but %s specifies %s; restore the correct log", identity.LogDir, foreign.Has, identity.FileName, foreign.Want)}
 	}
 	return err
 }
@@ -259,6 +257,6 @@ func checkOrigin(opts *Options, l *ledger.Ledger, id *identity.Record) error {
 	if want == "" || sign.Descends(got, want) || unknown {
 		return nil
 	}
-	return &RefusedError{Dir: opts.Dir, Reason: fmt.Sprintf("its ledger has the origin %q for good, and the configuration says %q; use "+
-		"that, or leave signing.origin away", got, want)}
+	return &RefusedError{Dir: opts.Dir, Reason: fmt.Sprintf("its ledger has the permanent origin %q, but the configuration specifies %q; use the "+
+		"ledger's origin or omit signing.origin", got, want)}
 }

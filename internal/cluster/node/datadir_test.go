@@ -82,7 +82,7 @@ func TestLogOfAnotherNode(t *testing.T) {
 		moveLog(t, other, fsys)
 		opts := testOptions(fsys)
 		opts.NodeID = id
-		mustReject(t, opts, otherID.ClusterID, own.ClusterID, "folder wal")
+		mustReject(t, opts, otherID.ClusterID, own.ClusterID, "log directory wal")
 	}
 	fsys, own := newUsedDirectory(t, 1)
 	sibling := *own

@@ -112,7 +112,7 @@ func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
 	}
 	d.inbox.wake() // to notify the leader
 	if low {
-		d.opts.Logger.Error("this node is short of disk space", "dir", d.opts.Dir, "free_bytes", free,
+		d.opts.Logger.Error("this node is low on disk space", "dir", d.opts.Dir, "free_bytes", free,
 			"reserve_bytes", need)
 	} else {
 		d.opts.Logger.Info("this node has disk space again", "dir", d.opts.Dir, "free_bytes", free, "reserve_bytes", need)
@@ -147,7 +147,7 @@ func (d *diskMonitor) describeLowDisk() string {
 	if !d.space.low.Load() {
 		return ""
 	}
-	return fmt.Sprintf("%d bytes are free on the disk of node %d, which keeps %d for segments and its log",
+	return fmt.Sprintf("%d bytes are free on the disk of node %d, which reserves %d for segments and its log",
 		d.space.free.Load(), d.opts.NodeID, d.space.reserve.Load())
 }
 
@@ -175,7 +175,7 @@ func (d *diskMonitor) checkSpaceForFile(bytes int64) error {
 	if err != nil || space.Free+uint64(d.log.Surplus()) >= uint64(bytes+segments) {
 		return nil
 	}
-	return fmt.Errorf("a log file of %d bytes, and %d to spare for segments, do not fit into %d", bytes, segments, space.Free)
+	return fmt.Errorf("a log file of %d bytes and a reserve of %d for segments do not fit in %d free bytes", bytes, segments, space.Free)
 }
 
 // recordAllocation records the result of the last attempt to allocate log space.
@@ -188,7 +188,7 @@ func (d *diskMonitor) recordAllocation(err error) {
 		return
 	}
 	if err != nil {
-		d.opts.Logger.Error("no space for the next log file; writes are refused once the present one is full", "error", err)
+		d.opts.Logger.Error("no space for the next log file; writes are refused once the current one is full", "error", err)
 	} else {
 		d.opts.Logger.Info("the log has space again")
 	}

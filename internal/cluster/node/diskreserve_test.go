@@ -73,7 +73,7 @@ func TestReserveIsKept(t *testing.T) {
 		st.Members[0].Detail == "" {
 		t.Errorf("status with a low disk: %+v", st)
 	}
-	if log.count("short of disk space") != 1 || log.count("space again") != 0 {
+	if log.count("low on disk space") != 1 || log.count("space again") != 0 {
 		t.Errorf("logged: %q", log.lines)
 	}
 	if n.metrics == nil || n.space.reserve.Load() < reserve || n.space.free.Load() <= 0 {

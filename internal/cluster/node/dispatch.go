@@ -158,7 +158,7 @@ func (p *statusPublisher) publish() {
 		p.health.setRejected(wipedReason(p.opts.NodeID))
 	}
 	if st.Removed && !p.health.removed.Swap(true) {
-		p.opts.Logger.Warn("this node was removed from the cluster; it serves nothing more, and its data can go")
+		p.opts.Logger.Warn("this node was removed from the cluster; it no longer serves requests, and its data can be deleted")
 		// A removed node never learns the outcome of its uncommitted entries.
 		p.queue.returnForwarded()
 		p.queue.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node was removed from the cluster; the write was not proposed"})

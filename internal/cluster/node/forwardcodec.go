@@ -137,7 +137,7 @@ const (
 
 // errNotLeader is the outcome of a forwarded request that was not applied and that another leader
 // may accept.
-var errNotLeader = errors.New("forward: not applied, and another leader may take it")
+var errNotLeader = errors.New("node: not the leader; the request was not applied")
 
 // encodeForwardResponses encodes at most maxResponses responses for one incarnation of a node.
 func encodeForwardResponses(incarnation uint64, responses []forwardResponse) []byte {

@@ -206,9 +206,9 @@ func (fw *forwarder) expireInFlight(now instant) {
 			case p.isExpired(now):
 				reason = "the write was not confirmed in time"
 			case s.stale > fw.opts.ElectionTicks && !replaced:
-				reason = "the connection to the leader broke, and it has not answered"
+				reason = "the connection to the leader broke before it responded"
 			case s.stale > fw.opts.ElectionTicks:
-				reason = "the leader that the write was sent to was replaced and has not answered"
+				reason = "the leader that received the write was replaced before it responded"
 			default:
 				continue
 			}
@@ -267,7 +267,7 @@ func (fw *forwarder) expireAwaitingApply(now instant) {
 		case w.p.isExpired(now):
 			w.expired = true
 			w.outcome = outcome{err: &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
-				Detail: "the leader confirmed the write, and was gone before it arrived at this node"}}
+				Detail: "the leader confirmed the write but was lost before it replicated the write to this node"}}
 		case !hasLeader:
 			w.since = fw.raft.ticks
 		}

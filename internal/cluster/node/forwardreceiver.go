@@ -49,7 +49,7 @@ func (fr *forwardReceiver) handleBatch(from uint64, payload []byte) error {
 			p.deadline = now + instant(c.remainingMillis)*instant(time.Millisecond)
 		}
 		if err := command.CheckForwarded(c.data); err != nil {
-			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the leader does not know the command: " + err.Error()}})
+			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the leader does not support the command: " + err.Error()}})
 			continue
 		}
 		if rejection == nil {

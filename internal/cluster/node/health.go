@@ -63,7 +63,7 @@ func (h *health) checkDaemonsAvailable() error {
 	case h.failover.Halted():
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: h.failover.Fault()}
 	case h.rebuilding.Load():
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node rebuilds its state"}
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is rebuilding its state"}
 	case h.lifecycle.err() != nil:
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node has failed"}
 	}

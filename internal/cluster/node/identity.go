@@ -80,7 +80,7 @@ func (s *identityStore) pruneMovedAddresses(st *raft.Status) {
 		return
 	}
 	if err := s.update(func(id *identity.Record) { id.Recovered = next }); err != nil {
-		s.opts.Logger.Warn("that members have moved could not be noted; it is tried again", "error", err)
+		s.opts.Logger.Warn("failed to record the new addresses of members; will retry", "error", err)
 		return
 	}
 	s.recovered.Store(next)
@@ -116,7 +116,7 @@ func (s *identityStore) updateContacts(st *raft.Status) {
 		return
 	}
 	if err := s.update(func(id *identity.Record) { id.Contacts = contacts }); err != nil {
-		s.opts.Logger.Debug("who the other members are could not be noted; it is tried again", "error", err)
+		s.opts.Logger.Debug("failed to record the other members; will retry", "error", err)
 	}
 }
 
@@ -132,7 +132,7 @@ func (s *identityStore) markLevel(level uint16) error {
 		return err
 	}
 	s.level.Store(uint32(level))
-	s.opts.Logger.Info("this data directory is for programs that understand this level from now on", "level", level)
+	s.opts.Logger.Info("data directory now requires a version that supports this feature level", "level", level)
 	return nil
 }
 

@@ -179,7 +179,7 @@ func (in *introducer) withIntroductions(members raft.Membership) raft.Membership
 func (in *introducer) sendRejection(to uint64, reason string) {
 	if !slices.Contains(in.loggedIDs, to) && len(in.loggedIDs) < raft.MaxMembers {
 		in.loggedIDs = append(in.loggedIDs, to)
-		in.opts.Logger.Error("a node is refused: "+reason, "node", to)
+		in.opts.Logger.Error("rejecting a node: "+reason, "node", to)
 	}
 	in.net.SendRequest(to, wire.AppendText([]byte{byte(requestRejection)}, reason, maxDetailBytes))
 }
@@ -201,5 +201,5 @@ func (in *introducer) handleRejection(from uint64, payload []byte) error {
 func removedReason(id uint64) string { return fmt.Sprintf("node %d was removed from the cluster", id) }
 
 func wipedReason(id uint64) string {
-	return fmt.Sprintf("the data of node %d was replaced; remove node %d from the cluster and join it anew", id, id)
+	return fmt.Sprintf("the data of node %d was replaced; remove node %d from the cluster and join it again", id, id)
 }

@@ -92,7 +92,7 @@ func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, ch
 		}
 		if err := kc.reads.barrier(ctx); err != nil {
 			// The leader has applied the change, but this node may be a follower.
-			return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the keys are changed, and this node could not learn of it in time: " + err.Error()}
+			return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the access keys were changed, but this node did not apply the change in time: " + err.Error()}
 		}
 		return nil
 	}
@@ -141,7 +141,7 @@ func (kc *keyChanger) checkPrefix(prefix string) error {
 	defer it.Close()
 	for it.Next() {
 		if key := it.Entry().Key; !bytes.Equal(key, command.SignersKey(prefix)) {
-			return fmt.Errorf("the ledger has entries below %s already, such as %.100q; choose another reserved prefix", prefix, key)
+			return fmt.Errorf("the ledger already has entries under %s, such as %.100q; choose another reserved prefix", prefix, key)
 		}
 	}
 	return it.Err()
@@ -165,7 +165,7 @@ func (kc *keyChanger) awaitLevel(ctx context.Context, level uint16) error {
 		case <-ctx.Done():
 			return keysUnsupportedError(reason)
 		case <-kc.lifecycle.ended:
-			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node has ended"}
+			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node has stopped"}
 		case <-time.After(pollInterval):
 		}
 	}
@@ -179,7 +179,7 @@ func (kc *keyChanger) writeAuditEntry(ctx context.Context, principal, name strin
 	}
 	key := []byte(keys.Prefix() + name)
 	if access.Concerns(keys.Prefix(), key) {
-		return fmt.Errorf("node: %s is the entry of a key, and not one of the audit trail", key)
+		return fmt.Errorf("node: %s is an access key entry, not an audit trail entry", key)
 	}
 	p, err := newReservedProposal(principal, access.Change{Prefix: keys.Prefix(), Key: key, Value: append([]byte{}, value...)})
 	if err != nil {
@@ -225,9 +225,9 @@ func (kc *keyChanger) replaceSigningKey(ctx context.Context, principal string, r
 		}
 		if err := kc.reads.barrier(ctx); err != nil {
 			// The leader has applied the change, but this node may be a follower.
-			return out, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the ledger has a new key, and this node could not learn of it in time: " + err.Error()}
+			return out, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the signing key was replaced, but this node did not apply the change in time: " + err.Error()}
 		}
-		kc.opts.Logger.Info("the ledger has a new key", "key", key, "reason", c.Reason, "by", principal, "previous_until", out.PreviousUntil)
+		kc.opts.Logger.Info("replaced the ledger's signing key", "key", key, "reason", c.Reason, "by", principal, "previous_until", out.PreviousUntil)
 		return out, nil
 	}
 }
@@ -249,5 +249,5 @@ func newReservedProposal(principal string, c access.Change) (*proposal, error) {
 // keysUnsupportedError returns the error for a cluster in which a member does not support access
 // keys.
 func keysUnsupportedError(reason string) error {
-	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "keys take a version that every member understands: " + reason}
+	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "access keys require a version that every member supports: " + reason}
 }

@@ -112,7 +112,7 @@ func (c *logCleaner) prepareNextFile() bool {
 	if err == nil {
 		if err = c.log.Prepare(); err != nil && !vfs.IsShortage(err) {
 			// If the error is fatal, the log's Err reports it and Append returns it again.
-			c.opts.Logger.Warn("the next log file could not be prepared; it is tried again", "error", err)
+			c.opts.Logger.Warn("failed to preallocate the next log file; will retry", "error", err)
 			return false
 		}
 	}
@@ -145,7 +145,7 @@ func (c *logCleaner) removeFilesThrough(index uint64) bool {
 		return false
 	}
 	if err := c.log.Trim(index); err != nil {
-		c.opts.Logger.Warn("old log files could not be dropped; it is tried again", "error", err)
+		c.opts.Logger.Warn("failed to remove old log files; will retry", "error", err)
 		c.flushes = c.flushes[:0]
 		return false
 	}

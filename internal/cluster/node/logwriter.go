@@ -217,7 +217,7 @@ func (w *logWriter) persist(g *writeGroup) error {
 		w.disk.recordAllocation(err)
 		return ErrBlocked
 	default:
-		err = fmt.Errorf("the log could not be written, so nothing more is acknowledged: %w", err)
+		err = fmt.Errorf("cannot write the log, so no more writes are acknowledged: %w", err)
 		w.fail(err)
 	}
 	return err
@@ -240,7 +240,7 @@ func (w *logWriter) persistSnapshot(g *writeGroup) error {
 		w.disk.recordAllocation(err)
 		return ErrBlocked
 	default:
-		err = fmt.Errorf("the log could not be begun behind snapshot %d: %w", g.install.Index, err)
+		err = fmt.Errorf("reset the log to snapshot %d: %w", g.install.Index, err)
 		w.fail(err)
 		return err
 	}

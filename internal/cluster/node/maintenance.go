@@ -110,7 +110,7 @@ func (m *maintenanceProposer) updateHold() {
 		return p.Active && p.State == raft.PeerSnapshot
 	}), m.ticksIn)
 	if m.hold.active && !was {
-		m.opts.Logger.Info("a member copies segments: no merges are planned meanwhile", "at_most", maxCompactionHold)
+		m.opts.Logger.Info("pausing compactions while a member copies segments", "at_most", maxCompactionHold)
 	}
 }
 

@@ -98,7 +98,7 @@ func (d *memberDisks) handleReport(from uint64, payload []byte) error {
 	d.reports[from] = r
 	if r.low != was.low {
 		if r.low {
-			d.opts.Logger.Warn("a member is short of disk space", "node_id", from, "free_bytes", r.free, "reserve_bytes",
+			d.opts.Logger.Warn("a member is low on disk space", "node_id", from, "free_bytes", r.free, "reserve_bytes",
 				r.reserve)
 		} else {
 			d.opts.Logger.Info("a member has disk space again", "node_id", from, "free_bytes", r.free)
@@ -124,8 +124,7 @@ func (d *memberDisks) updateQuorum() {
 		low[p.ID] = r.low
 		votes[p.ID] = p.Active && !r.low
 		if m, ok := st.Members.Get(p.ID); r.low && ok && !m.Role.Learns() {
-			details = append(details, fmt.Sprintf("%d bytes are free on the disk of node %d, which keeps %d for segments "+
-				"and its log", r.free, p.ID, r.reserve))
+			details = append(details, fmt.Sprintf("%d bytes are free on the disk of node %d, which reserves %d for segments and its log", r.free, p.ID, r.reserve))
 		}
 	}
 	d.low.Store(&low)
@@ -133,7 +132,7 @@ func (d *memberDisks) updateQuorum() {
 		d.fault.Store(nil)
 		return
 	}
-	fault := "too few of the members that are up have disk space: " + strings.Join(details, "; ") + "; free space and retry"
+	fault := "too few of the running members have disk space: " + strings.Join(details, "; ") + "; free space and retry"
 	d.fault.Store(&fault)
 }
 

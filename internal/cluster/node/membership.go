@@ -23,7 +23,7 @@ func (n *Node) Join(ctx context.Context, r nodeapi.JoinRequest) (nodeapi.JoinRes
 	}
 	out := nodeapi.JoinResult{NodeID: c.IDIn(c.members), ClusterID: n.identity.record.ClusterID, LedgerID: n.identity.record.LedgerID()}
 	if out.NodeID == 0 {
-		return out, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "the node has joined, and was removed again since"}
+		return out, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "the node joined but has since been removed"}
 	}
 	for _, m := range c.members.Members {
 		out.Members = append(out.Members, memberView(m))
@@ -121,9 +121,9 @@ func (s *changeSubmitter) submit(ctx context.Context, c *confChange) error {
 	case err := <-c.done:
 		return err
 	case <-ctx.Done():
-		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the change of the cluster was not confirmed in time"}
+		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the cluster change was not confirmed in time"}
 	case <-s.lifecycle.ended:
-		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the node ended before the change of the cluster was confirmed"}
+		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the node stopped before the cluster change was confirmed"}
 	}
 }
 
@@ -147,7 +147,7 @@ func (s *changeSubmitter) enqueue(c *confChange) error {
 	}
 	c.Keyed = s.ledger.Access().Protected()
 	if !s.inbox.addChange(c) {
-		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many changes of the cluster wait already"}
+		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many cluster changes are pending"}
 	}
 	s.inbox.wake()
 	return nil

@@ -349,7 +349,7 @@ func TestWipedInitialMember(t *testing.T) {
 	}
 	c.restart(wiped)
 	c.tick(60)
-	if st := m.node.Status(); st.Ready || st.TreeSize > 0 || !strings.Contains(st.Fault, "join it anew") {
+	if st := m.node.Status(); st.Ready || st.TreeSize > 0 || !strings.Contains(st.Fault, "join it again") {
 		t.Fatalf("the wiped node was accepted: %+v", st)
 	}
 	if !told {

@@ -190,7 +190,7 @@ func (n *Node) ReceiveSecret(from uint64, payload []byte) {
 	}
 	if err := n.signer.TakeSecret(from, payload); err != nil {
 		n.metrics.badRequests.Inc()
-		n.opts.Logger.Warn("a peer has sent a key that is none", "from", from)
+		n.opts.Logger.Warn("received an invalid signing key from a peer", "from", from)
 	}
 }
 

@@ -125,7 +125,7 @@ func (n *Node) fail(err error) {
 		n.lifecycle.failure.Store(&err)
 		n.health.updateLocalReads()
 		if !errors.Is(err, failover.ErrReopen) {
-			n.opts.Logger.Error("this node stops serving", "error", err)
+			n.opts.Logger.Error("node failed and stopped serving", "error", err)
 		}
 		n.rebuilder.markIfCorrupt(err)
 		close(n.lifecycle.failed)
@@ -158,7 +158,7 @@ func (n *Node) Retire(ctx context.Context) {
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		if err := n.Transfer(limited, 0); err != nil {
-			n.opts.Logger.Warn("leadership could not be handed over", "error", err)
+			n.opts.Logger.Warn("failed to transfer leadership", "error", err)
 		}
 	}
 	limited, cancel := context.WithTimeout(ctx, timeout)

@@ -22,7 +22,7 @@ func Open(opts Options) (_ *Node, err error) {
 	opts = opts.withDefaults()
 	n := newNode(opts)
 	if err := opts.FS.MkdirAll(opts.Dir); err != nil {
-		return nil, fmt.Errorf("make data directory: %w", err)
+		return nil, fmt.Errorf("create data directory: %w", err)
 	}
 	if n.lock, err = opts.FS.Lock(path.Join(opts.Dir, identity.LockName)); err != nil {
 		return nil, err
@@ -148,7 +148,7 @@ func (n *Node) openLedgerForRebuild(lo ledger.Options, reason string) error {
 	if n.ledger, err = ledger.Open(lo); err != nil {
 		return err
 	}
-	n.opts.Logger.Error("the state of this node is not used; it is rebuilt from the other members", "reason", reason)
+	n.opts.Logger.Error("discarding the local state and rebuilding it from the other members", "reason", reason)
 	n.rebuilding.Store(true)
 	return nil
 }

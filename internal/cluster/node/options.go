@@ -47,9 +47,9 @@ type Options struct {
 	// archive. With Tier, the new cluster takes over the archive once it has a leader; TakeArchive
 	// does so earlier. A directory that already has an identity ignores Restore.
 	Restore *archive.Published
-	// FoundAs is the cluster ID to use when a new directory bootstraps a cluster alone. The default
-	// is random.
-	FoundAs string
+	// BootstrapClusterID is the cluster ID to use when a new directory bootstraps a cluster alone.
+	// The default is random.
+	BootstrapClusterID string
 	// Eager makes this initial member campaign immediately in the first election. Set it on one of
 	// several members that start at the same time.
 	Eager bool

@@ -54,7 +54,7 @@ func (p *leaderPlacement) tickRegions(now instant) {
 	}
 	if to := work.Transfer; to.ID != 0 && p.raft.core.Transfer(to.ID) == nil {
 		p.metrics.regionTransfers.Inc()
-		p.opts.Logger.Info("leadership goes to a preferred region", "region", to.Region, "node", to.ID)
+		p.opts.Logger.Info("transferring leadership to a preferred region", "region", to.Region, "node", to.ID)
 	}
 }
 
@@ -80,6 +80,6 @@ func (p *leaderPlacement) transferLeadershipIfDiskLow() {
 		if p.descriptors.exhausted.Load() {
 			reason = "this node has too many open files"
 		}
-		p.opts.Logger.Warn(reason+"; leadership goes to another one", "node_id", to)
+		p.opts.Logger.Warn(reason+"; transferring leadership", "node_id", to)
 	}
 }

@@ -84,7 +84,7 @@ func (pr *proposer) rejectUnsupported() {
 	}
 	pr.queue.filter(func(p *proposal) bool {
 		if isUnsupported(p) {
-			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "not every member understands keys yet"}})
+			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "not all members support access keys yet"}})
 		}
 		return !isUnsupported(p)
 	})

@@ -81,7 +81,7 @@ func (ri *readIndexer) barrier(ctx context.Context) error {
 	case <-ctx.Done():
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the read could not be confirmed in time"}
 	case <-ri.lifecycle.ended:
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node has ended"}
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node has stopped"}
 	}
 }
 
@@ -116,11 +116,11 @@ func (ri *readIndexer) beginPolled(deadline time.Time, notify func()) func() (er
 // *nodeapi.Unavailable.
 func (ri *readIndexer) enqueue(r *readRequest) error {
 	if fault := ri.health.fault(); fault != "" {
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node serves no reads: " + fault}
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot serve reads: " + fault}
 	}
 	if ri.count.Add(1) > int64(ri.opts.MaxQueue) {
 		ri.count.Add(-1)
-		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many reads wait already"}
+		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many reads are pending"}
 	}
 	ri.inbox.addRead(r)
 	ri.inbox.wake()

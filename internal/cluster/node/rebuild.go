@@ -69,9 +69,9 @@ func (r *rebuilder) markIfCorrupt(cause error) {
 	}
 	switch marked, err := r.writeMarker(cause); {
 	case err != nil:
-		r.opts.Logger.Error("that the state must be rebuilt could not be noted", "error", err)
+		r.opts.Logger.Error("failed to write the rebuild marker", "error", err)
 	case marked:
-		r.opts.Logger.Error("the state of this node must be rebuilt, which the next start does from the other members",
+		r.opts.Logger.Error("the local state must be rebuilt; the next start will fetch it from the other members",
 			"reason", cause)
 	}
 }
@@ -129,8 +129,8 @@ func (r *rebuilder) checkLogContinuity() error {
 	index, _, _ := r.ledger().SealPoint()
 	if first := r.log.FirstIndex(); first > index+1 {
 		return &vfs.CorruptError{File: path.Join(r.opts.Dir, identity.ManifestName), Reason: fmt.Sprintf(
-			"it ends at raft index %d, or is missing, and the log begins at %d; restore the manifest and the segments from "+
-				"a backup", index, first)}
+			"it is missing or ends at raft index %d, but the log starts at %d; restore the manifest "+
+				"and the segments from a backup", index, first)}
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func (r *rebuilder) finishInstallation() error {
 			hs.Term, hs.Vote = term, 0
 		}
 		hs.Commit = max(hs.Commit, index)
-		r.opts.Logger.Info("the log begins anew behind a snapshot", "index", index, "term", term)
+		r.opts.Logger.Info("resetting the log to a snapshot", "index", index, "term", term)
 		if err := r.log.Reset(index, term, hs); err != nil {
 			return err
 		}
@@ -261,7 +261,7 @@ func (n *Node) finishRebuild() (done bool, err error) {
 		n.fail(err)
 		return true, err
 	}
-	n.opts.Logger.Info("the state of this node is rebuilt", "applied_index", snap.Index)
+	n.opts.Logger.Info("rebuilt the local state", "applied_index", snap.Index)
 	n.rebuilding.Store(false)
 	if !n.opts.Manual {
 		n.startLoops()

@@ -44,7 +44,7 @@ func TestLogReclaimsSpaceBeforeRejecting(t *testing.T) {
 			if _, err := c.write(lead, "more", "x"); err != nil {
 				t.Fatalf("write with half a log file too little free; the log has %d bytes and had %d: %v", lead.log.DiskBytes(), kept, err)
 			}
-			if log.count("short of disk space") > 0 {
+			if log.count("low on disk space") > 0 {
 				t.Error("the disk was temporarily reported as low")
 			}
 			if !lead.log.Prepared() {

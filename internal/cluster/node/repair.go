@@ -32,7 +32,7 @@ func (r *segmentRepairer) reportCorruption(err error) {
 	if !errors.As(err, &corrupt) || path.Base(path.Dir(corrupt.File)) != identity.SegmentDir {
 		return
 	}
-	r.opts.Logger.Error("a segment is damaged", "error", err)
+	r.opts.Logger.Error("found a corrupt segment", "error", err)
 	id, problem := strings.TrimSuffix(path.Base(corrupt.File), path.Ext(corrupt.File)), nodeapi.Line(corrupt.Error())
 	r.mu.Lock()
 	c := r.copier

@@ -68,18 +68,19 @@ func checkRestore(opts *Options, p *archive.Published, id *identity.Record) erro
 	}
 	switch {
 	case opts.Join != nil:
-		return reject("a node that joins a cluster gets its state from that")
+		return reject("a joining node gets its state from the cluster")
 	case opts.Ledger.Cold == nil && opts.Tier == nil && p.State.Segments[0].Object.Exists():
-		return reject("no object store is configured, and its segments are in one")
+		return reject("the segments are in an object store, but none is configured")
 	case len(p.Identity.LedgerID) > identity.MaxLedgerIDBytes:
-		return reject("the archive is of ledger %.80q…, and a ledger's name has at most %d bytes", p.Identity.LedgerID,
+		return reject("the archive's ledger ID %.80q… is longer than %d bytes", p.Identity.LedgerID,
 			identity.MaxLedgerIDBytes)
 	}
 	if id.FirstCluster = p.Identity.LedgerID; id.FirstCluster == id.ClusterID {
 		id.FirstCluster = ""
 	}
 	if origin := opts.Ledger.Origin; origin != "" && origin != p.Identity.Origin {
-		return reject("the archive's checkpoints have the origin %.200q, and this ledger's would have %.200q; leave signing.origin away",
+		return reject("the archive's checkpoints have the origin %.200q, but the configuration specifies "+
+			"%.200q; omit signing.origin",
 			p.Identity.Origin, origin)
 	}
 	return nil
@@ -87,9 +88,9 @@ func checkRestore(opts *Options, p *archive.Published, id *identity.Record) erro
 
 // TakeArchive reads the state that is published in the store of opts.Tier and takes over the
 // archive for the new cluster, after which no other cluster can publish to it. It returns opts with
-// Restore set, and with FoundAs set if this node bootstraps the cluster alone. It does not modify a
-// backup (tier.Options.Backup). Multiple initial members have yet to agree on their cluster, so
-// their leader takes over the archive later.
+// Restore set, and with BootstrapClusterID set if this node bootstraps the cluster alone. It does
+// not modify a backup (tier.Options.Backup). Multiple initial members have yet to agree on their
+// cluster, so their leader takes over the archive later.
 //
 // TakeArchive can be called again after an interrupted start or any error, preferably with the
 // options that it returned. It returns a *RefusedError, or an error from archive.Read or
@@ -105,13 +106,13 @@ func TakeArchive(ctx context.Context, opts Options) (Options, error) {
 	if opts.Restore = p; !opts.bootstrapsAlone() {
 		return opts, nil
 	}
-	if opts.FoundAs == "" {
-		opts.FoundAs = identity.DrawCluster(newRand(&opts)).String()
+	if opts.BootstrapClusterID == "" {
+		opts.BootstrapClusterID = identity.DrawCluster(newRand(&opts)).String()
 	}
 	if opts.Tier.Backup {
 		return opts, nil
 	}
-	latest, err := archive.TakeOver(ctx, opts.Tier.Store, func(archive.Latest) string { return opts.FoundAs })
+	latest, err := archive.TakeOver(ctx, opts.Tier.Store, func(archive.Latest) string { return opts.BootstrapClusterID })
 	if err == nil && latest.Version != p.Version {
 		p, err = archive.ReadVersion(ctx, opts.Tier.Store, latest)
 	}

@@ -46,7 +46,7 @@ func parseRollbackNotice(b []byte) (rollbackNotice, error) {
 
 // ErrPutBack is the fatal error of a node whose directory was restored from an older copy. The node
 // already has a new instance and should be reopened.
-var ErrPutBack = errors.New("the directory of this node was put back from an older copy, so it joins the others anew")
+var ErrPutBack = errors.New("the directory of this node was put back from an older copy, so the node must rejoin the cluster")
 
 func rollbackReason(id uint64) string {
 	return fmt.Sprintf("node %d has lost entries that it had acknowledged: its directory was put back from an older copy", id)
@@ -62,8 +62,8 @@ func (in *introducer) sendRollbackNotices() {
 		if m, ok := st.Members.Get(p.ID); p.Lost && ok {
 			if m.Role == raft.Voter && !slices.Contains(in.loggedIDs, p.ID) {
 				in.loggedIDs, in.rollbackSeenAt = append(in.loggedIDs, p.ID), in.raft.ticks
-				in.opts.Logger.Error(rollbackReason(p.ID)+"; it counts for nothing until it has joined anew, which it does by itself "+
-					"once the other voters are enough to decide that", "node", p.ID)
+				in.opts.Logger.Error(rollbackReason(p.ID)+"; it does not count toward a quorum until it has rejoined, which it does automatically "+
+					"once the other voters form a quorum", "node", p.ID)
 			}
 			if in.supportsRollbackNotice(p.ID) {
 				in.net.SendRequest(p.ID, rollbackNotice{p.Instance, m.Role == raft.Joining && !st.MembersPending}.encode())
@@ -94,7 +94,7 @@ func (in *introducer) handleRollbackNotice(from uint64, payload []byte) error {
 		id.Instance = identity.DrawInstance(in.rand)
 	})
 	if err != nil {
-		in.opts.Logger.Error("the new instance of this node could not be written; it is tried again", "error", err)
+		in.opts.Logger.Error("failed to write this node's new instance; will retry", "error", err)
 		return nil
 	}
 	in.fail(ErrPutBack)

@@ -165,7 +165,7 @@ func (ra *rootAgreement) agreedCommands() (cmds []ledger.Want, err error) {
 		switch {
 		case agreed && root != c:
 			return nil, &ledger.DivergedError{What: fmt.Sprintf("the ledger's first %d entries", c.Size), Detail: fmt.Sprintf(
-				"a quorum has root %v, own root %v", root.Root, c.Root)}
+				"a quorum has root %v, but the local root is %v", root.Root, c.Root)}
 		case agreed: // this check covers the earlier ones
 			return append(cmds, ledger.CheckWant(c)), nil
 		}
@@ -179,7 +179,7 @@ func appendAgreed(cmds []ledger.Want, own, quorum tlog.Descriptor, agreed bool) 
 	switch {
 	case agreed && quorum != own:
 		return nil, &ledger.DivergedError{What: "segment " + own.ID(), Detail: fmt.Sprintf(
-			"a quorum has root %v of %d entries, own root %v of %d", quorum.Root, quorum.Entries, own.Root, own.Entries)}
+			"a quorum has root %v over %d entries, but the local root is %v over %d", quorum.Root, quorum.Entries, own.Root, own.Entries)}
 	case agreed:
 		cmds = append(cmds, ledger.RecordWant(own))
 	}

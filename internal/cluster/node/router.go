@@ -46,7 +46,7 @@ func (r *frameRouter) handleFrames(frames []frame) error {
 		if f.message.Kind == 0 {
 			if err := r.handleRequest(f.from, f.request); err != nil {
 				r.metrics.badRequests.Inc()
-				r.opts.Logger.Warn("a request of a peer makes no sense and was dropped", "from", f.from, "error", err)
+				r.opts.Logger.Warn("dropped a malformed request from a peer", "from", f.from, "error", err)
 			}
 			continue
 		}

@@ -38,7 +38,7 @@ func (n *Node) Provable(ctx context.Context, start, end []byte, size uint64) err
 // the node is rebuilding.
 func (n *Node) Scrub(ctx context.Context) (nodeapi.ScrubResult, error) {
 	if n.rebuilding.Load() {
-		return nodeapi.ScrubResult{}, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is being rebuilt: what it fetches is verified"}
+		return nodeapi.ScrubResult{}, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is being rebuilt, and verifies all data as it fetches it"}
 	}
 	return n.scrubber.Pass(ctx)
 }
@@ -108,9 +108,9 @@ func (m *manualMaintenance) sealForProof(ctx context.Context, start, end []byte,
 	select {
 	case <-pause.C:
 	case <-ctx.Done():
-		return incompleteError("the proof waits for what is not sealed yet", ctx.Err())
+		return incompleteError("the proof requires entries that are not sealed yet", ctx.Err())
 	case <-m.lifecycle.ended:
-		return incompleteError("the proof waits for what is not sealed yet", ledger.ErrClosed)
+		return incompleteError("the proof requires entries that are not sealed yet", ledger.ErrClosed)
 	}
 	defer func() { m.sealedAt = time.Now() }()
 	_, err := m.sealCommitted(ctx)
@@ -126,7 +126,7 @@ func (m *manualMaintenance) sealCommitted(ctx context.Context) (through uint64, 
 	}
 	through = result.Receipt.FirstSeq
 	if err := m.ledger.WaitInstalled(ctx, through); err != nil {
-		return 0, incompleteError("sealed, but not all is in segments yet", err)
+		return 0, incompleteError("the entries are sealed, but not all are in segments yet", err)
 	}
 	return through, nil
 }
@@ -140,7 +140,7 @@ func (m *manualMaintenance) compact(ctx context.Context, all bool) (nodeapi.Comp
 	before := m.ledger.Manifest().Segments
 	for {
 		if err := m.ledger.WaitMerges(ctx); err != nil {
-			return nodeapi.CompactResult{}, incompleteError("not all merges are done yet", err)
+			return nodeapi.CompactResult{}, incompleteError("not all compactions have finished", err)
 		}
 		cmds := m.ledger.MergesLeft(all)
 		if len(cmds) == 0 {
@@ -165,12 +165,12 @@ func (m *manualMaintenance) acquire(ctx context.Context, semaphore chan struct{}
 	case semaphore <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "another " + operation + " is still under way"}
+		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "another " + operation + " is still in progress"}
 	case <-m.lifecycle.ended:
 		if m.lifecycle.err() != nil {
-			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node has failed and begins no " + operation}
+			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node has failed and cannot start a " + operation}
 		}
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node is being stopped"}
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node is stopping"}
 	}
 }
 

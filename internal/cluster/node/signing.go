@@ -98,7 +98,7 @@ func (q *signatureQueue) submit(data []byte) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.commands) >= maxQueuedSignatures {
-		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "the log takes no more signatures now"}
+		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many signatures are queued for the log"}
 	}
 	q.commands = append(q.commands, data)
 	q.inbox.wake()

@@ -105,14 +105,14 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 		out.Version = "" // it was downgraded to a version that does not report one
 	}
 	if out.LevelKnown && out.Level < st.Members.Level {
-		out.Healthy, out.Detail = false, fmt.Sprintf("its program is too old for this cluster: it understands level %d, and the "+
-			"cluster speaks level %d; start a newer version there", out.Level, st.Members.Level)
+		out.Healthy, out.Detail = false, fmt.Sprintf("its program is too old for this cluster: it supports feature level %d, but the cluster "+
+			"is at level %d; upgrade that node", out.Level, st.Members.Level)
 	}
 	if i := slices.IndexFunc(peers, func(p raft.PeerStatus) bool { return p.ID == m.ID }); i >= 0 && peers[i].Lost {
 		out.Healthy, out.Detail = false, rollbackReason(m.ID)
 	}
 	if r.leaderStatus.isDiskLow(m.ID) {
-		out.Healthy, out.Detail = false, "its disk is full: less than the reserve is free"
+		out.Healthy, out.Detail = false, "its disk is full: free space is below the reserve"
 	}
 	out.Lag = last - min(out.MatchIndex, last)
 	return out

@@ -359,7 +359,7 @@ func TestTakeArchiveSingleNode(t *testing.T) {
 		if err := c.tryOpen(m); !errors.Is(err, errPowerCut) {
 			t.Fatalf("after %d changes: %v", cuts, err)
 		}
-		m.hook, m.fsys, m.opts.FoundAs = hook, m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), ""
+		m.hook, m.fsys, m.opts.BootstrapClusterID = hook, m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), ""
 		if between {
 			other := Options{NodeID: 1, Seed: 7, Tier: m.opts.Tier}
 			mustTakeArchive(t, &other)

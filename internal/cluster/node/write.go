@@ -77,7 +77,7 @@ func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledg
 		case i == len(chain):
 			err = rejection
 		default:
-			err = &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the write was not proposed, since one before it was not"}
+			err = &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the write was not proposed because an earlier write in the chain was not"}
 		}
 		out[i].Err = cmp.Or(err, out[i].Err)
 	}
@@ -116,7 +116,7 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command) (*pro
 	if err != nil {
 		if ctx.Err() != nil && !isColdError(err) {
 			return nil, &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
-				Detail: "what the write depends on could not be looked up in time; it had not been proposed"}
+				Detail: "the write's preconditions could not be looked up in time; it was not proposed"}
 		}
 		return nil, err
 	}
@@ -183,7 +183,7 @@ func (s *submitter) applyBackpressure(ctx context.Context, bytes int) {
 // *nodeapi.Unavailable.
 func (s *submitter) enqueue(proposals ...*proposal) error {
 	if fault := s.health.fault(); fault != "" {
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node takes no writes: " + fault}
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot accept writes: " + fault}
 	}
 	for i, p := range proposals {
 		if rejection := s.queue.reserve(p); rejection != nil {
@@ -206,7 +206,7 @@ func (s *submitter) awaitOutcome(ctx context.Context, p *proposal) (ledger.Resul
 	case <-ctx.Done():
 		return s.abandonProposal(p, "the write was not confirmed in time")
 	case <-s.lifecycle.ended:
-		return s.abandonProposal(p, "the node ended before the write was confirmed")
+		return s.abandonProposal(p, "the node stopped before the write was confirmed")
 	}
 }
 
@@ -220,7 +220,7 @@ func (s *submitter) finishProposal(p *proposal, o outcome) (ledger.Result, error
 // and unknown otherwise.
 func (s *submitter) abandonProposal(p *proposal, reason string) (ledger.Result, error) {
 	if p.state.CompareAndSwap(proposalQueued, proposalWithdrawn) {
-		return ledger.Result{}, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: reason + "; it had not been proposed"}
+		return ledger.Result{}, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: reason + "; it was not proposed"}
 	}
 	select {
 	case o := <-p.done: // resolved concurrently
