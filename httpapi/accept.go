@@ -8,13 +8,14 @@ import (
 	"strings"
 )
 
-// negotiate is prefers for an answer that depends on it.
+// negotiate reports whether the client prefers one of the media types to JSON, and marks the
+// response as varying by Accept.
 func (rw *responseWriter) negotiate(media ...string) bool {
 	rw.addVary("Accept")
-	return prefers(rw.req.Header, media...)
+	return prefersMediaType(rw.req.Header, media...)
 }
 
-// vary tells caches of one more header of the request that the answer depends on.
+// addVary adds a request header name to the response's Vary header.
 func (rw *responseWriter) addVary(name string) {
 	h := rw.w.Header()
 	if before := h.Get("Vary"); before != "" {
@@ -23,10 +24,11 @@ func (rw *responseWriter) addVary(name string) {
 	h.Set("Vary", name)
 }
 
-// prefers says that the client asks in Accept (RFC 9110 §12.5.1) for one of the media types rather than for JSON, which is
-// the default: it names one, with a weight above that of JSON, or the same and before it. A wildcard that covers JSON counts
-// for it by its weight alone: it is sent by those who do not care.
-func prefers(h http.Header, media ...string) bool {
+// prefersMediaType reports whether the Accept header (RFC 9110 §12.5.1) prefers one of the media
+// types to JSON, which is the default. The type must be named explicitly, with a higher weight than
+// JSON, or with the same weight and listed first. A wildcard that matches JSON contributes only its
+// weight and not its position, because clients that send one have no preference.
+func prefersMediaType(h http.Header, media ...string) bool {
 	var best, json float64 // weights
 	bestAt, jsonAt, jsonBy := 0, math.MaxInt, -1
 	at := 0
@@ -35,17 +37,17 @@ func prefers(h http.Header, media ...string) bool {
 			name, params, _ := strings.Cut(item, ";")
 			name = strings.TrimSpace(name)
 			at++
-			// The most specific name that covers JSON has the say.
+			// The most specific media range that matches JSON determines its weight.
 			switch by := slices.IndexFunc([]string{"*/*", "application/*", "application/json"}, func(n string) bool {
 				return strings.EqualFold(name, n)
 			}); {
 			case by > jsonBy:
-				jsonBy, json = by, weight(params)
+				jsonBy, json = by, parseWeight(params)
 				if by == 2 {
 					jsonAt = at
 				}
 			case by < 0 && slices.ContainsFunc(media, func(m string) bool { return strings.EqualFold(name, m) }):
-				if w := weight(params); w > best {
+				if w := parseWeight(params); w > best {
 					best, bestAt = w, at
 				}
 			}
@@ -54,8 +56,8 @@ func prefers(h http.Header, media ...string) bool {
 	return best > json || best > 0 && best == json && bestAt < jsonAt
 }
 
-// weight returns the q parameter, 1 when there is none.
-func weight(params string) float64 {
+// parseWeight returns the q parameter, or 1 if there is none.
+func parseWeight(params string) float64 {
 	for param := range strings.SplitSeq(params, ";") {
 		name, value, _ := strings.Cut(strings.TrimSpace(param), "=")
 		if strings.EqualFold(name, "q") {

@@ -15,7 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// document is an answer, to be altered.
+// document is a decoded JSON response that a test modifies.
 type document map[string]any
 
 func (d document) segments() []any { return d["segments"].([]any) }
@@ -24,18 +24,18 @@ func (d document) segment(i int) document { return d.segments()[i].(map[string]a
 
 func (d document) list(name string) []any { return d[name].([]any) }
 
-func add(v any, n float64) float64 { return v.(float64) + n }
+func addNumber(v any, n float64) float64 { return v.(float64) + n }
 
-// TestAlteredAnswers does to good answers what a server would do that has something to hide. The test of forged ones does more, and names
-// none of it.
-func TestAlteredAnswers(t *testing.T) {
-	x, checks := answers(t)
+// TestAlteredProofs applies named modifications to valid proofs, as a server that hides data would.
+// The forger tests cover more cases at random.
+func TestAlteredProofs(t *testing.T) {
+	x, checks := sampleProofs(t)
 	sealed := x.l.Manifest().TreeSize
 	old, err := x.Covering(t.Context(), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	x.write("later", tlog.OpPut, "")
+	x.writeKey("later", tlog.OpPut, "")
 	const absent, present, complete = "/v1/proof/latest/%6e%6f%6e%65", "/v1/proof/latest/%61", "/v1/proof/range?start=a&end=b&limit=2"
 	if n := len(readDocument(t, x.get(absent)).segments()); n < 2 {
 		t.Fatalf("the ledger has %d segments, too few for this test", n)
@@ -54,10 +54,10 @@ func TestAlteredAnswers(t *testing.T) {
 			}
 			delete(d, "seq")
 		}},
-		"segments are swapped":   {absent + " " + complete, func(d document) { slices.Reverse(d.segments()) }},
-		"a segment stands twice": {absent + " " + complete, func(d document) { d["segments"] = append(d.segments()[:1:1], d.segments()...) }},
-		"it is as of more":       {absent + " " + present + " " + complete, func(d document) { d["as_of"] = add(d["as_of"], 1) }},
-		"another checkpoint":     {absent + " " + present + " " + complete, func(d document) { d["checkpoint"] = old.Note }},
+		"segments are swapped":    {absent + " " + complete, func(d document) { slices.Reverse(d.segments()) }},
+		"a segment is duplicated": {absent + " " + complete, func(d document) { d["segments"] = append(d.segments()[:1:1], d.segments()...) }},
+		"it is as of more":        {absent + " " + present + " " + complete, func(d document) { d["as_of"] = addNumber(d["as_of"], 1) }},
+		"another checkpoint":      {absent + " " + present + " " + complete, func(d document) { d["checkpoint"] = old.Note }},
 		"no signature": {absent + " " + present + " " + complete, func(d document) {
 			d["checkpoint"], _, _ = strings.Cut(d["checkpoint"].(string), "\n\n")
 			d["checkpoint"] = d["checkpoint"].(string) + "\n"
@@ -65,7 +65,7 @@ func TestAlteredAnswers(t *testing.T) {
 		"another descriptor": {absent + " " + complete, func(d document) { d.segment(0)["value"] = d.segment(1)["value"] }},
 		"another index": {absent + " " + present, func(d document) {
 			entry := document(d.segment(0)["entry"].(map[string]any))
-			entry["index"] = add(entry["index"], -1)
+			entry["index"] = addNumber(entry["index"], -1)
 		}},
 		"a leaf of two is left out":  {absent, func(d document) { d.segment(0)["leaves"] = d.segment(0).list("leaves")[:1] }},
 		"the other leaf is left out": {absent + " " + present, func(d document) { d.segment(0)["leaves"] = d.segment(0).list("leaves")[1:] }},
@@ -73,13 +73,13 @@ func TestAlteredAnswers(t *testing.T) {
 		"leaves of another segment":  {absent, func(d document) { d.segment(0)["leaves"] = d.segment(1)["leaves"] }},
 		"the ordinals are others": {absent, func(d document) {
 			for _, leaf := range d.segment(0).list("leaves") {
-				leaf.(map[string]any)["ordinal"] = add(leaf.(map[string]any)["ordinal"], 1)
+				leaf.(map[string]any)["ordinal"] = addNumber(leaf.(map[string]any)["ordinal"], 1)
 			}
 		}},
 		"it is not found":       {present, func(d document) { d["found"] = false }},
 		"it is found":           {absent, func(d document) { d["found"] = true }},
 		"it was never written":  {present, func(d document) { delete(d, "seq") }},
-		"an older version":      {present, func(d document) { d["seq"] = add(d["seq"], -1) }},
+		"an older version":      {present, func(d document) { d["seq"] = addNumber(d["seq"], -1) }},
 		"another key":           {present, func(d document) { d["key"] = "b" }},
 		"an unknown member":     {absent + " " + complete, func(d document) { d["except"] = "this" }},
 		"one deep inside":       {absent + " " + complete, func(d document) { d.segment(0)["except"] = "this" }},
@@ -89,7 +89,7 @@ func TestAlteredAnswers(t *testing.T) {
 		"it ends sooner":        {complete, func(d document) { delete(d, "next") }},
 		"it ends later":         {complete, func(d document) { d["end"] = "a0" }},
 		"it has another end":    {complete, func(d document) { delete(d, "end") }},
-		"records begin further": {complete, func(d document) { d.segment(0)["first"] = add(d.segment(0)["first"], 1) }},
+		"records begin further": {complete, func(d document) { d.segment(0)["first"] = addNumber(d.segment(0)["first"], 1) }},
 	} {
 		for target := range strings.FieldsSeq(alter.targets) {
 			d := readDocument(t, x.get(target))
@@ -99,7 +99,8 @@ func TestAlteredAnswers(t *testing.T) {
 				t.Fatal(err)
 			}
 			err = checks[target](b)
-			if name == "it is as of nothing" && err == nil && target != complete { // that is true, and it says so
+			// this claim is true: it covers no entries
+			if name == "it is as of nothing" && err == nil && target != complete {
 				_, err = client.CheckLatest(b, client.LatestClaim{Key: map[string]string{absent: "none", present: "a"}[target], AsOf: sealed})
 			}
 			if (err == nil) != (name == "nothing") || err != nil && !client.Refused(err) {
@@ -117,9 +118,9 @@ func readDocument(t *testing.T, b []byte) (d document) {
 	return d
 }
 
-// TestClientProves: the client's own methods, over HTTP.
+// TestClientProves tests the client's proof methods over HTTP.
 func TestClientProves(t *testing.T) {
-	x, _ := answers(t)
+	x, _ := sampleProofs(t)
 	server := httptest.NewServer(x.api)
 	defer server.Close()
 	c, err := client.New([]string{server.URL}, client.Options{Verifiers: []string{x.key.Verifier()}, Rounds: 1})
@@ -148,7 +149,7 @@ func TestClientProves(t *testing.T) {
 			}
 		}
 		want := map[string]bool{}
-		for _, key := range append(lifeKeys(), "first") {
+		for _, key := range append(fixtureKeys(), "first") {
 			if strings.HasPrefix(key, o.Prefix) && key >= o.Start && (o.End == "" || key < o.End) {
 				want[key] = true
 			}
@@ -157,8 +158,8 @@ func TestClientProves(t *testing.T) {
 			t.Errorf("%+v: %v, want %v", o, got, want)
 		}
 	}
-	// The age of an answer is that of what it is as of, with what is not sealed yet.
-	x.write("later", tlog.OpPut, "")
+	// The age of a proof depends on the state it covers, including unsealed entries.
+	x.writeKey("later", tlog.OpPut, "")
 	now := time.UnixMicro(x.all[len(x.all)-1].Time)
 	aging, err := client.New([]string{server.URL}, client.Options{Verifiers: []string{x.key.Verifier()}, Rounds: 1, MaxAge: 1500 * time.Microsecond,
 		Now: func() time.Time { return now }})

@@ -10,30 +10,31 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// AuditEvent tells of a request that was refused, or that changed or operated something. What a client can write into it is the request
-// id, which is printable ASCII, and the name of a key. Secrets that were pasted there are left out.
+// An AuditEvent describes a request that was rejected, or an administrative request. The only
+// fields that a client controls are the request ID, which is printable ASCII, and the name of an
+// access key. Secrets in those fields are redacted.
 type AuditEvent struct {
 	Time      time.Time  `json:"time"`
-	Event     string     `json:"event"` // one of those below
+	Event     string     `json:"event"` // one of the Audit constants
 	Principal string     `json:"principal,omitempty"`
 	Address   netip.Addr `json:"address,omitzero"`
 	RequestID string     `json:"request_id"`
 	Method    string     `json:"method"`
 	Route     string     `json:"route"`
-	About     string     `json:"about,omitempty"` // the key or the node that was changed
+	About     string     `json:"about,omitempty"` // the access key or node that was changed
 	Status    int        `json:"status"`
-	Outcome   string     `json:"outcome"` // "ok", or the code of the problem
+	Outcome   string     `json:"outcome"` // "ok", or the problem code
 }
 
-// What an AuditEvent tells of.
+// Values of AuditEvent.Event.
 const (
 	AuditRefused = "refused" // 401, 403 or 429
-	AuditKey     = "key"     // keys were shown or changed
-	AuditMember  = "member"  // the members or their leader were changed
-	AuditAdmin   = "admin"   // another task of an operator
+	AuditKey     = "key"     // access keys were listed or changed
+	AuditMember  = "member"  // the membership or the leader was changed
+	AuditAdmin   = "admin"   // any other administrative operation
 )
 
-// audit tells of the call, if it is one to tell of, once it has been answered.
+// auditRequest reports a finished call to Options.Audit, if the call is auditable.
 func (a *API) auditRequest(c *call) {
 	if a.opt.Audit == nil {
 		return
@@ -44,7 +45,7 @@ func (a *API) auditRequest(c *call) {
 		event = AuditRefused
 	case slices.Contains(c.req.route.needs, access.Administer) && c.req.route.path != "/v1/admin/backup":
 		event = AuditKey
-	case !c.req.route.operates:
+	case !c.req.route.administrative:
 		return
 	case strings.HasPrefix(c.req.route.path, "/cluster/"):
 		event = AuditMember

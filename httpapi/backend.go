@@ -26,9 +26,9 @@ type Backend interface {
 // Always returns an Options.Backend function that always returns b.
 func Always(b Backend) func() Backend { return func() Backend { return b } }
 
-// Reader reads the node's applied state. *ledger.Ledger implements it. Its methods return the errors
-// of package ledger and *vfs.CorruptError. For data that exists only in the object store, they may
-// return tier.ErrUnavailable, possibly wrapped in a *ledger.ColdError.
+// Reader reads the node's applied state. *ledger.Ledger implements it. Its methods return the
+// errors of package ledger and *vfs.CorruptError. For data that exists only in the object store,
+// they may return tier.ErrUnavailable, possibly wrapped in a *ledger.ColdError.
 type Reader interface {
 	EntryReader
 	ProofReader
@@ -36,131 +36,152 @@ type Reader interface {
 
 // EntryReader reads entries and their values.
 type EntryReader interface {
-	// NextSeq is the seq the next entry will get: the ledger's size.
+	// NextSeq returns the seq of the next entry, which is the size of the ledger.
 	NextSeq() uint64
-	// Get returns a live version with its value. *NotFoundError, ErrVersionNotFound.
+	// Get returns a live version with its value. It returns *NotFoundError or ErrVersionNotFound if
+	// there is none.
 	Get(key []byte, sel ledger.Selector) (*ledger.Entry, error)
-	// Peek is Get, except that the Value of an entry may be nil though it has one; ValueSize and ValueHash are set then.
+	// Peek is like Get, but may leave Value nil. In that case ValueSize and ValueHash are set.
 	Peek(key []byte, sel ledger.Selector) (*ledger.Entry, error)
-	// OpenValue opens the value of a put that Peek has found, to be read piece by piece. ErrVersionNotFound.
+	// OpenValue opens the value of a put found by Peek, for reading in chunks. It returns
+	// ErrVersionNotFound if there is no such put.
 	OpenValue(seq uint64) (ledger.Value, error)
-	// History walks the versions of a key with seq < before, newest first, tombstones included. The iterator is empty
-	// when there are none; Exists tells a key never written from one whose versions are all at or after before.
+	// History iterates over the versions of key with seq < before, newest first, including
+	// tombstones. The iterator is empty if there are none. Use Exists to distinguish a key that was
+	// never written from one whose versions all have seq >= before.
 	History(key []byte, before uint64, values bool) (ledger.Iterator, error)
-	// Exists says whether the key was ever written.
+	// Exists reports whether key was ever written.
 	Exists(key []byte) (bool, error)
-	// Scan walks newest live versions in key order.
+	// Scan iterates over the newest live versions in key order.
 	Scan(opts ledger.ScanOptions) (ledger.Iterator, error)
-	// Entries walks the ledger in seq order from a seq up to its present end.
+	// Entries iterates in seq order from the given seq to the current end of the ledger.
 	Entries(from uint64, keysOnly bool) (ledger.Iterator, error)
-	// SeqAtTime returns how many entries have a time at or before t (microseconds): as_of_time t means seqs below that.
+	// SeqAtTime returns the number of entries with a time at or before t, in microseconds. A read
+	// with as_of_time=t sees the seqs below that number.
 	SeqAtTime(t int64) (uint64, error)
 }
 
 // ProofReader reads proofs, tiles, signatures and the manifest.
 type ProofReader interface {
-	// Prove proves the newest version of a key (a tombstone too), or with BySeq that version, under the checkpoint that cover gives;
-	// see ledger.Cover. *NotFoundError when the key was never written, ErrVersionNotFound.
+	// Prove returns an inclusion proof for the newest version of key, which may be a tombstone, or
+	// for the version selected with BySeq. The proof is relative to the checkpoint that cover
+	// returns; see ledger.Cover. Prove returns *NotFoundError if the key was never written, or
+	// ErrVersionNotFound.
 	Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error)
-	// Consistency returns the roots at two sizes, from <= to <= NextSeq, and the RFC 6962 proof between them.
+	// Consistency returns the roots at two tree sizes, from <= to <= NextSeq, and the RFC 6962
+	// consistency proof between them.
 	Consistency(from, to uint64) (fromRoot, toRoot merkle.Hash, proof []merkle.Hash, err error)
-	// TileHashes returns the hashes of a tile of the ledger tree, and AppendBundle appends the entry bundle that goes with one.
-	// merkle.ErrRange when the ledger has too few entries.
+	// TileHashes returns the hashes in a tile of the ledger tree, and AppendBundle appends the
+	// corresponding entry bundle to dst. Both return merkle.ErrRange if the ledger has too few
+	// entries.
 	TileHashes(t merkle.Tile) ([]merkle.Hash, error)
 	AppendBundle(dst []byte, index uint64, width int) ([]byte, error)
-	// Signing is what is known of the ledger's signatures; nil while it has no key.
+	// Signing returns the ledger's signing state, or nil if it has no signing key yet.
 	Signing() *sign.State
-	// KeyChanges returns the signed notes of the changes of those keys, the oldest first.
+	// KeyChanges returns the signed notes that record signing key changes, oldest first.
 	KeyChanges() ([]string, error)
-	// ProveLatest proves which version of a key is the newest in the segments that are recorded and installed here, or that it has none.
-	// ProveRange proves that of a range of keys. ledger.ErrUnrecorded, merkle.ErrRange.
+	// ProveLatest proves which version of key is the newest, or that it has none, among the
+	// segments that are recorded and installed on this node. ProveRange does the same for a key
+	// range. Both can return ledger.ErrUnrecorded or merkle.ErrRange.
 	ProveLatest(key []byte, cover ledger.Cover) (*ledger.LatestProof, error)
 	ProveRange(opts ledger.RangeProofOptions, cover ledger.Cover) (*ledger.RangeProof, error)
-	// Manifest is the recorded state: version, applied index, segments.
+	// Manifest returns the recorded state: version, applied index and segments.
 	Manifest() ledger.ManifestInfo
 }
 
 // Writer appends entries to the ledger.
 type Writer interface {
-	// Write proposes cmd and returns once it is durable on a quorum and applied. Errors: *ledger.NotFoundError,
-	// *ledger.PreconditionError, ledger.ErrIdempotencyMismatch, *vfs.CorruptError, *ledger.ColdError (nothing appended for
-	// any of these), and *nodeapi.Unavailable. The context may have a deadline and never be done.
+	// Write proposes cmd and returns once it is durable on a quorum and applied. Nothing was
+	// appended if the error is *ledger.NotFoundError, *ledger.PreconditionError,
+	// ledger.ErrIdempotencyMismatch, *vfs.CorruptError or *ledger.ColdError. Write can also return
+	// *nodeapi.Unavailable. The context may have a deadline but no Done channel.
 	Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error)
-	// WriteAll is Write of several commands at a time. Each stands for itself, and those that take effect do so in their order.
+	// WriteAll proposes cmds and returns one result per command. Commands succeed or fail
+	// independently; those that succeed are applied in order.
 	WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result
 }
 
 // Synchronizer brings the local state up to date for a read.
 type Synchronizer interface {
-	// Barrier returns once a read of the local state is linearizable: it reflects every write acknowledged before the
-	// call. Errors: *nodeapi.Unavailable.
+	// Barrier returns once a read of the local state is linearizable, meaning that it reflects
+	// every write acknowledged before the call. It can return *nodeapi.Unavailable.
 	Barrier(ctx context.Context) error
-	// Undecided says, of the keys in [start, end), that a read of the local state may miss writes that this node answered with
-	// before it was started again. A nil end is no bound. Errors: *nodeapi.Unavailable.
+	// Undecided returns *nodeapi.Unavailable if a local read of the keys in [start, end) could miss
+	// writes that this node served before it restarted. A nil end means no upper bound.
 	Undecided(start, end []byte) error
-	// Covering returns the signed checkpoint that is shown once it covers so many entries, and has one signed if need be. Errors:
-	// sign.ErrNoSigner while nobody can sign, *nodeapi.Unavailable.
+	// Covering returns the published signed checkpoint once it covers size entries, and requests a
+	// signature if necessary. It returns sign.ErrNoSigner while no member can sign, or
+	// *nodeapi.Unavailable.
 	Covering(ctx context.Context, size uint64) (sign.Signed, error)
-	// Provable prepares proofs of absence, which know of sealed entries only. It returns once they are as of the ledger's first size
-	// entries at least, and know the newest versions of the keys in [start, end); a nil end is no bound. What is missing is sealed.
-	// Errors: *nodeapi.Unavailable.
+	// Provable prepares for proofs of absence, which cover only sealed entries. It returns once
+	// such proofs cover at least the first size entries and the newest versions of the keys in
+	// [start, end), sealing entries as necessary. A nil end means no upper bound. It can return
+	// *nodeapi.Unavailable.
 	Provable(ctx context.Context, start, end []byte, size uint64) error
 }
 
 // Maintainer runs storage maintenance on demand.
 type Maintainer interface {
-	// Seal makes everything committed before the call part of durable, recorded segments.
+	// Seal writes everything that was committed before the call into durable, recorded segments.
 	Seal(ctx context.Context) (nodeapi.SealResult, error)
-	// Compact merges segments until nothing more is due or, with all set, until as few are left as the limits allow.
-	// Errors: *nodeapi.Unavailable.
+	// Compact runs compactions until none is pending. If all is set, it leaves as few segments as
+	// the limits allow. It can return *nodeapi.Unavailable.
 	Compact(ctx context.Context, all bool) (nodeapi.CompactResult, error)
-	// Tier does a round of the cold tier, with evict set one that gives up every local copy that may go. TierStatus is
-	// what this node knows of it, without a Store where there is none; it never blocks. Errors: ledger.ErrNoCold,
-	// *nodeapi.TierError, *tier.Error, *nodeapi.Unavailable.
+	// Tier runs one tiering round. If evict is set, it also removes every local copy that is
+	// eligible for eviction. It can return ledger.ErrNoCold, *nodeapi.TierError, *tier.Error or
+	// *nodeapi.Unavailable.
 	Tier(ctx context.Context, evict bool) (nodeapi.TierResult, error)
-	// Scrub reads and checks every copy that this node has, or reads in the store, and repairs what it can.
+	// Scrub verifies every segment copy that this node holds or reads from the object store, and
+	// repairs what it can.
 	Scrub(ctx context.Context) (nodeapi.ScrubResult, error)
 }
 
 // Membership changes the members, the leader and the feature level of the cluster.
 type Membership interface {
-	// Join, Leave, Promote, Demote and Transfer change the members, or who leads them, from any node, and return once that is
-	// committed. What holds already is no error. Transfer to 0 is to the member that is furthest. Errors:
-	// *nodeapi.ChangeError (nothing was changed) and *nodeapi.Unavailable.
+	// Join, Leave, Promote, Demote and Transfer change the membership or the leader, and return
+	// once the change is committed. They can be called on any node, and succeed if the change is
+	// already in effect. Transfer with id 0 selects the most up-to-date member. They return
+	// *nodeapi.ChangeError if nothing was changed, or *nodeapi.Unavailable.
 	Join(ctx context.Context, r nodeapi.JoinRequest) (nodeapi.JoinResult, error)
 	Leave(ctx context.Context, id uint64) error
 	Promote(ctx context.Context, id uint64) error
 	Demote(ctx context.Context, id uint64) error
 	Transfer(ctx context.Context, id uint64) error
-	// ConfirmUpgrade raises the cluster to the level that all members understand, likewise.
+	// ConfirmUpgrade raises the cluster to the highest feature level that all members support. It
+	// behaves like Join in other respects.
 	ConfirmUpgrade(ctx context.Context) error
-	// Record puts an entry of the audit trail below the reserved prefix, such as members/3. It does nothing in an open ledger. Errors:
-	// *nodeapi.Unavailable.
+	// Record appends an audit trail entry, such as members/3, under the reserved prefix. It does
+	// nothing if the ledger is unprotected. It can return *nodeapi.Unavailable.
 	Record(ctx context.Context, principal, name string, value []byte) error
 }
 
 // KeyManager reads and changes access keys, and replaces the signing key.
 type KeyManager interface {
-	// AwaitLeader gives a node that has just started a moment to learn of the newest keys. It does not say whether it has.
+	// AwaitLeader gives a node that has just started a short time to learn the latest access keys.
+	// It does not report whether it did.
 	AwaitLeader(ctx context.Context)
-	// Access returns the ledger's keys as this node knows them; nil for an open ledger. Errors: *nodeapi.Unavailable, when this node
-	// may not judge by what it knows: it has not caught up, or has heard of no leader for too long.
+	// Access returns this node's view of the access keys, or nil if the ledger is unprotected. It
+	// returns *nodeapi.Unavailable if that view cannot be trusted, because the node has not caught
+	// up or has had no contact with a leader for too long.
 	Access() (*access.Table, error)
-	// ChangeKeys judges a change by the newest keys, and returns once it is durable and applied here. The function is called again when
-	// another change came first. Errors: those of the function, and *nodeapi.Unavailable.
+	// ChangeKeys calls change with the latest key table, and returns once the result is durable and
+	// applied locally. If another change is applied first, change is called again. ChangeKeys
+	// returns the error from change, or *nodeapi.Unavailable.
 	ChangeKeys(ctx context.Context, principal string, change func(*access.Table) (access.Change, error)) error
-	// ReplaceKey gives the ledger a new key to sign with. Errors: *nodeapi.KeyElsewhereError, *nodeapi.ChangeError, sign.ErrNoSigner (nothing
-	// was changed for any of these), and *nodeapi.Unavailable.
+	// ReplaceKey replaces the ledger's signing key. Nothing was changed if the error is
+	// *nodeapi.KeyElsewhereError, *nodeapi.ChangeError or sign.ErrNoSigner. ReplaceKey can also
+	// return *nodeapi.Unavailable.
 	ReplaceKey(ctx context.Context, principal string, r nodeapi.KeyReplacement) (nodeapi.ReplacedKey, error)
 }
 
 // StatusReporter reports the node's state. Its methods never block.
 type StatusReporter interface {
-	// Status is a snapshot of the node's view of itself and the cluster; it never blocks.
+	// Status returns a snapshot of the node's view of itself and the cluster.
 	Status() nodeapi.Status
 	TierStatus() nodeapi.TierStatus
-	// SigningStatus is what this node knows of the ledger's signatures, without an Origin while there is no key. It never blocks.
+	// SigningStatus returns this node's view of checkpoint signing. Origin is empty if there is no
+	// signing key yet.
 	SigningStatus() nodeapi.SigningStatus
-	// Clock says what time it is by this node, the cluster and the ledger. It never blocks.
+	// Clock returns the current time according to this node, the cluster and the ledger.
 	Clock() clock.Report
 }

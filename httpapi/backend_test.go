@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestOneBackendARequest: a request asks once what it is served by, whatever its route does with it.
-func TestOneBackendARequest(t *testing.T) {
+// TestOneBackendPerRequest checks that every route calls Options.Backend exactly once.
+func TestOneBackendPerRequest(t *testing.T) {
 	m, asked := newModel(), 0
 	api := New(Options{Backend: func() Backend {
 		asked++
@@ -20,7 +20,7 @@ func TestOneBackendARequest(t *testing.T) {
 		asked = 0
 		api.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(method, path, strings.NewReader(`{"node_id":2}`)))
 		if asked != 1 {
-			t.Errorf("%s asks %d times for its backend", target, asked)
+			t.Errorf("%s called Options.Backend %d times", target, asked)
 		}
 	}
 }

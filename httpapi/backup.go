@@ -15,28 +15,31 @@ import (
 
 const (
 	maxBackups = 4
-	// maxBackupRequest has room for the names of 250,000 segments.
+	// maxBackupRequest is large enough for the names of 250,000 segments.
 	maxBackupRequest = 16 << 20
-	// backupPause is how long a client may read nothing of a snapshot. It verifies and uploads a segment meanwhile.
-	backupPause = 15 * time.Minute
+	// backupWriteTimeout is how long a client may pause while reading a snapshot. The client
+	// verifies and uploads a segment during such a pause.
+	backupWriteTimeout = 15 * time.Minute
 )
 
-// Snapshots is a Backend that can be backed up.
+// Snapshots is implemented by a Backend that can be backed up.
 type Snapshots interface {
-	// OpenSnapshot returns a snapshot with all that this node has applied. Errors: *nodeapi.Unavailable.
+	// OpenSnapshot returns a snapshot of everything that this node has applied. It can return
+	// *nodeapi.Unavailable.
 	OpenSnapshot(ctx context.Context) (Snapshot, error)
 }
 
-// Snapshot is a state of the ledger that is kept until Close. *backup.Snapshot is the real one.
+// A Snapshot is a state of the ledger that is retained until Close. *backup.Snapshot implements it.
 type Snapshot interface {
-	// Send writes what a backup lacks that has so many entries, and the segments' objects of these names.
+	// Send writes the data that is missing from a backup, given the backup's number of entries and
+	// the names of its segment objects.
 	Send(ctx context.Context, w io.Writer, entries uint64, have []string) error
 	Close()
 }
 
-// backup answers POST /v1/admin/backup.
+// sendBackup serves POST /v1/admin/backup.
 func (h adminHandler) sendBackup(c *call) error {
-	body, err := c.body.readAll(maxBackupRequest, func() error { return badRequest("the body has more than 16 MiB") })
+	body, err := c.body.readAll(maxBackupRequest, func() error { return badRequest("the request body exceeds 16 MiB") })
 	if err != nil {
 		return err
 	}
@@ -45,43 +48,44 @@ func (h adminHandler) sendBackup(c *call) error {
 		Segments []string `json:"segments"`
 	}
 	if len(body) > 0 && (bytes.Count(body, []byte(",")) > maxBackupRequest/64 || json.Unmarshal(body, &has) != nil) {
-		return badRequest(`the body says what the backup has, as {"entries":40,"segments":["<object>"]}, or is empty`)
+		return badRequest(`the request body must be empty or describe the existing backup, as in {"entries":40,"segments":["<object>"]}`)
 	}
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
 	from, ok := h.backend.(Snapshots)
 	if !ok {
-		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server reads an archive; scribe tier copy copies that"}
+		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server reads from an archive and cannot be backed up; use scribe tier copy to copy the archive"}
 	}
-	if err := h.backups.take(); err != nil {
+	if err := h.backups.acquire(); err != nil {
 		return err
 	}
-	defer h.backups.leave()
+	defer h.backups.release()
 	snapshot, err := from.OpenSnapshot(c.req.Context())
 	if err != nil {
 		return err
 	}
 	defer snapshot.Close()
 	if c.resp.startStreaming("application/x-tar") != nil {
-		return nil // there is nobody left to tell
+		return nil // the client has disconnected
 	}
 	out := &backupWriter{c: c, closing: h.closing}
 	w := bufio.NewWriterSize(out, smallBytes)
 	if err = snapshot.Send(c.req.Context(), w, has.Entries, has.Segments); err == nil {
 		err = w.Flush()
 	}
-	if out.gone {
+	if out.disconnected {
 		return nil
 	}
 	return err
 }
 
-// backupWriter sends a snapshot at the caller's rate, while the caller's key is valid and the server runs.
+// backupWriter sends a snapshot within the caller's rate limit. It fails once the caller's access
+// key is no longer valid or the server shuts down.
 type backupWriter struct {
-	c       *call
-	closing context.Context
-	gone    bool // the connection has failed
+	c            *call
+	closing      context.Context
+	disconnected bool // the connection has failed
 }
 
 func (w *backupWriter) Write(p []byte) (int, error) {
@@ -90,8 +94,8 @@ func (w *backupWriter) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	w.c.resp.lastWrite = time.Now()
-	_ = http.NewResponseController(w.c.resp.w).SetWriteDeadline(w.c.resp.lastWrite.Add(backupPause))
+	_ = http.NewResponseController(w.c.resp.w).SetWriteDeadline(w.c.resp.lastWrite.Add(backupWriteTimeout))
 	n, err := w.c.resp.w.Write(p)
-	w.gone = err != nil
+	w.disconnected = err != nil
 	return n, err
 }

@@ -9,26 +9,26 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// The media types of a batch.
+// Media types of a batch.
 const (
 	mediaJSON        = "application/json"
 	mediaBinaryBatch = "application/x-scribe-batch"
 )
 
-// batch answers POST /v1/batch.
+// writeBatch serves POST /v1/batch.
 func (h kvHandler) writeBatch(c *call) error {
-	c.body.unread = true // until the body was read
+	c.body.unread = true // until the body has been read
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	covered, err := q.awaitsCheckpoint()
+	covered, err := q.waitsForCheckpoint()
 	if err != nil {
 		return err
 	}
 	header := c.req.Header
 	if len(header["If-Match"])+len(header["If-None-Match"])+len(header["If-Unmodified-Since"])+len(header[ifUnchanged]) > 0 {
-		return badRequest("the preconditions of a batch stand in its operations, not in headers")
+		return badRequest("the preconditions of a batch must be in its operations, not in headers")
 	}
 	idem, err := idempotencyKey(header)
 	if err != nil {
@@ -37,9 +37,9 @@ func (h kvHandler) writeBatch(c *call) error {
 	media, _, err := mime.ParseMediaType(header.Get("Content-Type"))
 	if err != nil || media != mediaJSON && media != mediaBinaryBatch {
 		return &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
-			detail: "a batch is " + mediaJSON + " or " + mediaBinaryBatch}
+			detail: "the Content-Type of a batch must be " + mediaJSON + " or " + mediaBinaryBatch}
 	}
-	limits := h.opt.limits()
+	limits := h.opt.requestLimits()
 	body, err := c.body.readAll(limits.Bytes, limits.BatchTooLarge)
 	if err != nil {
 		return err
@@ -77,11 +77,11 @@ func (h kvHandler) writeBatch(c *call) error {
 	return nil
 }
 
-func (o *Options) limits() request.Limits {
+func (o *Options) requestLimits() request.Limits {
 	return request.Limits{Key: o.MaxKeyBytes, Value: o.MaxValueBytes, Ops: o.MaxBatchOps, Bytes: o.MaxBatchBytes}
 }
 
-// payloadProblem is the answer to a body, or a key, that is refused.
+// payloadProblem converts an error about an invalid body or key to a problem.
 func payloadProblem(e *request.Error) *problem {
 	p := badRequest(e.Detail)
 	switch e.Kind {

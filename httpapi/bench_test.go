@@ -19,39 +19,41 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// instant is a Backend that answers at once, so that only this package's work is measured.
-type instant struct {
+// instantBackend responds immediately, so that only this package's work is measured.
+type instantBackend struct {
 	*model
 	entry ledger.Entry
 }
 
-func newInstant(size int) *instant {
+func newInstantBackend(size int) *instantBackend {
 	value := []byte(strings.Repeat("x", size))
-	return &instant{model: newModel(), entry: ledger.Entry{Value: value, Record: tlog.Record{Op: tlog.OpPut, Seq: 4711,
+	return &instantBackend{model: newModel(), entry: ledger.Entry{Value: value, Record: tlog.Record{Op: tlog.OpPut, Seq: 4711,
 		Time: 1_790_000_000_000_000, ValueSize: uint64(size), ValueHash: merkle.Hash{1}}}}
 }
 
-func (b *instant) Get([]byte, ledger.Selector) (*ledger.Entry, error)  { return &b.entry, nil }
-func (b *instant) Peek([]byte, ledger.Selector) (*ledger.Entry, error) { return &b.entry, nil }
-func (b *instant) OpenValue(uint64) (ledger.Value, error)              { return nil, ledger.ErrVersionNotFound }
-func (b *instant) Barrier(context.Context) error                       { return nil }
-func (b *instant) Write(context.Context, *ledger.Command) (ledger.Receipt, error) {
+func (b *instantBackend) Get([]byte, ledger.Selector) (*ledger.Entry, error)  { return &b.entry, nil }
+func (b *instantBackend) Peek([]byte, ledger.Selector) (*ledger.Entry, error) { return &b.entry, nil }
+func (b *instantBackend) OpenValue(uint64) (ledger.Value, error) {
+	return nil, ledger.ErrVersionNotFound
+}
+func (b *instantBackend) Barrier(context.Context) error { return nil }
+func (b *instantBackend) Write(context.Context, *ledger.Command) (ledger.Receipt, error) {
 	return ledger.Receipt{FirstSeq: 4711, Count: 1, Time: 1_790_000_000_000_000}, nil
 }
 
-// discard is a ResponseWriter that costs little of its own.
-type discard struct{ h http.Header }
+// discardWriter is a ResponseWriter with minimal overhead.
+type discardWriter struct{ h http.Header }
 
-func (d *discard) Header() http.Header         { return d.h }
-func (d *discard) WriteHeader(int)             {}
-func (d *discard) Write(b []byte) (int, error) { return len(b), nil }
+func (d *discardWriter) Header() http.Header         { return d.h }
+func (d *discardWriter) WriteHeader(int)             {}
+func (d *discardWriter) Write(b []byte) (int, error) { return len(b), nil }
 
 func benchmarkHandler(b *testing.B, h http.Handler, method, target, body string) {
 	b.ReportAllocs()
 	reader := strings.NewReader(body)
 	req := httptest.NewRequest(method, target, io.NopCloser(reader))
 	req.ContentLength = int64(len(body))
-	w := &discard{h: make(http.Header)}
+	w := &discardWriter{h: make(http.Header)}
 	for b.Loop() {
 		reader.Reset(body)
 		clear(w.h)
@@ -60,7 +62,7 @@ func benchmarkHandler(b *testing.B, h http.Handler, method, target, body string)
 }
 
 func benchAPI(size int) *API {
-	return New(Options{Backend: Always(newInstant(size)),
+	return New(Options{Backend: Always(newInstantBackend(size)),
 		Logger: slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{Level: slog.LevelInfo}))})
 }
 
@@ -72,19 +74,19 @@ func BenchmarkPut256(b *testing.B) {
 	benchmarkHandler(b, benchAPI(256), "PUT", "/v1/kv/key-0123456789ab", strings.Repeat("x", 256))
 }
 
-// BenchmarkGet256WithKey and its like are with a key that is shown in the way the name says.
+// BenchmarkGet256WithKey and the following benchmarks authenticate as their names indicate.
 func BenchmarkGet256WithKey(b *testing.B) { benchmarkKey(b, "GET", "", bearer) }
 func BenchmarkPut256WithKey(b *testing.B) { benchmarkKey(b, "PUT", strings.Repeat("x", 256), bearer) }
 func BenchmarkGet256WithBasic(b *testing.B) {
-	benchmarkKey(b, "GET", "", func(s string) string { return basic("writer:" + s) })
+	benchmarkKey(b, "GET", "", func(s string) string { return basicAuth("writer:" + s) })
 }
 func BenchmarkGet256WrongKey(b *testing.B) {
 	benchmarkKey(b, "GET", "", func(string) string { return bearer("scribe_" + strings.Repeat("a", 52)) })
 }
 
 func benchmarkKey(b *testing.B, method, body string, show func(secret string) string) {
-	backend := newInstant(256)
-	ring := protect(b, backend.model)
+	backend := newInstantBackend(256)
+	ring := protectModel(b, backend.model)
 	_, value, _ := strings.Cut(show(ring["writer"]), ": ")
 	api := New(Options{Backend: Always(backend)})
 	benchmarkHandler(b, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -107,14 +109,15 @@ func BenchmarkScanPage100(b *testing.B) {
 	benchmarkHandler(b, New(Options{Backend: Always(m)}), "GET", "/v1/range", "")
 }
 
-// The four below go through net/http's server, but no network: what a request costs over a bare handler on httprouter
-// that reads the body and answers a constant. The kernel's and the load generator's share is the same for both.
+// These four benchmarks use net/http's server without a network. They compare the cost of a request
+// with that of a bare httprouter handler that reads the body and returns a constant. Kernel and
+// load generator costs would be the same for both.
 func BenchmarkServedGet256(b *testing.B) { benchmarkServed(b, benchAPI(256), "GET") }
 func BenchmarkServedPut256(b *testing.B) { benchmarkServed(b, benchAPI(256), "PUT") }
-func BenchmarkBareGet256(b *testing.B)   { benchmarkServed(b, bare(), "GET") }
-func BenchmarkBarePut256(b *testing.B)   { benchmarkServed(b, bare(), "PUT") }
+func BenchmarkBareGet256(b *testing.B)   { benchmarkServed(b, bareHandler(), "GET") }
+func BenchmarkBarePut256(b *testing.B)   { benchmarkServed(b, bareHandler(), "PUT") }
 
-func bare() http.Handler {
+func bareHandler() http.Handler {
 	value := []byte(strings.Repeat("x", 256))
 	router := httprouter.New()
 	router.GET("/v1/kv/*key", func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) { _, _ = w.Write(value) })
@@ -125,7 +128,7 @@ func bare() http.Handler {
 	return router
 }
 
-// benchmarkServed has a server answer b.N requests that come in on one connection, one behind the other.
+// benchmarkServed serves b.N consecutive requests on one connection.
 func benchmarkServed(b *testing.B, h http.Handler, method string) {
 	request := method + " /v1/kv/key-0123456789ab HTTP/1.1\r\nHost: localhost\r\n"
 	if method == "PUT" {
@@ -135,22 +138,22 @@ func benchmarkServed(b *testing.B, h http.Handler, method string) {
 	if method == "PUT" {
 		request += strings.Repeat("x", 256)
 	}
-	conn := &replay{request: []byte(request), left: b.N * len(request), closed: make(chan struct{})}
+	conn := &replayConn{request: []byte(request), left: b.N * len(request), closed: make(chan struct{})}
 	server := &http.Server{Handler: h, ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute}
 	b.ReportAllocs()
 	b.ResetTimer()
-	_ = server.Serve(&lone{conn: conn})
+	_ = server.Serve(&singleConnListener{conn: conn})
 }
 
-// replay is a connection that says a request over and over and throws the answers away.
-type replay struct {
+// replayConn is a connection that repeats one request and discards the responses.
+type replayConn struct {
 	request []byte
-	left    int // bytes to say; net/http reads from one goroutine at a time
+	left    int // bytes left to send; net/http reads from one goroutine at a time
 	once    sync.Once
 	closed  chan struct{}
 }
 
-func (c *replay) Read(b []byte) (int, error) {
+func (c *replayConn) Read(b []byte) (int, error) {
 	if c.left == 0 {
 		return 0, io.EOF
 	}
@@ -159,24 +162,24 @@ func (c *replay) Read(b []byte) (int, error) {
 	c.left -= n
 	return n, nil
 }
-func (c *replay) Write(b []byte) (int, error) { return len(b), nil }
-func (c *replay) Close() error {
+func (c *replayConn) Write(b []byte) (int, error) { return len(b), nil }
+func (c *replayConn) Close() error {
 	c.once.Do(func() { close(c.closed) })
 	return nil
 }
-func (c *replay) LocalAddr() net.Addr              { return &net.TCPAddr{} }
-func (c *replay) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
-func (c *replay) SetDeadline(time.Time) error      { return nil }
-func (c *replay) SetReadDeadline(time.Time) error  { return nil }
-func (c *replay) SetWriteDeadline(time.Time) error { return nil }
+func (c *replayConn) LocalAddr() net.Addr              { return &net.TCPAddr{} }
+func (c *replayConn) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
+func (c *replayConn) SetDeadline(time.Time) error      { return nil }
+func (c *replayConn) SetReadDeadline(time.Time) error  { return nil }
+func (c *replayConn) SetWriteDeadline(time.Time) error { return nil }
 
-// lone is a listener with one connection; it ends when that does.
-type lone struct {
-	conn  *replay
+// singleConnListener accepts one connection and closes when that connection does.
+type singleConnListener struct {
+	conn  *replayConn
 	given bool
 }
 
-func (l *lone) Accept() (net.Conn, error) {
+func (l *singleConnListener) Accept() (net.Conn, error) {
 	if l.given {
 		<-l.conn.closed
 		return nil, net.ErrClosed
@@ -184,5 +187,5 @@ func (l *lone) Accept() (net.Conn, error) {
 	l.given = true
 	return l.conn, nil
 }
-func (l *lone) Close() error   { return nil }
-func (l *lone) Addr() net.Addr { return &net.TCPAddr{} }
+func (l *singleConnListener) Close() error   { return nil }
+func (l *singleConnListener) Addr() net.Addr { return &net.TCPAddr{} }

@@ -2,38 +2,41 @@ package httpapi
 
 import "cmp"
 
-// midAnswerWaits is how many times Options.BudgetWait an answer waits that is under way: it cannot be refused any more, only cut off.
-const midAnswerWaits = 10
+// midResponseWaits is how many multiples of Options.BudgetWait a response may wait for memory after
+// it has started. At that point it can no longer be rejected, only aborted.
+const midResponseWaits = 10
 
-func noRoom() *problem {
-	return overloaded("other requests hold the memory that this one needs (limits.max_inflight_bytes); try again")
+func budgetExhausted() *problem {
+	return overloaded("other requests are using the memory that this one needs (limits.max_inflight_bytes); try again")
 }
 
-// hold takes n more bytes of the budget, to be given back when the call ends.
+// reserveMemory reserves n more bytes of the budget until the call ends.
 func (u *usage) reserveMemory(n int) error {
 	if !u.claim.Grow(u.req.Context(), int64(n)) {
-		return noRoom()
+		return budgetExhausted()
 	}
 	return nil
 }
 
-// holdUnsent is hold for bytes that stay until the client reads them.
+// reserveUnsent reserves n bytes of the budget for data that stays in memory until the client reads
+// it.
 func (rw *responseWriter) reserveUnsent(n int) error {
 	ctx := rw.req.Context()
 	for waits := 1; !rw.unsent.Grow(ctx, int64(n)); waits++ {
-		if rw.status == 0 || waits == midAnswerWaits || cmp.Or(ctx.Err(), rw.closing.Err()) != nil {
-			return noRoom()
+		if rw.status == 0 || waits == midResponseWaits || cmp.Or(ctx.Err(), rw.closing.Err()) != nil {
+			return budgetExhausted()
 		}
 	}
 	return nil
 }
 
-// holdOut holds the answer in c.out, in the place of what was held to make it.
+// reserveOut reserves memory for the response in rw.out, and releases the memory that was reserved
+// to build it.
 func (rw *responseWriter) reserveOut() error {
 	defer rw.usage.claim.Release()
 	if len(rw.out) <= smallBytes || rw.unsent.GrowIfSpare(int64(cap(rw.out))) {
 		return nil
 	}
-	rw.usage.claim.Release() // it may be all of the budget
+	rw.usage.claim.Release() // the claim may hold the entire budget
 	return rw.reserveUnsent(cap(rw.out))
 }

@@ -10,9 +10,10 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// readBundle reads an entry bundle, compressed if the client takes that.
+// readBundle reads an entry bundle into the response buffer, and compresses it if the client
+// accepts gzip.
 func (h proofHandler) readBundle(c *call, t merkle.Tile) error {
-	// Records are read one after the other, and then put in order.
+	// The records are read first and reordered afterwards, which takes twice the space.
 	if err := c.usage.reserveMemory(t.Width * 2 * tlog.MaxRecordBytes); err != nil {
 		return err
 	}
@@ -21,11 +22,12 @@ func (h proofHandler) readBundle(c *call, t merkle.Tile) error {
 		return err
 	}
 	c.resp.addVary("Accept-Encoding")
-	if !takesGzip(c.req.Header["Accept-Encoding"]) {
+	if !acceptsGzip(c.req.Header["Accept-Encoding"]) {
 		return nil
 	}
 	var b bytes.Buffer
-	w, err := gzip.NewWriterLevel(&b, gzip.StatelessCompression) // one piece needs no state, which is large
+	// a single write does not need the large compressor state
+	w, err := gzip.NewWriterLevel(&b, gzip.StatelessCompression)
 	if err != nil {
 		return err
 	}
@@ -37,17 +39,18 @@ func (h proofHandler) readBundle(c *call, t merkle.Tile) error {
 	return err
 }
 
-// takesGzip reads Accept-Encoding (RFC 9110 §12.5.3). What names nothing gets what is stored.
-func takesGzip(lines []string) bool {
+// acceptsGzip reports whether Accept-Encoding (RFC 9110 §12.5.3) allows gzip. A client that lists
+// no encoding gets uncompressed data.
+func acceptsGzip(lines []string) bool {
 	wildcard := false
 	for _, line := range lines {
 		for item := range strings.SplitSeq(line, ",") {
 			name, params, _ := strings.Cut(item, ";")
 			switch name = strings.TrimSpace(name); {
 			case strings.EqualFold(name, "gzip"), strings.EqualFold(name, "x-gzip"):
-				return weight(params) > 0
+				return parseWeight(params) > 0
 			case name == "*":
-				wildcard = weight(params) > 0
+				wildcard = parseWeight(params) > 0
 			}
 		}
 	}

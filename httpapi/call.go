@@ -13,12 +13,13 @@ import (
 )
 
 const (
-	// smallBytes is what a response may hold without drawing on the budget.
+	// smallBytes is the amount of memory that a response may use without reserving it in the
+	// budget.
 	smallBytes = 64 << 10
-	// writePiece is what a client must take within Options.WriteTimeout.
-	writePiece = 256 << 10
-	// keepScratch bounds the buffers that go back to the pool with a call.
-	keepScratch = 64 << 10
+	// writeChunkSize is the amount of data that a client must read within Options.WriteTimeout.
+	writeChunkSize = 256 << 10
+	// maxPooledScratch is the largest buffer that is returned to the pool with a call.
+	maxPooledScratch = 64 << 10
 )
 
 // A call holds the state of one request. It is owned by the request's goroutine and is pooled. A
@@ -42,7 +43,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 		id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
 	c.auth = authorization{req: &c.req, backend: c.backend, synced: &a.synced}
 	c.usage = usage{req: &c.req, callers: &a.callers, closing: a.closing, claim: a.budget.Claim()}
-	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, pieces: &a.pieces}
+	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, chunkPool: &a.chunkPool}
 	c.read = readState{req: &c.req, auth: &c.auth, head: &c.resp.head, backend: c.backend}
 	c.resp = responseWriter{w: w, req: &c.req, usage: &c.usage, guard: c, fixed: &a.fixed,
 		closing: a.closing, unsent: a.budget.Unread(), head: c.resp.head, out: c.resp.out}
@@ -51,7 +52,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 
 // reset clears c for reuse, keeping only its scratch buffers.
 func (c *call) reset() {
-	id, key, head, out := c.req.id, trim(c.req.key), c.resp.head, trim(c.resp.out)
+	id, key, head, out := c.req.id, reuseBuffer(c.req.key), c.resp.head, reuseBuffer(c.resp.out)
 	*c = call{}
 	c.req.id, c.req.key, c.resp.head, c.resp.out = id, key, head, out
 }
@@ -60,9 +61,9 @@ func (c *call) reset() {
 func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Request) {
 	c := a.newCall(rt, rawKey, w, r)
 	c.resetHeaders()
-	a.origins.mark(w.Header(), r.Header)
+	a.origins.addHeaders(w.Header(), r.Header)
 	a.inFlight.Add(1)
-	defer a.finish(c)
+	defer a.finishCall(c)
 
 	if !rt.brief {
 		c.req.clearReadDeadline()
@@ -90,7 +91,7 @@ func (a *API) admitRequest(c *call) error {
 	if c.req.route.probe {
 		return c.auth.authorizeRequest()
 	}
-	if err := a.origins.check(c.req.Request); err != nil {
+	if err := a.origins.checkOrigin(c.req.Request); err != nil {
 		return err
 	}
 	if err := c.usage.admitAddress(); err != nil {
@@ -111,14 +112,14 @@ func (a *API) admitRequest(c *call) error {
 func (c *call) beforeResponse() {
 	if err := c.auth.recheckRead(); err != nil {
 		c.fail(err)
-		panic(answered{})
+		panic(responseSent{})
 	}
 }
 
-// resetHead leaves the headers that every answer has.
+// resetHeaders discards the pending headers and adds those that every response has.
 func (c *call) resetHeaders() {
 	c.resp.head.reset()
-	c.resp.head.set("X-Request-Id", c.req.id)
+	c.resp.head.addBytes("X-Request-Id", c.req.id)
 	if region := c.req.opt.Region; region != "" {
 		c.resp.head.add("X-Scribe-Region", region)
 	}
@@ -129,14 +130,15 @@ func (c *call) resetHeaders() {
 	}
 }
 
-// answered is the panic that ends a handler when the request was answered in its place.
-type answered struct{}
+// responseSent is the panic value that ends a handler after another response was sent in its place.
+type responseSent struct{}
 
-// finish gives back what the call holds, counts it and logs it. It runs deferred, so that a panic is answered and
-// counted like any error; http.ErrAbortHandler goes on to net/http, which then closes the connection.
-func (a *API) finish(c *call) {
+// finishCall releases the call's resources, records its metrics and logs it. It must be deferred,
+// so that a panic is reported and counted like any other error. http.ErrAbortHandler is passed on
+// to net/http, which closes the connection.
+func (a *API) finishCall(c *call) {
 	fault := recover()
-	if fault == (answered{}) {
+	if fault == (responseSent{}) {
 		fault = nil
 	}
 	c.auth.rechecked = true
@@ -144,7 +146,7 @@ func (a *API) finish(c *call) {
 		c.logger().Error("panic in handler", "panic", fault, "stack", string(debug.Stack()))
 		if c.resp.status == 0 {
 			c.sendProblem(&problem{status: http.StatusInternalServerError, code: codeInternal,
-				detail: "an error that should not happen; the log has it under the request id"})
+				detail: "internal error; search the server log for the request ID"})
 			fault = nil
 		} else {
 			fault = http.ErrAbortHandler
@@ -158,10 +160,10 @@ func (a *API) finish(c *call) {
 	if c.resp.lastWrite.IsZero() {
 		c.resp.lastWrite = time.Now()
 	}
-	took := c.resp.lastWrite.Sub(c.req.start)
-	c.req.route.metrics.observe(c.resp.status, took)
+	elapsed := c.resp.lastWrite.Sub(c.req.start)
+	c.req.route.metrics.observe(c.resp.status, elapsed)
 	if a.opt.Logger.Enabled(c.req.Context(), slog.LevelDebug) {
-		c.logger().Debug("request", "status", c.resp.status, "took", took)
+		c.logger().Debug("request", "status", c.resp.status, "took", elapsed)
 	}
 	c.reset()
 	a.calls.Put(c)
@@ -170,15 +172,16 @@ func (a *API) finish(c *call) {
 	}
 }
 
-// trim returns an empty slice over b's space, or nil when that is too much to keep.
-func trim(b []byte) []byte {
-	if cap(b) > keepScratch {
+// reuseBuffer returns b truncated to length 0, or nil if b is too large to keep.
+func reuseBuffer(b []byte) []byte {
+	if cap(b) > maxPooledScratch {
 		return nil
 	}
 	return b[:0]
 }
 
-// logger returns a logger that names the request. It is made when there is something to say, which is seldom.
+// logger returns a logger with attributes that identify the request. It is built on demand because
+// most requests log nothing.
 func (c *call) logger() *slog.Logger {
 	l := c.req.opt.Logger.With("request_id", access.Redact(string(c.req.id)), "method", c.req.route.method, "route", c.req.route.class.String())
 	if c.auth.principal != nil {
@@ -190,9 +193,9 @@ func (c *call) logger() *slog.Logger {
 	return l
 }
 
-// fail answers an error, or cuts the connection when an answer is already under way.
+// fail sends err as a problem, or aborts the connection if the response has already started.
 func (c *call) fail(err error) {
-	if errors.Is(err, errGone) { // no failure of the node
+	if errors.Is(err, errDisconnected) { // not a failure of the node
 		panic(http.ErrAbortHandler)
 	}
 	p := problemOf(err, c.req.route.writes, c.req.route.batch)
@@ -203,17 +206,18 @@ func (c *call) fail(err error) {
 	c.sendProblem(p)
 }
 
-// logFailure logs a problem that is not the client's.
+// logFailure logs p unless it is a client error.
 func (c *call) logFailure(p *problem, err error) {
 	switch {
 	case p.status == http.StatusInternalServerError:
 		c.logger().Error("request failed", "code", p.code, "err", err)
-	case p.status > http.StatusInternalServerError && c.req.route.class != classHealth: // that a probe asks is no failure
+	case p.status > http.StatusInternalServerError && c.req.route.class != classHealth:
+		// a failed probe is not a failed request
 		c.logger().Warn("request failed", "code", p.code, "err", err)
 	}
 }
 
-// answer sends a problem. Headers that the handler had prepared for its success are dropped.
+// sendProblem sends p and discards any headers that the handler prepared for a successful response.
 func (c *call) sendProblem(p *problem) {
 	c.resp.untyped, c.resp.code = false, p.code
 	for _, name := range directHeaders() {
@@ -248,7 +252,7 @@ func (c *call) sendProblem(p *problem) {
 	case http.StatusRequestedRangeNotSatisfiable:
 		c.resp.head.add("Content-Range", "bytes */"+strconv.Itoa(p.size))
 	}
-	if p.hangup || c.body.unread {
+	if p.closeConn || c.body.unread {
 		c.resp.head.add("Connection", "close")
 	}
 	c.resp.out = appendProblem(c.resp.out[:0], p, c.req.id)
@@ -257,7 +261,8 @@ func (c *call) sendProblem(p *problem) {
 
 // parseVersionRequest parses a request for one version of a key and checks that the caller may
 // access the key. The key is held in scratch space and is valid until the call ends. It is checked
-// against ledger.MaxKeyBytes, so that existing keys stay readable if Options.MaxKeyBytes is lowered.
+// against ledger.MaxKeyBytes, so that existing keys stay readable if Options.MaxKeyBytes is
+// lowered.
 func (c *call) parseVersionRequest() (key []byte, q query, sel ledger.Selector, err error) {
 	if c.req.key, err = decodeKey(c.req.key[:0], c.req.rawKey, ledger.MaxKeyBytes); err != nil {
 		return nil, q, sel, err
@@ -268,6 +273,6 @@ func (c *call) parseVersionRequest() (key []byte, q query, sel ledger.Selector, 
 	if q, err = c.req.parseQuery(); err != nil {
 		return nil, q, sel, err
 	}
-	sel, err = q.selector()
+	sel, err = q.parseSelector()
 	return c.req.key, q, sel, err
 }

@@ -7,13 +7,13 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// checkpoint answers /checkpoint: the ledger's newest signed one, as C2SP tlog-tiles has it.
+// getCheckpoint serves /checkpoint, the latest signed checkpoint as specified by C2SP tlog-tiles.
 func (h proofHandler) getCheckpoint(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	// Whoever has seen a checkpoint must not be shown an older one by another node.
+	// A client that has seen a checkpoint must not get an older one from another node.
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
@@ -22,23 +22,24 @@ func (h proofHandler) getCheckpoint(c *call) error {
 		if err := c.read.checkDecided(nil, nil); err != nil {
 			return err
 		}
-		return unsigned("this server knows of no signed checkpoint yet")
+		return notSigned("this server has no signed checkpoint yet")
 	}
 	shown, err := c.read.withSignedTime(&q, state.Shown)
 	if err != nil {
 		return err
 	}
-	c.resp.w.Header()["Cache-Control"] = c.cachePolicy().second
-	if c.read.age.Measured && !c.read.localOnly { // a second in a cache could break max_staleness
+	c.resp.w.Header()["Cache-Control"] = c.cachePolicy().oneSecond
+	if c.read.age.Measured && !c.read.localOnly { // a second in a cache could violate max_staleness
 		c.resp.w.Header()["Cache-Control"] = c.resp.fixed.noCache
 	}
 	c.resp.sendText(shown.Note)
 	return nil
 }
 
-// checkpointKey answers /checkpoint/key: a line for each key that signs now.
+// getVerifierKeys serves /checkpoint/key, with one line for each active signing key.
 func (h proofHandler) getVerifierKeys(c *call) error {
-	// A member that lags may have old keys, or none yet. One that has some and no leader shows what it knows.
+	// A lagging member may have outdated keys, or none. If it has keys but no leader, it returns
+	// the keys that it has.
 	if known := h.backend.Signing() != nil; !known || h.backend.Status().Leader != 0 {
 		wait, cancel := c.req.waitContext()
 		defer cancel()
@@ -52,7 +53,7 @@ func (h proofHandler) getVerifierKeys(c *call) error {
 	}
 	keys := state.Verifiers(c.auth.clusterTime().UnixMicro())
 	if keys == nil {
-		return unsigned("the ledger has no key to sign with yet")
+		return notSigned("the ledger has no signing key yet")
 	}
 	c.resp.out = c.resp.out[:0]
 	for _, key := range keys {
@@ -63,23 +64,25 @@ func (h proofHandler) getVerifierKeys(c *call) error {
 	return nil
 }
 
-// signing returns what is known of the ledger's signatures. A new ledger is ready a moment before it has any, and is given that moment.
+// awaitSigningState returns the ledger's signing state. A new ledger becomes ready shortly before
+// its first signature, so this waits for that signature.
 func (rs *readState) awaitSigningState() *sign.State {
 	if state := rs.backend.Signing(); rs.localOnly || state != nil && state.Shown.Note != "" {
 		return state
 	}
 	wait, cancel := rs.req.waitContext()
 	defer cancel()
-	_, _ = rs.backend.Covering(wait, 0) // the state tells what came of it
+	_, _ = rs.backend.Covering(wait, 0) // the signing state reflects the outcome
 	return rs.backend.Signing()
 }
 
-func unsigned(detail string) *problem {
+func notSigned(detail string) *problem {
 	return &problem{status: http.StatusNotFound, code: codeNoRoute, detail: detail}
 }
 
-// cover returns the signed checkpoint under which an entry is proven: the one that is shown, else one that is signed for this request.
-// While nobody can sign it is the zero one.
+// checkpointFor returns the signed checkpoint to prove entry seq against: the published one, or
+// otherwise one that is signed for this request. It returns the zero value while no member can
+// sign.
 func (rs *readState) checkpointFor(seq uint64) (sign.Signed, error) {
 	signed, err := rs.awaitCheckpoint(seq)
 	if errors.Is(err, sign.ErrNoSigner) {

@@ -1,10 +1,11 @@
 package httpapi
 
-// class is what a route counts as in metrics and logs. There are few, so that labels stay few.
-type class uint8
+// routeClass groups routes in metrics and logs. There are few classes, to keep label cardinality
+// low.
+type routeClass uint8
 
 const (
-	classKVGet class = iota
+	classKVGet routeClass = iota
 	classKVPut
 	classKVDelete
 	classHistory
@@ -29,7 +30,7 @@ const (
 	numClasses
 )
 
-func (c class) String() string {
+func (c routeClass) String() string {
 	switch c {
 	case classKVGet:
 		return "kv_get"

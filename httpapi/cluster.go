@@ -7,7 +7,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// memberJSON is a member as /cluster/members shows it.
+// memberJSON is a member in the response to /cluster/members.
 type memberJSON struct {
 	NodeID     uint64 `json:"node_id"`
 	RaftAddr   string `json:"raft_addr"`
@@ -19,7 +19,7 @@ type memberJSON struct {
 	MatchIndex uint64 `json:"match_index"`
 	Lag        uint64 `json:"lag"`
 	Detail     string `json:"detail,omitempty"`
-	// Level is left out while it is not known.
+	// Level is the member's feature level. It is omitted if unknown.
 	Level   *uint16 `json:"level,omitempty"`
 	Version string  `json:"version,omitempty"`
 	Standby bool    `json:"standby,omitempty"`
@@ -47,7 +47,8 @@ func membersJSON(members []nodeapi.View) []memberJSON {
 	return out
 }
 
-// clusterStatus answers /cluster/status. Like all of /cluster it shows this node's view and asks nobody.
+// getStatus serves /cluster/status. Like all reads under /cluster, it returns this node's view
+// without contacting other members.
 func (h clusterHandler) getStatus(c *call) error {
 	s := h.backend.Status()
 	_, health := healthOf(s)
@@ -73,20 +74,20 @@ func (h clusterHandler) getStatus(c *call) error {
 		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), s.Regions, membersJSON(s.Members)})
 }
 
-// clusterMembers answers /cluster/members.
+// getMembers serves /cluster/members.
 func (h clusterHandler) getMembers(c *call) error {
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Members []memberJSON `json:"members"`
 	}{membersJSON(h.backend.Status().Members)})
 }
 
-// clusterLeader answers /cluster/leader.
+// getLeader serves /cluster/leader.
 func (h clusterHandler) getLeader(c *call) error {
 	s := h.backend.Status()
 	if s.Leader == 0 {
 		return &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "this node knows of no leader"}
 	}
-	answer := struct {
+	response := struct {
 		Leader   uint64 `json:"leader"`
 		Term     uint64 `json:"term"`
 		RaftAddr string `json:"raft_addr"`
@@ -94,8 +95,8 @@ func (h clusterHandler) getLeader(c *call) error {
 	}{Leader: s.Leader, Term: s.Term}
 	for _, m := range s.Members {
 		if m.NodeID == s.Leader {
-			answer.RaftAddr, answer.HTTPAddr = m.RaftAddr, m.HTTPAddr
+			response.RaftAddr, response.HTTPAddr = m.RaftAddr, m.HTTPAddr
 		}
 	}
-	return c.resp.encodeJSON(http.StatusOK, answer)
+	return c.resp.encodeJSON(http.StatusOK, response)
 }

@@ -7,18 +7,19 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// cursor says where the next page of a range begins, and of which scan. In a URL it is unpadded URL-safe base64 of
+// A cursor identifies a range scan and the start of its next page. In a URL it is the unpadded
+// URL-safe base64 of
 //
-//	version u8 = 1 · flags u8 · pinned seq u64 · bounds hash u64 · last key · xxhash64 of all before
+//	version u8 = 1 · flags u8 · pinned seq u64 · bounds hash u64 · last key · xxhash64 of the above
 //
-// with big-endian numbers. The checksum finds damage; it is no signature, and needs to be none: a cursor grants
-// nothing that a query could not ask for.
+// with big-endian integers. The checksum detects corruption. No signature is needed, because a
+// cursor grants no access that a query could not request directly.
 type cursor struct {
 	reverse bool
-	clamped bool   // as_of_seq was beyond the ledger's end, and pinned to the end
+	clamped bool   // as_of_seq was past the end of the ledger and was clamped to it
 	pinned  uint64 // the scan sees the ledger as of this seq
 	bounds  uint64 // hash of the scan's bounds
-	last    []byte // the last key of the page before
+	last    []byte // last key of the previous page
 }
 
 const (
@@ -46,9 +47,9 @@ func (k *cursor) encode() string {
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-// decodeCursor reads what encode wrote, and nothing else.
+// decodeCursor parses the output of encode and rejects any other input.
 func decodeCursor(s string) (cursor, error) {
-	bad := badRequest("the cursor is damaged, or of another version")
+	bad := badRequest("the cursor is corrupt or has an unsupported version")
 	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
 	if err != nil || len(b) <= cursorHead+cursorChecksum {
 		return cursor{}, bad
@@ -58,7 +59,7 @@ func decodeCursor(s string) (cursor, error) {
 		return cursor{}, bad
 	}
 	flags := body[1]
-	// The decoder skips line breaks, which encode never writes; the length gives them away.
+	// The decoder skips line breaks, which encode never writes. The length check detects them.
 	if body[0] != cursorVersion || flags&^(cursorReverse|cursorClamped) != 0 ||
 		len(s) != base64.RawURLEncoding.EncodedLen(len(b)) {
 		return cursor{}, bad
@@ -72,7 +73,8 @@ func decodeCursor(s string) (cursor, error) {
 	}, nil
 }
 
-// boundsHash identifies the key range of a scan. A nil end is no bound, an empty one is a range with nothing in it.
+// boundsHash identifies the key range of a scan. A nil end means no upper bound; an empty end means
+// an empty range.
 func boundsHash(start, end []byte) uint64 {
 	b := binary.BigEndian.AppendUint64(nil, uint64(len(start)))
 	b = append(b, start...)

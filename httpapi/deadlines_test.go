@@ -10,13 +10,14 @@ import (
 	"time"
 )
 
-// TestStalledReaderOnReusedConnection: the second answer on a connection has a deadline, too.
+// TestStalledReaderOnReusedConnection checks that the second response on a connection also has a
+// write deadline.
 func TestStalledReaderOnReusedConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newModel()
 		m.put("a", strings.Repeat("x", 1<<20))
 		api := New(Options{Backend: Always(m)})
-		server, listener := api.Server(), make(pipes)
+		server, listener := api.Server(), make(pipeListener)
 		go server.Serve(listener)
 		defer server.Close()
 		conn, _ := listener.dial(t.Context(), "", "")

@@ -11,15 +11,15 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// debugPart answers GET /v1/admin/debug/{part}. It needs no leader.
+// getDebugPart serves GET /v1/admin/debug/{part}. It does not need a leader.
 func (h adminHandler) getDebugPart(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	seconds, given, err := q.number("seconds")
+	seconds, given, err := q.getUint("seconds")
 	if err != nil || given && (seconds < 1 || seconds > diag.MaxCPUSeconds) {
-		return badRequest(fmt.Sprintf("seconds is a number from 1 to %d", diag.MaxCPUSeconds))
+		return badRequest(fmt.Sprintf("seconds must be a number from 1 to %d", diag.MaxCPUSeconds))
 	}
 	c.req.clearReadDeadline()
 	ctx, cancel := context.WithCancel(c.req.Context())

@@ -1,24 +1,39 @@
-// Package httpapi serves the ledger over HTTP: routes, limits, error mapping, and nothing of consensus or storage. It
-// stands on the Backend interface, so that it can be tested against a model and run over a node.
+// Package httpapi serves the ledger over HTTP. It implements routing, authorization, limits and
+// error mapping, and contains no consensus or storage logic. It depends on the [Backend] interface,
+// so it can run on a node or be tested against a model.
 //
-// Invariants:
-//   - A key is the bytes of the raw request target behind the route's prefix, percent-decoded exactly once. The target
-//     is never cleaned, normalised or redirected: Go's URL.Path is not looked at, and httprouter is asked by Lookup
-//     with the raw path.
-//   - A response whose status line is out is either whole or visibly cut: an error that comes later aborts the
-//     connection, so that the client sees a broken transfer and never a short but well-formed answer. Watches and streams
-//     end with a line that says why, and where to go on.
-//   - Bytes that failed a checksum or a hash are answered 500 corrupt, never 404. A proof that this package hands out
-//     with "verified":true was checked here, by package merkle.
-//   - Bytes in flight are bounded: request bodies, pages and large values draw on one budget (package inflight) before they are in memory,
-//     and wait for it at most Options.BudgetWait; then the request is refused with 503 and was not applied.
-//   - Time is bounded by progress: each 64 KiB of a body must arrive within Options.BodyTimeout, each 256 KiB of a
-//     response must be taken within Options.WriteTimeout. There is no limit on the whole of a long stream.
+// # Structure
 //
-// The server's goroutines run the handlers. A stream has two more, which its handler joins, and watches share one (package watch).
-// A call and its buffers belong to the goroutine of
-// its request and go back to a pool when the handler returns.
+// [API] routes each request to a method of one of the handler types in handlers.go. The method
+// receives a call (call.go), which holds the state of the request: its authorization, resource
+// usage, body reader, read consistency and response writer.
 //
-// The caller must not put a ServeMux or any path-cleaning middleware before the handler, and must serve it with the
-// server that API.Port or API.Server returns, or one with the same limits on headers.
+// # Invariants
+//
+//   - A key is the part of the raw request target after the route's prefix, percent-decoded exactly
+//     once. The target is never cleaned, normalized or redirected: URL.Path is not used, and
+//     httprouter's Lookup is called with the raw path.
+//   - Once the status line has been sent, a response is either complete or visibly truncated. A
+//     later error aborts the connection, so the client sees a broken transfer and never a short but
+//     well-formed response. Watches and streams end with a line that gives the reason and the
+//     position to resume from.
+//   - Data that fails a checksum or hash check results in 500 corrupt, never 404. A proof that is
+//     returned with "verified":true has been checked here with package merkle.
+//   - Memory in flight is bounded. Request bodies, pages and large values reserve space in one
+//     budget (package quota) before they are loaded. A request waits at most Options.BudgetWait for
+//     space; after that it is rejected with 503 and has no effect.
+//   - Timeouts measure progress. Each 64 KiB of a request body must arrive within
+//     Options.BodyTimeout, and each 256 KiB of a response must be read within Options.WriteTimeout.
+//     The total duration of a stream is not limited.
+//
+// # Concurrency
+//
+// Handlers run on the server's goroutines. A write stream starts two more, which its handler waits
+// for, and all watches share one (package feed). A call and its buffers belong to the request's
+// goroutine and return to a pool when the handler returns.
+//
+// # Serving
+//
+// The caller must not put a ServeMux or any path-cleaning middleware in front of the handler. It
+// must use the server returned by [API.Port] or [API.Server], or one with the same header limits.
 package httpapi

@@ -9,27 +9,28 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// Rejoiner is a member's part of a fail-back. *rejoin.Service is the real one, and a Backend has it by a method Rejoiner.
+// Rejoiner performs a member's part of a failback. Package recovery implements it, and a Backend
+// provides it through a method named Rejoiner.
 type Rejoiner interface {
 	State() ([]byte, error)
 	Tail(ctx context.Context, cluster string, from uint64) (io.ReadCloser, error)
 	Begin(ctx context.Context, order []byte) error
 }
 
-// rejoining is a handler that needs a Rejoiner.
+// withRejoiner adapts a handler that needs the backend's Rejoiner.
 func withRejoiner(handle func(adminHandler, *call, Rejoiner) error) func(adminHandler, *call) error {
 	return func(h adminHandler, c *call) error {
 		if b, ok := h.backend.(interface{ Rejoiner() Rejoiner }); ok {
 			return handle(h, c, b.Rejoiner())
 		}
-		return cmp.Or[error](c.read.awaitConsistency(&query{}), &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server is no member"})
+		return cmp.Or[error](c.read.awaitConsistency(&query{}), &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server is not a cluster member"})
 	}
 }
 
-// failback answers /v1/admin/failback.
+// serveFailback serves /v1/admin/failback.
 func (h adminHandler) serveFailback(c *call, r Rejoiner) error {
 	if c.req.Method == http.MethodPost {
-		order, err := c.body.readAll(maxChangeBody, func() error { return badRequest("the body has more than 16 KiB") })
+		order, err := c.body.readAll(maxChangeBody, func() error { return badRequest("the request body exceeds 16 KiB") })
 		if err == nil {
 			err = r.Begin(c.req.Context(), order)
 		}
@@ -44,20 +45,20 @@ func (h adminHandler) serveFailback(c *call, r Rejoiner) error {
 	return err
 }
 
-// tail answers GET /v1/admin/tail/{cluster}. It counts as a backup.
+// sendTail serves GET /v1/admin/tail/{cluster}. It counts toward the limit on concurrent backups.
 func (h adminHandler) sendTail(c *call, r Rejoiner) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	from, _, err := q.number("from")
+	from, _, err := q.getUint("from")
 	if err == nil {
-		err = h.backups.take()
+		err = h.backups.acquire()
 	}
 	if err != nil {
 		return err
 	}
-	defer h.backups.leave()
+	defer h.backups.release()
 	c.req.clearReadDeadline()
 	tail, err := r.Tail(c.req.Context(), c.req.rawKey, from)
 	if err != nil {
@@ -68,7 +69,7 @@ func (h adminHandler) sendTail(c *call, r Rejoiner) error {
 		return nil
 	}
 	out := &backupWriter{c: c, closing: h.closing}
-	if _, err := io.Copy(out, tail); !out.gone {
+	if _, err := io.Copy(out, tail); !out.disconnected {
 		return err
 	}
 	return nil

@@ -10,27 +10,28 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// Failovers is a Backend that can take part in a fail-over.
+// Failovers is implemented by a Backend that can take part in a failover.
 type Failovers interface {
 	BeginFailover(failover.Request) *failover.Attempt
-	// LastAccess returns the keys that the node has, however old.
+	// LastAccess returns the node's last known access keys, regardless of their age.
 	LastAccess() *access.Table
 }
 
-// failover answers POST /cluster/failover.
+// startFailover serves POST /cluster/failover.
 func (h clusterHandler) startFailover(c *call) error {
-	body, err := c.body.readAll(maxChangeBody, func() error { return badRequest("the body is too long for a fail-over") })
+	body, err := c.body.readAll(maxChangeBody, func() error { return badRequest("the request body is too large for a failover request") })
 	if err != nil {
 		return err
 	}
 	var r failover.Request
 	d := json.NewDecoder(bytes.NewReader(body))
 	if d.DisallowUnknownFields(); len(body) > 0 && (!json.Valid(body) || d.Decode(&r) != nil) {
-		return badRequest("the body is an object with the texts region and cluster, the node ids survivors, and the booleans confirm, force, finish and abort")
+		return badRequest("the request body must be an object with the strings region and cluster, the node ID " +
+			"list survivors, and the booleans confirm, force, finish and abort")
 	}
 	node, ok := h.backend.(Failovers)
 	if !ok {
-		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, detail: "no member runs here now; ask again, or ask another node"}
+		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, detail: "this node is not running as a member right now; try again, or use another node"}
 	}
 	r.Region = strings.ToLower(r.Region)
 	plan, err := node.BeginFailover(r).Wait(c.req.Context())

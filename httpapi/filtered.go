@@ -11,30 +11,30 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxSeen and maxSeenBytes bound the entries, and their values, that are read for one page of a list that leaves some out. A page that
-// ends there may be empty, and has a cursor.
+// maxScanned and maxScannedBytes limit the entries and value bytes that are read for one page of a
+// filtered list. A page that ends at this limit has a cursor and may be empty.
 const (
-	maxSeen      = 1 << 16
-	maxSeenBytes = 64 << 20
+	maxScanned      = 1 << 16
+	maxScannedBytes = 64 << 20
 )
 
-// maxFields bounds the conditions on fields, each of which reads a value anew.
+// maxFields limits the number of field conditions, each of which parses the value again.
 const maxFields = 32
 
-// filterOf reads the conditions of a query, but for its prefix.
+// parseFilter parses the filter conditions of a query, except for the prefix.
 func parseFilter(c *call, q *query) (f request.Filter, err error) {
-	if f.From, err = q.timeBound("from_time"); err != nil {
+	if f.From, err = q.getTimeBound("from_time"); err != nil {
 		return f, err
 	}
-	if f.To, err = q.timeBound("to_time"); err != nil {
+	if f.To, err = q.getTimeBound("to_time"); err != nil {
 		return f, err
 	}
-	if f.Op, err = q.op(); err != nil {
+	if f.Op, err = q.parseOp(); err != nil {
 		return f, err
 	}
-	for _, condition := range q.all("where") {
+	for _, condition := range q.getAll("where") {
 		if !c.auth.canReadValues() {
-			return f, forbidden("where looks into values, which your role may not read")
+			return f, forbidden("where filters on values, which your role is not allowed to read")
 		}
 		if len(f.Fields) == maxFields {
 			return f, badRequest(fmt.Sprintf("where can be given at most %d times", maxFields))
@@ -48,7 +48,8 @@ func parseFilter(c *call, q *query) (f request.Filter, err error) {
 	return f, nil
 }
 
-// feedFilterOf is filterOf for the ledger in seq order, where the prefix is a condition too.
+// parseFeedFilter is like parseFilter for reads in seq order, where the prefix is also a filter
+// condition.
 func parseFeedFilter(c *call, q *query) (request.Filter, error) {
 	f, err := parseFilter(c, q)
 	if err != nil {
@@ -59,8 +60,8 @@ func parseFeedFilter(c *call, q *query) (request.Filter, error) {
 	return f, err
 }
 
-// op returns the operation that is asked for; 0 for any.
-func (q *query) op() (tlog.Op, error) {
+// parseOp returns the requested operation type, or 0 for any.
+func (q *query) parseOp() (tlog.Op, error) {
 	name, _, err := q.get("op")
 	if name == "" {
 		return 0, err
@@ -70,11 +71,11 @@ func (q *query) op() (tlog.Op, error) {
 			return op, nil
 		}
 	}
-	return 0, badRequest("op is put, delete or segment")
+	return 0, badRequest("op must be put, delete or segment")
 }
 
-// skipEarly returns the first seq from which on entries are late enough for a filter, and not less than from.
-func skipEarly(r EntryReader, f *request.Filter, from uint64) (uint64, error) {
+// seekFromTime returns the first seq at or after from that satisfies the filter's lower time bound.
+func seekFromTime(r EntryReader, f *request.Filter, from uint64) (uint64, error) {
 	if f.From == nil {
 		return from, nil
 	}
@@ -82,38 +83,41 @@ func skipEarly(r EntryReader, f *request.Filter, from uint64) (uint64, error) {
 	return max(from, early), err
 }
 
-// feed walks the entries in [from, end) that a filter wants, and that whoever asks may see.
-func walkFeed(c *call, r EntryReader, from, end uint64, f *request.Filter, values bool) *filtered {
-	return &filtered{Walk: feed.Entries(r, from, end, !values && len(f.Fields) == 0), c: c, reader: r, filter: f, inOrder: true}
+// walkFeed iterates over the entries in [from, end) that match f and that the caller is allowed to
+// see.
+func walkFeed(c *call, r EntryReader, from, end uint64, f *request.Filter, values bool) *filteredWalk {
+	return &filteredWalk{Walk: feed.Entries(r, from, end, !values && len(f.Fields) == 0), c: c, reader: r, filter: f, inOrder: true}
 }
 
-// filtered leaves out of a walk what a filter does not want, and what whoever asks may not see. It charges the values that it loads.
-type filtered struct {
+// filteredWalk skips the entries of a walk that do not match a filter or that the caller is not
+// allowed to see. It reserves memory for the values that it loads.
+type filteredWalk struct {
 	*feed.Walk
-	c       *call
-	reader  EntryReader
-	filter  *request.Filter // nil: nothing is left out
-	inOrder bool            // of seqs, and so of times
-	most    int             // entries to look at, within maxSeenBytes; 0 for no bound on either
+	c         *call
+	reader    EntryReader
+	filter    *request.Filter // nil if no entries are skipped
+	inOrder   bool            // entries are in seq order, and therefore in time order
+	scanLimit int             // limit on entries scanned, along with maxScannedBytes; 0 disables both
 
-	seen, bytes int
-	cut         bool        // the walk has stopped at its bound; Entry is the last one that was looked at
-	charged     int         // for the value of the current entry
-	piecewise   *feed.Value // that value, where there was no room for all of it
-	text        bool        // piecewise is UTF-8
-	err         error
+	scanned, bytes int
+	truncated      bool        // the scan limit was reached; Entry is the last entry scanned
+	reserved       int         // bytes reserved for the current value
+	chunked        *feed.Value // reader for the current value, if it does not fit in memory
+	isText         bool        // chunked is valid UTF-8
+	err            error
 }
 
-// Next moves to the next entry that is wanted.
-func (f *filtered) Next() bool {
+// Next advances to the next matching entry.
+func (f *filteredWalk) Next() bool {
 	for f.err == nil {
-		f.unload()
-		if f.cut = f.most > 0 && (f.seen == f.most || f.bytes >= maxSeenBytes); f.cut || !f.Walk.Next() {
+		f.releaseValue()
+		if f.truncated = f.scanLimit > 0 && (f.scanned == f.scanLimit || f.bytes >= maxScannedBytes); f.truncated || !f.Walk.Next() {
 			return false
 		}
-		if f.seen++; f.seen%1024 == 0 {
-			f.Pause()                                          // a long search sends nothing
-			if f.err = f.c.req.Context().Err(); f.err != nil { // a client that leaves ends the walk
+		if f.scanned++; f.scanned%1024 == 0 {
+			// a long search sends nothing, so it would not pause otherwise
+			f.Pause()
+			if f.err = f.c.req.Context().Err(); f.err != nil { // stop if the client has disconnected
 				return false
 			}
 		}
@@ -123,15 +127,15 @@ func (f *filtered) Next() bool {
 		if f.inOrder && f.filter.Past(&f.Entry().Record) {
 			return false
 		}
-		if f.wants(f.Entry()) {
+		if f.matchEntry(f.Entry()) {
 			return true
 		}
 	}
 	return false
 }
 
-// wants judges an entry, and loads its value where that is needed.
-func (f *filtered) wants(e *ledger.Entry) bool {
+// matchEntry reports whether e passes the filter. It loads the value if necessary.
+func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 	if !f.filter.Record(&e.Record) || f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key)) {
 		return false
 	}
@@ -142,11 +146,11 @@ func (f *filtered) wants(e *ledger.Entry) bool {
 	return f.err == nil && f.filter.Value(e.Value)
 }
 
-// Err is what has ended the walk early.
-func (f *filtered) Err() error { return cmp.Or(f.err, f.Walk.Err()) }
+// Err returns the error that ended the walk early, if any.
+func (f *filteredWalk) Err() error { return cmp.Or(f.err, f.Walk.Err()) }
 
 // Close ends the walk.
-func (f *filtered) Close() {
-	f.unload()
+func (f *filteredWalk) Close() {
+	f.releaseValue()
 	f.Walk.Close()
 }

@@ -11,12 +11,12 @@ import (
 )
 
 func TestFilters(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	r.model.put("a/1", `{"user":{"id":42},"did":"login"}`)
 	r.model.put("a/2", `{"user":{"id":7},"did":"login"}`)
 	r.model.put("b/1", `{"user":{"id":42},"did":"pay"}`)
 	r.model.put("a/1", `no JSON`)
-	r.do("DELETE", "/v1/kv/a/2", "").wants(t, 200)
+	r.do("DELETE", "/v1/kv/a/2", "").wantStatus(t, 200)
 	at := func(seq int, later time.Duration) string {
 		return time.UnixMicro(r.model.log[seq].Time).Add(later).UTC().Format(time.RFC3339Nano)
 	}
@@ -35,11 +35,11 @@ func TestFilters(t *testing.T) {
 	} {
 		var seqs []uint64
 		for cursor := ""; ; {
-			reply := r.get("/v1/"+target+"&limit=1"+cursor).wants(t, 200)
+			reply := r.get("/v1/"+target+"&limit=1"+cursor).wantStatus(t, 200)
 			if strings.Contains(target, "keys_only") && strings.Contains(reply.body, `"value"`) {
 				t.Errorf("%s has values: %s", target, reply.body)
 			}
-			page := reply.list(t)
+			page := reply.decodeList(t)
 			for _, e := range page.Entries {
 				seqs = append(seqs, e.Seq)
 			}
@@ -53,49 +53,51 @@ func TestFilters(t *testing.T) {
 		}
 	}
 	for _, query := range []string{"op=get", "where=id", "from_time=yesterday", "op=put&op=delete", strings.Repeat("where=a:1&", 33)} {
-		r.get("/v1/entries?"+query).problem(t, 400, codeBadRequest)
+		r.get("/v1/entries?"+query).wantProblem(t, 400, codeBadRequest)
 	}
 }
 
-// TestFilterWorkIsBounded: a page ends when it has read enough, and its cursor leads on to what lies behind.
+// TestFilterWorkIsBounded checks that a page ends at the scan limit and that its cursor leads to
+// the remaining entries.
 func TestFilterWorkIsBounded(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	for _, key := range []string{"a", "b", "c"} {
-		r.model.put(key, strings.Repeat(" ", maxSeenBytes/3+1))
+		r.model.put(key, strings.Repeat(" ", maxScannedBytes/3+1))
 	}
 	r.model.put("d", `{"id":1}`)
 	for _, target := range []string{"/v1/entries?where=id:1", "/v1/range?where=id:1"} {
-		first := r.get(target).list(t)
+		first := r.get(target).decodeList(t)
 		if len(first.Entries) > 0 || first.Next == nil {
 			t.Fatalf("%s: %+v", target, first)
 		}
-		if rest := r.get(target + "&cursor=" + *first.Next).list(t); keysOf(rest.Entries) != "d" || rest.Next != nil {
+		if rest := r.get(target + "&cursor=" + *first.Next).decodeList(t); keysOf(rest.Entries) != "d" || rest.Next != nil {
 			t.Errorf("%s: %+v", target, rest)
 		}
 	}
 }
 
-// tallied is a node that counts the steps of its one walk by seq.
-type tallied struct {
+// countingBackend counts the steps of its only iterator in seq order.
+type countingBackend struct {
 	*model
-	walk tally
+	walk countingIter
 }
 
-type tally struct {
+type countingIter struct {
 	ledger.Iterator
 	steps int
 }
 
-func (w *tally) Next() bool { w.steps++; return w.Iterator.Next() }
+func (w *countingIter) Next() bool { w.steps++; return w.Iterator.Next() }
 
-func (b *tallied) Entries(from uint64, keysOnly bool) (_ ledger.Iterator, err error) {
+func (b *countingBackend) Entries(from uint64, keysOnly bool) (_ ledger.Iterator, err error) {
 	b.walk.Iterator, err = b.model.Entries(from, keysOnly)
 	return &b.walk, err
 }
 
-// TestFilteredLinesEndAtTheirLimit: NDJSON has no cursor, so the rest of the ledger is not searched for one more entry.
+// TestFilteredLinesEndAtTheirLimit checks that an NDJSON list, which has no cursor, does not search
+// the rest of the ledger for one more entry.
 func TestFilteredLinesEndAtTheirLimit(t *testing.T) {
-	b := &tallied{model: newModel()}
+	b := &countingBackend{model: newModel()}
 	for _, key := range []string{"a", "b", "c", "d"} {
 		b.put(key, "v")
 	}

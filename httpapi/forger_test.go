@@ -17,17 +17,17 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// forger is a server that lies as well as it can. It has all entries and all segments that were ever recorded, computes every hash
-// rightly, and shows whatever it likes. What it cannot do is sign.
+// forger is a malicious server. It has every entry and every segment that was ever recorded,
+// computes all hashes correctly, and presents whatever it likes. It cannot sign.
 type forger struct {
 	t       *rapid.T
-	x       *life
-	leaves  []merkle.Hash // of the ledger tree
+	x       *ledgerFixture
+	leaves  []merkle.Hash // leaves of the ledger tree
 	records []int         // seqs of the entries that record segments
 	signed  sign.Signed
 }
 
-func newForger(t *rapid.T, x *life) *forger {
+func newForger(t *rapid.T, x *ledgerFixture) *forger {
 	f := &forger{t: t, x: x}
 	for i := range x.all {
 		f.leaves = append(f.leaves, x.all[i].Record.LeafHash())
@@ -42,17 +42,17 @@ func newForger(t *rapid.T, x *life) *forger {
 	return f
 }
 
-// lies draws whether it lies now.
-func (f *forger) lies() bool { return rapid.IntRange(0, 9).Draw(f.t, "lie") == 0 }
+// shouldLie randomly decides whether to lie at this step.
+func (f *forger) shouldLie() bool { return rapid.IntRange(0, 9).Draw(f.t, "lie") == 0 }
 
-// leavesOff draws whether it ends the proof here, whatever is missing.
-func (f *forger) leavesOff() bool { return rapid.IntRange(0, 99).Draw(f.t, "leave off") == 0 }
+// shouldTruncate randomly decides whether to end the proof here, even if it is incomplete.
+func (f *forger) shouldTruncate() bool { return rapid.IntRange(0, 99).Draw(f.t, "leave off") == 0 }
 
-// forged is a segment that was recorded once.
-type forged struct {
+// forgedSegment is a segment that was recorded at some point.
+type forgedSegment struct {
 	ledger.SegmentInclusion
 	tlog.Descriptor
-	order  []ledger.Entry // as its leaves stand
+	order  []ledger.Entry // in leaf order
 	leaves []merkle.Hash
 }
 
@@ -74,17 +74,18 @@ func recordOf(t *rapid.T, e *ledger.Entry) []byte {
 	return b
 }
 
-// segment picks one that ends before an entry, or any. There are some for every end of one.
-func (f *forger) segment(next uint64) *forged {
+// pickSegment picks a segment that ends just before next, or any segment. Every segment boundary
+// has at least one.
+func (f *forger) pickSegment(next uint64) *forgedSegment {
 	fits := slices.DeleteFunc(slices.Clone(f.records), func(i int) bool {
 		d, err := tlog.ParseDescriptor(f.x.all[i].Value)
 		return err != nil || d.LastSeq+1 != next
 	})
-	if len(fits) == 0 || f.lies() {
+	if len(fits) == 0 || f.shouldLie() {
 		fits = f.records
 	}
 	i := rapid.SampledFrom(fits).Draw(f.t, "record")
-	s := &forged{SegmentInclusion: ledger.SegmentInclusion{Seq: uint64(i), Record: recordOf(f.t, &f.x.all[i]), Descriptor: f.x.all[i].Value,
+	s := &forgedSegment{SegmentInclusion: ledger.SegmentInclusion{Seq: uint64(i), Record: recordOf(f.t, &f.x.all[i]), Descriptor: f.x.all[i].Value,
 		Inclusion: pathOf(f.t, f.leaves, i)}}
 	s.Descriptor, _ = tlog.ParseDescriptor(f.x.all[i].Value)
 	s.order = slices.Clone(f.x.all[s.FirstSeq : s.LastSeq+1])
@@ -102,27 +103,28 @@ func (f *forger) segment(next uint64) *forged {
 	return s
 }
 
-// find returns where the versions of a key begin whose seq is below a size, or would.
-func (s *forged) find(key string, asOf uint64) int {
+// findVersion returns the position of the first version of key with a seq below asOf, or where it
+// would be.
+func (s *forgedSegment) findVersion(key string, asOf uint64) int {
 	return sort.Search(len(s.order), func(i int) bool {
 		e := &s.order[i]
 		return e.Op != tlog.OpSegment && (string(e.Key) > key || string(e.Key) == key && e.Seq < asOf)
 	})
 }
 
-// anySize draws where a segment ended once.
+// anySize returns a random size at which a segment once ended.
 func (f *forger) anySize() uint64 {
 	d, _ := tlog.ParseDescriptor(f.x.all[rapid.SampledFrom(f.records).Draw(f.t, "as of")].Value)
 	return d.LastSeq + 1
 }
 
-func (f *forger) latest(key string) []byte {
+func (f *forger) forgeLatest(key string) []byte {
 	p := &ledger.LatestProof{AsOf: f.anySize(), Checkpoint: f.signed}
-	for next := p.AsOf; next > 0 && len(p.Segments) < 50 && !f.leavesOff(); {
-		s := f.segment(next)
-		at := s.find(key, ^uint64(0))
+	for next := p.AsOf; next > 0 && len(p.Segments) < 50 && !f.shouldTruncate(); {
+		s := f.pickSegment(next)
+		at := s.findVersion(key, ^uint64(0))
 		from, to := max(at-1, 0), min(at, len(s.order)-1)
-		if f.lies() {
+		if f.shouldLie() {
 			from = rapid.IntRange(0, len(s.order)-1).Draw(f.t, "first leaf")
 			to = min(from+rapid.IntRange(0, 2).Draw(f.t, "further leaves"), len(s.order)-1)
 		}
@@ -133,68 +135,69 @@ func (f *forger) latest(key string) []byte {
 		}
 		p.Segments = append(p.Segments, part)
 		if e := &s.order[to]; e.Op != tlog.OpSegment && string(e.Key) == key {
-			if p.Newest = e; !f.lies() {
+			if p.Newest = e; !f.shouldLie() {
 				break
 			}
 		}
 		next = s.FirstSeq
 	}
-	if f.lies() {
-		p.Newest = f.x.newest(key, rapid.Uint64Range(0, p.AsOf).Draw(f.t, "older"))
+	if f.shouldLie() {
+		p.Newest = f.x.newestVersion(key, rapid.Uint64Range(0, p.AsOf).Draw(f.t, "older"))
 	}
-	return appendLatest(nil, []byte(key), p)
+	return appendLatestProof(nil, []byte(key), p)
 }
 
-// TestForgedLatest: whatever a server shows, what it can convince others of is true. The client is convinced whenever a stranger is.
+// TestForgedLatest checks that every proof that is accepted is true, and that the client and the
+// reference verifier accept the same proofs.
 func TestForgedLatest(t *testing.T) {
 	believed, refused := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
-		x := newLife(t)
+		x := newLedgerFixture(t)
 		for range 3 {
-			x.live(t)
+			x.runRandomOps(t)
 		}
 		x.seal()
-		x.work(100)
+		x.runMaintenance(100)
 		f := newForger(t, x)
 		for range 30 {
-			key := rapid.SampledFrom(append(lifeKeys(), "hot", "none")).Draw(t, "key")
-			answer := f.latest(key)
-			asOf, seq, ok, live, err := strangerLatest(answer, key, x.key.Verifier())
+			key := rapid.SampledFrom(append(fixtureKeys(), "hot", "none")).Draw(t, "key")
+			answer := f.forgeLatest(key)
+			asOf, seq, ok, live, err := refLatest(answer, key, x.key.Verifier())
 			l, err2 := client.CheckLatest(answer, client.LatestClaim{Key: key, Verifiers: []string{x.key.Verifier()}})
 			if (err == nil) != (err2 == nil) {
-				t.Fatalf("a stranger says %v, the client %v, to\n%s", err, err2, answer)
+				t.Fatalf("the reference verifier returned %v and the client %v for\n%s", err, err2, answer)
 			}
 			if err != nil {
 				refused++
 				continue
 			}
 			believed++
-			want := x.newest(key, asOf)
+			want := x.newestVersion(key, asOf)
 			if ok != (want != nil) || ok && (seq != want.Seq || live != (want.Op == tlog.OpPut)) || l.AsOf != asOf || (l.Newest != nil) != ok {
-				t.Fatalf("as of %d, the newest version of %q is taken for %d (%v, %v), and is %+v:\n%s", asOf, key, seq, ok, live, want, answer)
+				t.Fatalf("as of %d, the newest version of %q was accepted as %d (%v, %v), but is %+v:\n%s", asOf, key, seq, ok, live, want, answer)
 			}
 		}
 	})
 	if believed < 100 || refused < 100 {
-		t.Errorf("%d answers were believed, %d refused: too few", believed, refused)
+		t.Errorf("too few cases: %d proofs were accepted, %d rejected", believed, refused)
 	}
 }
 
-func (f *forger) rangeOf(start, end string, asOf uint64) []byte {
+func (f *forger) forgeRange(start, end string, asOf uint64) []byte {
 	p := &ledger.RangeProof{AsOf: max(asOf, f.anySize()), Start: []byte(start), Checkpoint: f.signed}
 	if end != "" {
 		p.End = []byte(end)
 	}
-	for next := p.AsOf; next > 0 && len(p.Segments) < 50 && !f.leavesOff(); {
-		s := f.segment(next)
-		from, to := max(s.find(start, asOf)-1, 0), len(s.order)-1
+	for next := p.AsOf; next > 0 && len(p.Segments) < 50 && !f.shouldTruncate(); {
+		s := f.pickSegment(next)
+		from, to := max(s.findVersion(start, asOf)-1, 0), len(s.order)-1
 		if end != "" {
-			to = min(s.find(end, ^uint64(0)), to)
+			to = min(s.findVersion(end, ^uint64(0)), to)
 		}
-		if f.lies() {
+		if f.shouldLie() {
 			from = rapid.IntRange(0, to).Draw(f.t, "first leaf")
 		}
-		if f.lies() {
+		if f.shouldLie() {
 			to = rapid.IntRange(from, to).Draw(f.t, "last leaf")
 		}
 		part := ledger.RunOfSegment{SegmentInclusion: s.SegmentInclusion, First: uint64(from), FirstProof: pathOf(f.t, s.leaves, from),
@@ -202,38 +205,38 @@ func (f *forger) rangeOf(start, end string, asOf uint64) []byte {
 		for i := from; i <= to; i++ {
 			part.Records = append(part.Records, recordOf(f.t, &s.order[i]))
 		}
-		if len(part.Records) > 2 && f.lies() {
+		if len(part.Records) > 2 && f.shouldLie() {
 			part.Records = slices.Delete(part.Records, 1, 2)
 		}
 		p.Segments = append(p.Segments, part)
 		next = s.FirstSeq
 	}
-	return appendRange(nil, p, "")
+	return appendRangeProof(nil, p, "")
 }
 
-// TestForgedRange is the same for ranges.
+// TestForgedRange is like TestForgedLatest for range proofs.
 func TestForgedRange(t *testing.T) {
 	believed, refused := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
-		x := newLife(t)
+		x := newLedgerFixture(t)
 		for range 3 {
-			x.live(t)
+			x.runRandomOps(t)
 		}
 		x.seal()
-		x.work(100)
+		x.runMaintenance(100)
 		f := newForger(t, x)
 		for range 30 {
-			start := rapid.SampledFrom(append(lifeKeys(), "", "hot")).Draw(t, "start")
+			start := rapid.SampledFrom(append(fixtureKeys(), "", "hot")).Draw(t, "start")
 			end := rapid.SampledFrom([]string{"", start + "\x00", start + "0", "\xff\xff\xff"}).Draw(t, "end")
 			asOf := uint64(0)
 			if rapid.Bool().Draw(t, "a later page") {
 				asOf = f.anySize()
 			}
-			answer := f.rangeOf(start, end, asOf)
-			of, _, newest, _, err := strangerRange(answer, start, end, asOf, x.key.Verifier())
+			answer := f.forgeRange(start, end, asOf)
+			of, _, newest, _, err := refRange(answer, start, end, asOf, x.key.Verifier())
 			c, err2 := client.CheckComplete(answer, client.CompleteClaim{Start: start, End: end, Verifiers: []string{x.key.Verifier()}, AsOf: asOf})
 			if (err == nil) != (err2 == nil) {
-				t.Fatalf("a stranger says %v, the client %v, to\n%s", err, err2, answer)
+				t.Fatalf("the reference verifier returned %v and the client %v for\n%s", err, err2, answer)
 			}
 			if err != nil {
 				refused++
@@ -244,8 +247,8 @@ func TestForgedRange(t *testing.T) {
 				asOf = of
 			}
 			var want []uint64
-			for _, key := range slices.Sorted(slices.Values(append(lifeKeys(), "hot", "first"))) {
-				if e := x.newest(key, asOf); e != nil && key >= start && (end == "" || key < end) {
+			for _, key := range slices.Sorted(slices.Values(append(fixtureKeys(), "hot", "first"))) {
+				if e := x.newestVersion(key, asOf); e != nil && key >= start && (end == "" || key < end) {
 					want = append(want, e.Seq)
 				}
 			}
@@ -257,33 +260,33 @@ func TestForgedRange(t *testing.T) {
 				got2 = append(got2, c.Newest[i].Seq)
 			}
 			if !slices.Equal(got, want) || !slices.Equal(got2, want) {
-				t.Fatalf("from %q to %q as of %d there are entries %d, a stranger takes it for %d, the client for %d:\n%s", start, end, asOf, want,
+				t.Fatalf("from %q to %q as of %d, the entries are %d, but the reference verifier accepted %d and the client %d:\n%s", start, end, asOf, want,
 					got, got2, answer)
 			}
 		}
 	})
 	if believed < 100 || refused < 100 {
-		t.Errorf("%d answers were believed, %d refused: too few", believed, refused)
+		t.Errorf("too few cases: %d proofs were accepted, %d rejected", believed, refused)
 	}
 }
 
-// answers are proofs of a ledger with several segments, and what checks each.
-func answers(t *testing.T) (x *life, checks map[string]func([]byte) error) {
-	x = newLife(t)
+// sampleProofs returns a ledger with several segments, and a checker for each of its proof targets.
+func sampleProofs(t *testing.T) (x *ledgerFixture, checks map[string]func([]byte) error) {
+	x = newLedgerFixture(t)
 	for i := range 4 {
-		for _, key := range lifeKeys() {
-			x.write(key, tlog.OpPut, string(rune('a'+i)))
+		for _, key := range fixtureKeys() {
+			x.writeKey(key, tlog.OpPut, string(rune('a'+i)))
 		}
 		x.seal()
-		x.work(2) // it is installed, and not merged yet
+		x.runMaintenance(2) // installed, but not yet compacted
 	}
 	checks = map[string]func([]byte) error{}
 	for _, key := range []string{"a", "none", "é"} {
-		checks["/v1/proof/latest/"+inURL(key)] = func(b []byte) error {
+		checks["/v1/proof/latest/"+escapeAll(key)] = func(b []byte) error {
 			_, err := client.CheckLatest(b, client.LatestClaim{Key: key, Verifiers: []string{x.key.Verifier()}})
-			_, _, _, _, err2 := strangerLatest(b, key, x.key.Verifier())
+			_, _, _, _, err2 := refLatest(b, key, x.key.Verifier())
 			if (err == nil) != (err2 == nil) {
-				t.Errorf("a stranger says %v, the client %v, to\n%s", err, err2, b)
+				t.Errorf("the reference verifier returned %v and the client %v for\n%s", err, err2, b)
 			}
 			return err
 		}
@@ -297,9 +300,10 @@ func answers(t *testing.T) (x *life, checks map[string]func([]byte) error) {
 	return x, checks
 }
 
-// TestEveryByteCounts: an answer with another byte is refused, unless it says the very same.
-func TestEveryByteCounts(t *testing.T) {
-	x, checks := answers(t)
+// TestEveryByteIsVerified checks that changing any byte of a proof gets it rejected, unless its
+// meaning is unchanged.
+func TestEveryByteIsVerified(t *testing.T) {
+	x, checks := sampleProofs(t)
 	r := rand.New(rand.NewPCG(1, 1))
 	for target, every := range map[string]int{"/v1/proof/latest/%61": 1, "/v1/proof/latest/%6e%6f%6e%65": 4,
 		"/v1/proof/range?start=a/&end=b&limit=2": 4} {
@@ -321,6 +325,6 @@ func TestEveryByteCounts(t *testing.T) {
 			}
 			answer[i] = old
 		}
-		t.Logf("%s: %d bytes, of which %d may be others", target, len(answer), same)
+		t.Logf("%s: %d bytes, of which %d can change without changing the meaning", target, len(answer), same)
 	}
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// allocated runs f and returns the bytes it allocated, to about a span of each size class.
-func allocated(f func()) uint64 {
+// bytesAllocated runs f and returns the bytes that it allocated, accurate to about one span per
+// size class.
+func bytesAllocated(f func()) uint64 {
 	sample := []runtimemetrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	runtimemetrics.Read(sample)
 	before := sample[0].Value.Uint64()
@@ -24,15 +25,16 @@ func allocated(f func()) uint64 {
 	return sample[0].Value.Uint64() - before
 }
 
-// checkAllocated runs f on a copy of the input, and checks that it took no more memory than the input and a mebibyte.
-// What other goroutines allocate meanwhile is counted too, so a run that is over gets two more chances.
+// checkAllocated runs f on a copy of input and checks that it allocates no more than the size of
+// input plus 1 MiB. Allocations by other goroutines are also counted, so a run over the limit is
+// retried twice.
 func checkAllocated(t *testing.T, input []byte, f func(input []byte)) {
 	t.Helper()
 	most := uint64(len(input)) + 1<<20
 	var got uint64
 	for range 3 {
 		own := bytes.Clone(input)
-		if got = allocated(func() { f(own) }); got <= most || raceDetector {
+		if got = bytesAllocated(func() { f(own) }); got <= most || raceDetector {
 			return
 		}
 	}
@@ -53,7 +55,7 @@ func FuzzDecodeChange(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// encoding/json takes more, and reads what both take in the same way.
+		// encoding/json is more permissive, but must agree on input that both accept.
 		var want struct {
 			NodeID   uint64 `json:"node_id"`
 			RaftAddr string `json:"raft_addr"`
@@ -86,7 +88,7 @@ func FuzzDecodeKey(f *testing.F) {
 		var key []byte
 		var err error
 		checkAllocated(t, []byte(raw), func([]byte) { key, err = decodeKey(nil, raw, 4096) })
-		// url.PathUnescape is the oracle for what is percent-encoding at all.
+		// url.PathUnescape is the oracle for valid percent-encoding.
 		want, oracle := url.PathUnescape(raw)
 		if oracle != nil || want == "" || len(want) > 4096 {
 			if err == nil {
@@ -138,7 +140,7 @@ func FuzzParseQuery(f *testing.F) {
 				t.Fatalf("%q: %s is %q, then %q", raw, p.name, p.value, value)
 			}
 		}
-		// The oracle differs where it should: "+" is a space to it, and ";" an error.
+		// The oracle differs by design: it treats "+" as a space and ";" as an error.
 		if oracle, err := url.ParseQuery(strings.ReplaceAll(raw, "+", "%2B")); err == nil {
 			for _, p := range q.params {
 				if oracle.Get(p.name) != p.value && len(oracle[p.name]) == 1 {
@@ -146,11 +148,11 @@ func FuzzParseQuery(f *testing.F) {
 				}
 			}
 		}
-		_, _ = q.selector()
-		_, _ = q.consistency()
-		_, _ = q.limit()
-		_, _ = q.pin()
-		_, _, _ = q.bounds()
+		_, _ = q.parseSelector()
+		_, _ = q.parseConsistency()
+		_, _ = q.parseLimit()
+		_, _ = q.parseReadPoint()
+		_, _, _ = q.parseBounds()
 	})
 }
 
@@ -171,7 +173,8 @@ func FuzzParseETags(f *testing.F) {
 	})
 }
 
-// FuzzHandler throws whole requests at the handler: nothing it answers may be a 500, and every problem is well-formed.
+// FuzzHandler sends whole requests to the handler. No response may be a 500, and every problem must
+// be well-formed.
 func FuzzHandler(f *testing.F) {
 	f.Add("GET", "/v1/kv/a?seq=1", "If-Match", `"1"`, []byte(""))
 	f.Add("PUT", "/a%2Fb", "Idempotency-Key", "k", []byte("value"))

@@ -29,8 +29,8 @@ type kvHandler struct {
 		StatusReporter
 		Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error)
 	}
-	opt    *Options
-	pieces *sync.Pool // shared read buffers
+	opt       *Options
+	chunkPool *sync.Pool // shared read buffers
 }
 
 func (h kvHandler) withBackend(b Backend) kvHandler {
@@ -77,7 +77,7 @@ type streamHandler struct {
 	closing context.Context // done once the server shuts down
 
 	hub              *feed.Hub
-	watches, streams *seats
+	watches, streams *concurrencyLimit
 	commands         *streamCommands
 }
 
@@ -87,8 +87,8 @@ func newStreamHandler(closing context.Context, opt *Options, budget *quota.Budge
 		budget:   budget,
 		closing:  closing,
 		hub:      feed.NewHub(func() feed.Ledger { return opt.Backend() }),
-		watches:  newSeats("watches", opt.MaxWatches, opt.Registerer),
-		streams:  newSeats("streams", opt.MaxStreams, opt.Registerer),
+		watches:  newConcurrencyLimit("watches", opt.MaxWatches, opt.Registerer),
+		streams:  newConcurrencyLimit("streams", opt.MaxStreams, opt.Registerer),
 		commands: newStreamCommands(opt.Registerer),
 	}
 }
@@ -121,7 +121,7 @@ type adminHandler struct {
 	}
 	opt     *Options
 	closing context.Context // done once the server shuts down
-	backups *seats
+	backups *concurrencyLimit
 }
 
 func (h adminHandler) withBackend(b Backend) adminHandler {

@@ -18,19 +18,19 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
-// rig is an API over a model behind a real server.
-type rig struct {
-	t     testing.TB
-	model *model
-	api   *API
-	addr  string
-	taken bool // the test itself holds some of the budget
+// testServer is an API backed by a model and served by a real HTTP server.
+type testServer struct {
+	t           testing.TB
+	model       *model
+	api         *API
+	addr        string
+	holdsBudget bool // the test itself holds part of the budget
 }
 
-func newRig(t testing.TB, change func(*Options)) *rig {
+func newTestServer(t testing.TB, change func(*Options)) *testServer {
 	t.Helper()
 	registry := prometheus.NewRegistry()
-	r := &rig{t: t, model: newModel()}
+	r := &testServer{t: t, model: newModel()}
 	opt := Options{Backend: Always(r.model), Registerer: registry, Gatherer: registry, Version: "test"}
 	if change != nil {
 		change(&opt)
@@ -51,18 +51,18 @@ func newRig(t testing.TB, change func(*Options)) *rig {
 	return r
 }
 
-// reply is a whole response.
+// reply is a complete response.
 type reply struct {
-	status int
-	header http.Header
-	body   string
-	broken error // of reading the body
-	close  bool  // the server will not take another request on the connection
+	status  int
+	header  http.Header
+	body    string
+	readErr error // error from reading the body
+	close   bool  // the server will not accept another request on the connection
 }
 
-// do sends a request that is written by hand, so that nothing between here and the server touches its target. The
-// headers are "Name: value"; a body gets its Content-Length unless the headers say how it is sent.
-func (r *rig) do(method, target, body string, headers ...string) reply {
+// do sends a hand-written request, so that no client code can alter its target. Headers have the
+// form "Name: value". Content-Length is added unless the headers specify how the body is framed.
+func (r *testServer) do(method, target, body string, headers ...string) reply {
 	r.t.Helper()
 	conn := r.dial()
 	defer conn.Close()
@@ -77,12 +77,12 @@ func (r *rig) do(method, target, body string, headers ...string) reply {
 		fmt.Fprintf(&b, "Content-Length: %d\r\n", len(body))
 	}
 	b.WriteString("\r\n" + body)
-	// The server may answer and close before it has taken a body that it refuses.
+	// The server may respond and close the connection before it has read a rejected body.
 	go func() { _, _ = conn.Write(b.Bytes()) }()
-	return r.read(conn, method)
+	return r.readReply(conn, method)
 }
 
-func (r *rig) dial() net.Conn {
+func (r *testServer) dial() net.Conn {
 	r.t.Helper()
 	conn, err := net.Dial("tcp", r.addr)
 	if err != nil {
@@ -94,7 +94,7 @@ func (r *rig) dial() net.Conn {
 	return conn
 }
 
-func (r *rig) read(conn io.Reader, method string) reply {
+func (r *testServer) readReply(conn io.Reader, method string) reply {
 	r.t.Helper()
 	res, err := http.ReadResponse(bufio.NewReader(conn), &http.Request{Method: method})
 	if err != nil {
@@ -102,40 +102,41 @@ func (r *rig) read(conn io.Reader, method string) reply {
 	}
 	defer res.Body.Close()
 	text, err := io.ReadAll(res.Body)
-	return reply{status: res.StatusCode, header: res.Header, body: string(text), broken: err, close: res.Close}
+	return reply{status: res.StatusCode, header: res.Header, body: string(text), readErr: err, close: res.Close}
 }
 
-// eventually waits until a thing that happens behind an answer has happened.
-func (r *rig) eventually(what string, holds func() bool) {
+// eventually waits for a condition that becomes true after a response is sent.
+func (r *testServer) eventually(what string, holds func() bool) {
 	r.t.Helper()
 	for deadline := time.Now().Add(10 * time.Second); !holds(); <-time.After(time.Millisecond) {
 		if time.Now().After(deadline) {
-			r.t.Fatalf("it never came to pass that %s", what)
+			r.t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
-// idle waits for the handlers to end, which is after their answers, and checks that all of the budget is back.
-func (r *rig) idle() {
+// waitIdle waits for all handlers to return, which happens after their responses, and checks that
+// the budget has been released.
+func (r *testServer) waitIdle() {
 	r.t.Helper()
 	r.eventually("all handlers end", func() bool { return r.api.inFlight.Load() == 0 })
-	if held := r.api.budget.Held(); held != 0 && !r.taken {
+	if held := r.api.budget.Held(); held != 0 && !r.holdsBudget {
 		r.t.Errorf("%d bytes of the budget are still held", held)
 	}
 }
 
-func (r *rig) get(target string, headers ...string) reply {
+func (r *testServer) get(target string, headers ...string) reply {
 	r.t.Helper()
 	return r.do("GET", target, "", headers...)
 }
 
-func (r *rig) put(target, body string, headers ...string) reply {
+func (r *testServer) put(target, body string, headers ...string) reply {
 	r.t.Helper()
 	return r.do("PUT", target, body, headers...)
 }
 
-// wants fails the test unless the reply has the status.
-func (p reply) wants(t testing.TB, status int) reply {
+// wantStatus fails the test unless the reply has the given status.
+func (p reply) wantStatus(t testing.TB, status int) reply {
 	t.Helper()
 	if p.status != status {
 		t.Fatalf("status %d, want %d; body %.300s", p.status, status, p.body)
@@ -143,14 +144,15 @@ func (p reply) wants(t testing.TB, status int) reply {
 	return p
 }
 
-// problem checks that the reply is a whole problem body of this status and code, and returns the body.
-func (p reply) problem(t testing.TB, status int, code string) map[string]any {
+// wantProblem checks that the reply is a complete problem with the given status and code, and
+// returns its body.
+func (p reply) wantProblem(t testing.TB, status int, code string) map[string]any {
 	t.Helper()
-	p.wants(t, status)
+	p.wantStatus(t, status)
 	if got := p.header.Get("Content-Type"); got != "application/problem+json" {
 		t.Errorf("content type %q of a problem", got)
 	}
-	m := p.json(t)
+	m := p.decodeJSON(t)
 	if m["code"] != code || m["status"] != float64(status) || m["type"] != problemTypePrefix+code {
 		t.Fatalf("problem %v, want code %s", m, code)
 	}
@@ -168,7 +170,7 @@ func (p reply) problem(t testing.TB, status int, code string) map[string]any {
 	return m
 }
 
-func (p reply) json(t testing.TB) map[string]any {
+func (p reply) decodeJSON(t testing.TB) map[string]any {
 	t.Helper()
 	var m map[string]any
 	if err := json.Unmarshal([]byte(p.body), &m); err != nil {
@@ -177,8 +179,8 @@ func (p reply) json(t testing.TB) map[string]any {
 	return m
 }
 
-// into decodes the body strictly.
-func (p reply) into(t testing.TB, v any) {
+// decodeInto strictly decodes the body into v.
+func (p reply) decodeInto(t testing.TB, v any) {
 	t.Helper()
 	d := json.NewDecoder(strings.NewReader(p.body))
 	d.DisallowUnknownFields()
@@ -187,8 +189,8 @@ func (p reply) into(t testing.TB, v any) {
 	}
 }
 
-// has checks response headers, given as name and value in turn.
-func (p reply) has(t testing.TB, pairs ...string) reply {
+// wantHeaders checks response headers, given as alternating names and values.
+func (p reply) wantHeaders(t testing.TB, pairs ...string) reply {
 	t.Helper()
 	for i := 0; i < len(pairs); i += 2 {
 		if got := p.header.Get(pairs[i]); got != pairs[i+1] {
@@ -198,7 +200,7 @@ func (p reply) has(t testing.TB, pairs ...string) reply {
 	return p
 }
 
-// entryJSON is an entry as lists show it.
+// entryJSON is an entry in a list response.
 type entryJSON struct {
 	Seq         uint64  `json:"seq"`
 	Time        string  `json:"time"`
@@ -225,24 +227,24 @@ type listJSON struct {
 	Next    *string     `json:"next"`
 }
 
-func (p reply) list(t testing.TB) listJSON {
+func (p reply) decodeList(t testing.TB) listJSON {
 	t.Helper()
-	p.wants(t, 200).has(t, "Content-Type", "application/json")
+	p.wantStatus(t, 200).wantHeaders(t, "Content-Type", "application/json")
 	var l listJSON
-	p.into(t, &l)
+	p.decodeInto(t, &l)
 	if l.Entries == nil {
 		t.Fatalf("entries is not a list: %s", p.body)
 	}
 	return l
 }
 
-func (p reply) lines(t testing.TB) []entryJSON {
+func (p reply) decodeLines(t testing.TB) []entryJSON {
 	t.Helper()
-	p.wants(t, 200).has(t, "Content-Type", "application/x-ndjson")
+	p.wantStatus(t, 200).wantHeaders(t, "Content-Type", "application/x-ndjson")
 	var out []entryJSON
 	for line := range strings.Lines(p.body) {
 		var e entryJSON
-		reply{body: line}.into(t, &e)
+		reply{body: line}.decodeInto(t, &e)
 		out = append(out, e)
 	}
 	return out
@@ -256,12 +258,12 @@ func keysOf(entries []entryJSON) string {
 	return strings.Join(keys, " ")
 }
 
-// claim takes n bytes of the budget.
-func claim(t *testing.T, api *API, n int64) *quota.Claim {
+// claimBudget reserves n bytes of the budget.
+func claimBudget(t *testing.T, api *API, n int64) *quota.Claim {
 	t.Helper()
 	c := api.budget.Claim()
 	if !c.Grow(t.Context(), n) {
-		t.Fatalf("no room for %d bytes", n)
+		t.Fatalf("cannot reserve %d bytes", n)
 	}
 	return &c
 }

@@ -13,94 +13,94 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// headers collects response headers so that all of them together cost two allocations: one string that holds every
-// value, and one slice that the values of the header map are cut from. Keys are in canonical form.
+// headers collects response headers so that together they cost two allocations: one string for all
+// values, and one slice that backs the values in the header map. Keys are in canonical form.
 //
-// The map outlives the call, since net/http may write it after the handler returned; so nothing in it may point into
-// scratch space.
+// The map outlives the call, because net/http may write it after the handler returns. It must
+// therefore not point into scratch space.
 type headers struct {
-	buf  []byte // the values, one behind the other
+	buf  []byte // concatenated values
 	list []headerEnd
 }
 
 type headerEnd struct {
 	key string
-	end int // of the value in buf
+	end int // end offset of the value in buf
 }
 
 func (h *headers) reset() {
 	h.buf, h.list = h.buf[:0], h.list[:0]
 }
 
-// end names the value that was appended to buf since the last call.
-func (h *headers) end(key string) {
+// endValue assigns key to the bytes appended to buf since the previous header.
+func (h *headers) endValue(key string) {
 	h.list = append(h.list, headerEnd{key: key, end: len(h.buf)})
 }
 
 func (h *headers) add(key, value string) {
 	h.buf = append(h.buf, value...)
-	h.end(key)
+	h.endValue(key)
 }
 
-func (h *headers) set(key string, value []byte) {
+func (h *headers) addBytes(key string, value []byte) {
 	h.buf = append(h.buf, value...)
-	h.end(key)
+	h.endValue(key)
 }
 
 func (h *headers) addUint(key string, n uint64) {
 	h.buf = strconv.AppendUint(h.buf, n, 10)
-	h.end(key)
+	h.endValue(key)
 }
 
 func (h *headers) addETag(seq uint64) {
 	h.buf = append(h.buf, '"')
 	h.buf = strconv.AppendUint(h.buf, seq, 10)
 	h.buf = append(h.buf, '"')
-	h.end("Etag")
+	h.endValue("Etag")
 }
 
 func (h *headers) addTime(key string, micros int64) {
 	h.buf = appendTime(h.buf, micros)
-	h.end(key)
+	h.endValue(key)
 }
 
-// addDate appends an HTTP date (RFC 9110 §5.6.7), which is in whole seconds.
+// addDate adds an HTTP date (RFC 9110 §5.6.7), which has a resolution of one second.
 func (h *headers) addDate(key string, micros int64) {
 	h.buf = appendDate(h.buf, time.UnixMicro(micros).UTC())
-	h.end(key)
+	h.endValue(key)
 }
 
-// appendDate is AppendFormat(dst, http.TimeFormat), several times as fast.
+// appendDate is equivalent to t.AppendFormat(dst, http.TimeFormat), but several times faster.
 func appendDate(dst []byte, t time.Time) []byte {
 	year, month, day := t.Date()
 	hour, minute, second := t.Clock()
 	dst = append(dst, t.Weekday().String()[:3]...)
 	dst = append(dst, ',', ' ')
-	dst = appendTwo(dst, day, ' ')
+	dst = appendTwoDigits(dst, day, ' ')
 	dst = append(dst, month.String()[:3]...)
 	dst = append(dst, ' ')
-	dst = appendTwo(dst, year/100, byte('0'+year/10%10))
+	dst = appendTwoDigits(dst, year/100, byte('0'+year/10%10))
 	dst = append(dst, byte('0'+year%10), ' ')
-	dst = appendTwo(dst, hour, ':')
-	dst = appendTwo(dst, minute, ':')
-	dst = appendTwo(dst, second, ' ')
+	dst = appendTwoDigits(dst, hour, ':')
+	dst = appendTwoDigits(dst, minute, ':')
+	dst = appendTwoDigits(dst, second, ' ')
 	return append(dst, "GMT"...)
 }
 
-// appendTwo appends two digits and what follows them.
-func appendTwo(dst []byte, n int, then byte) []byte {
-	return append(dst, byte('0'+n/10), byte('0'+n%10), then)
+// appendTwoDigits appends n as two digits, followed by the byte suffix.
+func appendTwoDigits(dst []byte, n int, suffix byte) []byte {
+	return append(dst, byte('0'+n/10), byte('0'+n%10), suffix)
 }
 
-// addDigest appends a structured field with the SHA-256 of the representation (RFC 9530 §3).
+// addDigest adds a Repr-Digest header with the given SHA-256 (RFC 9530 §3).
 func (h *headers) addDigest(sum merkle.Hash) {
 	h.buf = append(h.buf, "sha-256=:"...)
 	h.buf = base64.StdEncoding.AppendEncode(h.buf, sum[:])
 	h.buf = append(h.buf, ':')
-	h.end("Repr-Digest")
+	h.endValue("Repr-Digest")
 }
 
-// addContentRange says which bytes of how many are sent (RFC 9110 §14.4).
+// addContentRange adds a Content-Range header (RFC 9110 §14.4).
 func (h *headers) addContentRange(part request.ByteRange, size uint64) {
 	h.buf = append(h.buf, "bytes "...)
 	h.buf = strconv.AppendInt(h.buf, int64(part.From), 10)
@@ -108,10 +108,10 @@ func (h *headers) addContentRange(part request.ByteRange, size uint64) {
 	h.buf = strconv.AppendInt(h.buf, int64(part.From+part.Length-1), 10)
 	h.buf = append(h.buf, '/')
 	h.buf = strconv.AppendUint(h.buf, size, 10)
-	h.end("Content-Range")
+	h.endValue("Content-Range")
 }
 
-// moveTo puts the headers into dst and forgets them.
+// moveTo moves the headers to dst and resets h.
 func (h *headers) moveTo(dst http.Header) {
 	text := string(h.buf)
 	values := make([]string, len(h.list))
@@ -124,38 +124,41 @@ func (h *headers) moveTo(dst http.Header) {
 	h.reset()
 }
 
-// fixedHeaders are the values that never change. Every response's header map shares the slices; nothing writes to them.
+// fixedHeaders holds constant header values. All responses share these slices, so they must not be
+// modified.
 type fixedHeaders struct {
 	nosniff []string // X-Content-Type-Options
-	sandbox []string // Content-Security-Policy of stored values
-	noCache []string // Cache-Control of stored values
+	sandbox []string // Content-Security-Policy for stored values
+	noCache []string // Cache-Control for stored values
 	ranges  []string // Accept-Ranges
-	noStore []string // Cache-Control of all that has no other
-	// of what everybody may see, and of what was shown to one who has a key
-	open, protected caching
+	noStore []string // default Cache-Control
+	// Cache policies for anonymous and authenticated requests.
+	open, protected cacheControl
 
-	challenges []string // WWW-Authenticate, a line for each, as browsers do not take them apart
+	challenges []string // WWW-Authenticate; one line each, because browsers do not split them
 }
 
-// caching are values of Cache-Control that let something be kept.
-type caching struct {
-	second  []string // what is replaced all the time
-	forever []string // what never changes
+// cacheControl holds the Cache-Control values for cacheable responses.
+type cacheControl struct {
+	oneSecond []string // for data that changes constantly
+	immutable []string // for immutable data
 }
 
-func newCaching(by string) caching {
-	return caching{second: []string{by + ", max-age=1"}, forever: []string{by + ", max-age=31536000, immutable"}}
+func newCacheControl(by string) cacheControl {
+	return cacheControl{oneSecond: []string{by + ", max-age=1"}, immutable: []string{by + ", max-age=31536000, immutable"}}
 }
 
-// caching says how long, and by whom, an answer to this request may be kept.
-func (c *call) cachePolicy() *caching {
+// cachePolicy returns the Cache-Control values for this request, which are private if it was
+// authenticated.
+func (c *call) cachePolicy() *cacheControl {
 	if c.auth.principal != nil || c.req.TLS != nil && len(c.req.TLS.PeerCertificates) > 0 {
 		return &c.resp.fixed.protected
 	}
 	return &c.resp.fixed.open
 }
 
-// directHeaders are those of stored values that do not go through headers.
+// directHeaders returns the names of the headers that are set on stored values without going
+// through the headers type.
 func directHeaders() []string {
 	return []string{"Cache-Control", "Accept-Ranges", "Content-Security-Policy"}
 }
@@ -168,16 +171,16 @@ func newFixedHeaders() fixedHeaders {
 		ranges:  []string{"bytes"},
 		noStore: []string{"no-store"},
 
-		open: newCaching("public"), protected: newCaching("private"),
+		open: newCacheControl("public"), protected: newCacheControl("private"),
 
 		challenges: []string{`Basic realm="Scribe Ledger", charset="UTF-8"`, `Bearer realm="Scribe Ledger"`},
 	}
 }
 
-// maxRequestID is the longest request id that is taken from a client.
+// maxRequestID is the maximum length of a client-supplied request ID.
 const maxRequestID = 128
 
-// requestIDs makes ids that are unique over processes by a random prefix and within one by a counter.
+// requestIDs generates request IDs from a random per-process prefix and a counter.
 type requestIDs struct {
 	prefix string
 	last   *atomic.Uint64
@@ -189,16 +192,16 @@ func newRequestIDs() requestIDs {
 	return requestIDs{prefix: hex.EncodeToString(b[:]) + "-", last: new(atomic.Uint64)}
 }
 
-// appendFor appends the client's id, when it is printable ASCII of fitting length, or a new one.
+// appendFor appends the client's request ID if it is valid, and a new ID otherwise.
 func (ids *requestIDs) appendFor(dst []byte, r *http.Request) []byte {
-	if v := r.Header["X-Request-Id"]; len(v) == 1 && printable(v[0]) {
+	if v := r.Header["X-Request-Id"]; len(v) == 1 && isValidRequestID(v[0]) {
 		return append(dst, v[0]...)
 	}
 	dst = append(dst, ids.prefix...)
 	return strconv.AppendUint(dst, ids.last.Add(1), 16)
 }
 
-func printable(s string) bool {
+func isValidRequestID(s string) bool {
 	if len(s) == 0 || len(s) > maxRequestID {
 		return false
 	}

@@ -8,39 +8,39 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// vitalsJSON is what everybody may know of a node, also where the ledger is protected.
-type vitalsJSON struct {
-	Status string `json:"status"` // "ok", "degraded" (it serves, and something fails), "not_ready" or "failed"
+// publicHealthJSON is the part of a node's health that is shown without authentication.
+type publicHealthJSON struct {
+	Status string `json:"status"` // "ok", "degraded" (serving despite a fault), "not_ready" or "failed"
 	NodeID uint64 `json:"node_id"`
 	Role   string `json:"role"`
 	Leader uint64 `json:"leader"`
 	Region string `json:"region,omitempty"`
 
 	LeaderRegion string `json:"leader_region,omitempty"`
-	// Staleness is how old the state is at most, where that is known.
+	// Staleness is an upper bound on the age of the node's state, if known.
 	Staleness *float64 `json:"staleness_seconds,omitempty"`
 }
 
-// healthJSON is the answer of /health and /readyz.
+// healthJSON is the response to /health and /readyz.
 type healthJSON struct {
-	vitalsJSON
+	publicHealthJSON
 	Term     uint64 `json:"term"`
 	TreeSize uint64 `json:"tree_size"`
 	Detail   string `json:"detail,omitempty"`
-	Runbook  string `json:"runbook,omitempty"` // the heading for Detail; each problem below has its own
+	Runbook  string `json:"runbook,omitempty"` // link for Detail; each problem below has its own
 
-	Tier    *tierHealthJSON `json:"tier,omitempty"`
-	Signing *signingJSON    `json:"signing,omitempty"`
-	Clock   *clockJSON      `json:"clock,omitempty"`
-	Damaged []damageJSON    `json:"damaged,omitempty"`
+	Tier    *tierHealthJSON   `json:"tier,omitempty"`
+	Signing *signingJSON      `json:"signing,omitempty"`
+	Clock   *clockJSON        `json:"clock,omitempty"`
+	Damaged []corruptCopyJSON `json:"damaged,omitempty"`
 
 	Open        string           `json:"open,omitempty"`
 	OpenRunbook string           `json:"open_runbook,omitempty"`
-	Certificate *certificateJSON `json:"certificate,omitempty"`         // that clients are shown
-	Cluster     *certificateJSON `json:"cluster_certificate,omitempty"` // that other members are shown
+	Certificate *certificateJSON `json:"certificate,omitempty"`         // presented to clients
+	Cluster     *certificateJSON `json:"cluster_certificate,omitempty"` // presented to other members
 }
 
-// clockJSON is there while clocks and the ledger's time disagree.
+// clockJSON is present while the clocks and the ledger's time disagree.
 type clockJSON struct {
 	Problem     string  `json:"problem"`
 	Offset      float64 `json:"offset_seconds"`
@@ -48,24 +48,24 @@ type clockJSON struct {
 	Runbook     string  `json:"runbook,omitempty"`
 }
 
-// certificateJSON is a certificate of this node.
+// certificateJSON describes one of this node's TLS certificates.
 type certificateJSON struct {
 	Expires string `json:"expires"`
 	Problem string `json:"problem,omitempty"`
 	Runbook string `json:"runbook,omitempty"`
 }
 
-// damageJSON is a copy of a segment that is bad, and is being mended.
-type damageJSON struct {
+// corruptCopyJSON describes a corrupt copy of a segment that is being repaired.
+type corruptCopyJSON struct {
 	Segment string `json:"segment"`
 	What    string `json:"what"` // "file", "object", or "upload"
 	Problem string `json:"problem"`
 	Runbook string `json:"runbook,omitempty"`
 }
 
-// healthOf is what a node's status comes to.
+// healthOf converts a node's status to an HTTP status and a response body.
 func healthOf(s nodeapi.Status) (status int, body healthJSON) {
-	body = healthJSON{vitalsJSON: vitalsJSON{Status: "ok", NodeID: s.NodeID, Role: s.Role, Leader: s.Leader}, Term: s.Term, TreeSize: s.TreeSize}
+	body = healthJSON{publicHealthJSON: publicHealthJSON{Status: "ok", NodeID: s.NodeID, Role: s.Role, Leader: s.Leader}, Term: s.Term, TreeSize: s.TreeSize}
 	switch {
 	case s.Fault != "":
 		body.Status, body.Detail = "failed", s.Fault
@@ -87,7 +87,7 @@ func healthOf(s nodeapi.Status) (status int, body healthJSON) {
 	return http.StatusOK, body
 }
 
-// certificateOf is nil where there is no TLS.
+// certificateOf returns nil if TLS is not in use.
 func certificateOf(c Certificate) *certificateJSON {
 	if c.Expires.IsZero() {
 		return nil
@@ -95,8 +95,8 @@ func certificateOf(c Certificate) *certificateJSON {
 	return &certificateJSON{c.Expires.UTC().Format(time.RFC3339), c.Problem, runbook.Certificate.LinkFor(c.Problem)}
 }
 
-// health answers /health: 503 when this node cannot serve. One that serves reads alone, or will soon,
-// is degraded, and 200.
+// getHealth serves /health. It responds with 503 if the node cannot serve requests. A node that
+// serves only reads, or soon will, is reported as degraded with status 200.
 func (h healthHandler) getHealth(c *call) error {
 	s := h.backend.Status()
 	status, body := healthOf(s)
@@ -106,7 +106,7 @@ func (h healthHandler) getHealth(c *call) error {
 			body.LeaderRegion = m.Region
 		}
 	}
-	if age := c.read.staleness(); age.Known {
+	if age := c.read.currentStaleness(); age.Known {
 		body.Staleness = new(age.Seconds())
 	}
 	access, signing := h.opt.Access(), h.backend.SigningStatus()
@@ -120,11 +120,11 @@ func (h healthHandler) getHealth(c *call) error {
 		c.resp.head.add("Retry-After", "1")
 	}
 	if !c.auth.isOperator() {
-		return c.resp.encodeJSON(status, body.vitalsJSON)
+		return c.resp.encodeJSON(status, body.publicHealthJSON)
 	}
 	body.Runbook = runbook.OfDetail(body.Detail).LinkFor(body.Detail)
 	for _, d := range s.Damaged {
-		body.Damaged = append(body.Damaged, damageJSON{d.Segment, d.What, d.Problem, runbook.OfDamage(d.What, d.Problem).Link()})
+		body.Damaged = append(body.Damaged, corruptCopyJSON{d.Segment, d.What, d.Problem, runbook.OfDamage(d.What, d.Problem).Link()})
 	}
 	body.Tier, body.Signing = tierHealthOf(h.backend.TierStatus()), signingOf(signing)
 	if problem := now.Warning(); problem != "" {
@@ -135,25 +135,26 @@ func (h healthHandler) getHealth(c *call) error {
 	return c.resp.encodeJSON(status, body)
 }
 
-// readyz answers /readyz, for those that route requests.
+// getReadiness serves /readyz, which is intended for load balancers.
 func (h healthHandler) getReadiness(c *call) error {
 	status, body := healthOf(h.backend.Status())
 	all := c.auth.isOperator()
 	switch {
 	case h.draining.Load():
-		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, detail: "this node was told to stop; ask another one"}
+		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, detail: "this node is shutting down; use another node"}
 	case status != http.StatusOK && !all:
-		return &problem{status: status, code: codeNotReady, detail: "this node cannot serve now; /health tells an operator why"}
+		return &problem{status: status, code: codeNotReady, detail: "this node cannot serve requests; an operator can see the reason in /health"}
 	case status != http.StatusOK:
 		return &problem{status: status, code: codeNotReady, detail: body.Detail}
 	case !all:
-		return c.resp.encodeJSON(status, body.vitalsJSON)
+		return c.resp.encodeJSON(status, body.publicHealthJSON)
 	}
 	return c.resp.encodeJSON(status, body)
 }
 
-// livez answers /livez, for those that restart processes: the process answers, and that is all that is asked. A node
-// with a fault stays up, as a restart would not mend it and the fault can be read from it.
+// getLiveness serves /livez, which is intended for process supervisors. It shows only that the
+// process responds. A failed node stays up, because a restart would not fix it and it can still
+// report the fault.
 func (h healthHandler) getLiveness(c *call) error {
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Status string `json:"status"`

@@ -6,8 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// healthMetrics are what /health and /cluster/status say, as gauges for alerts. Unlike the metrics of a node, they are also there
-// while the process founds, joins or rebuilds one.
+// healthMetrics exports the contents of /health and /cluster/status as gauges for alerting. Unlike
+// the node's own metrics, they are also available while the process bootstraps, joins or rebuilds a
+// node.
 type healthMetrics struct {
 	api                                          *API
 	problem, damaged, hasLeader, leading, member *prometheus.Desc
@@ -19,11 +20,11 @@ func newHealthMetrics(a *API) *healthMetrics {
 	}
 	return &healthMetrics{
 		api:       a,
-		problem:   desc("scribe_health_problem", "1 while /health names a problem with this part.", "part"),
-		damaged:   desc("scribe_health_damaged_copies", "Files and objects of segments that /health lists as damaged and not repaired yet."),
-		hasLeader: desc("scribe_health_has_leader", "1 while this node knows of a leader. A reader of an archive has no such metric."),
+		problem:   desc("scribe_health_problem", "1 while /health reports a problem with this part.", "part"),
+		damaged:   desc("scribe_health_damaged_copies", "Segment files and objects that /health lists as corrupt and not yet repaired."),
+		hasLeader: desc("scribe_health_has_leader", "1 while this node knows of a leader. Not exported by an archive reader."),
 		leading:   desc("scribe_health_leading", "1 while this node is the leader."),
-		member:    desc("scribe_health_member_healthy", "On the leader: 1 for a member that is healthy, as in /cluster/members.", "member"),
+		member:    desc("scribe_health_member_healthy", "1 if the member is healthy, as in /cluster/members. Exported only by the leader.", "member"),
 	}
 }
 
@@ -52,15 +53,15 @@ func (m *healthMetrics) Collect(ch chan<- prometheus.Metric) {
 	flag(m.problem, m.api.opt.Access().Audit != "", "audit_file")
 	damaged := 0.0
 	for _, d := range s.Damaged {
-		if d.What != "upload" { // uploads also fail while the store is away
+		if d.What != "upload" { // uploads also fail while the object store is unreachable
 			damaged++
 		}
 	}
 	ch <- prometheus.MustNewConstMetric(m.damaged, prometheus.GaugeValue, damaged)
 	if s.NodeID == 0 {
-		return // a reader is no member
+		return // an archive reader is not a member
 	}
-	// A node that has failed, or was removed, remembers a leader that may be gone.
+	// A failed or removed node remembers a leader that may no longer exist.
 	hasLeader := s.Leader != 0 && s.Fault == ""
 	leading := hasLeader && s.Leader == s.NodeID
 	flag(m.hasLeader, hasLeader)

@@ -24,18 +24,18 @@ func TestHealthMetrics(t *testing.T) {
 		"damage": {nodeapi.Status{Damaged: []nodeapi.Damage{{What: "file"}, {What: "object"}, {What: "upload"}}},
 			[]string{"damaged_copies 2"}, `problem{part="tier"} 1`},
 	} {
-		r := newRig(t, nil)
+		r := newTestServer(t, nil)
 		r.model.mu.Lock()
 		r.model.status = c.status
 		r.model.mu.Unlock()
-		text := r.get("/metrics/prometheus").wants(t, 200).body
+		text := r.get("/metrics/prometheus").wantStatus(t, 200).body
 		for _, line := range c.has {
 			if !strings.Contains(text, "\nscribe_health_"+line+"\n") {
-				t.Errorf("%s: there is no %s", name, line)
+				t.Errorf("%s: missing %s", name, line)
 			}
 		}
 		if strings.Contains(text, "\nscribe_health_"+c.lacks) {
-			t.Errorf("%s: there is %s", name, c.lacks)
+			t.Errorf("%s: unexpected %s", name, c.lacks)
 		}
 	}
 }

@@ -11,22 +11,23 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// idempotencyKey returns the request's Idempotency-Key; "" when it has none.
+// idempotencyKey returns the request's Idempotency-Key, or "" if it has none.
 func idempotencyKey(h http.Header) (string, error) {
 	v := h["Idempotency-Key"]
 	switch {
 	case len(v) == 0:
 		return "", nil
 	case len(v) > 1:
-		return "", badRequest("the Idempotency-Key stands twice")
+		return "", badRequest("the request has more than one Idempotency-Key header")
 	case len(v[0]) == 0 || len(v[0]) > ledger.MaxIdempotencyBytes:
-		return "", badRequest("an Idempotency-Key has 1 to " + strconv.Itoa(ledger.MaxIdempotencyBytes) + " bytes")
+		return "", badRequest("the Idempotency-Key must be 1 to " + strconv.Itoa(ledger.MaxIdempotencyBytes) + " bytes")
 	}
 	return v[0], nil
 }
 
-// identify gives a command with an idempotency key the hash of the request: method, route's key, body, content type
-// and preconditions, all as sent. Each part goes in behind its length, so no two requests run together.
+// setRequestHash sets cmd.RequestHash if cmd has an idempotency key. The hash covers the method,
+// key, body, content type and preconditions, all as sent. Each part is prefixed with its length, so
+// that different requests cannot produce the same input.
 func (ri *requestInfo) setRequestHash(cmd *ledger.Command, key, body []byte) {
 	if cmd.IdempotencyKey == "" {
 		return
@@ -48,7 +49,8 @@ func (ri *requestInfo) setRequestHash(cmd *ledger.Command, key, body []byte) {
 	h.Sum(cmd.RequestHash[:0])
 }
 
-// hashOp is the hash of the request that an operation of a stream is: of what it says, however that is written.
+// hashOp returns the request hash of a stream operation. It depends on the operation's content and
+// not on its encoding.
 func hashOp(op *ledger.WriteOp) (sum merkle.Hash) {
 	h := sha256.New()
 	for _, part := range [][]byte{{byte(op.Op)}, op.Key, op.Value, []byte(op.ContentType)} {

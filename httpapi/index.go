@@ -6,26 +6,26 @@ import (
 	"strings"
 )
 
-// indexPage is the page of /, for a person who opened the address in a browser. It holds no script and loads nothing.
+// indexPage is the HTML page served at / to browsers. It has no scripts and loads no resources.
 const indexPage = `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>Scribe Ledger</title>
 <style>body{font:16px/1.5 system-ui,sans-serif;max-width:44rem;margin:3rem auto;padding:0 1rem}
 code,pre{font:14px/1.5 ui-monospace,monospace}pre{background:#8881;padding:.8rem;overflow:auto}</style></head>
 <body><h1>Scribe Ledger</h1>
-<p>An append-only key-value ledger: nothing that was committed is changed or lost, and every entry can be proven.</p>
+<p>An append-only key-value ledger: committed entries are never changed or lost, and every entry can be verified.</p>
 <pre>curl -X PUT --data-binary 'hello' http://HOST/v1/kv/greeting
 curl http://HOST/v1/kv/greeting
 curl http://HOST/verify/greeting</pre>
 <ul>
 <li><a href="./health">/health</a>, <a href="./cluster/status">/cluster/status</a>, <a href="./metrics">/metrics</a>
 <li><a href="./v1/range">/v1/range</a>: keys and values in key order
-<li><a href="./v1/entries">/v1/entries</a>: the ledger in the order it was written
-<li><a href="./v1/manifest">/v1/manifest</a>, <a href="./v1/segments">/v1/segments</a>: what is sealed
+<li><a href="./v1/entries">/v1/entries</a>: entries in the order they were written
+<li><a href="./v1/manifest">/v1/manifest</a>, <a href="./v1/segments">/v1/segments</a>: sealed segments
 <li><a href="./v1/openapi.yaml">/v1/openapi.yaml</a>: all routes
 </ul></body></html>
 `
 
-// index answers /: what this is and where things are.
+// getIndex serves /, which identifies the server and lists its routes.
 func (h healthHandler) getIndex(c *call) error {
 	prefix := pathPrefix(c.req.Header)
 	if c.resp.negotiate("text/html") {
@@ -74,8 +74,8 @@ func (h healthHandler) getIndex(c *call) error {
 	}{"Scribe Ledger", h.opt.Version, s.NodeID, s.ClusterID, routes})
 }
 
-// pathPrefix returns the path below which a proxy shows this server, by X-Forwarded-Prefix. Anything but a plain path is ignored, so
-// that no link leads to another host.
+// pathPrefix returns the path under which a proxy exposes this server, from X-Forwarded-Prefix.
+// Anything other than a plain path is ignored, so that links cannot lead to another host.
 func pathPrefix(h http.Header) string {
 	lines := h["X-Forwarded-Prefix"]
 	if len(lines) != 1 {

@@ -11,7 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// Hand-written JSON for what is answered often: receipts, problems and entries. Cold routes use encoding/json.
+// Receipts, problems and entries are on the hot path, so they are encoded by hand. Other responses
+// use encoding/json.
 
 // appendString appends s, which must be UTF-8, as a JSON string.
 func appendString[T string | []byte](dst []byte, s T) []byte {
@@ -20,8 +21,9 @@ func appendString[T string | []byte](dst []byte, s T) []byte {
 	return append(dst, '"')
 }
 
-// appendEscaped appends s as it stands between the quotes. Only what JSON demands is escaped (RFC 8259 §7), byte by
-// byte, so a long string may be cut anywhere and appended in pieces.
+// appendEscaped appends s, escaped for use inside a JSON string. It escapes only what JSON requires
+// (RFC 8259 §7) and works byte by byte, so a long string can be split anywhere and appended in
+// chunks.
 func appendEscaped[T string | []byte](dst []byte, s T) []byte {
 	from := 0
 	for i := 0; i < len(s); i++ {
@@ -80,7 +82,8 @@ func appendHashes(dst []byte, hashes []merkle.Hash) []byte {
 // appendTime appends an entry's time: RFC 3339 in UTC with six digits, without quotes.
 func appendTime(dst []byte, micros int64) []byte {
 	t := time.UnixMicro(micros).UTC()
-	dst = t.AppendFormat(dst, time.RFC3339) // package time writes this layout much faster than one with a fraction
+	// package time formats this layout much faster than one with a fraction
+	dst = t.AppendFormat(dst, time.RFC3339)
 	dst[len(dst)-1] = '.'
 	fraction := t.Nanosecond() / 1000
 	for unit := 100_000; unit > 0; unit /= 10 {
@@ -89,7 +92,8 @@ func appendTime(dst []byte, micros int64) []byte {
 	return append(dst, 'Z')
 }
 
-// appendReceipt appends the receipt of one put or delete, with all that its leaf hash is of and the client does not know.
+// appendReceipt appends the receipt for one put or delete. It includes every input to the leaf hash
+// that the client does not already know.
 func appendReceipt(dst []byte, rc *ledger.Receipt, principal string, key []byte, size int) []byte {
 	dst = append(dst, `{"seq":`...)
 	dst = strconv.AppendUint(dst, rc.FirstSeq, 10)
@@ -105,7 +109,8 @@ func appendReceipt(dst []byte, rc *ledger.Receipt, principal string, key []byte,
 	return append(dst, "}\n"...)
 }
 
-// appendPrincipal appends who wrote an entry; nothing for an entry of an open ledger.
+// appendPrincipal appends the principal field, unless the entry was written to an unprotected
+// ledger.
 func appendPrincipal(dst []byte, principal string) []byte {
 	if principal == "" {
 		return dst
@@ -114,7 +119,8 @@ func appendPrincipal(dst []byte, principal string) []byte {
 	return appendString(dst, principal)
 }
 
-// appendEntryHead appends an entry up to its value: {"seq":…,"time":…,"op":…,"key":…
+// appendEntryHead appends the fields that precede an entry's value:
+// {"seq":…,"time":…,"op":…,"key":…
 func appendEntryHead(dst []byte, e *ledger.Entry) []byte {
 	dst = append(dst, `{"seq":`...)
 	dst = strconv.AppendUint(dst, e.Seq, 10)
@@ -126,8 +132,8 @@ func appendEntryHead(dst []byte, e *ledger.Entry) []byte {
 	return appendBytesField(dst, "key", e.Key)
 }
 
-// appendEntryTail appends what follows the value, and closes the entry. The content type stands in the record that the
-// leaf hash is of; it is UTF-8, or it would not have been taken.
+// appendEntryTail appends the fields that follow an entry's value, and closes the object. The
+// content type is part of the hashed record, and was validated as UTF-8 when it was written.
 func appendEntryTail(dst []byte, e *ledger.Entry) []byte {
 	dst = append(dst, `,"size":`...)
 	dst = strconv.AppendUint(dst, e.ValueSize, 10)

@@ -10,48 +10,50 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
-// keyRequest is what the body asks for of a key that is made or rotated.
+// keyRequest is the body of a request to create or rotate an access key.
 type keyRequest struct {
 	key      access.Key
-	reserved string        // the prefix of the ledger's own entries, with its first key
-	overlap  time.Duration // of a rotation
-	hash     *access.Hash  // of a secret that the client has drawn; nil: one is to be drawn here
+	reserved string        // reserved prefix, which is set along with the first access key
+	overlap  time.Duration // rotation only
+	hash     *access.Hash  // hash of a client-generated secret; nil if the server generates one
 }
 
-// maxKeyBody bounds the body: all prefixes that a key may have, with every byte escaped.
+// maxKeyBody is large enough for the maximum number of prefixes, with every byte escaped.
 const maxKeyBody = 16<<10 + 6*access.MaxPrefixes*access.MaxPrefixBytes
 
-// readKeyBody reads the JSON body of a request about a key.
+// readKeyBody reads the JSON body of a request about an access key or the signing key.
 func (br *bodyReader) readKeyBody() ([]byte, error) {
 	if err := checkJSONType(br.req.Header.Get("Content-Type")); err != nil {
 		br.unread = true
 		return nil, err
 	}
 	return br.readAll(maxKeyBody, func() error {
-		return badRequest("the body that asks for a key has at most " + strconv.Itoa(maxKeyBody) + " bytes")
+		return badRequest("the body of a key request must be at most " + strconv.Itoa(maxKeyBody) + " bytes")
 	})
 }
 
-// readKeyRequest reads the body for a new key or, with made unset, for a rotation, which needs none.
-func readKeyRequest(c *call, made bool) (*keyRequest, error) {
+// readKeyRequest reads a request to create an access key or, if create is false, to rotate one. The
+// body of a rotation is optional.
+func readKeyRequest(c *call, create bool) (*keyRequest, error) {
 	body, err := c.body.readKeyBody()
 	if err != nil {
 		return nil, err
 	}
 	r := &keyRequest{overlap: defaultOverlap}
-	if len(body) == 0 && !made {
+	if len(body) == 0 && !create {
 		return r, nil
 	}
-	return r, r.decode(body, made)
+	return r, r.decode(body, create)
 }
 
-// decode reads the body, as strictly as a batch is read: a prefix under a misspelled name would be left out, and open the whole ledger.
-func (r *keyRequest) decode(body []byte, made bool) error {
-	return request.DecodeObject(body, func(s *request.Scanner, name string) (bool, error) { return r.member(s, name, made) })
+// decode parses the body as strictly as a batch. If a misspelled prefixes field were ignored, the
+// access key would cover the whole ledger.
+func (r *keyRequest) decode(body []byte, create bool) error {
+	return request.DecodeObject(body, func(s *request.Scanner, name string) (bool, error) { return r.decodeField(s, name, create) })
 }
 
-// member reads the value of one name, if it is known.
-func (r *keyRequest) member(s *request.Scanner, name string, made bool) (known bool, err error) {
+// decodeField parses the value of the named field and reports whether the field is known.
+func (r *keyRequest) decodeField(s *request.Scanner, name string, create bool) (known bool, err error) {
 	var text string
 	switch {
 	case name == "secret_sha256":
@@ -61,12 +63,12 @@ func (r *keyRequest) member(s *request.Scanner, name string, made bool) (known b
 		if text, err = s.Text(); err == nil {
 			r.hash = new(access.Hash)
 			if r.hash.UnmarshalText([]byte(text)) != nil {
-				err = s.Errorf("secret_sha256 has 64 hex digits")
+				err = s.Errorf("secret_sha256 must be 64 hex digits")
 			}
 		}
-	case name == "overlap" && !made:
+	case name == "overlap" && !create:
 		r.overlap, err = scanOverlap(s)
-	case !made:
+	case !create:
 		return false, nil
 	case name == "name":
 		r.key.Name, err = s.Text()
@@ -83,7 +85,7 @@ func (r *keyRequest) member(s *request.Scanner, name string, made bool) (known b
 		err = s.Array(func(int) error {
 			prefix, err := s.Text()
 			if len(r.key.Prefixes) == access.MaxPrefixes {
-				return errors.Join(err, s.Errorf("a key has at most %d prefixes", access.MaxPrefixes))
+				return errors.Join(err, s.Errorf("an access key can have at most %d prefixes", access.MaxPrefixes))
 			}
 			r.key.Prefixes = append(r.key.Prefixes, prefix)
 			return err
@@ -95,7 +97,7 @@ func (r *keyRequest) member(s *request.Scanner, name string, made bool) (known b
 		if text, err = s.Text(); err == nil && text != "" {
 			var valid bool
 			if r.key.Expires, valid = request.ParseTime(strings.ToUpper(text)); !valid {
-				err = s.Errorf("expires is an RFC 3339 time such as 2026-11-22T10:00:00Z")
+				err = s.Errorf("expires must be an RFC 3339 time such as 2026-11-22T10:00:00Z")
 			}
 		}
 	case name == "certificate":
@@ -108,7 +110,7 @@ func (r *keyRequest) member(s *request.Scanner, name string, made bool) (known b
 	return true, err
 }
 
-// scanOverlap reads how long an old key goes on beside a new one.
+// scanOverlap parses how long an old key stays valid after a rotation.
 func scanOverlap(s *request.Scanner) (time.Duration, error) {
 	text, err := s.Text()
 	if err != nil {
@@ -116,7 +118,7 @@ func scanOverlap(s *request.Scanner) (time.Duration, error) {
 	}
 	overlap, err := time.ParseDuration(text)
 	if err != nil || overlap < 0 {
-		return 0, s.Errorf("overlap is how long the key before goes on, such as 24h, 90m or 0s")
+		return 0, s.Errorf("overlap must be a duration for which the previous key stays valid, such as 24h, 90m or 0s")
 	}
 	return overlap, nil
 }

@@ -13,25 +13,25 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// keyring has the secrets of a protected ledger's keys, by name. Their names say what they are for: a role and, behind a hyphen, the
-// prefix "own/".
+// keyring maps the names of a protected ledger's access keys to their secrets. A name is a role,
+// followed by "-own" if the key is restricted to the prefix "own/".
 type keyring map[string]string
 
-// protect makes keys of all roles in a model.
-func protect(t testing.TB, m *model) keyring {
+// protectModel creates an access key for every role.
+func protectModel(t testing.TB, m *model) keyring {
 	t.Helper()
 	ring := keyring{}
 	random := rand.NewChaCha8([32]byte{7})
 	for _, role := range []access.Role{access.Admin, access.Reader, access.Writer, access.Auditor, access.Operator} {
-		ring.add(t, m, random, access.Key{Name: string(role), Role: role})
+		ring.addKey(t, m, random, access.Key{Name: string(role), Role: role})
 		if role != access.Admin && role != access.Operator {
-			ring.add(t, m, random, access.Key{Name: string(role) + "-own", Role: role, Prefixes: []string{"own/"}})
+			ring.addKey(t, m, random, access.Key{Name: string(role) + "-own", Role: role, Prefixes: []string{"own/"}})
 		}
 	}
 	return ring
 }
 
-func (ring keyring) add(t testing.TB, m *model, random io.Reader, k access.Key) {
+func (ring keyring) addKey(t testing.TB, m *model, random io.Reader, k access.Key) {
 	t.Helper()
 	secret, err := access.NewSecret(random)
 	if err != nil {
@@ -50,8 +50,9 @@ func (ring keyring) add(t testing.TB, m *model, random io.Reader, k access.Key) 
 	ring[k.Name] = secret
 }
 
-// ask sends a request such as "GET /v1/range" past the network. Headers are "Name: value".
-func ask(h http.Handler, request, body string, headers ...string) reply {
+// doRequest sends a request such as "GET /v1/range" directly to h. Headers have the form "Name:
+// value".
+func doRequest(h http.Handler, request, body string, headers ...string) reply {
 	method, target, _ := strings.Cut(request, " ")
 	r := httptest.NewRequest(method, "/", strings.NewReader(body))
 	r.RequestURI = target

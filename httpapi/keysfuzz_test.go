@@ -26,7 +26,7 @@ func FuzzKeyRequest(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// encoding/json takes more, and reads what both take in the same way.
+		// encoding/json is more permissive, but must agree on input that both accept.
 		var want struct {
 			Name        string
 			Role        string
@@ -38,7 +38,7 @@ func FuzzKeyRequest(f *testing.F) {
 			Overlap     string
 		}
 		if err := json.Unmarshal(body, &want); err != nil {
-			t.Fatalf("%q is taken: %v", body, err)
+			t.Fatalf("%q was accepted: %v", body, err)
 		}
 		role, _ := access.ParseRole(want.Role)
 		overlap, _ := time.ParseDuration(want.Overlap)
@@ -50,13 +50,13 @@ func FuzzKeyRequest(f *testing.F) {
 	})
 }
 
-// FuzzCredentials: what net/http takes for Basic is read in the same way.
+// FuzzCredentials checks that Basic credentials that net/http accepts are parsed the same way.
 func FuzzCredentials(f *testing.F) {
 	for _, header := range []string{"Basic cmVhZGVyOmtleQ==", "bearer x", "Basic", "scribe_x", " \t ", "Basic  cmVhZGVyOmtleQ", "Basic: Og=="} {
 		f.Add(header)
 	}
 	f.Fuzz(func(t *testing.T, header string) {
-		name, secret, err := credentials(header)
+		name, secret, err := parseAuthorization(header)
 		r := http.Request{Header: http.Header{"Authorization": {header}}}
 		if user, password, ok := r.BasicAuth(); ok && (err != nil || name != user || secret != password) {
 			t.Fatalf("%q reads as %q and %q, %v; want %q and %q", header, name, secret, err, user, password)

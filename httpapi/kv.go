@@ -12,10 +12,10 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// defaultContentType is what an empty stored content type reads back as.
+// defaultContentType is returned for values that were stored without a content type.
 const defaultContentType = "application/octet-stream"
 
-// getKV answers GET and HEAD of a key.
+// getKey serves GET and HEAD for a key.
 func (h kvHandler) getKey(c *call) error {
 	key, q, sel, err := c.parseVersionRequest()
 	if err != nil {
@@ -39,8 +39,8 @@ func (h kvHandler) getKey(c *call) error {
 		return err
 	}
 	header := c.req.Header
-	if conditional(header) {
-		notModified, err := evaluate(header, e)
+	if hasPreconditions(header) {
+		notModified, err := evaluatePreconditions(header, e)
 		if err != nil {
 			return err
 		}
@@ -52,7 +52,7 @@ func (h kvHandler) getKey(c *call) error {
 	}
 	size := int(e.ValueSize)
 	part := request.ByteRange{Length: size}
-	// RFC 9110 §14.2: Range is defined for GET alone.
+	// RFC 9110 §14.2: Range is defined only for GET.
 	if field := header["Range"]; len(field) == 1 && c.req.Method == http.MethodGet && request.RangeApplies(header["If-Range"], e.Seq) {
 		var ok bool
 		if part, ok = request.PickRange(field[0], size); !ok {
@@ -63,9 +63,10 @@ func (h kvHandler) getKey(c *call) error {
 	return h.sendValue(c, e, part)
 }
 
-// sendValue sends a version's value, or the part of it that was asked for. A large one is never held as a whole.
+// sendValue sends the requested part of a version's value. Large values are streamed and never
+// fully loaded.
 func (h kvHandler) sendValue(c *call, e *ledger.Entry, part request.ByteRange) error {
-	large := e.Value == nil && part.Length > 0 || len(e.Value) > wholeBytes
+	large := e.Value == nil && part.Length > 0 || len(e.Value) > maxUnstreamedBytes
 	if large && c.req.Method != http.MethodHead {
 		return h.streamValue(c, e, part)
 	}
@@ -81,14 +82,15 @@ func (h kvHandler) sendValue(c *call, e *ledger.Entry, part request.ByteRange) e
 	return nil
 }
 
-// active says that a browser may run what is in a document of this type: HTML, and everything that is XML. Such a value
-// is sandboxed, as it must not act with the rights of this origin, where the admin routes are. Other types are shown or
-// saved, and nosniff keeps them from being taken for these.
-func active(contentType string) bool {
+// isActiveContent reports whether a browser may run scripts in a document of this type, which is
+// true of HTML and all XML types. Such values are sandboxed so that they cannot act with the
+// privileges of this origin, which also serves the admin routes. Browsers display or download other
+// types, and nosniff keeps them from being treated as HTML or XML.
+func isActiveContent(contentType string) bool {
 	return containsFold(contentType, "html") || containsFold(contentType, "xml")
 }
 
-// containsFold says that s has part in it, in upper or lower case.
+// containsFold reports whether s contains part, ignoring case.
 func containsFold(s, part string) bool {
 	for i := 0; i+len(part) <= len(s); i++ {
 		if strings.EqualFold(s[i:i+len(part)], part) {
@@ -98,18 +100,20 @@ func containsFold(s, part string) bool {
 	return false
 }
 
-// versionHeaders names the version that is answered.
+// addVersionHeaders adds the headers that identify the version being returned.
 func (rw *responseWriter) addVersionHeaders(e *ledger.Entry) {
 	rw.head.addETag(e.Seq)
 	rw.head.addUint("X-Scribe-Seq", e.Seq)
 	rw.head.addTime("X-Scribe-Time", e.Time)
-	rw.head.addDate("Last-Modified", min(e.Time, rw.req.start.UnixMicro())) // never later than Date (RFC 9110 §8.8.2.1)
-	// Without this a cache may guess a lifetime from Last-Modified, and answer reads that we promised to be current.
+	// never later than Date (RFC 9110 §8.8.2.1)
+	rw.head.addDate("Last-Modified", min(e.Time, rw.req.start.UnixMicro()))
+	// Without this, a cache may infer a lifetime from Last-Modified and serve reads that must be
+	// current.
 	rw.w.Header()["Cache-Control"] = rw.fixed.noCache
 }
 
-// valueSum is the value's SHA-256, computed where the entry does not carry it. The entry may be shared with other
-// readers, so it is not stored there.
+// valueSum returns the SHA-256 of the value, computing it if the entry does not have it. The result
+// is not stored, because the entry may be shared with other readers.
 func valueSum(e *ledger.Entry) merkle.Hash {
 	if e.ValueHash == (merkle.Hash{}) {
 		return sha256.Sum256(e.Value)
@@ -117,14 +121,14 @@ func valueSum(e *ledger.Entry) merkle.Hash {
 	return e.ValueHash
 }
 
-// single is a command of one operation with its list in one piece.
-type single struct {
-	cmd    ledger.Command
-	ops    [1]ledger.WriteOp
-	proven bool // the answer has a proof
+// singleWrite holds a command and its only operation in one allocation.
+type singleWrite struct {
+	cmd       ledger.Command
+	ops       [1]ledger.WriteOp
+	withProof bool // the response includes a proof
 }
 
-// putKV answers PUT of a key.
+// putKey serves PUT for a key.
 func (h kvHandler) putKey(c *call) error {
 	s, err := h.prepareWrite(c, tlog.OpPut)
 	if err != nil {
@@ -132,7 +136,7 @@ func (h kvHandler) putKey(c *call) error {
 		return err
 	}
 	op := &s.ops[0]
-	op.Value, err = c.body.readAll(h.opt.MaxValueBytes, h.opt.limits().ValueTooLarge)
+	op.Value, err = c.body.readAll(h.opt.MaxValueBytes, h.opt.requestLimits().ValueTooLarge)
 	if err != nil {
 		return err
 	}
@@ -147,14 +151,14 @@ func (h kvHandler) putKey(c *call) error {
 	c.resp.head.buf = append(c.resp.head.buf, "?seq="...)
 	c.resp.head.addUint("Location", rc.FirstSeq)
 	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, op.Key, len(op.Value))
-	if s.proven {
+	if s.withProof {
 		c.resp.out = h.appendEntryProof(c, c.resp.out, op.Key, rc.FirstSeq)
 	}
 	c.resp.sendJSON(http.StatusCreated, c.resp.out)
 	return nil
 }
 
-// deleteKV answers DELETE of a key. A body, if there is one, means nothing and is not read.
+// deleteKey serves DELETE for a key. Any request body is ignored and not read.
 func (h kvHandler) deleteKey(c *call) error {
 	s, err := h.prepareWrite(c, tlog.OpDelete)
 	if err != nil {
@@ -167,44 +171,44 @@ func (h kvHandler) deleteKey(c *call) error {
 	}
 	c.resp.addReceiptHeaders(&rc)
 	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, s.ops[0].Key, 0)
-	if s.proven {
+	if s.withProof {
 		c.resp.out = h.appendEntryProof(c, c.resp.out, s.ops[0].Key, rc.FirstSeq)
 	}
 	c.resp.sendJSON(http.StatusOK, c.resp.out)
 	return nil
 }
 
-// prepareWrite reads all of a put or delete but its body.
-func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*single, error) {
-	// The key is the command's to keep, so it is not decoded into scratch space.
-	most := ledger.MaxKeyBytes
+// prepareWrite parses a put or delete request, except for its body.
+func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*singleWrite, error) {
+	// The command retains the key, so it must not be decoded into scratch space.
+	maxKeyBytes := ledger.MaxKeyBytes
 	if op == tlog.OpPut {
-		most = h.opt.MaxKeyBytes
+		maxKeyBytes = h.opt.MaxKeyBytes
 	}
-	key, err := decodeKey(make([]byte, 0, len(c.req.rawKey)), c.req.rawKey, most)
+	key, err := decodeKey(make([]byte, 0, len(c.req.rawKey)), c.req.rawKey, maxKeyBytes)
 	if err != nil {
 		return nil, err
 	}
 	if err := c.auth.checkWritable(key); err != nil {
-		return nil, err // before there is a body to read
+		return nil, err // reject before the body is read
 	}
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return nil, err
 	}
-	proven, err := q.awaitsCheckpoint()
+	proven, err := q.waitsForCheckpoint()
 	if err != nil {
 		return nil, err
 	}
 	header := c.req.Header
 	if len(header["Content-Range"]) > 0 {
-		return nil, badRequest("a value is written as a whole; Content-Range is refused") // RFC 9110 §14.5
+		return nil, badRequest("Content-Range is not supported, because a value must be written in full") // RFC 9110 §14.5
 	}
 	conds, err := c.req.parseConditions()
 	if err != nil {
 		return nil, err
 	}
-	s := &single{proven: proven}
+	s := &singleWrite{withProof: proven}
 	s.ops[0] = ledger.WriteOp{Op: op, Key: key, Conditions: conds}
 	s.cmd.Ops = s.ops[:]
 	if err := h.addUnchangedCondition(c, s.cmd.Ops); err != nil {
@@ -220,12 +224,13 @@ func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*single, error) {
 	return s, err
 }
 
-// write hands the command to the node and waits for its commit.
+// commitCommand checks that the caller can write every key, proposes cmd and waits for it to
+// commit.
 func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, error) {
 	for i := range cmd.Ops {
 		if err := c.auth.checkWritable(cmd.Ops[i].Key); err != nil {
 			if c.req.route.batch {
-				err = classify(err, false).atOp(i)
+				err = classifyError(err, false).atOp(i)
 			}
 			return ledger.Receipt{}, err
 		}
@@ -234,7 +239,7 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 	return h.backend.Write(c.req.deadlineContext(), cmd)
 }
 
-// attribute says who stands behind a command.
+// setPrincipal records the caller in cmd and scopes its idempotency key to the caller.
 func (az *authorization) setPrincipal(cmd *ledger.Command) {
 	if az.principal != nil {
 		cmd.Principal = az.principal.Name

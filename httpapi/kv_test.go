@@ -12,9 +12,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestPutAnswersWithReceipt(t *testing.T) {
-	r := newRig(t, nil)
-	p := r.put("/v1/kv/a/b%20c", "hello", "Content-Type: text/plain").wants(t, 201).has(t,
+func TestPutReturnsReceipt(t *testing.T) {
+	r := newTestServer(t, nil)
+	p := r.put("/v1/kv/a/b%20c", "hello", "Content-Type: text/plain").wantStatus(t, 201).wantHeaders(t,
 		"Etag", `"0"`, "X-Scribe-Seq", "0", "Location", "/v1/kv/a/b%20c?seq=0", "Content-Type", "application/json")
 	var receipt struct {
 		Seq      uint64 `json:"seq"`
@@ -23,7 +23,7 @@ func TestPutAnswersWithReceipt(t *testing.T) {
 		Key      string `json:"key"`
 		Size     int    `json:"size"`
 	}
-	p.into(t, &receipt)
+	p.decodeInto(t, &receipt)
 	if receipt.Key != "a/b c" || receipt.Size != 5 || receipt.LeafHash != r.model.log[0].Leaf.String() {
 		t.Errorf("receipt %+v", receipt)
 	}
@@ -31,20 +31,20 @@ func TestPutAnswersWithReceipt(t *testing.T) {
 		t.Errorf("time %s, want %s", receipt.Time, want)
 	}
 	p = r.put("/v1/kv/%ff", "")
-	p.wants(t, 201).has(t, "Location", "/v1/kv/%FF?seq=1")
-	if m := p.json(t); m["key_b64"] != "/w==" || m["key"] != nil || m["size"] != 0.0 {
+	p.wantStatus(t, 201).wantHeaders(t, "Location", "/v1/kv/%FF?seq=1")
+	if m := p.decodeJSON(t); m["key_b64"] != "/w==" || m["key"] != nil || m["size"] != 0.0 {
 		t.Errorf("receipt %v", m)
 	}
 }
 
-func TestGetAnswersWithVersion(t *testing.T) {
-	r := newRig(t, nil)
-	r.put("/v1/kv/a", "one", "Content-Type: text/x-one; charset=latin-1").wants(t, 201)
-	r.put("/v1/kv/a", "\x00two\xff").wants(t, 201)
+func TestGetReturnsVersion(t *testing.T) {
+	r := newTestServer(t, nil)
+	r.put("/v1/kv/a", "one", "Content-Type: text/x-one; charset=latin-1").wantStatus(t, 201)
+	r.put("/v1/kv/a", "\x00two\xff").wantStatus(t, 201)
 	sum := sha256.Sum256([]byte("\x00two\xff"))
 	at := time.UnixMicro(r.model.log[1].Time).UTC()
 	for _, method := range []string{"GET", "HEAD"} {
-		p := r.do(method, "/v1/kv/a", "").wants(t, 200).has(t, "Content-Type", "application/octet-stream", "Etag", `"1"`,
+		p := r.do(method, "/v1/kv/a", "").wantStatus(t, 200).wantHeaders(t, "Content-Type", "application/octet-stream", "Etag", `"1"`,
 			"X-Scribe-Seq", "1", "X-Scribe-Time", at.Format("2006-01-02T15:04:05.000000Z"),
 			"Last-Modified", at.Format(http.TimeFormat), "Content-Length", "5",
 			"Repr-Digest", "sha-256=:"+base64.StdEncoding.EncodeToString(sum[:])+":", "Cache-Control", "no-cache",
@@ -56,27 +56,28 @@ func TestGetAnswersWithVersion(t *testing.T) {
 			t.Error("no request id")
 		}
 	}
-	p := r.get("/v1/kv/a?seq=0").wants(t, 200).has(t, "Content-Type", "text/x-one; charset=latin-1", "Etag", `"0"`)
+	p := r.get("/v1/kv/a?seq=0").wantStatus(t, 200).wantHeaders(t, "Content-Type", "text/x-one; charset=latin-1", "Etag", `"0"`)
 	if p.body != "one" {
 		t.Errorf("seq=0 gives %q", p.body)
 	}
-	r.do("HEAD", "/v1/kv/nope", "").wants(t, 404).has(t, "Content-Type", "application/problem+json")
+	r.do("HEAD", "/v1/kv/nope", "").wantStatus(t, 404).wantHeaders(t, "Content-Type", "application/problem+json")
 }
 
 func TestActiveContentIsSandboxed(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	for contentType, policy := range map[string]string{"text/html": "sandbox", "Text/HTML; charset=utf-8": "sandbox",
 		"image/svg+XML": "sandbox", "application/xhtml+xml": "sandbox", "text/xml": "sandbox", "text/plain": "",
 		"application/json": "", "image/png": "", "ml": ""} {
-		r.put("/v1/kv/a", strings.Repeat("x", netBuffer+1), "Content-Type: "+contentType).wants(t, 201)
-		r.get("/v1/kv/a").wants(t, 200).has(t, "Content-Security-Policy", policy, "X-Content-Type-Options", "nosniff",
+		r.put("/v1/kv/a", strings.Repeat("x", netBuffer+1), "Content-Type: "+contentType).wantStatus(t, 201)
+		r.get("/v1/kv/a").wantStatus(t, 200).wantHeaders(t, "Content-Security-Policy", policy, "X-Content-Type-Options", "nosniff",
 			"Accept-Ranges", "bytes")
 	}
 }
 
-func TestTimesAreWrittenAsPackageTimeDoes(t *testing.T) {
+func TestTimeFormatMatchesStdlib(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		micros := rapid.Int64Range(0, 253_402_300_799_999_999).Draw(t, "micros") // to the end of the year 9999
+		// up to the end of the year 9999
+		micros := rapid.Int64Range(0, 253_402_300_799_999_999).Draw(t, "micros")
 		at := time.UnixMicro(micros).UTC()
 		if got, want := string(appendTime(nil, micros)), at.Format("2006-01-02T15:04:05.000000Z"); got != want {
 			t.Fatalf("%s, want %s", got, want)
@@ -88,51 +89,51 @@ func TestTimesAreWrittenAsPackageTimeDoes(t *testing.T) {
 }
 
 func TestEmptyValueReadsBack(t *testing.T) {
-	r := newRig(t, nil)
-	r.put("/v1/kv/a", "").wants(t, 201)
-	p := r.get("/v1/kv/a").wants(t, 200).has(t, "Content-Length", "0")
+	r := newTestServer(t, nil)
+	r.put("/v1/kv/a", "").wantStatus(t, 201)
+	p := r.get("/v1/kv/a").wantStatus(t, 200).wantHeaders(t, "Content-Length", "0")
 	if p.body != "" {
 		t.Errorf("body %q", p.body)
 	}
 }
 
 func TestChunkedPut(t *testing.T) {
-	r := newRig(t, nil)
-	for _, size := range []int{0, 1, readPiece - 1, readPiece, readPiece + 1, 100_000} {
+	r := newTestServer(t, nil)
+	for _, size := range []int{0, 1, readChunkSize - 1, readChunkSize, readChunkSize + 1, 100_000} {
 		value := strings.Repeat("x", size)
 		body := ""
 		if size > 0 {
 			body = fmt.Sprintf("%x\r\n%s\r\n", size, value)
 		}
-		r.put("/v1/kv/a", body+"0\r\n\r\n", "Transfer-Encoding: chunked").wants(t, 201)
+		r.put("/v1/kv/a", body+"0\r\n\r\n", "Transfer-Encoding: chunked").wantStatus(t, 201)
 		if p := r.get("/v1/kv/a"); p.body != value {
 			t.Errorf("%d bytes came back as %d", size, len(p.body))
 		}
 	}
-	r.put("/v1/kv/a", "zz\r\n", "Transfer-Encoding: chunked").problem(t, 400, codeBadRequest)
+	r.put("/v1/kv/a", "zz\r\n", "Transfer-Encoding: chunked").wantProblem(t, 400, codeBadRequest)
 }
 
 func TestDelete(t *testing.T) {
-	r := newRig(t, nil)
-	r.do("DELETE", "/v1/kv/a", "").problem(t, 404, codeKeyNotFound)
+	r := newTestServer(t, nil)
+	r.do("DELETE", "/v1/kv/a", "").wantProblem(t, 404, codeKeyNotFound)
 	r.model.put("a", "x")
-	p := r.do("DELETE", "/v1/kv/a", "").wants(t, 200).has(t, "Etag", `"1"`, "X-Scribe-Seq", "1")
-	if m := p.json(t); m["seq"] != 1.0 || m["key"] != "a" || m["size"] != 0.0 {
+	p := r.do("DELETE", "/v1/kv/a", "").wantStatus(t, 200).wantHeaders(t, "Etag", `"1"`, "X-Scribe-Seq", "1")
+	if m := p.decodeJSON(t); m["seq"] != 1.0 || m["key"] != "a" || m["size"] != 0.0 {
 		t.Errorf("receipt %v", m)
 	}
 	p = r.do("DELETE", "/v1/kv/a", "")
-	p.problem(t, 404, codeKeyNotFound)
-	p.has(t, "X-Scribe-Seq", "1")
+	p.wantProblem(t, 404, codeKeyNotFound)
+	p.wantHeaders(t, "X-Scribe-Seq", "1")
 	p = r.get("/v1/kv/a")
-	p.problem(t, 404, codeKeyNotFound)
-	p.has(t, "X-Scribe-Seq", "1", "Etag", "")
+	p.wantProblem(t, 404, codeKeyNotFound)
+	p.wantHeaders(t, "X-Scribe-Seq", "1", "Etag", "")
 	if len(r.model.log) != 2 {
 		t.Errorf("%d entries", len(r.model.log))
 	}
 }
 
 func TestSelectors(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	m := r.model
 	m.put("a", "v0")
 	m.put("b", "v1")
@@ -194,19 +195,19 @@ func TestSelectors(t *testing.T) {
 		p := r.get("/v1/kv/a?" + c.query)
 		switch c.code {
 		case "":
-			if p.wants(t, 200); p.body != c.value {
+			if p.wantStatus(t, 200); p.body != c.value {
 				t.Errorf("%s gives %q, want %q", c.query, p.body, c.value)
 			}
 		case codeBadRequest:
-			p.problem(t, 400, c.code)
+			p.wantProblem(t, 400, c.code)
 		default:
-			p.problem(t, 404, c.code)
+			p.wantProblem(t, 404, c.code)
 		}
 	}
 }
 
 func TestConditionalRead(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	r.model.put("a", "v0")
 	r.model.put("a", "v1")
 	date := func(shift time.Duration) string {
@@ -243,23 +244,23 @@ func TestConditionalRead(t *testing.T) {
 		{"If-Match: \"0\"\r\nIf-None-Match: \"1\"", 412},
 	} {
 		for _, method := range []string{"GET", "HEAD"} {
-			p := r.do(method, "/v1/kv/a", "", c.headers).wants(t, c.status)
+			p := r.do(method, "/v1/kv/a", "", c.headers).wantStatus(t, c.status)
 			switch c.status {
 			case 304:
-				p.has(t, "Etag", `"1"`, "X-Scribe-Seq", "1", "Content-Type", "", "Content-Length", "", "Repr-Digest", "")
+				p.wantHeaders(t, "Etag", `"1"`, "X-Scribe-Seq", "1", "Content-Type", "", "Content-Length", "", "Repr-Digest", "")
 			case 412:
-				p.has(t, "Etag", `"1"`)
+				p.wantHeaders(t, "Etag", `"1"`)
 			}
 		}
 	}
 	// RFC 9110 §13.2.1: a precondition does not turn a 404 into a 412.
-	r.get("/v1/kv/none", `If-Match: "1"`).problem(t, 404, codeKeyNotFound)
-	// The version that was picked is the one that is judged.
-	r.get("/v1/kv/a?seq=0", `If-None-Match: "0"`).wants(t, 304)
+	r.get("/v1/kv/none", `If-Match: "1"`).wantProblem(t, 404, codeKeyNotFound)
+	// Preconditions apply to the selected version.
+	r.get("/v1/kv/a?seq=0", `If-None-Match: "0"`).wantStatus(t, 304)
 }
 
 func TestRange(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	r.model.put("a", "0123456789")
 	r.model.put("empty", "")
 	for _, c := range []struct {
@@ -284,31 +285,31 @@ func TestRange(t *testing.T) {
 		{"lines=1-2", 200, "0123456789", ""},
 		{"bytes=0-1,4-5", 200, "0123456789", ""},
 	} {
-		p := r.get("/v1/kv/a", "Range: "+c.field).wants(t, c.status).has(t, "Content-Range", c.where)
+		p := r.get("/v1/kv/a", "Range: "+c.field).wantStatus(t, c.status).wantHeaders(t, "Content-Range", c.where)
 		if c.status == 416 {
-			p.problem(t, 416, codeRange)
+			p.wantProblem(t, 416, codeRange)
 			continue
 		}
 		if p.body != c.body {
 			t.Errorf("%s gives %q", c.field, p.body)
 		}
-		p.has(t, "Etag", `"0"`, "Content-Length", fmt.Sprint(len(c.body)))
+		p.wantHeaders(t, "Etag", `"0"`, "Content-Length", fmt.Sprint(len(c.body)))
 	}
-	r.do("HEAD", "/v1/kv/a", "", "Range: bytes=2-4").wants(t, 200).has(t, "Content-Length", "10")
-	r.get("/v1/kv/a", "Range: bytes=2-4", `If-Range: "0"`).wants(t, 206)
-	r.get("/v1/kv/a", "Range: bytes=2-4", `If-Range: W/"0"`).wants(t, 200)
-	r.get("/v1/kv/a", "Range: bytes=2-4", `If-Range: "1"`).wants(t, 200)
+	r.do("HEAD", "/v1/kv/a", "", "Range: bytes=2-4").wantStatus(t, 200).wantHeaders(t, "Content-Length", "10")
+	r.get("/v1/kv/a", "Range: bytes=2-4", `If-Range: "0"`).wantStatus(t, 206)
+	r.get("/v1/kv/a", "Range: bytes=2-4", `If-Range: W/"0"`).wantStatus(t, 200)
+	r.get("/v1/kv/a", "Range: bytes=2-4", `If-Range: "1"`).wantStatus(t, 200)
 	r.get("/v1/kv/a", "Range: bytes=2-4", "If-Range: "+
-		time.UnixMicro(r.model.log[0].Time).UTC().Format(http.TimeFormat)).wants(t, 200)
-	r.get("/v1/kv/a", "Range: bytes=2-4", `If-None-Match: "0"`).wants(t, 304)
+		time.UnixMicro(r.model.log[0].Time).UTC().Format(http.TimeFormat)).wantStatus(t, 200)
+	r.get("/v1/kv/a", "Range: bytes=2-4", `If-None-Match: "0"`).wantStatus(t, 304)
 }
 
 func TestConditionalWrite(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	p := r.put("/v1/kv/a", "x", `If-Match: *`)
-	p.problem(t, 412, codePrecondition)
-	p.has(t, "Etag", "")
-	r.put("/v1/kv/a", "x", "If-None-Match: *").wants(t, 201)
+	p.wantProblem(t, 412, codePrecondition)
+	p.wantHeaders(t, "Etag", "")
+	r.put("/v1/kv/a", "x", "If-None-Match: *").wantStatus(t, 201)
 	for _, c := range []struct {
 		header string
 		status int
@@ -330,33 +331,34 @@ func TestConditionalWrite(t *testing.T) {
 		{`If-Unmodified-Since: Mon, 02 Jan 2006 15:04:05 GMT`, 400},
 	} {
 		for _, method := range []string{"PUT", "DELETE"} {
-			p := r.do(method, "/v1/kv/a", "", c.header).wants(t, c.status)
+			p := r.do(method, "/v1/kv/a", "", c.header).wantStatus(t, c.status)
 			if c.status == 412 {
-				p.has(t, "Etag", `"0"`)
+				p.wantHeaders(t, "Etag", `"0"`)
 			}
 		}
 	}
-	r.put("/v1/kv/a", "y", `If-Match: "7", , "0"`).wants(t, 201).has(t, "Etag", `"1"`)
-	r.put("/v1/kv/a", "y", `If-Match: "7"`, `If-Match: "1"`).wants(t, 201).has(t, "Etag", `"2"`)
-	r.put("/v1/kv/a", "y", `If-None-Match: "1"`).wants(t, 201).has(t, "Etag", `"3"`)
-	r.put("/v1/kv/a", "y", `If-Match: *`, `If-None-Match: "1"`).wants(t, 201)
-	r.do("DELETE", "/v1/kv/a", "", `If-Match: "3"`).problem(t, 412, codePrecondition)
-	r.do("DELETE", "/v1/kv/a", "", `If-Match: "4"`).wants(t, 200).has(t, "Etag", `"5"`)
-	// A tombstone is no live version: it cannot be matched, and does not stand in the way.
+	r.put("/v1/kv/a", "y", `If-Match: "7", , "0"`).wantStatus(t, 201).wantHeaders(t, "Etag", `"1"`)
+	r.put("/v1/kv/a", "y", `If-Match: "7"`, `If-Match: "1"`).wantStatus(t, 201).wantHeaders(t, "Etag", `"2"`)
+	r.put("/v1/kv/a", "y", `If-None-Match: "1"`).wantStatus(t, 201).wantHeaders(t, "Etag", `"3"`)
+	r.put("/v1/kv/a", "y", `If-Match: *`, `If-None-Match: "1"`).wantStatus(t, 201)
+	r.do("DELETE", "/v1/kv/a", "", `If-Match: "3"`).wantProblem(t, 412, codePrecondition)
+	r.do("DELETE", "/v1/kv/a", "", `If-Match: "4"`).wantStatus(t, 200).wantHeaders(t, "Etag", `"5"`)
+	// A tombstone is not a live version: If-Match cannot match it, and it does not fail
+	// If-None-Match.
 	p = r.put("/v1/kv/a", "z", `If-Match: "5"`)
-	p.problem(t, 412, codePrecondition)
-	p.has(t, "Etag", `"5"`)
-	r.put("/v1/kv/a", "z", "If-None-Match: *").wants(t, 201)
+	p.wantProblem(t, 412, codePrecondition)
+	p.wantHeaders(t, "Etag", `"5"`)
+	r.put("/v1/kv/a", "z", "If-None-Match: *").wantStatus(t, 201)
 }
 
 func TestIdempotency(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	key := "Idempotency-Key: k1"
-	first := r.put("/v1/kv/a", "x", key, "Content-Type: t/a").wants(t, 201)
-	again := r.put("/a", "x", key, "Content-Type: t/a").wants(t, 201)
+	first := r.put("/v1/kv/a", "x", key, "Content-Type: t/a").wantStatus(t, 201)
+	again := r.put("/a", "x", key, "Content-Type: t/a").wantStatus(t, 201)
 	if again.body != first.body || again.header.Get("Etag") != first.header.Get("Etag") ||
 		again.header.Get("Location") != first.header.Get("Location") || len(r.model.log) != 1 {
-		t.Errorf("retry answers %s after %s", again.body, first.body)
+		t.Errorf("retry returned %s after %s", again.body, first.body)
 	}
 	for _, other := range []func() reply{
 		func() reply { return r.put("/v1/kv/b", "x", key, "Content-Type: t/a") },
@@ -371,60 +373,60 @@ func TestIdempotency(t *testing.T) {
 			return r.do("POST", "/v1/batch", binaryPut("a", "x"), key, "Content-Type: "+mediaBinaryBatch)
 		},
 	} {
-		other().problem(t, 422, codeIdempotency)
+		other().wantProblem(t, 422, codeIdempotency)
 	}
-	r.put("/v1/kv/a", "x", "Idempotency-Key: "+strings.Repeat("k", 64)).wants(t, 201)
-	r.put("/v1/kv/a", "x", "Idempotency-Key: "+strings.Repeat("k", 65)).problem(t, 400, codeBadRequest)
-	r.put("/v1/kv/a", "x", "Idempotency-Key:").problem(t, 400, codeBadRequest)
-	r.put("/v1/kv/a", "x", "Idempotency-Key: a", "Idempotency-Key: b").problem(t, 400, codeBadRequest)
+	r.put("/v1/kv/a", "x", "Idempotency-Key: "+strings.Repeat("k", 64)).wantStatus(t, 201)
+	r.put("/v1/kv/a", "x", "Idempotency-Key: "+strings.Repeat("k", 65)).wantProblem(t, 400, codeBadRequest)
+	r.put("/v1/kv/a", "x", "Idempotency-Key:").wantProblem(t, 400, codeBadRequest)
+	r.put("/v1/kv/a", "x", "Idempotency-Key: a", "Idempotency-Key: b").wantProblem(t, 400, codeBadRequest)
 }
 
-func TestPutRefuses(t *testing.T) {
-	r := newRig(t, nil)
+func TestPutRejectsInvalidHeaders(t *testing.T) {
+	r := newTestServer(t, nil)
 	long := strings.Repeat("t", 255)
-	r.put("/v1/kv/a", "x", "Content-Type: "+long).wants(t, 201)
-	r.get("/v1/kv/a").wants(t, 200).has(t, "Content-Type", long)
-	r.put("/v1/kv/a", "x", "Content-Type: "+long+"t").problem(t, 400, codeBadRequest)
-	r.put("/v1/kv/a", "x", "Content-Type: t/\xff").problem(t, 400, codeBadRequest)
-	r.put("/v1/kv/a", "x", "Content-Encoding: gzip").problem(t, 415, codeMediaType)
-	r.put("/v1/kv/a", "x", "Content-Range: bytes 0-0/1").problem(t, 400, codeBadRequest)
-	r.put("/v1/kv/a?x=%", "x").wants(t, 400)
+	r.put("/v1/kv/a", "x", "Content-Type: "+long).wantStatus(t, 201)
+	r.get("/v1/kv/a").wantStatus(t, 200).wantHeaders(t, "Content-Type", long)
+	r.put("/v1/kv/a", "x", "Content-Type: "+long+"t").wantProblem(t, 400, codeBadRequest)
+	r.put("/v1/kv/a", "x", "Content-Type: t/\xff").wantProblem(t, 400, codeBadRequest)
+	r.put("/v1/kv/a", "x", "Content-Encoding: gzip").wantProblem(t, 415, codeMediaType)
+	r.put("/v1/kv/a", "x", "Content-Range: bytes 0-0/1").wantProblem(t, 400, codeBadRequest)
+	r.put("/v1/kv/a?x=%", "x").wantStatus(t, 400)
 	if len(r.model.log) != 1 {
 		t.Errorf("%d entries", len(r.model.log))
 	}
 }
 
 func TestConsistencyLevels(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	m := r.model
 	m.put("a", "x")
 	m.put("b", "y")
 	routes := []string{"/v1/kv/a", "/v1/history/a", "/v1/range", "/v1/entries", "/verify/a"}
 	for _, route := range routes {
 		m.barriers = 0
-		r.get(route).wants(t, 200).has(t, "X-Scribe-Applied", "")
-		r.get(route+"?consistency=linearizable").wants(t, 200)
+		r.get(route).wantStatus(t, 200).wantHeaders(t, "X-Scribe-Applied", "")
+		r.get(route+"?consistency=linearizable").wantStatus(t, 200)
 		if m.barriers != 2 {
 			t.Errorf("%s: %d barriers", route, m.barriers)
 		}
-		r.get(route+"?consistency=stale").wants(t, 200).has(t, "X-Scribe-Applied", "1")
-		r.get("/v1/kv/none?consistency=stale").wants(t, 404).has(t, "X-Scribe-Applied", "1")
-		r.get("/v1/kv/none").wants(t, 404).has(t, "X-Scribe-Applied", "")
-		m.barriers-- // of that one
+		r.get(route+"?consistency=stale").wantStatus(t, 200).wantHeaders(t, "X-Scribe-Applied", "1")
+		r.get("/v1/kv/none?consistency=stale").wantStatus(t, 404).wantHeaders(t, "X-Scribe-Applied", "1")
+		r.get("/v1/kv/none").wantStatus(t, 404).wantHeaders(t, "X-Scribe-Applied", "")
+		m.barriers-- // discount the barrier of that request
 		if m.barriers != 2 {
 			t.Errorf("%s: a stale read took a barrier", route)
 		}
-		for i, role := range []string{"leader", "follower"} { // one that leads may lead no more
+		for i, role := range []string{"leader", "follower"} { // a leader may have been deposed
 			m.status.Role = role
-			r.get(route+"?consistency=stale&max_staleness=5s").wants(t, 200).has(t, "X-Scribe-Applied", "1")
+			r.get(route+"?consistency=stale&max_staleness=5s").wantStatus(t, 200).wantHeaders(t, "X-Scribe-Applied", "1")
 			if m.barriers != 3+i {
-				t.Errorf("%s: a %s answered a bounded read without asking", route, role)
+				t.Errorf("%s: a %s served a bounded read without a barrier", route, role)
 			}
 		}
 		m.status.Role = "leader"
 		for _, bad := range []string{"consistency=eventual", "max_staleness=5s", "consistency=stale&max_staleness=5",
 			"consistency=stale&max_staleness=-1s", "consistency=linearizable&max_staleness=1s", "consistency="} {
-			r.get(route+"?"+bad).problem(t, 400, codeBadRequest)
+			r.get(route+"?"+bad).wantProblem(t, 400, codeBadRequest)
 		}
 	}
 }

@@ -10,31 +10,32 @@ import (
 )
 
 const (
-	// readPiece is what is read of a large value, and sent, at a time.
-	readPiece = 64 << 10
-	// readBytes is what a streamed value holds of the budget: the piece, and the block of the segment that it is from.
-	readBytes = readPiece + 256<<10
-	// wholeBytes is the largest value that is sent from the memory of its memtable.
-	wholeBytes = 1 << 20
+	// readChunkSize is how much of a large value is read and sent at a time.
+	readChunkSize = 64 << 10
+	// streamedValueBytes is the memory reserved for a streamed value: one chunk and the segment
+	// block that it comes from.
+	streamedValueBytes = readChunkSize + 256<<10
+	// maxUnstreamedBytes is the largest value that is sent directly from memtable memory.
+	maxUnstreamedBytes = 1 << 20
 )
 
-// stream sends a part of a large value piece by piece, each verified before it goes. Damage in the first piece is answered
-// like any error. Later the status is out, and the length with it: then the connection is cut, so that nobody takes what
-// came for the whole.
+// streamValue sends part of a large value in chunks, each of which is verified before it is sent.
+// Corruption in the first chunk produces a normal error response. After that the status and length
+// have been sent, so the connection is aborted to keep the client from accepting a partial value.
 func (h kvHandler) streamValue(c *call, e *ledger.Entry, part request.ByteRange) error {
-	if err := c.usage.reserveMemory(readBytes); err != nil {
+	if err := c.usage.reserveMemory(streamedValueBytes); err != nil {
 		return err
 	}
 	value := feed.ValueOf(h.backend, e)
-	status := c.resp.addValueHeaders(e, part) // the last use of e, which may keep the whole value
+	status := c.resp.addValueHeaders(e, part) // last use of e, which may pin the whole value in memory
 	defer value.Close()
-	buf, _ := h.pieces.Get().(*[readPiece]byte) // the pool's New makes nothing else
-	defer h.pieces.Put(buf)
+	buf, _ := h.chunkPool.Get().(*[readChunkSize]byte) // the pool holds no other type
+	defer h.chunkPool.Put(buf)
 	at, end := int64(part.From), int64(part.From+part.Length)
 	for first := true; at < end; first = false {
-		piece := buf[:min(int64(readPiece), end-at)]
-		if n, err := value.ReadAt(piece, at); n < len(piece) {
-			if err == nil || err == io.EOF { // the entry says that there is more
+		chunk := buf[:min(int64(readChunkSize), end-at)]
+		if n, err := value.ReadAt(chunk, at); n < len(chunk) {
+			if err == nil || err == io.EOF { // the value is shorter than the entry claims
 				err = io.ErrUnexpectedEOF
 			}
 			return err
@@ -42,16 +43,16 @@ func (h kvHandler) streamValue(c *call, e *ledger.Entry, part request.ByteRange)
 		if first {
 			c.resp.writeHeader(status)
 		}
-		if err := c.resp.sendChunk(piece); err != nil {
-			return nil // there is nobody left to tell
+		if err := c.resp.sendChunk(chunk); err != nil {
+			return nil // the client has disconnected
 		}
-		at += int64(len(piece))
+		at += int64(len(chunk))
 	}
-	c.resp.extendWriteDeadline() // for what net/http sends at the end
+	c.resp.extendWriteDeadline() // for the final write by net/http
 	return nil
 }
 
-// valueHead prepares the headers of a value, or of a part of it, and returns the status.
+// addValueHeaders adds the headers for a full or partial value and returns the status to send.
 func (rw *responseWriter) addValueHeaders(e *ledger.Entry, part request.ByteRange) (status int) {
 	rw.addVersionHeaders(e)
 	contentType := e.ContentType
@@ -68,9 +69,9 @@ func (rw *responseWriter) addValueHeaders(e *ledger.Entry, part request.ByteRang
 		rw.head.addContentRange(part, e.ValueSize)
 	}
 	if e.ValueSize > netBuffer {
-		rw.w.Header()["Accept-Ranges"] = rw.fixed.ranges // who would read a short value in parts?
+		rw.w.Header()["Accept-Ranges"] = rw.fixed.ranges // not worth advertising for short values
 	}
-	if active(contentType) {
+	if isActiveContent(contentType) {
 		rw.w.Header()["Content-Security-Policy"] = rw.fixed.sandbox
 	}
 	return status

@@ -17,11 +17,11 @@ func largeValue(n int) string {
 	return string(b)
 }
 
-// TestRangesOfLargeValues: parts of a value that is streamed are the same as of one that is not, wherever the pieces that
-// it is read in begin and end.
+// TestRangesOfLargeValues checks that byte ranges of a streamed value are correct wherever the
+// chunk boundaries fall.
 func TestRangesOfLargeValues(t *testing.T) {
-	r := newRig(t, nil)
-	const size = 3*readPiece + 777
+	r := newTestServer(t, nil)
+	const size = 3*readChunkSize + 777
 	value := largeValue(size)
 	if a := r.do("PUT", "/v1/kv/k", value); a.status != 201 {
 		t.Fatalf("%+v", a)
@@ -30,39 +30,39 @@ func TestRangesOfLargeValues(t *testing.T) {
 		field    string
 		from, to int
 	}{
-		{"0-0", 0, 1}, {"0-65535", 0, readPiece}, {"0-65536", 0, readPiece + 1}, {"65535-65536", readPiece - 1, readPiece + 1},
-		{"65536-", readPiece, size}, {"-1", size - 1, size}, {"-999999999", 0, size}, {"1-196608", 1, 3*readPiece + 1},
+		{"0-0", 0, 1}, {"0-65535", 0, readChunkSize}, {"0-65536", 0, readChunkSize + 1}, {"65535-65536", readChunkSize - 1, readChunkSize + 1},
+		{"65536-", readChunkSize, size}, {"-1", size - 1, size}, {"-999999999", 0, size}, {"1-196608", 1, 3*readChunkSize + 1},
 		{fmt.Sprintf("%d-%d", size-1, size+5), size - 1, size},
 	} {
 		a := r.do("GET", "/v1/kv/k", "", "Range: bytes="+c.field)
 		want := fmt.Sprintf("bytes %d-%d/%d", c.from, c.to-1, size)
-		if a.status != 206 || a.body != value[c.from:c.to] || a.header.Get("Content-Range") != want || a.broken != nil {
+		if a.status != 206 || a.body != value[c.from:c.to] || a.header.Get("Content-Range") != want || a.readErr != nil {
 			t.Errorf("%s: status %d, %d bytes, %q, %v; want %q", c.field, a.status, len(a.body), a.header.Get("Content-Range"),
-				a.broken, want)
+				a.readErr, want)
 		}
 	}
 	if a := r.do("GET", "/v1/kv/k", ""); a.status != 200 || a.body != value || a.header.Get("Content-Length") != fmt.Sprint(size) {
 		t.Errorf("whole: status %d, %d bytes", a.status, len(a.body))
 	}
 	if a := r.do("GET", "/v1/kv/k", "", fmt.Sprintf("Range: bytes=%d-", size)); a.status != http.StatusRequestedRangeNotSatisfiable {
-		t.Errorf("behind the end: status %d", a.status)
+		t.Errorf("range past the end: status %d", a.status)
 	}
-	r.model.readErr = &vfs.CorruptError{File: "f", Reason: "checksum"} // no read at all
+	r.model.readErr = &vfs.CorruptError{File: "f", Reason: "checksum"} // HEAD must not read the value
 	r.model.corruptAt = 1 << 40
 	if a := r.do("HEAD", "/v1/kv/k", ""); a.status != 200 || a.header.Get("Content-Length") != fmt.Sprint(size) {
 		t.Errorf("HEAD: %+v", a)
 	}
-	r.idle()
-	if r.model.opened != 0 || r.model.readMost > readPiece {
-		t.Errorf("%d values are open, %d bytes were read at once", r.model.opened, r.model.readMost)
+	r.waitIdle()
+	if r.model.opened != 0 || r.model.largestRead > readChunkSize {
+		t.Errorf("%d values are open; the largest read was %d bytes", r.model.opened, r.model.largestRead)
 	}
 }
 
-// TestDamageInMidStream: what is found before the first byte is an answer; what is found later cuts the connection, and is
-// never a body that ends as it should.
-func TestDamageInMidStream(t *testing.T) {
-	r := newRig(t, nil)
-	const size = 4*readPiece + 5
+// TestCorruptionInMidStream checks that corruption found before the first byte produces an error
+// response, and that later corruption aborts the connection instead of ending the body normally.
+func TestCorruptionInMidStream(t *testing.T) {
+	r := newTestServer(t, nil)
+	const size = 4*readChunkSize + 5
 	r.do("PUT", "/v1/kv/k", largeValue(size))
 	r.model.readErr = &vfs.CorruptError{File: "/data/segments/00.seg", Offset: 7, Reason: "checksum"}
 	r.model.corruptAt = 1 << 40
@@ -71,10 +71,10 @@ func TestDamageInMidStream(t *testing.T) {
 		field   string
 		whole   bool
 	}{
-		{0, "", false}, {readPiece, "", false}, {size - 1, "", false}, {readPiece, "bytes=0-9", true},
-		{size, "", true}, {readPiece + 1, "bytes=10-70000", false},
+		{0, "", false}, {readChunkSize, "", false}, {size - 1, "", false}, {readChunkSize, "bytes=0-9", true},
+		{size, "", true}, {readChunkSize + 1, "bytes=10-70000", false},
 	} {
-		r.idle() // the handlers of the requests before have ended
+		r.waitIdle() // wait for the handlers of earlier requests
 		r.model.badFrom = c.badFrom
 		var headers []string
 		if c.field != "" {
@@ -83,26 +83,27 @@ func TestDamageInMidStream(t *testing.T) {
 		a := r.do("GET", "/v1/kv/k", "", headers...)
 		switch {
 		case c.whole:
-			if a.status/100 != 2 || a.broken != nil {
-				t.Errorf("damage from %d, %q: status %d, %v", c.badFrom, c.field, a.status, a.broken)
+			if a.status/100 != 2 || a.readErr != nil {
+				t.Errorf("corrupt from %d, %q: status %d, %v", c.badFrom, c.field, a.status, a.readErr)
 			}
-		case c.badFrom == 0 || c.field != "" && c.badFrom < readPiece+10:
+		case c.badFrom == 0 || c.field != "" && c.badFrom < readChunkSize+10:
 			if a.status != 500 || !bytes.Contains([]byte(a.body), []byte(`"corrupt"`)) {
-				t.Errorf("damage from %d, %q: %+v", c.badFrom, c.field, a.status)
+				t.Errorf("corrupt from %d, %q: %+v", c.badFrom, c.field, a.status)
 			}
-		case a.status != 200 || a.broken == nil:
-			t.Errorf("damage from %d, %q: status %d, %d bytes, and no error", c.badFrom, c.field, a.status, len(a.body))
+		case a.status != 200 || a.readErr == nil:
+			t.Errorf("corrupt from %d, %q: status %d, %d bytes, and no error", c.badFrom, c.field, a.status, len(a.body))
 		}
 	}
-	r.idle()
+	r.waitIdle()
 	if r.model.opened != 0 {
 		t.Errorf("%d values are open", r.model.opened)
 	}
 }
 
-// TestStreamsShareTheBudget: large values that would not fit into the budget together are sent side by side.
+// TestStreamsShareTheBudget checks that large values are sent concurrently even if together they
+// exceed the budget.
 func TestStreamsShareTheBudget(t *testing.T) {
-	r := newRig(t, func(o *Options) {
+	r := newTestServer(t, func(o *Options) {
 		o.MaxValueBytes, o.MaxBatchBytes, o.MaxInflightBytes = 4<<20, 4<<20, 4<<20
 	})
 	value := largeValue(4 << 20)
@@ -118,5 +119,5 @@ func TestStreamsShareTheBudget(t *testing.T) {
 		})
 	}
 	wait.Wait()
-	r.idle()
+	r.waitIdle()
 }

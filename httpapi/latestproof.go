@@ -12,10 +12,11 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// provable makes the proofs that follow as fresh as the query asks, of the keys in [start, end), and returns how many entries they have to
-// be as of at least. pinned is a size that an earlier page was as of, or 0.
+// awaitProvable waits until proofs for the keys in [start, end) meet the consistency that q
+// requests, and returns the minimum number of entries that they must cover. pinned is the size that
+// an earlier page covered, or 0.
 func (h proofHandler) awaitProvable(c *call, q *query, start, end []byte, pinned uint64) (size uint64, err error) {
-	if size, _, err = q.number("as_of"); err != nil {
+	if size, _, err = q.getUint("as_of"); err != nil {
 		return 0, err
 	}
 	if err := c.read.awaitConsistency(q); err != nil {
@@ -28,10 +29,10 @@ func (h proofHandler) awaitProvable(c *call, q *query, start, end []byte, pinned
 		if pinned > n {
 			return 0, cursorAhead()
 		}
-		return 0, badRequest("as_of is at most the ledger's size, which is " + strconv.FormatUint(n, 10))
+		return 0, badRequest("as_of must not exceed the size of the ledger, which is " + strconv.FormatUint(n, 10))
 	}
 	if size = max(size, pinned); pinned > 0 {
-		end = start // what came since does not matter
+		end = start // later entries are irrelevant
 	}
 	if (c.read.localOnly || c.read.acceptsAnyExtent(q)) && size == 0 {
 		return 0, nil
@@ -41,26 +42,28 @@ func (h proofHandler) awaitProvable(c *call, q *query, start, end []byte, pinned
 	return size, h.backend.Provable(wait, start, end, size)
 }
 
-// unproven is the answer when there is no proof, or none that is as of enough entries.
-func unproven(err error) error {
+// proofError converts the errors for a proof that is unavailable, or covers too few entries, to a
+// 503 problem.
+func proofError(err error) error {
 	if errors.Is(err, ledger.ErrUnrecorded) || errors.Is(err, merkle.ErrRange) {
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: err,
-			detail: "the entries that record the segments for this proof are not here yet"}
+			detail: "the entries that record the segments for this proof have not reached this node yet"}
 	}
 	return err
 }
 
-// segmentProofBytes is about what a segment adds to a proof of a newest version: three records with their paths, and the text of these.
+// segmentProofBytes estimates the memory that one segment adds to a latest-version proof: three
+// records with their paths, and their encoding.
 const segmentProofBytes = 8 << 10
 
-// latestProof answers /v1/proof/latest/<key>.
+// proveLatest serves /v1/proof/latest/<key>.
 func (h proofHandler) proveLatest(c *call) error {
 	key, q, sel, err := c.parseVersionRequest()
 	if err != nil {
 		return err
 	}
 	if sel.Kind != ledger.Newest {
-		return badRequest("the proof is of the newest version; /verify/<key> proves any")
+		return badRequest("this route proves only the newest version; use /verify/<key> for other versions")
 	}
 	size, err := h.awaitProvable(c, &q, key, append(bytes.Clone(key), 0), 0)
 	if err != nil {
@@ -78,9 +81,9 @@ func (h proofHandler) proveLatest(c *call) error {
 		err = merkle.ErrRange
 	}
 	if err != nil {
-		return unproven(err)
+		return proofError(err)
 	}
-	c.resp.out = appendLatest(c.resp.out[:0], key, p)
+	c.resp.out = appendLatestProof(c.resp.out[:0], key, p)
 	if err := c.resp.reserveOut(); err != nil {
 		return err
 	}
@@ -88,7 +91,7 @@ func (h proofHandler) proveLatest(c *call) error {
 	return nil
 }
 
-func appendLatest(dst []byte, key []byte, p *ledger.LatestProof) []byte {
+func appendLatestProof(dst []byte, key []byte, p *ledger.LatestProof) []byte {
 	dst = append(dst, '{')
 	dst = appendBytesField(dst, "key", key)
 	dst = append(dst, `,"as_of":`...)
@@ -104,7 +107,7 @@ func appendLatest(dst []byte, key []byte, p *ledger.LatestProof) []byte {
 	dst = append(dst, `,"segments":[`...)
 	for i := range p.Segments {
 		s := &p.Segments[i]
-		dst = appendRecorded(dst, i, &s.SegmentInclusion)
+		dst = appendSegmentEntry(dst, i, &s.SegmentInclusion)
 		dst = append(dst, `,"leaves":[`...)
 		for j := range s.Leaves {
 			leaf := &s.Leaves[j]
@@ -124,8 +127,9 @@ func appendLatest(dst []byte, key []byte, p *ledger.LatestProof) []byte {
 	return append(dst, "]}\n"...)
 }
 
-// appendRecorded begins the i-th segment of a proof with the entry that records it.
-func appendRecorded(dst []byte, i int, s *ledger.SegmentInclusion) []byte {
+// appendSegmentEntry opens the i-th segment of a proof and appends the entry that records the
+// segment.
+func appendSegmentEntry(dst []byte, i int, s *ledger.SegmentInclusion) []byte {
 	if i > 0 {
 		dst = append(dst, ',')
 	}

@@ -8,64 +8,67 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 )
 
-// valuePiece is how much of a value is encoded at a time; a multiple of 3, so that base64 pieces join.
-const valuePiece = 12 << 10
+// valueChunkSize is how much of a value is encoded at a time. It is a multiple of 3, so that base64
+// chunks can be concatenated.
+const valueChunkSize = 12 << 10
 
-// Load gives the current entry its value, once the budget has room for it.
-func (f *filtered) Load() error {
-	if size := int(f.Entry().ValueSize); size > smallBytes && f.charged == 0 {
-		f.unload() // of a memtable, which may be flushed during the wait
+// Load loads the value of the current entry, after reserving memory for it.
+func (f *filteredWalk) Load() error {
+	if size := int(f.Entry().ValueSize); size > smallBytes && f.reserved == 0 {
+		f.releaseValue() // the value may be in a memtable that is flushed during the wait
 		f.Pause()
 		if err := f.c.resp.reserveUnsent(size); err != nil {
 			return err
 		}
-		f.charged = size
+		f.reserved = size
 	}
 	return f.Walk.Load()
 }
 
-// unload gives up the value of the current entry.
-func (f *filtered) unload() {
-	if f.piecewise != nil {
-		f.piecewise.Close()
-		f.piecewise = nil
+// releaseValue drops the value of the current entry and releases its memory.
+func (f *filteredWalk) releaseValue() {
+	if f.chunked != nil {
+		f.chunked.Close()
+		f.chunked = nil
 	}
-	f.c.resp.unsent.Shrink(int64(f.charged))
-	f.Entry().Value, f.charged = nil, 0
+	f.c.resp.unsent.Shrink(int64(f.reserved))
+	f.Entry().Value, f.reserved = nil, 0
 }
 
-// prepareValue finds what keeps the current entry's value from being sent. A large one is loaded while memory is plentiful. Else it is read
-// twice, piece by piece: now for damage and for its encoding, and again as it is sent.
-func (f *filtered) prepareValue() (err error) {
+// prepareValue detects errors in the current entry's value before any of it is sent. A large value
+// is loaded if memory is plentiful. Otherwise it is read twice in chunks: now, to check for
+// corruption and choose the encoding, and again as it is sent.
+func (f *filteredWalk) prepareValue() (err error) {
 	size := int(f.Entry().ValueSize)
 	switch {
-	case f.piecewise != nil:
+	case f.chunked != nil:
 		return nil
-	case size <= readBytes || f.charged > 0:
+	case size <= streamedValueBytes || f.reserved > 0:
 		return f.Load()
 	case f.c.resp.unsent.GrowIfSpare(int64(size)):
-		f.charged = size
+		f.reserved = size
 		return f.Load()
 	}
 	value := feed.ValueOf(f.reader, f.Entry())
-	f.unload()
+	f.releaseValue()
 	f.Pause()
-	if err := f.c.resp.reserveUnsent(readBytes); err != nil {
+	if err := f.c.resp.reserveUnsent(streamedValueBytes); err != nil {
 		return err
 	}
-	f.piecewise, f.charged = value, readBytes
-	f.text, err = value.IsUTF8()
+	f.chunked, f.reserved = value, streamedValueBytes
+	f.isText, err = value.IsUTF8()
 	return err
 }
 
-// addValue encodes the current entry's value in pieces, so that a large one never stands whole in the buffer.
+// addValue encodes the current entry's value in chunks, so that the buffer never holds all of a
+// large value.
 func (w *listWriter) addValue() error {
-	f := w.from
+	f := w.walk
 	if err := f.prepareValue(); err != nil {
 		return err
 	}
-	whole, text := f.Entry().Value, f.text
-	if f.piecewise == nil {
+	whole, text := f.Entry().Value, f.isText
+	if f.chunked == nil {
 		text = utf8.Valid(whole)
 	}
 	if text {
@@ -74,23 +77,23 @@ func (w *listWriter) addValue() error {
 		w.buf = append(w.buf, `,"value_b64":"`...)
 	}
 	var err error
-	if f.piecewise != nil {
-		err = f.piecewise.Pieces(4*valuePiece, func(p []byte) error { return w.encode(p, text) })
+	if f.chunked != nil {
+		err = f.chunked.Pieces(4*valueChunkSize, func(p []byte) error { return w.encodeValue(p, text) })
 	} else {
-		err = w.encode(whole, text)
+		err = w.encodeValue(whole, text)
 	}
 	w.buf = append(w.buf, '"')
 	return err
 }
 
-func (w *listWriter) encode(v []byte, text bool) error {
-	for piece := range slices.Chunk(v, valuePiece) {
+func (w *listWriter) encodeValue(v []byte, text bool) error {
+	for piece := range slices.Chunk(v, valueChunkSize) {
 		if text {
 			w.buf = appendEscaped(w.buf, piece)
 		} else {
 			w.buf = base64.StdEncoding.AppendEncode(w.buf, piece)
 		}
-		if err := w.spillIfLong(); err != nil {
+		if err := w.flushIfFull(); err != nil {
 			return err
 		}
 	}

@@ -9,41 +9,42 @@ import (
 )
 
 const (
-	// streamPiece is what a stream gathers of its answer before it writes.
-	streamPiece = 64 << 10
-	// entryOverhead is about what an entry takes in JSON beside its key and value.
+	// streamFlushSize is how much of a stream's response is buffered before it is written.
+	streamFlushSize = 64 << 10
+	// entryOverhead estimates the JSON size of an entry, excluding its key and value.
 	entryOverhead = 320
-	// holdStep is how a page draws on the budget as it grows.
-	holdStep = 256 << 10
+	// reserveStep is the increment in which a growing page reserves memory.
+	reserveStep = 256 << 10
 )
 
-// listWriter encodes the entries of a walk into a buffer, and sends the buffer when it has no more room.
+// listWriter encodes the entries of a walk into a buffer, and sends the buffer when it is full.
 type listWriter struct {
-	c      *call
-	from   *filtered // nil between the walks of a watch
-	buf    []byte
-	room   int // for buf; the budget is charged for what is above smallBytes
-	ndjson bool
-	values bool
-	whole  bool // the current entry was found to fit into its page
-	sent   bool // the headers are out
+	c         *call
+	walk      *filteredWalk // nil between the walks of a watch
+	buf       []byte
+	capacity  int // limit for buf; anything above smallBytes is reserved in the budget
+	ndjson    bool
+	values    bool
+	entryFits bool // the current entry fits in the page
+	sent      bool // the headers have been sent
 }
 
-// makeRoom says whether a JSON page can grow by n bytes, and charges them.
-func (w *listWriter) makeRoom(n int) bool {
-	w.whole = len(w.buf)+n <= w.c.req.opt.MaxPageBytes && w.grow(len(w.buf)+n)
-	return w.whole
+// reserveEntry reserves n more bytes for a JSON page and reports whether it succeeded.
+func (w *listWriter) reserveEntry(n int) bool {
+	w.entryFits = len(w.buf)+n <= w.c.req.opt.MaxPageBytes && w.growBuffer(len(w.buf)+n)
+	return w.entryFits
 }
 
-// grow makes room for a buffer of so many bytes. Only the first step is waited for.
-func (w *listWriter) grow(size int) bool {
-	if size <= w.room {
+// growBuffer raises the capacity to at least size and reports whether it succeeded. It waits for
+// memory only for the first step.
+func (w *listWriter) growBuffer(size int) bool {
+	if size <= w.capacity {
 		return true
 	}
-	step := (size - w.room + holdStep - 1) / holdStep * holdStep
-	ok := w.c.resp.unsent.GrowIfSpare(int64(step)) || size <= smallBytes+holdStep && w.c.resp.reserveUnsent(step) == nil
+	step := (size - w.capacity + reserveStep - 1) / reserveStep * reserveStep
+	ok := w.c.resp.unsent.GrowIfSpare(int64(step)) || size <= smallBytes+reserveStep && w.c.resp.reserveUnsent(step) == nil
 	if ok {
-		w.room += step
+		w.capacity += step
 	}
 	return ok
 }
@@ -56,51 +57,51 @@ func encodedLen(e *ledger.Entry, values bool) int {
 	return n
 }
 
-// add encodes the current entry between two texts.
-func (w *listWriter) add(before, behind string) error {
-	e := w.from.Entry()
-	w.buf = appendEntryHead(append(w.buf, before...), e)
+// addEntry encodes the current entry between prefix and suffix.
+func (w *listWriter) addEntry(prefix, suffix string) error {
+	e := w.walk.Entry()
+	w.buf = appendEntryHead(append(w.buf, prefix...), e)
 	if w.values && e.Op != tlog.OpDelete {
 		if err := w.addValue(); err != nil {
 			return err
 		}
 	}
-	w.from.unload()
-	w.buf = append(appendEntryTail(w.buf, e), behind...)
-	return w.spillIfLong()
+	w.walk.releaseValue()
+	w.buf = append(appendEntryTail(w.buf, e), suffix...)
+	return w.flushIfFull()
 }
 
-func (w *listWriter) spillIfLong() error {
-	// Escapes make an entry longer than was reckoned.
-	if n := len(w.buf); n <= w.room || w.whole && n <= w.c.req.opt.MaxPageBytes+smallBytes && w.grow(n) {
+func (w *listWriter) flushIfFull() error {
+	// Escaping can make an entry longer than estimated.
+	if n := len(w.buf); n <= w.capacity || w.entryFits && n <= w.c.req.opt.MaxPageBytes+smallBytes && w.growBuffer(n) {
 		return nil
 	}
-	return w.spill()
+	return w.flushBuffer()
 }
 
-// spill sends the buffer, behind the headers when it is the first time.
-func (w *listWriter) spill() error {
+// flushBuffer sends the buffer, preceded by the headers on the first call.
+func (w *listWriter) flushBuffer() error {
 	if !w.sent {
-		w.sent, w.whole = true, false
+		w.sent, w.entryFits = true, false
 		w.c.resp.head.add("Content-Type", w.contentType())
 		w.c.resp.writeHeader(http.StatusOK)
 	}
-	if w.from != nil {
-		w.from.Pause()
+	if w.walk != nil {
+		w.walk.Pause()
 	}
 	err := w.c.resp.sendChunk(w.buf)
 	if w.buf = w.buf[:0]; err != nil {
-		return errGone
+		return errDisconnected
 	}
 	return nil
 }
 
-// close sends what is left of the list.
+// close sends the rest of the list.
 func (w *listWriter) close() error {
-	w.c.resp.out = w.buf // the space goes back to the pool with the call
+	w.c.resp.out = w.buf // return the buffer to the pool with the call
 	if w.sent {
-		defer w.c.resp.extendWriteDeadline() // for what net/http sends at the end
-		return w.spill()
+		defer w.c.resp.extendWriteDeadline() // for the final write by net/http
+		return w.flushBuffer()
 	}
 	w.c.resp.head.add("Content-Type", w.contentType())
 	w.c.resp.send(http.StatusOK, w.buf)

@@ -8,8 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// segmentJSON is a sealed segment as /v1/segments and /v1/manifest show it. A key stands in one of two fields, as in
-// entries; both are absent when the segment holds no puts and deletes.
+// segmentJSON is a sealed segment in the responses to /v1/segments and /v1/manifest. As in entries,
+// a key is in either the plain or the base64 field. Both are absent if the segment has no puts or
+// deletes.
 type segmentJSON struct {
 	ID         string  `json:"id"`
 	FirstSeq   uint64  `json:"first_seq"`
@@ -25,7 +26,8 @@ type segmentJSON struct {
 	Object     string  `json:"object"`
 }
 
-// segmentsJSON shows segments, with their ranges of keys to those who may see keys.
+// segmentsJSON converts segments to JSON. Key ranges are included only if the caller is allowed to
+// see all keys.
 func segmentsJSON(c *call, infos []ledger.SegmentInfo) []segmentJSON {
 	keys := c.auth.principal == nil || c.auth.principal.May(access.InspectAll)
 	out := make([]segmentJSON, 0, len(infos))
@@ -44,7 +46,7 @@ func segmentsJSON(c *call, infos []ledger.SegmentInfo) []segmentJSON {
 	return out
 }
 
-// keyJSON returns the form in which a key stands in JSON.
+// keyJSON returns key as text if it is valid UTF-8, and as bytes otherwise.
 func keyJSON(key []byte) (text *string, b64 []byte) {
 	switch {
 	case len(key) == 0:
@@ -56,7 +58,7 @@ func keyJSON(key []byte) (text *string, b64 []byte) {
 	return nil, key
 }
 
-// manifest answers /v1/manifest.
+// getManifest serves /v1/manifest.
 func (h adminHandler) getManifest(c *call) error {
 	m := h.backend.Manifest()
 	settings := m.Settings
@@ -74,39 +76,40 @@ func (h adminHandler) getManifest(c *call) error {
 		membersJSON(h.backend.Status().Members), settings})
 }
 
-// segments answers /v1/segments.
+// listSegments serves /v1/segments.
 func (h adminHandler) listSegments(c *call) error {
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Segments []segmentJSON `json:"segments"`
 	}{segmentsJSON(c, h.backend.Manifest().Segments)})
 }
 
-// seal answers /v1/admin/seal. It takes as long as the seal does; the client's leaving ends it.
+// runSeal serves /v1/admin/seal. It blocks until the seal finishes or the client disconnects.
 func (h adminHandler) runSeal(c *call) error {
 	result, err := h.backend.Seal(c.req.Context())
 	if err != nil {
 		return err
 	}
-	answer := struct {
+	response := struct {
 		Segments      []string `json:"segments"`
 		SealedThrough *uint64  `json:"sealed_through,omitempty"`
 	}{Segments: result.Segments}
-	if answer.Segments == nil {
-		answer.Segments = []string{}
+	if response.Segments == nil {
+		response.Segments = []string{}
 	}
 	if result.Any {
-		answer.SealedThrough = &result.SealedThrough
+		response.SealedThrough = &result.SealedThrough
 	}
-	return c.resp.encodeJSON(http.StatusOK, answer)
+	return c.resp.encodeJSON(http.StatusOK, response)
 }
 
-// compact answers /v1/admin/compact. It takes as long as the merges do; the client's leaving ends the wait, not the merges.
+// runCompaction serves /v1/admin/compact. It blocks until the compactions finish. If the client
+// disconnects, they continue.
 func (h adminHandler) runCompaction(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	full, err := q.flag("full")
+	full, err := q.getBool("full")
 	if err != nil {
 		return err
 	}
@@ -114,13 +117,13 @@ func (h adminHandler) runCompaction(c *call) error {
 	if err != nil {
 		return err
 	}
-	answer := struct {
+	response := struct {
 		Segments []string `json:"segments"`
 		Merged   int      `json:"merged"`
 		Left     int      `json:"left"`
 	}{result.Segments, result.Merged, result.Left}
-	if answer.Segments == nil {
-		answer.Segments = []string{}
+	if response.Segments == nil {
+		response.Segments = []string{}
 	}
-	return c.resp.encodeJSON(http.StatusOK, answer)
+	return c.resp.encodeJSON(http.StatusOK, response)
 }

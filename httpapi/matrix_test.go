@@ -10,15 +10,16 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// everybody marks a request that is answered without a key too.
+// everybody marks a request that needs no access key.
 const everybody = "everybody"
 
-// anyKey are all keys of a keyring.
+// anyKey lists all access keys in a keyring.
 const anyKey = "reader reader-own writer writer-own auditor auditor-own operator admin"
 
-// outsiders says who gets what from a protected ledger, as it looks from outside: each request with the keys that are let in. All other
-// keys are 403, and no key or a wrong one is 401. A GET is a HEAD too.
-var outsiders = []struct{ request, body, in string }{
+// accessMatrix specifies the externally visible access rules of a protected ledger: each request
+// with the access keys that are allowed. Other keys get 403, and a missing or invalid key gets 401.
+// Every GET is also tested as HEAD.
+var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/kv/own/1", "", "reader reader-own writer writer-own admin"},
 	{"GET /own%2F1", "", "reader reader-own writer writer-own admin"},
 	{"GET /v1/kv/foreign/1", "", "reader writer admin"},
@@ -106,10 +107,10 @@ var outsiders = []struct{ request, body, in string }{
 	{"BREW /v1/kv/own/1", "", anyKey},
 }
 
-// compare asks everything with every key, and returns what is not as it should be. With the name of a route it begins with the requests
-// that look like it, and ends with the first finding.
-func compare(t testing.TB, needs map[string][]access.Need, route string) (wrong []string) {
-	rows := slices.Clone(outsiders)
+// checkMatrix sends every request with every access key and returns the violations. If route is
+// set, it starts with the requests that resemble that route and stops at the first violation.
+func checkMatrix(t testing.TB, needs map[string][]access.Need, route string) (wrong []string) {
+	rows := slices.Clone(accessMatrix)
 	if route != "" {
 		like, _, _ := strings.Cut(route, "*")
 		slices.SortStableFunc(rows, func(a, b struct{ request, body, in string }) int {
@@ -120,8 +121,8 @@ func compare(t testing.TB, needs map[string][]access.Need, route string) (wrong 
 	for _, key := range []string{"foreign/1", "own/1", "own/2", "foreign/2", "own"} {
 		m.put(key, "value of "+key)
 	}
-	m.segment()
-	ring := protect(t, m)
+	m.appendSegment()
+	ring := protectModel(t, m)
 	m.sealed = uint64(len(m.log))
 	api := newAPI(Options{Backend: Always(m)}, needs)
 	shown := map[string]string{"no key": "", "wrong key": bearer("scribe_" + strings.Repeat("a", 52))}
@@ -139,8 +140,8 @@ func compare(t testing.TB, needs map[string][]access.Need, route string) (wrong 
 				if header != "" {
 					headers = []string{header}
 				}
-				p := ask(api, request, row.body, append(headers, "Content-Type: application/json")...)
-				want := "let in"
+				p := doRequest(api, request, row.body, append(headers, "Content-Type: application/json")...)
+				want := "allowed"
 				switch {
 				case row.in == everybody || slices.Contains(strings.Fields(row.in), name):
 				case ring[name] == "":
@@ -148,15 +149,15 @@ func compare(t testing.TB, needs map[string][]access.Need, route string) (wrong 
 				default:
 					want = "403"
 				}
-				got := "let in"
+				got := "allowed"
 				if p.status == http.StatusUnauthorized || p.status == http.StatusForbidden {
 					got = fmt.Sprint(p.status)
 				}
 				if got != want {
 					wrong = append(wrong, fmt.Sprintf("%s with %s: %s, want %s", request, name, got, want))
 				}
-				if told := indiscreet(name, ring, p); told != "" {
-					wrong = append(wrong, fmt.Sprintf("%s with %s tells %s: %.300s", request, name, told, p.body))
+				if told := findLeak(name, ring, p); told != "" {
+					wrong = append(wrong, fmt.Sprintf("%s with %s leaks %s: %.300s", request, name, told, p.body))
 				}
 				if route != "" && wrong != nil {
 					return wrong
@@ -174,10 +175,11 @@ func boolInt(b bool) int {
 	return 0
 }
 
-// indiscreet returns what an answer tells that the holder of a key may not know.
-func indiscreet(name string, ring keyring, p reply) string {
+// findLeak describes anything in the response that the named access key is not allowed to see.
+func findLeak(name string, ring keyring, p reply) string {
 	role, _, bound := strings.Cut(name, "-")
-	text := fmt.Sprint(p.header) + strings.TrimPrefix(p.body, openAPIText) // which names every field, and is the same for all ledgers
+	// the document names every field and is the same for all ledgers
+	text := fmt.Sprint(p.header) + strings.TrimPrefix(p.body, openAPIText)
 	secret := func(s string) bool { return strings.Contains(text, s) }
 	seesKeys := role == "reader" || role == "writer" || role == "auditor" || role == "admin"
 	for _, s := range ring {
@@ -196,16 +198,17 @@ func indiscreet(name string, ring keyring, p reply) string {
 	return ""
 }
 
-// TestWhoGetsWhat is the whole matrix of roles, routes and prefixes.
-func TestWhoGetsWhat(t *testing.T) {
-	for _, wrong := range compare(t, routeNeeds(), "") {
+// TestAccessMatrix tests every combination of role, route and prefix.
+func TestAccessMatrix(t *testing.T) {
+	for _, wrong := range checkMatrix(t, routePermissions(), "") {
 		t.Error(wrong)
 	}
 }
 
-// TestMatrixFindsHoles puts each other need into each row of the table, and sees the matrix find it wherever it lets in another set of
-// keys.
-func TestMatrixFindsHoles(t *testing.T) {
+// TestMatrixDetectsWrongPermissions substitutes every other permission into each row of
+// routePermissions, and checks that the matrix detects each substitution that changes which access
+// keys are allowed.
+func TestMatrixDetectsWrongPermissions(t *testing.T) {
 	var holders []*access.Principal
 	for _, role := range access.Roles() {
 		holders = append(holders, &access.Principal{Role: role})
@@ -220,20 +223,20 @@ func TestMatrixFindsHoles(t *testing.T) {
 		return in + fmt.Sprint(slices.Contains(needs, access.Nothing))
 	}
 	planted := 0
-	for route, right := range routeNeeds() {
+	for route, right := range routePermissions() {
 		for hole := access.Need(0); hole <= access.Administer; hole++ {
-			needs := routeNeeds()
+			needs := routePermissions()
 			needs[route] = []access.Need{hole}
 			if lets(needs[route]) == lets(right) {
 				continue
 			}
 			planted++
-			if compare(t, needs, route) == nil {
-				t.Errorf("nobody notices that %q takes need %d", route, hole)
+			if checkMatrix(t, needs, route) == nil {
+				t.Errorf("the matrix does not detect that %q requires permission %d", route, hole)
 			}
 		}
 	}
 	if planted < 200 {
-		t.Errorf("only %d holes were planted", planted)
+		t.Errorf("only %d substitutions were tested", planted)
 	}
 }

@@ -18,26 +18,28 @@ import (
 )
 
 const (
-	// maxChangeBody bounds the body of a change of the membership.
+	// maxChangeBody is the maximum body size of a membership change.
 	maxChangeBody = 16 << 10
-	// maxAddr bounds an address; a host name has at most 253 bytes (RFC 1035 §2.3.4).
+	// maxAddr is the maximum length of an address. A host name has at most 253 bytes (RFC 1035
+	// §2.3.4).
 	maxAddr = 260
-	// viewWait is how long a change that is done waits for this node to know of it, for the list in the answer.
-	viewWait = time.Second
+	// localApplyWait is how long to wait for this node to apply a committed change, so that the
+	// member list in the response reflects it.
+	localApplyWait = time.Second
 )
 
-// join answers POST /cluster/join.
+// addMember serves POST /cluster/join.
 func (h clusterHandler) addMember(c *call) error {
 	m, err := readChange(c, true)
 	switch {
 	case err != nil:
 		return err
 	case m.NodeID == 0 && m.Instance == 0:
-		return needsNodeID()
-	case !dialable(m.RaftAddr):
-		return badRequest(`"raft_addr" is where the other members reach the node: host:port, such as 10.0.0.4:9001`)
-	case m.HTTPAddr != "" && !dialable(m.HTTPAddr):
-		return badRequest(`"http_addr" is host:port, such as 10.0.0.4:8001`)
+		return missingNodeID()
+	case !isDialable(m.RaftAddr):
+		return badRequest(`"raft_addr" must be the host:port at which other members reach the node, such as 10.0.0.4:9001`)
+	case m.HTTPAddr != "" && !isDialable(m.HTTPAddr):
+		return badRequest(`"http_addr" must be host:port, such as 10.0.0.4:8001`)
 	}
 	return h.applyChange(c, "join", m, func(ctx context.Context) (uint64, error) {
 		joined, err := h.backend.Join(ctx, m)
@@ -45,22 +47,23 @@ func (h clusterHandler) addMember(c *call) error {
 	})
 }
 
-// leave answers POST /cluster/leave.
+// removeMember serves POST /cluster/leave.
 func (h clusterHandler) removeMember(c *call) error { return h.changeByID(c, "leave", h.backend.Leave) }
 
-// promote answers POST /cluster/promote.
+// promoteMember serves POST /cluster/promote.
 func (h clusterHandler) promoteMember(c *call) error {
 	return h.changeByID(c, "promote", h.backend.Promote)
 }
 
-// demote answers POST /cluster/demote.
+// demoteMember serves POST /cluster/demote.
 func (h clusterHandler) demoteMember(c *call) error {
 	return h.changeByID(c, "demote", h.backend.Demote)
 }
 
-// transfer answers POST /cluster/transfer. Without a node_id any voter may lead next.
+// transferLeadership serves POST /cluster/transfer. Without a node_id, any voter can become the
+// leader.
 func (h clusterHandler) transferLeadership(c *call) error {
-	return h.changeByID(c, transferred, h.backend.Transfer)
+	return h.changeByID(c, changeTransfer, h.backend.Transfer)
 }
 
 func (h clusterHandler) changeByID(c *call, what string, do func(context.Context, uint64) error) error {
@@ -68,27 +71,27 @@ func (h clusterHandler) changeByID(c *call, what string, do func(context.Context
 	switch {
 	case err != nil:
 		return err
-	case m.NodeID == 0 && what != transferred:
-		return needsNodeID()
+	case m.NodeID == 0 && what != changeTransfer:
+		return missingNodeID()
 	}
 	return h.applyChange(c, what, m, func(ctx context.Context) (uint64, error) { return m.NodeID, do(ctx, m.NodeID) })
 }
 
-// transferred is a change of who leads, not of the members.
-const transferred = "transfer"
+// changeTransfer names the only change that affects the leader and not the membership.
+const changeTransfer = "transfer"
 
-func needsNodeID() *problem {
-	return badRequest(`the body names a node: {"node_id":4}; ids begin at 1`)
+func missingNodeID() *problem {
+	return badRequest(`the request body must name a node, as in {"node_id":4}; IDs start at 1`)
 }
 
-// readChange reads the body of a change: with addresses for a join, else a node's id alone.
+// readChange reads the body of a membership change. Only a join has fields other than the node ID.
 func readChange(c *call, join bool) (nodeapi.JoinRequest, error) {
 	if err := checkJSONType(c.req.Header.Get("Content-Type")); err != nil {
 		c.body.unread = true
 		return nodeapi.JoinRequest{}, err
 	}
 	body, err := c.body.readAll(maxChangeBody, func() error {
-		return badRequest("the body of a change of the members has at most " + strconv.Itoa(maxChangeBody) + " bytes")
+		return badRequest("the body of a membership change must be at most " + strconv.Itoa(maxChangeBody) + " bytes")
 	})
 	if err != nil {
 		return nodeapi.JoinRequest{}, err
@@ -96,7 +99,8 @@ func readChange(c *call, join bool) (nodeapi.JoinRequest, error) {
 	return decodeChange(body, join)
 }
 
-// decodeChange reads {"node_id":4,…}, as strictly as a batch is read: the wrong member could go.
+// decodeChange parses {"node_id":4,…} as strictly as a batch, because a mistake could remove the
+// wrong member.
 func decodeChange(body []byte, join bool) (m nodeapi.JoinRequest, err error) {
 	err = request.DecodeObject(body, func(s *request.Scanner, name string) (known bool, err error) {
 		switch {
@@ -120,7 +124,7 @@ func decodeChange(body []byte, join bool) (m nodeapi.JoinRequest, err error) {
 	return m, err
 }
 
-// readInstance reads a string of hex digits, which name a number other than 0.
+// readInstance parses a nonzero number from a string of hex digits.
 func readInstance(s *request.Scanner) (uint64, error) {
 	text, err := s.Text()
 	if err != nil {
@@ -128,12 +132,13 @@ func readInstance(s *request.Scanner) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(text, 16, 64)
 	if err != nil || n == 0 {
-		return 0, s.Errorf("an instance is a string of up to 16 hex digits, not all of them 0")
+		return 0, s.Errorf("instance must be a string of up to 16 hex digits, and must not be 0")
 	}
 	return n, nil
 }
 
-// checkJSONType takes JSON under its name, without one, and under the name that curl gives to any body.
+// checkJSONType accepts application/json, no content type, and the content type that curl sends by
+// default.
 func checkJSONType(contentType string) error {
 	if contentType == "" {
 		return nil
@@ -142,11 +147,11 @@ func checkJSONType(contentType string) error {
 	if err == nil && (media == "application/json" || media == "application/x-www-form-urlencoded") {
 		return nil
 	}
-	return &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType, detail: "the body is application/json"}
+	return &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType, detail: "the Content-Type must be application/json"}
 }
 
-// dialable says whether addr is host:port that somebody can dial.
-func dialable(addr string) bool {
+// isDialable reports whether addr is a valid host:port.
+func isDialable(addr string) bool {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil || host == "" || len(addr) > maxAddr || strings.ContainsAny(host, " \t\r\n/\\@?#\x00") {
 		return false
@@ -155,12 +160,12 @@ func dialable(addr string) bool {
 	return err == nil && n > 0
 }
 
-// change does a change and answers with the members, as this node knows them then.
+// applyChange makes a change and responds with this node's view of the members afterwards.
 func (h clusterHandler) applyChange(c *call, what string, m nodeapi.JoinRequest, do func(context.Context) (id uint64, err error)) error {
 	c.auth.setSubjectNode(m.NodeID)
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	if err := h.recordChange(c, wait, what, m); err != nil {
+	if err := h.recordChange(wait, c, what, m); err != nil {
 		return err
 	}
 	id, err := do(wait)
@@ -170,8 +175,9 @@ func (h clusterHandler) applyChange(c *call, what string, m nodeapi.JoinRequest,
 	c.auth.setSubjectNode(id)
 	b := h.backend
 	if s := b.Status(); id != s.NodeID {
-		// The change is committed, but this node may not have heard of it yet. That is no reason to fail.
-		ctx, cancel := context.WithTimeout(c.req.Context(), viewWait)
+		// The change is committed, but this node may not have applied it yet. A timeout here is not
+		// an error.
+		ctx, cancel := context.WithTimeout(c.req.Context(), localApplyWait)
 		defer cancel()
 		if err := b.Barrier(ctx); errors.Is(err, context.Canceled) {
 			return err
@@ -193,14 +199,14 @@ func (az *authorization) setSubjectNode(id uint64) {
 	}
 }
 
-// record puts a change of the members into the audit trail of a protected ledger. It does so before the change is made, so that none is
-// made without.
-func (h clusterHandler) recordChange(c *call, ctx context.Context, what string, m nodeapi.JoinRequest) error {
-	if c.auth.principal == nil || what == transferred {
+// recordChange adds a membership change to the audit trail of a protected ledger. It is called
+// before the change is made, so that no change goes unrecorded.
+func (h clusterHandler) recordChange(ctx context.Context, c *call, what string, m nodeapi.JoinRequest) error {
+	if c.auth.principal == nil || what == changeTransfer {
 		return nil
 	}
 	value, err := json.Marshal(struct {
-		Asked     string `json:"asked"` // the change may still have been refused
+		Asked     string `json:"asked"` // the change may still be rejected
 		NodeID    uint64 `json:"node_id"`
 		RaftAddr  string `json:"raft_addr,omitempty"`
 		HTTPAddr  string `json:"http_addr,omitempty"`

@@ -12,8 +12,9 @@ import (
 const jsonType = "Content-Type: application/json"
 
 func TestMembershipChanges(t *testing.T) {
-	r := newRig(t, nil)
-	r.do("POST", "/cluster/leave", `{"node_id":9}`).wants(t, 200) // the first one of a process has a barrier more
+	r := newTestServer(t, nil)
+	// the first change in a process runs an extra barrier
+	r.do("POST", "/cluster/leave", `{"node_id":9}`).wantStatus(t, 200)
 	for _, c := range []struct{ path, body, asks string }{
 		{"join", `{"node_id":4,"raft_addr":"h:1","http_addr":"h:2","learner":true}`, "join 4 h:1 h:2 true"},
 		{"join", ` { "raft_addr" : "[::1]:65535" , "node_id" : 18446744073709551615 } `,
@@ -30,31 +31,32 @@ func TestMembershipChanges(t *testing.T) {
 	} {
 		r.model.changed = nil
 		barriers := r.model.barriers
-		p := r.do("POST", "/cluster/"+c.path, c.body, jsonType).wants(t, 200)
+		p := r.do("POST", "/cluster/"+c.path, c.body, jsonType).wantStatus(t, 200)
 		if !slices.Equal(r.model.changed, []string{c.asks}) {
-			t.Errorf("%s %s asks %q", c.path, c.body, r.model.changed)
+			t.Errorf("%s %s requested %q", c.path, c.body, r.model.changed)
 		}
-		m := p.json(t)
+		m := p.decodeJSON(t)
 		if members, _ := m["members"].([]any); len(members) != 1 || m["cluster_id"] != "c0ffee" || m["leader"] != 1.0 {
-			t.Errorf("%s answers %s", c.path, p.body)
+			t.Errorf("%s returned %s", c.path, p.body)
 		}
 		if strings.Contains(c.asks, " 4") != (m["node_id"] == 4.0) {
-			t.Errorf("%s answers %s", c.path, p.body)
+			t.Errorf("%s returned %s", c.path, p.body)
 		}
 		if r.model.barriers != barriers+1 {
-			t.Errorf("%s answers with members that may be old", c.path)
+			t.Errorf("%s returned a member list that may be stale", c.path)
 		}
 	}
-	// What curl calls any body, and no name at all.
-	r.do("POST", "/cluster/leave", `{"node_id":4}`, "Content-Type: application/x-www-form-urlencoded").wants(t, 200)
-	r.do("POST", "/cluster/leave", `{"node_id":4}`).wants(t, 200)
-	r.do("POST", "/cluster/leave", `{"node_id":4}`, "Content-Type: application/json; charset=utf-8").wants(t, 200)
-	r.do("POST", "/cluster/leave", `{"node_id":1}`).wants(t, 200) // this node: it may not be able to ask any more
-	r.idle()
+	// Accept curl's default content type, and no content type.
+	r.do("POST", "/cluster/leave", `{"node_id":4}`, "Content-Type: application/x-www-form-urlencoded").wantStatus(t, 200)
+	r.do("POST", "/cluster/leave", `{"node_id":4}`).wantStatus(t, 200)
+	r.do("POST", "/cluster/leave", `{"node_id":4}`, "Content-Type: application/json; charset=utf-8").wantStatus(t, 200)
+	// this node, which may be unable to run a barrier afterwards
+	r.do("POST", "/cluster/leave", `{"node_id":1}`).wantStatus(t, 200)
+	r.waitIdle()
 }
 
-func TestMembershipRefusals(t *testing.T) {
-	r := newRig(t, nil)
+func TestMembershipRejections(t *testing.T) {
+	r := newTestServer(t, nil)
 	for _, c := range []struct{ path, body string }{
 		{"leave", ``}, {"leave", `{}`}, {"leave", `{"node_id":0}`}, {"leave", `{"node_id":"4"}`}, {"leave", `{"node_id":-4}`},
 		{"leave", `{"node_id":04}`}, {"leave", `{"node_id":4.0}`}, {"leave", `{"node_id":1e2}`},
@@ -69,17 +71,17 @@ func TestMembershipRefusals(t *testing.T) {
 		{"join", `{"node_id":4,"raft_addr":"h:1","learner":truer}`}, {"join", `{"node_id":4,"raft_addr":7}`},
 		{"join", `{"node_id":4,"raft_addr":"` + strings.Repeat("h", maxAddr) + `:1"}`},
 	} {
-		r.do("POST", "/cluster/"+c.path, c.body, jsonType).problem(t, 400, codeBadRequest)
+		r.do("POST", "/cluster/"+c.path, c.body, jsonType).wantProblem(t, 400, codeBadRequest)
 	}
-	r.do("POST", "/cluster/leave", `{"node_id":4}`, "Content-Type: text/plain").problem(t, 415, codeMediaType)
+	r.do("POST", "/cluster/leave", `{"node_id":4}`, "Content-Type: text/plain").wantProblem(t, 415, codeMediaType)
 	if len(r.model.changed) > 0 {
 		t.Errorf("a bad request was passed on: %q", r.model.changed)
 	}
 	for _, path := range []string{"join", "leave", "promote", "transfer"} {
 		for _, method := range []string{"GET", "PUT", "DELETE"} {
-			r.do(method, "/cluster/"+path, "").problem(t, 405, codeMethodNotAllowed)
+			r.do(method, "/cluster/"+path, "").wantProblem(t, 405, codeMethodNotAllowed)
 		}
-		r.get("/cluster/"+path).has(t, "Allow", "POST, OPTIONS")
+		r.get("/cluster/"+path).wantHeaders(t, "Allow", "POST, OPTIONS")
 	}
 	for _, c := range []struct {
 		err    error
@@ -93,20 +95,21 @@ func TestMembershipRefusals(t *testing.T) {
 		{&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "why"}, 504, codeOutcomeUnknown},
 	} {
 		r.model.changeErr = c.err
-		m := r.do("POST", "/cluster/leave", `{"node_id":4}`, jsonType).problem(t, c.status, c.code)
+		m := r.do("POST", "/cluster/leave", `{"node_id":4}`, jsonType).wantProblem(t, c.status, c.code)
 		if m["detail"] != "why" {
-			t.Errorf("%v is answered %v", c.err, m)
+			t.Errorf("%v results in %v", c.err, m)
 		}
 	}
 }
 
-// A change that is committed is told as done, whether or not this node can learn what the members are now.
-func TestMembershipAnswersWithoutABarrier(t *testing.T) {
-	r := newRig(t, nil)
+// A committed change is reported as successful even if this node cannot learn the current members.
+func TestMembershipSucceedsWithoutBarrier(t *testing.T) {
+	r := newTestServer(t, nil)
 	r.model.fail = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "d"}
-	r.do("POST", "/cluster/transfer", `{"node_id":2}`, jsonType).problem(t, 503, codeNoLeader) // it may not know of keys yet
+	// the node may not know about access keys yet
+	r.do("POST", "/cluster/transfer", `{"node_id":2}`, jsonType).wantProblem(t, 503, codeNoLeader)
 	r.model.fail = nil
-	r.do("POST", "/cluster/transfer", `{"node_id":2}`, jsonType).wants(t, 200)
+	r.do("POST", "/cluster/transfer", `{"node_id":2}`, jsonType).wantStatus(t, 200)
 	r.model.fail = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "d"}
-	r.do("POST", "/cluster/transfer", `{"node_id":2}`, jsonType).wants(t, 200)
+	r.do("POST", "/cluster/transfer", `{"node_id":2}`, jsonType).wantStatus(t, 200)
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/metricset"
 )
 
-// metrics are the package's own. Labels are route class, method and class of status: never a key, an id or a path.
+// metrics holds the HTTP metrics. Labels are the route class, method and status class, and never a
+// key, ID or path.
 type metrics struct {
 	api       *API
 	started   time.Time
@@ -20,17 +21,17 @@ type metrics struct {
 	duration  *prometheus.Desc
 	inFlight  *prometheus.Desc
 	bytes     *prometheus.Desc
-	refused   *prometheus.Desc
+	rejected  *prometheus.Desc
 	text      http.Handler
 }
 
-// routeMetrics are the counters of one route, looked up once.
+// routeMetrics caches the counters of one route.
 type routeMetrics struct {
 	latency *metricset.Latency
 	codes   [codeClasses]prometheus.Counter
 }
 
-// codeClasses are aborted (no status was sent), 1xx to 5xx.
+// codeClasses is the number of status classes: aborted (no status was sent), and 1xx to 5xx.
 const codeClasses = 6
 
 func newMetrics(a *API) *metrics {
@@ -39,19 +40,19 @@ func newMetrics(a *API) *metrics {
 		started: time.Now(),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "scribe_http_requests_total",
-			Help: "Requests by route class, method and class of status.",
+			Help: "Requests by route class, method and status class.",
 		}, []string{"route", "method", "code"}),
 		limited: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "scribe_http_rate_limited_total",
-			Help: "Requests answered with 429, by whose limit it was and which.",
+			Help: "Requests rejected with 429, by the scope and type of the limit.",
 		}, []string{"by", "limit"}),
 		duration: prometheus.NewDesc("scribe_http_request_duration_seconds",
-			"Time from a request's headers to the last piece of its answer, by route class.", []string{"route"}, nil),
+			"Time from receiving a request's headers to sending the last chunk of its response, by route class.", []string{"route"}, nil),
 		inFlight: prometheus.NewDesc("scribe_http_requests_in_flight", "Requests being handled.", nil, nil),
 		bytes: prometheus.NewDesc("scribe_http_in_flight_bytes",
-			"Bytes of bodies, pages and large values that are held.", nil, nil),
-		refused: prometheus.NewDesc("scribe_http_in_flight_refusals_total",
-			"Waits for limits.max_inflight_bytes that ended without room, and uploads that gave way to older ones.", nil, nil),
+			"Memory reserved for request bodies, pages and large values, in bytes.", nil, nil),
+		rejected: prometheus.NewDesc("scribe_http_in_flight_refusals_total",
+			"Waits for limits.max_inflight_bytes that timed out, and uploads that were evicted in favor of older ones.", nil, nil),
 		text: promhttp.HandlerFor(a.opt.Gatherer, promhttp.HandlerOpts{}),
 	}
 	if a.opt.Registerer != nil {
@@ -60,8 +61,8 @@ func newMetrics(a *API) *metrics {
 	return m
 }
 
-// prepare gives a route its counters.
-func (m *metrics) prepare(rt *route) {
+// registerRoute creates the counters for rt.
+func (m *metrics) registerRoute(rt *route) {
 	method := rt.method
 	if method == "" {
 		method = "other"
@@ -73,8 +74,8 @@ func (m *metrics) prepare(rt *route) {
 	rt.metrics = rm
 }
 
-func (rm *routeMetrics) observe(status int, took time.Duration) {
-	rm.latency.Observe(took)
+func (rm *routeMetrics) observe(status int, elapsed time.Duration) {
+	rm.latency.Observe(elapsed)
 	i := status / 100
 	if i >= codeClasses {
 		i = 0
@@ -87,7 +88,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	ch <- m.duration
 	ch <- m.inFlight
 	ch <- m.bytes
-	ch <- m.refused
+	ch <- m.rejected
 }
 
 // Collect implements prometheus.Collector.
@@ -101,10 +102,11 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 	ch <- prometheus.MustNewConstMetric(m.inFlight, prometheus.GaugeValue, float64(m.api.inFlight.Load()))
 	ch <- prometheus.MustNewConstMetric(m.bytes, prometheus.GaugeValue, float64(m.api.budget.Held()))
-	ch <- prometheus.MustNewConstMetric(m.refused, prometheus.CounterValue, float64(m.api.budget.Refused()))
+	ch <- prometheus.MustNewConstMetric(m.rejected, prometheus.CounterValue, float64(m.api.budget.Refused()))
 }
 
-// latencyJSON is one route class in the digest. Latencies are since the start, in milliseconds, to about 6 %.
+// latencyJSON summarizes one route class. Latencies are in milliseconds, cover the time since
+// startup, and are accurate to about 6%.
 type latencyJSON struct {
 	Count uint64  `json:"count"`
 	P50   float64 `json:"p50_ms"`
@@ -112,7 +114,8 @@ type latencyJSON struct {
 	P99   float64 `json:"p99_ms"`
 }
 
-// metricsDigest answers /metrics: a digest for people, and the full text for a scraper, which says so in Accept.
+// getMetricsSummary serves /metrics. It returns a JSON summary, or the Prometheus text format if
+// the Accept header requests it.
 func (h healthHandler) getMetricsSummary(c *call) error {
 	if c.resp.negotiate("text/plain", "application/openmetrics-text", "application/vnd.google.protobuf") {
 		return h.getMetricsText(c)
@@ -121,7 +124,7 @@ func (h healthHandler) getMetricsSummary(c *call) error {
 	for cl := range numClasses {
 		count, at := h.metrics.latencies[cl].Quantiles(0.5, 0.95, 0.99)
 		if count > 0 {
-			routes[cl.String()] = latencyJSON{count, millis(at[0]), millis(at[1]), millis(at[2])}
+			routes[cl.String()] = latencyJSON{count, toMillis(at[0]), toMillis(at[1]), toMillis(at[2])}
 		}
 	}
 	s := h.backend.Status()
@@ -139,14 +142,14 @@ func (h healthHandler) getMetricsSummary(c *call) error {
 		Tier          *tierStatusJSON        `json:"tier,omitempty"`
 		Signing       *signingJSON           `json:"signing,omitempty"`
 	}{s.NodeID, s.Role, time.Since(h.metrics.started).Seconds(), s.Term, s.CommitIndex, s.AppliedIndex, s.TreeSize,
-		h.inFlight.Load(), h.budget.Held(), routes, tierDigest(h.backend.TierStatus()), signingOf(h.backend.SigningStatus())})
+		h.inFlight.Load(), h.budget.Held(), routes, tierSummary(h.backend.TierStatus()), signingOf(h.backend.SigningStatus())})
 }
 
-func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+func toMillis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// metricsText answers /metrics/prometheus, in text whatever else the scraper takes.
+// getMetricsText serves /metrics/prometheus. It always uses the text format.
 func (h healthHandler) getMetricsText(c *call) error {
-	c.req.Header.Del("Accept") // promhttp would answer in protocol buffers
+	c.req.Header.Del("Accept") // otherwise promhttp may respond with protocol buffers
 	c.resp.head.add("Cache-Control", "no-store")
 	c.resp.head.moveTo(c.resp.w.Header())
 	c.resp.status = http.StatusOK

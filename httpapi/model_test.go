@@ -18,52 +18,53 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// model is a Backend in which everything is looked up the slow and obvious way. Time is a microsecond per entry.
+// model is a Backend that implements everything in the simplest way, regardless of speed. Time
+// advances by one microsecond per entry.
 type model struct {
 	mu      sync.Mutex
 	log     []ledger.Entry
-	done    map[string]remembered
+	done    map[string]idempotentResult
 	status  nodeapi.Status
 	sealed  uint64
 	started int64
 
-	// Faults, set by tests before they make requests. fail answers every Write and Barrier; block makes Write wait for
-	// the context; corruptAt makes iterators and Get stop at that seq with readErr.
-	fail      error
-	undecided func(start, end []byte) bool // set by tests of a node that has started again
-	block     bool
-	readErr   error
-	corruptAt uint64
-	barriers  int
-	badProof  bool
-	onGet     func()
-	badFrom   int // with readErr, where large values cannot be read; 0 nowhere
-	opened    int // values that are not closed
-	readMost  int // bytes asked of a large value at once
+	// Tests set these faults before they send requests. Write and Barrier return fail; block makes
+	// Write wait for its context; corruptAt makes iterators and Get return readErr at that seq.
+	fail        error
+	undecided   func(start, end []byte) bool // set to simulate a restarted node
+	block       bool
+	readErr     error
+	corruptAt   uint64
+	barriers    int
+	badProof    bool
+	onGet       func()
+	badFrom     int // offset from which large values fail with readErr; 0 for none
+	opened      int // number of open values
+	largestRead int // largest single read of a large value
 
 	tiered  nodeapi.TierStatus
-	tierErr error // answers Tier and Scrub
+	tierErr error // returned by Tier and Scrub
 	evicts  []bool
 
 	signing    signing
 	signatures nodeapi.SigningStatus
 
-	keys    *access.Table // nil: the ledger is open
-	keysErr error         // answers Access
-	awaited int           // how often AwaitLeader was called
+	keys    *access.Table // nil if the ledger is unprotected
+	keysErr error         // returned by Access
+	awaited int           // number of AwaitLeader calls
 
-	changed   []string // what changes of the members came
-	changeErr error    // answers them
+	changed   []string // membership changes received
+	changeErr error    // returned by membership changes
 }
 
-type remembered struct {
+type idempotentResult struct {
 	hash merkle.Hash
 	rc   ledger.Receipt
 }
 
 func newModel() *model {
 	return &model{
-		done:    make(map[string]remembered),
+		done:    make(map[string]idempotentResult),
 		started: 1_790_000_000_000_000,
 		status: nodeapi.Status{NodeID: 1, ClusterID: "c0ffee", Role: "leader", Leader: 1, Term: 3, Ready: true,
 			Members: []nodeapi.View{{NodeID: 1, RaftAddr: "127.0.0.1:9001", HTTPAddr: "127.0.0.1:8001", Role: "leader",
@@ -71,8 +72,8 @@ func newModel() *model {
 	}
 }
 
-// newest returns the newest version of a key with seq < end; nil when there is none.
-func (m *model) newest(key []byte, end uint64) *ledger.Entry {
+// newestVersion returns the newest version of key with seq < end, or nil.
+func (m *model) newestVersion(key []byte, end uint64) *ledger.Entry {
 	for i := int(min(end, uint64(len(m.log)))) - 1; i >= 0; i-- {
 		if e := &m.log[i]; e.Op != tlog.OpSegment && bytes.Equal(e.Key, key) {
 			return e
@@ -81,8 +82,8 @@ func (m *model) newest(key []byte, end uint64) *ledger.Entry {
 	return nil
 }
 
-// outlast waits for a write's deadline as the node does, which does not need the context to be done.
-func outlast(ctx context.Context) error {
+// waitForDeadline waits for a write's deadline as the node does, without relying on ctx.Done.
+func waitForDeadline(ctx context.Context) error {
 	var late <-chan time.Time
 	if at, ok := ctx.Deadline(); ok {
 		late = time.After(time.Until(at))
@@ -97,7 +98,7 @@ func outlast(ctx context.Context) error {
 
 func (m *model) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	if m.block {
-		return ledger.Receipt{}, outlast(ctx)
+		return ledger.Receipt{}, waitForDeadline(ctx)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -112,7 +113,7 @@ func (m *model) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt,
 		return before.rc, nil
 	}
 	for i, op := range cmd.Ops {
-		e := m.newest(op.Key, uint64(len(m.log)))
+		e := m.newestVersion(op.Key, uint64(len(m.log)))
 		live := e != nil && e.Op == tlog.OpPut
 		for _, cond := range op.Conditions {
 			named := live && (cond.Any || slices.Contains(cond.Seqs, e.Seq))
@@ -134,16 +135,16 @@ func (m *model) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt,
 	}
 	rc := ledger.Receipt{FirstSeq: uint64(len(m.log)), Count: uint64(len(cmd.Ops))}
 	for _, op := range cmd.Ops {
-		m.append(cmd.Principal, op.Op, op.Key, op.Value, op.ContentType)
+		m.appendEntry(cmd.Principal, op.Op, op.Key, op.Value, op.ContentType)
 	}
 	rc.LeafHash, rc.Time = m.log[rc.FirstSeq].Leaf, m.log[rc.FirstSeq].Time
 	if cmd.IdempotencyKey != "" {
-		m.done[cmd.IdempotencyKey] = remembered{cmd.RequestHash, rc}
+		m.done[cmd.IdempotencyKey] = idempotentResult{cmd.RequestHash, rc}
 	}
 	return rc, nil
 }
 
-func (m *model) append(principal string, op tlog.Op, key, value []byte, contentType string) {
+func (m *model) appendEntry(principal string, op tlog.Op, key, value []byte, contentType string) {
 	seq := uint64(len(m.log))
 	e := ledger.Entry{Record: tlog.Record{Op: op, Seq: seq, Time: m.started + int64(seq), Key: key,
 		ContentType: contentType, Principal: principal, ValueSize: uint64(len(value)), ValueHash: sha256.Sum256(value)}, Value: value}
@@ -225,7 +226,7 @@ func (m *model) Status() nodeapi.Status {
 	return s
 }
 
-func (m *model) change(ctx context.Context, what string, args ...any) error {
+func (m *model) recordChange(ctx context.Context, what string, args ...any) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if _, ok := ctx.Deadline(); !ok {
@@ -236,18 +237,24 @@ func (m *model) change(ctx context.Context, what string, args ...any) error {
 }
 
 func (m *model) Join(ctx context.Context, r nodeapi.JoinRequest) (nodeapi.JoinResult, error) {
-	return nodeapi.JoinResult{}, m.change(ctx, "join ", r.NodeID, " ", r.RaftAddr, " ", r.HTTPAddr, " ", r.Learner)
+	return nodeapi.JoinResult{}, m.recordChange(ctx, "join ", r.NodeID, " ", r.RaftAddr, " ", r.HTTPAddr, " ", r.Learner)
 }
 
-func (m *model) Leave(ctx context.Context, id uint64) error { return m.change(ctx, "leave ", id) }
+func (m *model) Leave(ctx context.Context, id uint64) error { return m.recordChange(ctx, "leave ", id) }
 
-func (m *model) ConfirmUpgrade(ctx context.Context) error { return m.change(ctx, "confirm") }
+func (m *model) ConfirmUpgrade(ctx context.Context) error { return m.recordChange(ctx, "confirm") }
 
-func (m *model) Promote(ctx context.Context, id uint64) error { return m.change(ctx, "promote ", id) }
+func (m *model) Promote(ctx context.Context, id uint64) error {
+	return m.recordChange(ctx, "promote ", id)
+}
 
-func (m *model) Demote(ctx context.Context, id uint64) error { return m.change(ctx, "demote ", id) }
+func (m *model) Demote(ctx context.Context, id uint64) error {
+	return m.recordChange(ctx, "demote ", id)
+}
 
-func (m *model) Transfer(ctx context.Context, id uint64) error { return m.change(ctx, "transfer ", id) }
+func (m *model) Transfer(ctx context.Context, id uint64) error {
+	return m.recordChange(ctx, "transfer ", id)
+}
 
 func (m *model) AwaitLeader(context.Context) {
 	m.mu.Lock()
@@ -261,7 +268,7 @@ func (m *model) Access() (*access.Table, error) {
 	return m.keys, m.keysErr
 }
 
-// ChangeKeys applies a change at once; no other can come first.
+// ChangeKeys applies the change immediately, with no concurrent changes.
 func (m *model) ChangeKeys(_ context.Context, principal string, change func(*access.Table) (access.Change, error)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -270,7 +277,7 @@ func (m *model) ChangeKeys(_ context.Context, principal string, change func(*acc
 		return err
 	}
 	m.keys = m.keys.With(c.Prefix, uint64(len(m.log)), c.Key, c.Value)
-	m.own(principal, c.Key, c.Value)
+	m.appendReserved(principal, c.Key, c.Value)
 	return nil
 }
 
@@ -278,18 +285,18 @@ func (m *model) Record(_ context.Context, principal, name string, value []byte) 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.keys.Protected() {
-		m.own(principal, []byte(m.keys.Prefix()+name), value)
+		m.appendReserved(principal, []byte(m.keys.Prefix()+name), value)
 	}
 	return nil
 }
 
-// own appends an entry below the reserved prefix; a nil value deletes.
-func (m *model) own(principal string, key, value []byte) {
+// appendReserved appends an entry under the reserved prefix. A nil value is a delete.
+func (m *model) appendReserved(principal string, key, value []byte) {
 	op := tlog.OpPut
 	if value == nil {
 		op = tlog.OpDelete
 	}
-	m.append(principal, op, key, value, "")
+	m.appendEntry(principal, op, key, value, "")
 }
 
 func (m *model) NextSeq() uint64 {
@@ -298,7 +305,7 @@ func (m *model) NextSeq() uint64 {
 	return uint64(len(m.log))
 }
 
-func (m *model) version(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
+func (m *model) selectVersion(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
 	end := uint64(len(m.log))
 	switch sel.Kind {
 	case ledger.BySeq:
@@ -313,7 +320,7 @@ func (m *model) version(key []byte, sel ledger.Selector) (*ledger.Entry, error) 
 	case ledger.AsOfTime:
 		end = m.seqAtTime(sel.Time)
 	}
-	e := m.newest(key, end)
+	e := m.newestVersion(key, end)
 	if e == nil {
 		return nil, &ledger.NotFoundError{}
 	}
@@ -326,7 +333,7 @@ func (m *model) Get(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
 	if m.onGet != nil {
 		m.onGet()
 	}
-	e, err := m.version(key, sel)
+	e, err := m.selectVersion(key, sel)
 	switch {
 	case err != nil:
 		return nil, err
@@ -334,7 +341,7 @@ func (m *model) Get(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
 		return nil, m.readErr
 	case e.Op == tlog.OpPut:
 		own := *e
-		own.ValueHash = merkle.Hash{} // small values in segments do not store it
+		own.ValueHash = merkle.Hash{} // segments do not store the hash of small values
 		return &own, nil
 	case sel.Kind == ledger.BySeq:
 		return nil, ledger.ErrVersionNotFound
@@ -342,7 +349,7 @@ func (m *model) Get(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
 	return nil, &ledger.NotFoundError{Tombstone: true, Seq: e.Seq}
 }
 
-// Peek leaves large values out, and only then gives the hash, as a segment does.
+// Peek omits large values and sets the hash only for those, as a segment does.
 func (m *model) Peek(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
 	e, err := m.Get(key, sel)
 	if err == nil && len(e.Value) > 32<<10 {
@@ -379,19 +386,20 @@ func (v *modelValue) Close() error {
 func (v *modelValue) ReadAt(p []byte, off int64) (int, error) {
 	v.m.mu.Lock()
 	defer v.m.mu.Unlock()
-	v.m.readMost = max(v.m.readMost, len(p))
+	v.m.largestRead = max(v.m.largestRead, len(p))
 	if v.m.readErr != nil && int(off)+len(p) > v.m.badFrom {
 		return 0, v.m.readErr
 	}
 	return bytes.NewReader(v.b).ReadAt(p, off)
 }
 
-// modelIter hands out each entry in the same space, as a real iterator may, so that whoever keeps one is found out.
+// modelIter reuses one buffer for all entries, as a real iterator may, to catch callers that retain
+// an entry.
 type modelIter struct {
 	m     *model
 	list  []ledger.Entry
 	entry ledger.Entry
-	value []byte // of entry
+	value []byte // value of entry
 	lazy  bool
 	err   error
 }
@@ -423,8 +431,8 @@ func (it *modelIter) Entry() *ledger.Entry     { return &it.entry }
 func (it *modelIter) Err() error               { return it.err }
 func (it *modelIter) Close() error             { it.list = nil; return nil }
 
-// walk makes an iterator of copies, with or without values.
-func (m *model) walk(list []ledger.Entry, values bool) ledger.Iterator {
+// newIterator returns an iterator over copies of list, with or without values.
+func (m *model) newIterator(list []ledger.Entry, values bool) ledger.Iterator {
 	list = slices.Clone(list)
 	for i := range list {
 		if !values {
@@ -443,13 +451,13 @@ func (m *model) History(key []byte, before uint64, values bool) (ledger.Iterator
 			list = append(list, e)
 		}
 	}
-	return m.walk(list, values), nil
+	return m.newIterator(list, values), nil
 }
 
 func (m *model) Exists(key []byte) (bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.newest(key, uint64(len(m.log))) != nil, nil
+	return m.newestVersion(key, uint64(len(m.log))) != nil, nil
 }
 
 func (m *model) Scan(o ledger.ScanOptions) (ledger.Iterator, error) {
@@ -472,13 +480,13 @@ func (m *model) Scan(o ledger.ScanOptions) (ledger.Iterator, error) {
 	if o.Reverse {
 		slices.Reverse(list)
 	}
-	return m.walk(list, !o.KeysOnly), nil
+	return m.newIterator(list, !o.KeysOnly), nil
 }
 
 func (m *model) Entries(from uint64, keysOnly bool) (ledger.Iterator, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.walk(m.log[from:], !keysOnly), nil
+	return m.newIterator(m.log[from:], !keysOnly), nil
 }
 
 func (m *model) seqAtTime(t int64) uint64 {
@@ -495,8 +503,8 @@ func (m *model) SeqAtTime(t int64) (uint64, error) {
 	return m.seqAtTime(t), nil
 }
 
-// node returns the hash of a complete subtree, straight from RFC 6962 §2.1.
-func (m *model) node(level uint, index uint64) (merkle.Hash, error) {
+// subtreeHash returns the hash of a complete subtree, computed directly from RFC 6962 §2.1.
+func (m *model) subtreeHash(level uint, index uint64) (merkle.Hash, error) {
 	leaves := make([]merkle.Hash, 1<<level)
 	for i := range leaves {
 		leaves[i] = m.log[index<<level+uint64(i)].Leaf
@@ -506,7 +514,7 @@ func (m *model) node(level uint, index uint64) (merkle.Hash, error) {
 
 func (m *model) Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error) {
 	m.mu.Lock()
-	e, err := m.version(key, sel)
+	e, err := m.selectVersion(key, sel)
 	if err == nil && m.readErr != nil && e.Seq >= m.corruptAt {
 		err = m.readErr
 	}
@@ -527,18 +535,18 @@ func (m *model) Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*led
 	if p.Record, err = tlog.AppendRecord(nil, &e.Record); err != nil {
 		return nil, err
 	}
-	if p.Root, err = merkle.RootAt(p.TreeSize, m.node); err != nil {
+	if p.Root, err = merkle.RootAt(p.TreeSize, m.subtreeHash); err != nil {
 		return nil, err
 	}
-	if p.Inclusion, err = merkle.InclusionProof(e.Seq, p.TreeSize, m.node); err != nil {
+	if p.Inclusion, err = merkle.InclusionProof(e.Seq, p.TreeSize, m.subtreeHash); err != nil {
 		return nil, err
 	}
 	if e.Seq < m.sealed {
 		s := &ledger.SegmentProof{ID: tlog.SegmentID(0, m.sealed-1), Ordinal: e.Seq, Entries: m.sealed}
-		if s.Root, err = merkle.RootAt(m.sealed, m.node); err != nil {
+		if s.Root, err = merkle.RootAt(m.sealed, m.subtreeHash); err != nil {
 			return nil, err
 		}
-		if s.Inclusion, err = merkle.InclusionProof(e.Seq, m.sealed, m.node); err != nil {
+		if s.Inclusion, err = merkle.InclusionProof(e.Seq, m.sealed, m.subtreeHash); err != nil {
 			return nil, err
 		}
 		p.Segment = s
@@ -552,13 +560,13 @@ func (m *model) Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*led
 func (m *model) Consistency(from, to uint64) (fromRoot, toRoot merkle.Hash, proof []merkle.Hash, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if fromRoot, err = merkle.RootAt(from, m.node); err != nil {
+	if fromRoot, err = merkle.RootAt(from, m.subtreeHash); err != nil {
 		return
 	}
-	if toRoot, err = merkle.RootAt(to, m.node); err != nil {
+	if toRoot, err = merkle.RootAt(to, m.subtreeHash); err != nil {
 		return
 	}
-	proof, err = merkle.ConsistencyProof(from, to, m.node)
+	proof, err = merkle.ConsistencyProof(from, to, m.subtreeHash)
 	return
 }
 
@@ -573,7 +581,7 @@ func (m *model) Manifest() ledger.ManifestInfo {
 	return info
 }
 
-// put appends through the model, past HTTP.
+// put appends directly to the model, bypassing HTTP.
 func (m *model) put(key string, value string) uint64 {
 	rc, err := m.Write(context.Background(), &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key),
 		Value: []byte(value), ContentType: "text/plain"}}})
@@ -591,12 +599,12 @@ func (m *model) del(key string) uint64 {
 	return rc.FirstSeq
 }
 
-// segment appends the ledger's own record, as a seal would.
-func (m *model) segment() {
+// appendSegment appends a segment record, as a seal would.
+func (m *model) appendSegment() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	descriptor := strings.Repeat("\x01", 24) + strings.Repeat("\xff", 32)
-	m.append("", tlog.OpSegment, []byte(tlog.SegmentID(0, 0)), []byte(descriptor), "")
+	m.appendEntry("", tlog.OpSegment, []byte(tlog.SegmentID(0, 0)), []byte(descriptor), "")
 }
 
 func (m *model) ProveLatest([]byte, ledger.Cover) (*ledger.LatestProof, error) {

@@ -3,13 +3,14 @@ info:
   title: Scribe Ledger
   version: '1'
   description: |
-    An append-only key-value ledger whose answers can be proven. Any member of a cluster takes any request.
+    An append-only key-value ledger with verifiable reads. Any member of a cluster accepts any request.
 
-    A key is 1 to 4,096 bytes of any kind. In a path it is percent-decoded once, and a slash in it may stand raw or as %2F. In JSON a key or
-    a value that is no UTF-8 stands in base64, under its name with `_b64`.
+    A key is 1 to 4,096 arbitrary bytes. In a path it is percent-decoded once, and a slash can be written as / or %2F. In JSON, a key
+    or value that is not valid UTF-8 is base64-encoded, in a field whose name ends in `_b64`.
 
-    Every GET is served for HEAD too. Every answer has `X-Request-ID`. Query parameters that a route does not know are ignored, and
-    `X-Scribe-Ignored` names them. Later versions may add fields to answers. A ledger asks for an access key once it has one.
+    Every GET route also supports HEAD. Every response has an `X-Request-ID` header. Query parameters that a route does not recognize
+    are ignored and listed in `X-Scribe-Ignored`. Later versions may add fields to responses. Once a ledger has an access key, requests
+    must be authenticated.
 servers:
   - url: /
 security: [{}, {bearer: []}, {basic: []}]
@@ -45,7 +46,7 @@ paths:
           content:
             "*/*": {schema: {type: string, format: binary}}
         '206':
-          description: A part of it.
+          description: The requested part of the value.
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
@@ -56,7 +57,7 @@ paths:
           content:
             "*/*": {schema: {type: string, format: binary}}
         '304':
-          description: The client has this version.
+          description: The client already has this version.
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
@@ -79,7 +80,7 @@ paths:
           "*/*": {schema: {type: string, format: binary}}
       responses:
         '201':
-          description: It is durable on a majority.
+          description: The write is durable on a majority of the voters.
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
@@ -99,7 +100,7 @@ paths:
         - $ref: '#/components/parameters/Idempotency-Key'
       responses:
         '200':
-          description: It is durable on a majority.
+          description: The write is durable on a majority of the voters.
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
@@ -109,7 +110,7 @@ paths:
   /v1/batch:
     post:
       operationId: batch
-      summary: Append all operations or none
+      summary: Append several operations atomically
       parameters:
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/Idempotency-Key'
@@ -120,14 +121,14 @@ paths:
           application/x-scribe-batch: {schema: {$ref: '#/components/schemas/BinaryOperations'}}
       responses:
         '201':
-          description: They have contiguous seqs.
+          description: The operations were appended with consecutive seqs.
           content:
             application/json: {schema: {$ref: '#/components/schemas/BatchReceipt'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/stream:
     post:
       operationId: stream
-      summary: Append many operations that each stand for themselves
+      summary: Append a stream of independent operations
       parameters:
         - $ref: '#/components/parameters/stop_on_error'
       requestBody:
@@ -136,14 +137,14 @@ paths:
           application/x-scribe-batch: {schema: {$ref: '#/components/schemas/BinaryOperations'}}
       responses:
         '200':
-          description: A line for each operation as soon as it is durable.
+          description: One line per operation, sent as soon as the operation is durable.
           content:
             application/x-ndjson: {schema: {$ref: '#/components/schemas/StreamResult'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/history/{key}:
     get:
       operationId: history
-      summary: List the versions of a key from the newest on
+      summary: List the versions of a key, newest first
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/before'
@@ -154,7 +155,7 @@ paths:
         - $ref: '#/components/parameters/max_staleness'
       responses:
         '200':
-          description: A page; as NDJSON one entry a line.
+          description: A page of entries, or one entry per line for NDJSON.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -184,7 +185,7 @@ paths:
         - $ref: '#/components/parameters/max_staleness'
       responses:
         '200':
-          description: A page; as NDJSON one entry a line.
+          description: A page of entries, or one entry per line for NDJSON.
           headers:
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
@@ -196,7 +197,7 @@ paths:
   /v1/entries:
     get:
       operationId: entries
-      summary: List the ledger in seq order
+      summary: List entries in seq order
       parameters:
         - $ref: '#/components/parameters/from'
         - $ref: '#/components/parameters/prefix'
@@ -211,7 +212,7 @@ paths:
         - $ref: '#/components/parameters/max_staleness'
       responses:
         '200':
-          description: A page; as NDJSON one entry a line.
+          description: A page of entries, or one entry per line for NDJSON.
           headers:
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
@@ -223,7 +224,7 @@ paths:
   /v1/watch:
     get:
       operationId: watch
-      summary: Follow the ledger as it grows
+      summary: Stream new entries as they are committed
       parameters:
         - $ref: '#/components/parameters/from'
         - $ref: '#/components/parameters/prefix'
@@ -231,13 +232,13 @@ paths:
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/keys_only'
-        - $ref: '#/components/parameters/refused_to_time'
+        - $ref: '#/components/parameters/rejected_to_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
         - $ref: '#/components/parameters/Last-Event-ID'
       responses:
         '200':
-          description: "Events `entry` and perhaps a last one `end`; as NDJSON their data, and empty lines as signs of life."
+          description: "`entry` events, optionally followed by an `end` event. NDJSON has only their data, with empty lines as heartbeats."
           headers:
             X-Scribe-From: {$ref: '#/components/headers/X-Scribe-From'}
             X-Scribe-Cluster: {$ref: '#/components/headers/X-Scribe-Cluster'}
@@ -251,12 +252,12 @@ paths:
   /verify/{key}:
     get:
       operationId: verify
-      summary: Prove a version
+      summary: Prove that a version is in the ledger
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/seq'
-        - $ref: '#/components/parameters/refused_as_of_seq'
-        - $ref: '#/components/parameters/refused_as_of_time'
+        - $ref: '#/components/parameters/rejected_as_of_seq'
+        - $ref: '#/components/parameters/rejected_as_of_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
       responses:
@@ -271,7 +272,7 @@ paths:
   /v1/proof/consistency:
     get:
       operationId: proveConsistency
-      summary: Prove that the ledger only grew
+      summary: Prove that the ledger has only grown between two sizes
       parameters:
         - $ref: '#/components/parameters/from_size'
         - $ref: '#/components/parameters/to'
@@ -279,7 +280,7 @@ paths:
         - $ref: '#/components/parameters/max_staleness'
       responses:
         '200':
-          description: The proof of RFC 6962.
+          description: An RFC 6962 consistency proof.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -293,9 +294,9 @@ paths:
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/as_of'
-        - $ref: '#/components/parameters/refused_seq'
-        - $ref: '#/components/parameters/refused_as_of_seq'
-        - $ref: '#/components/parameters/refused_as_of_time'
+        - $ref: '#/components/parameters/rejected_seq'
+        - $ref: '#/components/parameters/rejected_as_of_seq'
+        - $ref: '#/components/parameters/rejected_as_of_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
       responses:
@@ -310,7 +311,7 @@ paths:
   /v1/proof/range:
     get:
       operationId: proveRange
-      summary: Prove all that a range of keys holds
+      summary: Prove the complete contents of a key range
       parameters:
         - $ref: '#/components/parameters/prefix'
         - $ref: '#/components/parameters/start'
@@ -318,8 +319,8 @@ paths:
         - $ref: '#/components/parameters/as_of'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
-        - $ref: '#/components/parameters/refused_as_of_seq'
-        - $ref: '#/components/parameters/refused_as_of_time'
+        - $ref: '#/components/parameters/rejected_as_of_seq'
+        - $ref: '#/components/parameters/rejected_as_of_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
       responses:
@@ -334,7 +335,7 @@ paths:
   /checkpoint:
     get:
       operationId: checkpoint
-      summary: Read the newest signed checkpoint
+      summary: Read the latest signed checkpoint
       parameters:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
@@ -351,24 +352,24 @@ paths:
   /checkpoint/key:
     get:
       operationId: verifierKeys
-      summary: Read the ledger's public keys
+      summary: Read the ledger's verifier keys
       security: []
       responses:
         '200':
-          description: A line for each key that signs now.
+          description: One line per active signing key.
           content:
             text/plain: {schema: {type: string}}
         default: {$ref: '#/components/responses/Problem'}
   /checkpoint/key/changes:
     get:
       operationId: keyChanges
-      summary: List the changes of those keys
+      summary: List the signing key changes
       parameters:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
       responses:
         '200':
-          description: The last 256 as signed notes.
+          description: The last 256 changes, as signed notes.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -385,7 +386,7 @@ paths:
         - $ref: '#/components/parameters/max_staleness'
       responses:
         '200':
-          description: As C2SP tlog-tiles has it.
+          description: The tile or bundle, in C2SP tlog-tiles format.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -395,10 +396,10 @@ paths:
   /v1/manifest:
     get:
       operationId: manifest
-      summary: Read the recorded state
+      summary: Read the manifest
       responses:
         '200':
-          description: This node's.
+          description: This node's manifest.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Manifest'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -408,29 +409,29 @@ paths:
       summary: List the segments
       responses:
         '200':
-          description: In seq order.
+          description: The segments, in seq order.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Segments'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/seal:
     post:
       operationId: seal
-      summary: Seal all that is committed
+      summary: Write all committed entries to segments
       responses:
         '200':
-          description: It is done.
+          description: The operation has completed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Sealed'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/compact:
     post:
       operationId: compact
-      summary: Merge segments
+      summary: Compact segments
       parameters:
         - $ref: '#/components/parameters/full'
       responses:
         '200':
-          description: It is done.
+          description: The operation has completed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Compacted'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -440,7 +441,7 @@ paths:
       summary: Describe the cold tier
       responses:
         '200':
-          description: What this node knows.
+          description: This node's view of the cold tier.
           content:
             application/json: {schema: {$ref: '#/components/schemas/TierStatus'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -451,24 +452,24 @@ paths:
         - $ref: '#/components/parameters/evict'
       responses:
         '200':
-          description: It is done.
+          description: The operation has completed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Tiered'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/scrub:
     post:
       operationId: scrub
-      summary: Check and repair copies of segments
+      summary: Verify segment copies and repair corrupt ones
       responses:
         '200':
-          description: It is done.
+          description: The operation has completed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Scrubbed'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/backup:
     post:
       operationId: backup
-      summary: Seal and send what a backup lacks
+      summary: Seal, then send the data that is missing from a backup
       requestBody:
         content:
           application/json: {schema: {$ref: '#/components/schemas/BackupRequest'}}
@@ -481,33 +482,33 @@ paths:
   /v1/admin/failback:
     get:
       operationId: failbackState
-      summary: Tell whether this node is fenced, and which tails it has saved
+      summary: Report whether this node is fenced, and which tails it has saved
       responses:
         '200':
-          description: How the node stands.
+          description: The node's failback state.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Failback'}}
         default: {$ref: '#/components/responses/Problem'}
     post:
       operationId: failback
-      summary: Have this fenced node save its tail and join the cluster that has gone on
+      summary: Make this fenced node save its unreplicated writes and join the current cluster
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/FailbackOrder'}}
       responses:
         '200':
-          description: How the node stands.
+          description: The node's failback state.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Failback'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/tail/{cluster}:
     get:
       operationId: tail
-      summary: Send what this node has of a former cluster's history
+      summary: Download this node's history of a former cluster
       parameters:
         - {name: cluster, in: path, required: true, schema: {type: string}}
-        - {name: from, in: query, description: The first seq. A saved tail is sent whole., schema: {type: integer, format: int64, minimum: 0}}
+        - {name: from, in: query, description: The first seq to send. A saved tail is always sent in full., schema: {type: integer, format: int64, minimum: 0}}
       responses:
         '200':
           description: "A tail for `scribe reconcile`."
@@ -520,10 +521,10 @@ paths:
       summary: Read this node's recent log lines, its settings or a profile, without secrets
       parameters:
         - {name: part, in: path, required: true, schema: {type: string, enum: [log, config, goroutines, heap, cpu]}}
-        - {name: seconds, in: query, description: The length of a CPU profile., schema: {type: integer, minimum: 1, maximum: 30, default: 1}}
+        - {name: seconds, in: query, description: The duration of a CPU profile., schema: {type: integer, minimum: 1, maximum: 30, default: 1}}
       responses:
         '200':
-          description: Text, or for heap and cpu a profile for go tool pprof.
+          description: Text, or a pprof profile for heap and cpu.
           content:
             text/plain: {schema: {type: string}}
             application/octet-stream: {schema: {type: string, format: binary}}
@@ -537,7 +538,7 @@ paths:
         - $ref: '#/components/parameters/max_staleness'
       responses:
         '200':
-          description: Without their secrets.
+          description: The access keys, without their secrets.
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -546,14 +547,14 @@ paths:
         default: {$ref: '#/components/responses/Problem'}
     post:
       operationId: addAccessKey
-      summary: Make an access key; the first one protects the ledger
+      summary: Create an access key; the first one protects the ledger
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/NewAccessKey'}}
       responses:
         '201':
-          description: The secret is shown this once.
+          description: The access key. Its secret is returned only in this response.
           content:
             application/json: {schema: {$ref: '#/components/schemas/AccessKey'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -565,14 +566,14 @@ paths:
         - $ref: '#/components/parameters/name'
       responses:
         '200':
-          description: It is done.
+          description: The operation has completed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Revoked'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/keys/{name}/rotate:
     post:
       operationId: rotateAccessKey
-      summary: Give an access key a new secret
+      summary: Replace the secret of an access key
       parameters:
         - $ref: '#/components/parameters/name'
       requestBody:
@@ -580,20 +581,20 @@ paths:
           application/json: {schema: {$ref: '#/components/schemas/Rotation'}}
       responses:
         '200':
-          description: The secret is shown this once.
+          description: The access key. Its secret is returned only in this response.
           content:
             application/json: {schema: {$ref: '#/components/schemas/AccessKey'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/signing/rotate:
     post:
       operationId: rotateSigningKey
-      summary: Give the ledger a new key to sign with
+      summary: Replace the signing key
       requestBody:
         content:
           application/json: {schema: {$ref: '#/components/schemas/SigningRotation'}}
       responses:
         '200':
-          description: It is done.
+          description: The operation has completed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/SigningKey'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -603,7 +604,7 @@ paths:
       summary: Describe this node and the members
       responses:
         '200':
-          description: This node's view.
+          description: This node's view of the cluster.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Status'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -613,17 +614,17 @@ paths:
       summary: List the members
       responses:
         '200':
-          description: This node's view.
+          description: This node's view of the cluster.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Members'}}
         default: {$ref: '#/components/responses/Problem'}
   /cluster/leader:
     get:
       operationId: leader
-      summary: Name the leader
+      summary: Identify the leader
       responses:
         '200':
-          description: This node's view.
+          description: This node's view of the cluster.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Leader'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -637,7 +638,7 @@ paths:
           application/json: {schema: {$ref: '#/components/schemas/Join'}}
       responses:
         '200':
-          description: It is committed or held already.
+          description: The change is committed, or was already in effect.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Changed'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -651,66 +652,66 @@ paths:
           application/json: {schema: {$ref: '#/components/schemas/Node'}}
       responses:
         '200':
-          description: It is committed or held already.
+          description: The change is committed, or was already in effect.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Changed'}}
         default: {$ref: '#/components/responses/Problem'}
   /cluster/promote:
     post:
       operationId: promote
-      summary: Give a learner a vote
+      summary: Promote a learner to a voter
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Node'}}
       responses:
         '200':
-          description: It is committed or held already.
+          description: The change is committed, or was already in effect.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Changed'}}
         default: {$ref: '#/components/responses/Problem'}
   /cluster/demote:
     post:
       operationId: demote
-      summary: Make a member other than the leader a learner
+      summary: Demote a voter other than the leader to a learner
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Node'}}
       responses:
         '200':
-          description: It is committed or held already.
+          description: The change is committed, or was already in effect.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Changed'}}
         default: {$ref: '#/components/responses/Problem'}
   /cluster/transfer:
     post:
       operationId: transfer
-      summary: Hand the leadership over
+      summary: Transfer leadership
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Transfer'}}
       responses:
         '200':
-          description: It is committed or held already.
+          description: The change is committed, or was already in effect.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Changed'}}
         default: {$ref: '#/components/responses/Problem'}
   /cluster/upgrade/confirm:
     post:
       operationId: confirmUpgrade
-      summary: Confirm an upgrade, after which no member can go back
+      summary: Finalize an upgrade, after which no member can be downgraded
       responses:
         '200':
-          description: It is committed or held already.
+          description: The change is committed, or was already in effect.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Changed'}}
         default: {$ref: '#/components/responses/Problem'}
   /cluster/failover:
     post:
       operationId: failover
-      summary: Plan a fail-over to the surviving regions, or take it a step further
+      summary: Plan or advance a failover to the surviving regions
       requestBody:
         content:
           application/json:
@@ -718,31 +719,31 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                region: {type: string, description: Whose members are to vote. The default is that of this node.}
-                cluster: {type: string, description: The cluster that the plan has named.}
-                confirm: {type: boolean, description: Without it nothing is changed.}
+                region: {type: string, description: The region whose members become the voters. Defaults to this node's region.}
+                cluster: {type: string, description: The cluster ID from the plan.}
+                confirm: {type: boolean, description: Nothing is changed unless this is true.}
                 force: {type: boolean}
-                finish: {type: boolean, description: Never replace a fail-over that is decided.}
+                finish: {type: boolean, description: Never replace a failover that is already decided.}
                 abort: {type: boolean}
-                survivors: {type: array, items: {type: integer, format: int64, minimum: 1}, description: Those of the plan. Nothing is decided without them.}
+                survivors: {type: array, items: {type: integer, format: int64, minimum: 1}, description: The survivors from the plan. Nothing is decided without them.}
       responses:
         '200':
-          description: How far it is. A confirmed request is repeated until it is done.
+          description: The state of the failover. Repeat a confirmed request until the state is done.
           content:
             application/json: {schema: {$ref: '#/components/schemas/FailoverPlan'}}
         default: {$ref: '#/components/responses/Problem'}
   /health:
     get:
       operationId: health
-      summary: Ask whether this node can serve
+      summary: Check whether this node can serve requests
       security: []
       responses:
         '200':
-          description: Yes.
+          description: The check passed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Health'}}
         '503':
-          description: No.
+          description: The check failed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Health'}}
             application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}
@@ -750,15 +751,15 @@ paths:
   /readyz:
     get:
       operationId: ready
-      summary: Ask whether this node should get requests
+      summary: Check whether this node should receive traffic
       security: []
       responses:
         '200':
-          description: Yes.
+          description: The check passed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Health'}}
         '503':
-          description: No.
+          description: The check failed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Health'}}
             application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}
@@ -766,11 +767,11 @@ paths:
   /livez:
     get:
       operationId: live
-      summary: Ask whether the process answers
+      summary: Check whether the process is responsive
       security: []
       responses:
         '200':
-          description: Yes.
+          description: The check passed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Alive'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -780,7 +781,7 @@ paths:
       summary: Read the metrics
       responses:
         '200':
-          description: A digest; Prometheus text where Accept prefers it.
+          description: A JSON summary, or Prometheus text if the Accept header prefers it.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Metrics'}}
             text/plain: {schema: {type: string}}
@@ -808,10 +809,10 @@ paths:
   /:
     get:
       operationId: index
-      summary: Find the routes
+      summary: List the routes
       responses:
         '200':
-          description: A page where Accept prefers HTML.
+          description: The routes, as an HTML page if the Accept header prefers it.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Index'}}
             text/html: {schema: {type: string}}
@@ -819,7 +820,7 @@ paths:
   /{key}:
     get:
       operationId: getShort
-      summary: Read a value (short form; not for v1 health livez readyz metrics verify cluster checkpoint tile debug ui)
+      summary: Read a value (short form; excludes the reserved words v1, health, livez, readyz, metrics, verify, cluster, checkpoint, tile, debug and ui)
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/seq'
@@ -847,7 +848,7 @@ paths:
           content:
             "*/*": {schema: {type: string, format: binary}}
         '206':
-          description: A part of it.
+          description: The requested part of the value.
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
@@ -858,7 +859,7 @@ paths:
           content:
             "*/*": {schema: {type: string, format: binary}}
         '304':
-          description: The client has this version.
+          description: The client already has this version.
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
@@ -868,7 +869,7 @@ paths:
         default: {$ref: '#/components/responses/Problem'}
     put:
       operationId: putShort
-      summary: Append a version (short form; not for v1 health livez readyz metrics verify cluster checkpoint tile debug ui)
+      summary: Append a version (short form; excludes the reserved words v1, health, livez, readyz, metrics, verify, cluster, checkpoint, tile, debug and ui)
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
@@ -881,7 +882,7 @@ paths:
           "*/*": {schema: {type: string, format: binary}}
       responses:
         '201':
-          description: It is durable on a majority.
+          description: The write is durable on a majority of the voters.
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
@@ -891,7 +892,7 @@ paths:
         default: {$ref: '#/components/responses/Problem'}
     delete:
       operationId: deleteShort
-      summary: Append a tombstone (short form; not for v1 health livez readyz metrics verify cluster checkpoint tile debug ui)
+      summary: Append a tombstone (short form; excludes the reserved words v1, health, livez, readyz, metrics, verify, cluster, checkpoint, tile, debug and ui)
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
@@ -901,7 +902,7 @@ paths:
         - $ref: '#/components/parameters/Idempotency-Key'
       responses:
         '200':
-          description: It is durable on a majority.
+          description: The write is durable on a majority of the voters.
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
@@ -911,16 +912,16 @@ paths:
 components:
   securitySchemes:
     bearer: {type: http, scheme: bearer}
-    basic: {type: http, scheme: basic, description: The name of an access key and its secret.}
+    basic: {type: http, scheme: basic, description: The access key's name as the user name and its secret as the password.}
   responses:
     Problem:
-      description: An error. A write was not applied after 4xx, 503 or 507; after `outcome_unknown` repeat it with its Idempotency-Key.
+      description: An error. After 4xx, 503 or 507, a write was not applied. After `outcome_unknown`, retry it with the same Idempotency-Key.
       headers:
-        ETag: {description: Of 412; the newest version., schema: {type: string}}
-        X-Scribe-Seq: {description: The newest version or the tombstone., schema: {type: integer}}
+        ETag: {description: The newest version. Sent with status 412., schema: {type: string}}
+        X-Scribe-Seq: {description: The seq of the newest version or tombstone., schema: {type: integer}}
         X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
         X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
-        Retry-After: {description: Seconds., schema: {type: integer}}
+        Retry-After: {description: The number of seconds to wait before retrying., schema: {type: integer}}
       content:
         application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}
   headers:
@@ -928,20 +929,20 @@ components:
     Location: {required: true, schema: {type: string}, description: The URL of this version.}
     Last-Modified: {required: true, schema: {type: string}, description: The time of the version in whole seconds.}
     Repr-Digest: {required: true, schema: {type: string}, description: SHA-256 of the whole value (RFC 9530).}
-    Content-Range: {required: true, schema: {type: string}, description: Which bytes these are.}
+    Content-Range: {required: true, schema: {type: string}, description: The range of bytes in the response.}
     X-Scribe-Seq: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq of the version.}
     X-Scribe-Time: {required: true, schema: {type: string, format: date-time}, description: The time of the version.}
     X-Scribe-From: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq at which the watch begins.}
-    X-Scribe-Cluster: {schema: {type: string}, description: The id of the cluster. Another one may have other entries under the same seqs.}
-    X-Scribe-Staleness: {schema: {type: number, minimum: 0}, description: Of a stale read in a ledger with regions; its age in seconds at most.}
-    X-Scribe-Signed-Time: {schema: {type: string}, description: In a ledger with regions; base64 of a signed time that the checkpoint covers.}
-    X-Scribe-Proof: {schema: {type: string}, description: With proof=1; base64 of the version's C2SP tlog-proof.}
-    X-Scribe-Applied: {schema: {type: integer, format: int64, minimum: 0}, description: Of a stale read; the last seq that this node has applied.}
-    X-Scribe-Filtered: {schema: {type: string, enum: ['1']}, description: Entries may be left out.}
+    X-Scribe-Cluster: {schema: {type: string}, description: The cluster ID. A different cluster may have different entries at the same seqs.}
+    X-Scribe-Staleness: {schema: {type: number, minimum: 0}, description: The maximum age in seconds of a stale read. Sent only by a ledger with regions.}
+    X-Scribe-Signed-Time: {schema: {type: string}, description: A base64-encoded signed time that the checkpoint covers. Sent only by a ledger with regions.}
+    X-Scribe-Proof: {schema: {type: string}, description: The version's base64-encoded C2SP tlog-proof. Sent only with proof=1.}
+    X-Scribe-Applied: {schema: {type: integer, format: int64, minimum: 0}, description: The last seq that this node has applied. Sent only for a stale read.}
+    X-Scribe-Filtered: {schema: {type: string, enum: ['1']}, description: Present if entries may have been filtered out.}
   parameters:
     key:
       {name: key, in: path, required: true, schema: {type: string},
-       description: The key; percent-encoded bytes.}
+       description: The percent-encoded key.}
     name:
       {name: name, in: path, required: true, schema: {type: string},
        description: The name of an access key.}
@@ -950,7 +951,7 @@ components:
        description: "`<level>/<index>[.p/<width>]` or `entries/<index>[.p/<width>]`, with raw slashes."}
     seq:
       {name: seq, in: query, schema: {type: integer, format: int64, minimum: 0},
-       description: Just this version.}
+       description: The version with exactly this seq.}
     as_of_seq:
       {name: as_of_seq, in: query, schema: {type: integer, format: int64, minimum: 0},
        description: The newest version at or before this seq.}
@@ -959,105 +960,105 @@ components:
        description: The newest version at or before this time.}
     as_of:
       {name: as_of, in: query, schema: {type: integer, format: int64, minimum: 0},
-       description: The proof is as of at least so many entries.}
+       description: The minimum number of entries that the proof must cover.}
     consistency:
       {name: consistency, in: query, schema: {type: string, enum: [linearizable, stale]},
-       description: A stale read asks no other member. The default is linearizable.}
+       description: A stale read is served without contacting other members. The default is linearizable.}
     proof:
       {name: proof, in: query, schema: {type: boolean}, description: Adds X-Scribe-Proof and X-Scribe-Signed-Time.}
     max_staleness:
       {name: max_staleness, in: query, schema: {type: string},
-       description: Bounds the age of a stale read; such as 5s.}
+       description: The maximum age of a stale read as a duration such as 5s.}
     wait:
       {name: wait, in: query, schema: {type: string, enum: [checkpoint]},
-       description: Answer once a signed checkpoint covers the write.}
+       description: Respond only once a signed checkpoint covers the write.}
     limit:
       {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1},
-       description: Entries of a page; 100 by default and cut to 10000. NDJSON has no default.}
+       description: The number of entries per page. The default is 100 and the maximum 10000. NDJSON has no default.}
     cursor:
       {name: cursor, in: query, schema: {type: string},
-       description: "The `next` of the page before."}
+       description: "The `next` field of the previous page."}
     before:
       {name: before, in: query, schema: {type: integer, format: int64, minimum: 0},
-       description: Only versions below this seq.}
+       description: Return only versions with a seq below this one.}
     values:
       {name: values, in: query, schema: {$ref: '#/components/schemas/Flag'},
-       description: Show values too.}
+       description: Include the values.}
     keys_only:
       {name: keys_only, in: query, schema: {$ref: '#/components/schemas/Flag'},
-       description: Leave values out.}
+       description: Omit the values.}
     reverse:
       {name: reverse, in: query, schema: {$ref: '#/components/schemas/Flag'},
-       description: From the last key down.}
+       description: List in descending key order.}
     prefix:
       {name: prefix, in: query, allowEmptyValue: true, schema: {type: string},
-       description: Only keys that begin so.}
+       description: Return only keys with this prefix.}
     start:
       {name: start, in: query, allowEmptyValue: true, schema: {type: string},
-       description: The first key.}
+       description: Start at this key.}
     end:
       {name: end, in: query, allowEmptyValue: true, schema: {type: string},
-       description: Only keys before this one.}
+       description: Stop before this key.}
     from:
       {name: from, in: query, schema: {type: integer, format: int64, minimum: 0},
-       description: "The first seq; by default 0, and for a watch the next to come."}
+       description: "The first seq. The default is 0, or the next new entry for a watch."}
     from_time:
       {name: from_time, in: query, schema: {type: string, format: date-time},
-       description: Only what was written at or after this time.}
+       description: Return only entries written at or after this time.}
     to_time:
       {name: to_time, in: query, schema: {type: string, format: date-time},
-       description: Only what was written before this time.}
+       description: Return only entries written before this time.}
     op:
       {name: op, in: query, schema: {type: string, enum: [put, delete, segment]},
-       description: Only entries of this kind.}
+       description: Return only entries of this kind.}
     where:
       {name: where, in: query, schema: {type: array, maxItems: 32, items: {type: string}},
-       description: "Only JSON values with all these fields, such as `user.id:42`."}
+       description: "Return only JSON values that match all of these conditions, such as `user.id:42`."}
     from_size:
       {name: from, in: query, required: true, schema: {type: integer, format: int64, minimum: 0},
        description: The earlier size of the ledger.}
     to:
       {name: to, in: query, schema: {type: integer, format: int64, minimum: 0},
-       description: The later size; by default the present one.}
+       description: The later size of the ledger. The default is the current size.}
     stop_on_error:
       {name: stop_on_error, in: query, schema: {$ref: '#/components/schemas/Flag'},
-       description: Apply nothing behind the first operation that fails.}
+       description: Apply no operations after the first one that fails.}
     full:
       {name: full, in: query, schema: {$ref: '#/components/schemas/Flag'},
-       description: Merge into as few segments as the limits allow.}
+       description: Compact into as few segments as the limits allow.}
     evict:
       {name: evict, in: query, schema: {$ref: '#/components/schemas/Flag'},
-       description: Also drop every local file that may go.}
-    refused_seq:
+       description: Also remove every local file that is eligible for eviction.}
+    rejected_seq:
       {name: seq, in: query, schema: {type: integer, format: int64, minimum: 0},
-       description: Refused with 400 on this route.}
-    refused_as_of_seq:
+       description: Not supported on this route; rejected with 400.}
+    rejected_as_of_seq:
       {name: as_of_seq, in: query, schema: {type: integer, format: int64, minimum: 0},
-       description: Refused with 400 on this route.}
-    refused_as_of_time:
+       description: Not supported on this route; rejected with 400.}
+    rejected_as_of_time:
       {name: as_of_time, in: query, schema: {type: string, format: date-time},
-       description: Refused with 400 on this route.}
-    refused_to_time:
+       description: Not supported on this route; rejected with 400.}
+    rejected_to_time:
       {name: to_time, in: query, schema: {type: string, format: date-time},
-       description: Refused with 400 on this route.}
+       description: Not supported on this route; rejected with 400.}
     If-Match:
       {name: If-Match, in: header, schema: {type: string},
-       description: Only if the live version has one of these entity tags.}
+       description: Proceed only if the live version has one of these entity tags.}
     If-Unchanged-Since:
       {name: X-Scribe-If-Unchanged-Since, in: header, schema: {type: integer, format: int64, minimum: 0},
-       description: Writes only when the key has no version and no tombstone from this seq on.}
+       description: Write only if the key has no version or tombstone at or after this seq.}
     If-None-Match:
       {name: If-None-Match, in: header, schema: {type: string},
-       description: "Only if it has none of them; `*` for no live version."}
+       description: "Proceed only if the live version has none of these entity tags. `*` requires that there is no live version."}
     Idempotency-Key:
       {name: Idempotency-Key, in: header, schema: {type: string},
-       description: 1 to 64 bytes. A repeated request gets the first answer.}
+       description: 1 to 64 bytes. A repeated request gets the original response.}
     Range:
       {name: Range, in: header, schema: {type: string},
-       description: One range of bytes.}
+       description: A single byte range.}
     Last-Event-ID:
       {name: Last-Event-ID, in: header, schema: {type: integer, format: int64, minimum: 0},
-       description: "Begin behind this seq whatever `from` says."}
+       description: "Start after this seq. Takes precedence over `from`."}
   schemas:
     Flag: {type: string, enum: ['1', 'true', '0', 'false']}
     Hash: {type: string, pattern: '^[0-9a-f]{64}$'}
@@ -1074,7 +1075,7 @@ components:
     BinaryOperations:
       type: string
       format: binary
-      description: For each operation a byte (1 put, 2 delete), a uvarint length, the key, a uvarint length and the value.
+      description: Each operation is a type byte (1 for put, 2 for delete), a uvarint length, the key, a uvarint length and the value.
     StreamResult:
       oneOf: [{$ref: '#/components/schemas/Receipt'}, {$ref: '#/components/schemas/Failure'}]
     WatchEvent:
@@ -1371,10 +1372,10 @@ components:
         cluster_id: {type: string}
         ledger_id: {type: string}
         reserved_prefix: {type: string}
-        failover: {type: object, additionalProperties: true, description: The fail-over that the cluster came of.}
-        fenced: {type: object, additionalProperties: true, description: The fail-over that went on without this node.}
-        instance: {type: string, description: With which a fenced node would join.}
-        tails: {type: array, items: {type: string}, description: The clusters of which a tail is saved.}
+        failover: {type: object, additionalProperties: true, description: The failover that created this cluster.}
+        fenced: {type: object, additionalProperties: true, description: The failover that fenced this node.}
+        instance: {type: string, description: The instance ID with which a fenced node would join.}
+        tails: {type: array, items: {type: string}, description: The clusters for which a tail is saved.}
     FailbackOrder:
       type: object
       required: [cluster_id, members]
@@ -1564,7 +1565,7 @@ components:
       type: object
       required: [raft_addr]
       properties:
-        node_id: {type: integer, format: int64, minimum: 1, description: 'May be left out where `instance` is given: the leader chooses a free id.'}
+        node_id: {type: integer, format: int64, minimum: 1, description: 'Optional if `instance` is given, in which case the leader assigns an unused ID.'}
         raft_addr: {type: string}
         http_addr: {type: string}
         learner: {type: boolean}

@@ -13,80 +13,84 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// Options configure an API. Zero values mean the defaults named here.
+// Options configures an API. A zero field selects the documented default.
 type Options struct {
-	// Backend gives the node that is served at present, and is asked once a request: whatever takes its place meanwhile, the
-	// barrier and the read that follows it meet one node. It has no default.
+	// Backend returns the node to serve. It is called once per request, so that a read barrier and
+	// the read after it use the same node even if the node is replaced in between. It is required.
 	Backend func() Backend
-	// Logger takes the log lines; the default discards them.
+	// Logger receives log output. By default, output is discarded.
 	Logger *slog.Logger
-	// Registerer takes the package's own metrics (scribe_http_…), and Gatherer is what /metrics/prometheus shows. They
-	// are usually one registry. When both are nil a registry of the API's own serves.
+	// Registerer receives this package's metrics (scribe_http_…), and Gatherer supplies
+	// /metrics/prometheus. They are usually the same registry. If both are nil, the API creates its
+	// own.
 	Registerer prometheus.Registerer
 	Gatherer   prometheus.Gatherer
-	// Version is shown at / and nowhere else.
+	// Version is shown only at /.
 	Version string
-	// Region is where the node stands, for /health and X-Scribe-Region; empty for none.
+	// Region is the node's region, if any. It is reported in /health and X-Scribe-Region.
 	Region string
-	// Access is what /health tells of who can reach the node; default nothing.
+	// Access reports how the node's ports are protected, for /health. By default, nothing is
+	// reported.
 	Access func() Access
-	// Debug is what /v1/admin/debug shows; default profiles alone.
+	// Debug supplies /v1/admin/debug. By default, only profiles are available.
 	Debug *diag.Recorder
 
-	// MaxKeyBytes is the length of the longest key: default and most ledger.MaxKeyBytes.
+	// MaxKeyBytes is the maximum key length. The default and upper limit are ledger.MaxKeyBytes.
 	MaxKeyBytes int
-	// MaxValueBytes is the size of the largest value: default ledger.MaxValueBytes, most ledger.MaxValueBytesLimit.
+	// MaxValueBytes is the maximum value size. The default is ledger.MaxValueBytes, and the upper
+	// limit is ledger.MaxValueBytesLimit.
 	MaxValueBytes int
-	// MaxBatchOps and MaxBatchBytes bound a batch and its body: defaults and most ledger.MaxBatchOps and
-	// ledger.MaxBatchBytes.
+	// MaxBatchOps and MaxBatchBytes limit the number of operations and the body size of a batch.
+	// The defaults and upper limits are ledger.MaxBatchOps and ledger.MaxBatchBytes.
 	MaxBatchOps   int
 	MaxBatchBytes int
-	// MaxInflightBytes bounds bodies, pages and large values held at one time, default 256 MiB. Package inflight says
-	// how they share it.
+	// MaxInflightBytes limits the total memory for request bodies, pages and large values. The
+	// default is 256 MiB. See package quota for how requests share it.
 	MaxInflightBytes int64
-	// MaxPageBytes is the size at which a JSON page of a list ends before its limit, default 8 MiB. A page always has
-	// one entry, however large.
+	// MaxPageBytes is the size at which a JSON page ends before reaching its entry limit. The
+	// default is 8 MiB. A page always includes its first entry, regardless of size.
 	MaxPageBytes int
-	// MaxHeaderBytes bounds the request line and headers, default 64 KiB: room for the longest key with every byte
-	// percent-encoded, twice.
+	// MaxHeaderBytes limits the request line and headers. The default of 64 KiB fits the longest
+	// key twice, with every byte percent-encoded.
 	MaxHeaderBytes int
-	// MaxWatches and MaxStreams bound how many of each are open, default 10,000 and 1,000.
+	// MaxWatches and MaxStreams limit the number of open watches and write streams. The defaults
+	// are 10,000 and 1,000.
 	MaxWatches, MaxStreams int
 
-	// CallerRates bound each key, and each address that sends requests without one. AddressRates bound each address, whatever keys
-	// it uses. Default none.
+	// CallerRates applies to each access key, and to each address that sends anonymous requests.
+	// AddressRates applies to each address, across all access keys. By default there are no limits.
 	CallerRates, AddressRates Rates
-	// TrustedProxies are those whose X-Forwarded-For is believed.
+	// TrustedProxies lists the proxies whose X-Forwarded-For header is trusted.
 	TrustedProxies []netip.Prefix
-	// Origins are the sites whose pages may use the API, as browsers name them; "*" for all.
+	// Origins lists the web origins that are allowed to use the API. "*" allows all.
 	Origins []string
-	// Audit is told of requests that were refused, and of what operators did. It must not block.
+	// Audit is called for rejected requests and administrative operations. It must not block.
 	Audit func(AuditEvent)
 
-	BudgetWait     time.Duration // longest wait for MaxInflightBytes, default 0.9 s
-	BodyTimeout    time.Duration // for each further 64 KiB of a request body, default 10 s
-	WriteTimeout   time.Duration // for each 256 KiB of a response, default 30 s
-	RequestTimeout time.Duration // for the commit of a write and for a read barrier, default 30 s
-	HeaderTimeout  time.Duration // for the request's headers and the first 64 KiB of its body, default 10 s
-	IdleTimeout    time.Duration // of a connection between requests, and of a stream between operations, default 2 min
-	Heartbeat      time.Duration // between two signs of life of a watch, default and most 10 s
+	BudgetWait     time.Duration // maximum wait for memory under MaxInflightBytes; default 0.9 s
+	BodyTimeout    time.Duration // per 64 KiB of a request body after the first; default 10 s
+	WriteTimeout   time.Duration // per 256 KiB of a response; default 30 s
+	RequestTimeout time.Duration // for a write to commit and for a read barrier; default 30 s
+	HeaderTimeout  time.Duration // for the headers and the first 64 KiB of the body; default 10 s
+	IdleTimeout    time.Duration // between requests, and between stream operations; default 2 min
+	Heartbeat      time.Duration // interval between watch heartbeats; default and maximum 10 s
 }
 
-// Access says how the ports of the node are protected.
+// Access describes how the node's ports are protected.
 type Access struct {
-	Open    string      // which ports are open to everyone who reaches them; empty for none
-	Client  Certificate // that clients are shown
-	Cluster Certificate // that other members are shown
-	Audit   string      // why the audit trail has gaps; else empty
+	Open    string      // describes the ports that require no authentication, if any
+	Client  Certificate // presented to clients
+	Cluster Certificate // presented to other members
+	Audit   string      // why the audit trail has gaps, if it does
 }
 
-// Certificate is one that the node shows.
+// Certificate describes a TLS certificate that the node presents.
 type Certificate struct {
-	Expires time.Time // zero without TLS
-	Problem string    // that it expires soon, or has expired; else empty
+	Expires time.Time // zero if TLS is not in use
+	Problem string    // set if the certificate has expired or expires soon
 }
 
-// withDefaults returns o with every zero filled in and every limit cut to what the format can hold.
+// withDefaults returns o with defaults filled in and each limit capped at its maximum.
 func (o Options) withDefaults() Options {
 	if o.Debug == nil {
 		o.Debug = diag.NewRecorder()
@@ -104,38 +108,39 @@ func (o Options) withDefaults() Options {
 	if o.Gatherer == nil {
 		o.Gatherer = prometheus.Gatherers{}
 	}
-	o.MaxKeyBytes = limit(o.MaxKeyBytes, ledger.MaxKeyBytes, ledger.MaxKeyBytes)
-	o.MaxValueBytes = limit(o.MaxValueBytes, ledger.MaxValueBytes, ledger.MaxValueBytesLimit)
-	o.MaxBatchOps = limit(o.MaxBatchOps, ledger.MaxBatchOps, ledger.MaxBatchOps)
-	o.MaxBatchBytes = limit(o.MaxBatchBytes, ledger.MaxBatchBytes, ledger.MaxBatchBytes)
-	o.MaxInflightBytes = limit(o.MaxInflightBytes, 256<<20, 1<<62)
-	o.MaxPageBytes = limit(o.MaxPageBytes, 8<<20, 1<<30)
-	o.MaxHeaderBytes = limit(o.MaxHeaderBytes, 64<<10, 16<<20)
-	o.BudgetWait = limit(o.BudgetWait, 900*time.Millisecond, time.Minute)
-	o.BodyTimeout = limit(o.BodyTimeout, 10*time.Second, time.Hour)
-	o.WriteTimeout = limit(o.WriteTimeout, 30*time.Second, time.Hour)
-	o.RequestTimeout = limit(o.RequestTimeout, 30*time.Second, time.Hour)
-	o.HeaderTimeout = limit(o.HeaderTimeout, 10*time.Second, time.Hour)
-	o.IdleTimeout = limit(o.IdleTimeout, 2*time.Minute, 24*time.Hour)
-	o.Heartbeat = limit(o.Heartbeat, 10*time.Second, 10*time.Second)
-	o.MaxWatches = limit(o.MaxWatches, 10_000, math.MaxInt32)
-	o.MaxStreams = limit(o.MaxStreams, 1_000, math.MaxInt32)
+	o.MaxKeyBytes = clampOption(o.MaxKeyBytes, ledger.MaxKeyBytes, ledger.MaxKeyBytes)
+	o.MaxValueBytes = clampOption(o.MaxValueBytes, ledger.MaxValueBytes, ledger.MaxValueBytesLimit)
+	o.MaxBatchOps = clampOption(o.MaxBatchOps, ledger.MaxBatchOps, ledger.MaxBatchOps)
+	o.MaxBatchBytes = clampOption(o.MaxBatchBytes, ledger.MaxBatchBytes, ledger.MaxBatchBytes)
+	o.MaxInflightBytes = clampOption(o.MaxInflightBytes, 256<<20, 1<<62)
+	o.MaxPageBytes = clampOption(o.MaxPageBytes, 8<<20, 1<<30)
+	o.MaxHeaderBytes = clampOption(o.MaxHeaderBytes, 64<<10, 16<<20)
+	o.BudgetWait = clampOption(o.BudgetWait, 900*time.Millisecond, time.Minute)
+	o.BodyTimeout = clampOption(o.BodyTimeout, 10*time.Second, time.Hour)
+	o.WriteTimeout = clampOption(o.WriteTimeout, 30*time.Second, time.Hour)
+	o.RequestTimeout = clampOption(o.RequestTimeout, 30*time.Second, time.Hour)
+	o.HeaderTimeout = clampOption(o.HeaderTimeout, 10*time.Second, time.Hour)
+	o.IdleTimeout = clampOption(o.IdleTimeout, 2*time.Minute, 24*time.Hour)
+	o.Heartbeat = clampOption(o.Heartbeat, 10*time.Second, 10*time.Second)
+	o.MaxWatches = clampOption(o.MaxWatches, 10_000, math.MaxInt32)
+	o.MaxStreams = clampOption(o.MaxStreams, 1_000, math.MaxInt32)
 	return o
 }
 
-// limit returns v, or def when v is not positive, and never more than most.
-func limit[T int | int64 | time.Duration](v, def, most T) T {
+// clampOption returns v, or def if v is not positive, capped at upper.
+func clampOption[T int | int64 | time.Duration](v, def, upper T) T {
 	if v <= 0 {
 		v = def
 	}
-	return min(v, most)
+	return min(v, upper)
 }
 
-// Server returns a server for the API with every limit of the Options in place. Set its Addr or hand it a listener.
+// Server returns an http.Server for the API that enforces all limits in Options. The caller sets
+// its Addr or passes it a listener.
 //
-// It has no WriteTimeout, and its ReadTimeout is lifted behind the headers and the first piece of a body: these count
-// from the request's first byte to the last, and would end a long upload or stream that makes good progress. The API sets
-// a deadline for each further piece instead.
+// The server has no WriteTimeout, and its ReadTimeout is cleared after the headers and the first
+// chunk of the body. Those timeouts cover a whole request, so they would end a long upload or
+// stream that is making progress. The API sets a deadline for each further chunk instead.
 func (a *API) Server() *http.Server {
 	s := &http.Server{
 		Handler:        a,
@@ -144,6 +149,6 @@ func (a *API) Server() *http.Server {
 		MaxHeaderBytes: a.opt.MaxHeaderBytes,
 		ErrorLog:       slog.NewLogLogger(a.opt.Logger.Handler(), slog.LevelDebug),
 	}
-	s.RegisterOnShutdown(a.close)
+	s.RegisterOnShutdown(a.cancelClosing)
 	return s
 }

@@ -13,15 +13,16 @@ import (
 //go:embed openapi.yaml
 var openAPIText string
 
-// openAPI answers /v1/openapi.yaml.
+// serveOpenAPI serves /v1/openapi.yaml.
 func serveOpenAPI(c *call) error {
 	c.resp.head.add("Content-Type", "application/yaml")
 	c.resp.send(http.StatusOK, []byte(openAPIText))
 	return nil
 }
 
-// paramsOf returns the query parameters of a route, also those that it knows only to refuse them. A handler is shown no others, and a
-// test compares them with openapi.yaml: so none works without being described there.
+// paramsOf returns the query parameters of a route, including those that it recognizes only in
+// order to reject them. Handlers never see other parameters, and a test compares this list with
+// openapi.yaml, so every parameter that works is documented.
 func paramsOf(method, path string) []string {
 	const (
 		fresh   = " consistency max_staleness"
@@ -57,13 +58,14 @@ func paramsOf(method, path string) []string {
 	}[method+" "+path])
 }
 
-// Bounds of X-Scribe-Ignored, which fits into the 4 KiB that proxies have for all headers.
+// Limits for X-Scribe-Ignored, which must fit in the 4 KiB that proxies allow for all headers.
 const (
 	maxIgnored      = 8
-	maxIgnoredBytes = 64 // of a name, before it is percent-encoded
+	maxIgnoredBytes = 64 // per name, before percent-encoding
 )
 
-// nameIgnored has the answer, a problem too, name the parameters that the route does not know. It allocates only if there are any.
+// reportIgnoredParams lists the query parameters that the route does not recognize in the
+// X-Scribe-Ignored header, which error responses keep. It allocates only if there are any.
 func (rw *responseWriter) reportIgnoredParams() {
 	var ignored []string
 	for n, rest := 0, rw.req.rawQuery(); rest != "" && n < maxParams && len(ignored) < maxIgnored; n++ {

@@ -8,15 +8,16 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// TestEveryRouteIsDescribed compares routes and query parameters with openapi.yaml, both ways. TestEveryRouteHasNeeds shows that the
-// table of needs has just the routes of the router.
+// TestEveryRouteIsDescribed compares routes and query parameters with openapi.yaml in both
+// directions. It relies on TestEveryRouteHasPermissions to show that routePermissions lists exactly
+// the router's routes.
 func TestEveryRouteIsDescribed(t *testing.T) {
 	doc, err := openapi3.NewLoader().LoadFromData([]byte(openAPIText))
 	if err != nil {
 		t.Fatal(err)
 	}
-	left := routeNeeds()
-	delete(left, unroutedNeeds)
+	left := routePermissions()
+	delete(left, unroutedPattern)
 	for path, item := range doc.Paths.Map() {
 		short := path == "/{key}"
 		if path = strings.NewReplacer("{part}", ":part", "{cluster}", ":cluster", "{name}", ":name", "{", "*", "}", "").Replace(path); short {
@@ -24,8 +25,8 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 		}
 		for method, op := range item.Operations() {
 			route := method + " " + path
-			if routeNeeds()[route] == nil {
-				t.Errorf("%s is described, and not served", route)
+			if routePermissions()[route] == nil {
+				t.Errorf("%s is documented but not served", route)
 			}
 			if !short {
 				delete(left, route)
@@ -38,12 +39,12 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 			}
 			slices.Sort(described)
 			if known := slices.Sorted(slices.Values(paramsOf(method, path))); !slices.Equal(known, described) {
-				t.Errorf("%s knows %q, and %q are described", route, known, described)
+				t.Errorf("%s accepts %q, but %q are documented", route, known, described)
 			}
 		}
 	}
 	for route := range left {
-		t.Errorf("%s is served, and not described", route)
+		t.Errorf("%s is served but not documented", route)
 	}
 }
 
@@ -61,7 +62,7 @@ func TestIgnoredParameters(t *testing.T) {
 		"GET /livez?" + strings.Repeat("n", 1000): strings.Repeat("n", maxIgnoredBytes),
 		"GET /v1/nothing?a":                       "",
 	} {
-		if got := ask(api, request, "").header.Get("X-Scribe-Ignored"); got != want {
+		if got := doRequest(api, request, "").header.Get("X-Scribe-Ignored"); got != want {
 			t.Errorf("%.60s: ignored %q, want %q", request, got, want)
 		}
 	}

@@ -14,10 +14,10 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
-// TestRefusedByTLS: whatever the method and however long the body, a client that speaks plain HTTP is told so, and one without a
-// certificate gets the alert; who has one notices nothing.
-func TestRefusedByTLS(t *testing.T) {
-	s := httptest.NewUnstartedServer(nil) // for its certificate
+// TestRejectedByTLS checks, for any method and body size, that a plain HTTP client gets an
+// explanation, a client without a certificate gets the TLS alert, and a client with one is served.
+func TestRejectedByTLS(t *testing.T) {
+	s := httptest.NewUnstartedServer(nil) // used only for its certificate
 	s.StartTLS()
 	defer s.Close()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -72,19 +72,19 @@ func TestRefusedByTLS(t *testing.T) {
 	}
 }
 
-// deadlines counts how often a write deadline is set.
-type deadlines struct {
+// deadlineCounter counts how often a write deadline is set.
+type deadlineCounter struct {
 	http.ResponseWriter
 	set int
 }
 
-func (d *deadlines) SetWriteDeadline(time.Time) error { d.set++; return nil }
+func (d *deadlineCounter) SetWriteDeadline(time.Time) error { d.set++; return nil }
 
-// TestDeadlinesOfHTTP2: each answer gets a deadline, in HTTP/1.1 and in HTTP/2.
+// TestDeadlinesOfHTTP2 checks that every response gets a deadline, in both HTTP/1.1 and HTTP/2.
 func TestDeadlinesOfHTTP2(t *testing.T) {
 	a := New(Options{Backend: func() Backend { return nil }})
 	for major, want := range map[int]int{1: 3, 2: 3} {
-		w := &deadlines{ResponseWriter: httptest.NewRecorder()}
+		w := &deadlineCounter{ResponseWriter: httptest.NewRecorder()}
 		ctx := t.Context()
 		for range 3 {
 			r := httptest.NewRequestWithContext(ctx, "GET", "/livez", nil)

@@ -7,46 +7,49 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
-// Port is the API on the connections of a port.
+// Port serves the API on a listener's connections.
 type Port struct {
 	*httpserver.Server
 	api *API
 }
 
-// Port returns what a node serves the API with. It adds to opt what only the API knows: its refusals, and the paths of keys.
+// Port returns the server that a node uses for the API. It adds the API's rejection responses and
+// its recognition of key paths to opt.
 func (a *API) Port(opt httpserver.Options) Port {
-	body := appendProblem(nil, badRequest("this port takes TLS: use https:// in place of http://"), nil)
+	body := appendProblem(nil, badRequest("this port requires TLS; use https:// instead of http://"), nil)
 	opt.NeedsTLS = fmt.Appendf(nil, "HTTP/1.1 400 Bad Request\r\nCache-Control: no-store\r\nContent-Type: application/problem+json\r\n"+
 		"Content-Length: %d\r\nConnection: close\r\n\r\n%s", len(body), body)
-	opt.Common, opt.Full, opt.Registerer = namesKey, a.full(), a.opt.Registerer
+	opt.Common, opt.Full, opt.Registerer = isKeyPath, a.overflowHandler(), a.opt.Registerer
 	return Port{httpserver.New(a.Server(), opt), a}
 }
 
-// Drain tells clients and load balancers to go elsewhere: /readyz says 503, and answers close their connections. All is still served.
+// Drain directs clients and load balancers to other nodes: /readyz returns 503, and connections are
+// closed after each response. Requests are still served.
 func (p Port) Drain() {
 	p.Server.Drain()
 	p.api.draining.Store(true)
 }
 
-func namesKey(path string) bool {
-	_, ok := keyOf(path)
+func isKeyPath(path string) bool {
+	_, ok := keyFromPath(path)
 	return ok
 }
 
-// full answers on a connection for which there is no room. Probes and operators still learn how the node is.
-func (a *API) full() http.HandlerFunc {
-	refusal := *a.other[""]
-	refusal.public, refusal.probe = true, true
-	refusal.handler = func(*call) error {
-		return overloaded("all connections that this node allows are in use, and nothing was applied; use fewer, or raise " +
-			"limits.max_connections and the node's limit of open files (ulimit -n)")
+// overflowHandler returns the handler for connections above the connection limit. Health and
+// metrics routes are still served.
+func (a *API) overflowHandler() http.HandlerFunc {
+	rejection := *a.fallbackRoutes[""]
+	rejection.public, rejection.probe = true, true
+	rejection.handler = func(*call) error {
+		return overloaded("the node has reached its connection limit, and nothing was applied; use fewer " +
+			"connections, or raise limits.max_connections and the node's open file limit (ulimit -n)")
 	}
 	return func(w http.ResponseWriter, r *http.Request) {
 		switch path, _ := splitTarget(r); path {
 		case "/livez", "/readyz", "/health", "/metrics", "/metrics/prometheus":
 			a.ServeHTTP(w, r)
 		default:
-			a.serve(&refusal, path, w, r)
+			a.serve(&rejection, path, w, r)
 		}
 	}
 }

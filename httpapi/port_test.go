@@ -16,7 +16,8 @@ func rawRequest(method, target, field, body string) string {
 	return fmt.Sprintf("%s %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n%s\r\n\r\n%s", method, target, len(body), field, body)
 }
 
-// FuzzBothWays: the handlers of keys answer with the same bytes through the port's own loop as through net/http.
+// FuzzBothWays checks that the key handlers return identical bytes through the port's fast path and
+// through net/http.
 func FuzzBothWays(f *testing.F) {
 	for _, target := range []string{"/v1/kv/a", "/a", "/a?seq=0", "/a?seq=x&other", "/v1/kv/", "/v1/kv/%00/..", "/v1/kv/" + strings.Repeat("%01", 900)} {
 		for i, field := range []string{"Accept: */*", `If-None-Match: "0"`, `If-Match: "7"`, "Range: bytes=1-2", "Range: bytes=99999-",
@@ -25,7 +26,7 @@ func FuzzBothWays(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, target, field string, size uint16) {
-		if path, _, _ := strings.Cut(target, "?"); !namesKey(path) || strings.Contains(target+field, "\n") {
+		if path, _, _ := strings.Cut(target, "?"); !isKeyPath(path) || strings.Contains(target+field, "\n") {
 			return
 		}
 		sent := rawRequest("PUT", "/a", "Accept: */*", "first")
@@ -45,8 +46,9 @@ func FuzzBothWays(f *testing.F) {
 	})
 }
 
-// TestNoRoomForAConnection: its write is refused with the setting that helps, and probes are answered all the same.
-func TestNoRoomForAConnection(t *testing.T) {
+// TestConnectionLimit checks that a write on an excess connection is rejected with the setting to
+// raise, and that probes are still served.
+func TestConnectionLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newModel()
 		pipes := servertest.Serve(t, New(Options{Backend: Always(m)}).Port(httpserver.Options{MaxConns: 1}))
@@ -54,7 +56,7 @@ func TestNoRoomForAConnection(t *testing.T) {
 		synctest.Wait()
 		got := pipes.Exchange([]byte(rawRequest("PUT", "/a", "Accept: */*", "b")), 1500)
 		if !strings.HasPrefix(got, "HTTP/1.1 503") || !strings.Contains(got, "limits.max_connections") || m.NextSeq() != 0 {
-			t.Errorf("%d entries, and the answer %q", m.NextSeq(), got)
+			t.Errorf("%d entries, response %q", m.NextSeq(), got)
 		}
 		if got := pipes.Exchange([]byte(rawRequest("GET", "/livez", "Accept: */*", "")), 1500); !strings.HasPrefix(got, "HTTP/1.1 200") {
 			t.Errorf("the probe gets %q", got)
@@ -62,7 +64,7 @@ func TestNoRoomForAConnection(t *testing.T) {
 	})
 }
 
-func TestLongestIdleTimeoutHolds(t *testing.T) {
+func TestMaxIdleTimeout(t *testing.T) {
 	if got := New(Options{Backend: Always(newModel()), IdleTimeout: 24 * time.Hour}).Server().IdleTimeout; got != 24*time.Hour {
 		t.Errorf("idle connections are kept for %v", got)
 	}

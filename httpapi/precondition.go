@@ -11,22 +11,22 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// etags is a parsed If-Match or If-None-Match field (RFC 9110 §13.1.1, §13.1.2).
+// etags is a parsed If-Match or If-None-Match header (RFC 9110 §13.1.1, §13.1.2).
 type etags struct {
 	present bool
 	any     bool // "*"
 	tags    []etag
 }
 
-// etag is an entity tag that could be one of ours: the decimal seq of a version. Others are well-formed, match nothing,
-// and are dropped.
+// etag is an entity tag that this server could have issued: the decimal seq of a version. Other
+// well-formed tags match nothing and are dropped.
 type etag struct {
 	seq  uint64
 	weak bool
 }
 
-// parseETags reads a field, which may stand on several lines. A field that is no list of entity tags is refused: a
-// client that asks for a condition must not have it ignored.
+// parseETags parses the named header, which may span several lines. It rejects anything other than
+// a list of entity tags, so that a client's condition is never silently ignored.
 func parseETags(h http.Header, name string) (etags, error) {
 	lines := h[name]
 	if len(lines) == 0 {
@@ -38,10 +38,10 @@ func parseETags(h http.Header, name string) (etags, error) {
 		t.any = true
 		return t, nil
 	}
-	bad := badRequest(name + ` is "*" or a list of entity tags such as "12"`)
+	bad := badRequest(name + ` must be "*" or a list of entity tags such as "12"`)
 	found := false
 	for {
-		// RFC 9110 §5.6.1.2: empty list elements are passed over.
+		// RFC 9110 §5.6.1.2: empty list elements are skipped.
 		rest = strings.TrimLeft(rest, " \t,")
 		if rest == "" {
 			if !found {
@@ -74,7 +74,8 @@ func parseETags(h http.Header, name string) (etags, error) {
 	}
 }
 
-// matchStrong is the comparison of If-Match: a weak tag never matches (RFC 9110 §8.8.3.2).
+// matchStrong implements the If-Match comparison, in which a weak tag never matches (RFC 9110
+// §8.8.3.2).
 func (t *etags) matchStrong(seq uint64) bool {
 	for _, tag := range t.tags {
 		if tag.seq == seq && !tag.weak {
@@ -84,7 +85,7 @@ func (t *etags) matchStrong(seq uint64) bool {
 	return t.any
 }
 
-// matchWeak is the comparison of If-None-Match.
+// matchWeak implements the If-None-Match comparison.
 func (t *etags) matchWeak(seq uint64) bool {
 	for _, tag := range t.tags {
 		if tag.seq == seq {
@@ -94,7 +95,7 @@ func (t *etags) matchWeak(seq uint64) bool {
 	return t.any
 }
 
-// conditions turns a write's preconditions into those of its command.
+// parseConditions converts the precondition headers of a write to ledger conditions.
 func (ri *requestInfo) parseConditions() ([]ledger.Condition, error) {
 	h := ri.Header
 	if len(h["If-Match"]) == 0 && len(h["If-None-Match"]) == 0 {
@@ -130,15 +131,15 @@ func (ri *requestInfo) parseConditions() ([]ledger.Condition, error) {
 	}
 	for _, cond := range conds {
 		if len(cond.Seqs) > ledger.MaxConditionSeqs {
-			return nil, badRequest(fmt.Sprintf("If-Match and If-None-Match of a write name at most %d versions each", ledger.MaxConditionSeqs))
+			return nil, badRequest(fmt.Sprintf("If-Match and If-None-Match can each list at most %d versions in a write", ledger.MaxConditionSeqs))
 		}
 	}
 	return conds, nil
 }
 
-// evaluate judges a read's preconditions against the version that was picked, in the order of RFC 9110 §13.2.2.
-// notModified says that the answer is 304.
-func evaluate(h http.Header, e *ledger.Entry) (notModified bool, err error) {
+// evaluatePreconditions evaluates the preconditions of a read against the selected version, in the
+// order of RFC 9110 §13.2.2. If notModified is true, the response is 304.
+func evaluatePreconditions(h http.Header, e *ledger.Entry) (notModified bool, err error) {
 	match, err := parseETags(h, "If-Match")
 	if err != nil {
 		return false, err
@@ -147,9 +148,9 @@ func evaluate(h http.Header, e *ledger.Entry) (notModified bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	modified := e.Time / int64(time.Second/time.Microsecond) // in seconds, as Last-Modified says it
+	modified := e.Time / int64(time.Second/time.Microsecond) // in seconds, like Last-Modified
 	failed := &problem{status: http.StatusPreconditionFailed, code: codePrecondition, hasSeq: true, seq: e.Seq,
-		detail: "the version read is " + strconv.FormatUint(e.Seq, 10)}
+		detail: "the selected version is " + strconv.FormatUint(e.Seq, 10)}
 	if match.present {
 		if !match.matchStrong(e.Seq) {
 			return false, failed
@@ -166,13 +167,14 @@ func evaluate(h http.Header, e *ledger.Entry) (notModified bool, err error) {
 	return false, nil
 }
 
-// conditional says that evaluate has something to judge.
-func conditional(h http.Header) bool {
+// hasPreconditions reports whether h has any header that evaluatePreconditions checks.
+func hasPreconditions(h http.Header) bool {
 	return len(h["If-Match"]) > 0 || len(h["If-None-Match"]) > 0 ||
 		len(h["If-Modified-Since"]) > 0 || len(h["If-Unmodified-Since"]) > 0
 }
 
-// httpDate returns a date field in seconds since the epoch; one that is no date is ignored (RFC 9110 §13.1.3).
+// httpDate returns a date header in seconds since the epoch. An invalid date is ignored (RFC 9110
+// §13.1.3).
 func httpDate(h http.Header, name string) (seconds int64, ok bool) {
 	v := h[name]
 	if len(v) != 1 {
@@ -184,7 +186,8 @@ func httpDate(h http.Header, name string) (seconds int64, ok bool) {
 
 const ifUnchanged = "X-Scribe-If-Unchanged-Since"
 
-// addUnchanged gives the only op of a write the condition of the header ifUnchanged.
+// addUnchangedCondition adds the condition from the ifUnchanged header to the only operation of a
+// write.
 func (h kvHandler) addUnchangedCondition(c *call, ops []ledger.WriteOp) error {
 	lines := c.req.Header[ifUnchanged]
 	if len(lines) == 0 {
@@ -192,13 +195,13 @@ func (h kvHandler) addUnchangedCondition(c *call, ops []ledger.WriteOp) error {
 	}
 	seq, err := strconv.ParseUint(lines[0], 10, 64)
 	if err != nil || len(lines)+len(ops[0].Conditions) > 1 {
-		return badRequest(ifUnchanged + " is one seq, and goes with no other condition")
+		return badRequest(ifUnchanged + " must be a single seq and cannot be combined with another condition")
 	}
 	ops[0].Conditions = []ledger.Condition{{Kind: ledger.IfUnchanged, Seqs: []uint64{seq}}}
 	return h.checkFeatureLevel(c, ops)
 }
 
-// understood refuses a condition that a member of the cluster might not be able to apply.
+// checkFeatureLevel rejects conditions that some member of the cluster might be unable to apply.
 func (h kvHandler) checkFeatureLevel(c *call, ops []ledger.WriteOp) error {
 	isNew := func(op ledger.WriteOp) bool {
 		return len(op.Conditions) > 0 && op.Conditions[0].Kind == ledger.IfUnchanged
@@ -209,5 +212,5 @@ func (h kvHandler) checkFeatureLevel(c *call, ops []ledger.WriteOp) error {
 	if err := c.read.awaitConsistency(&query{}); err != nil || h.backend.Status().Level >= ledger.LevelUnchanged {
 		return err
 	}
-	return badRequest("the condition that a key is unchanged takes a cluster that speaks level 4; see scribe upgrade")
+	return badRequest("the if-unchanged condition requires a cluster at feature level 4; see scribe upgrade")
 }

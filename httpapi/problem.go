@@ -15,7 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// The codes of problem bodies. Clients match these, never titles or details.
+// Problem codes. Clients match on these, never on titles or details.
 const (
 	codeBadRequest       = "bad_request"
 	codeKeyEmpty         = "key_empty"
@@ -51,22 +51,24 @@ const (
 	codeReadOnly         = string(nodeapi.ReadOnly)
 )
 
-// problem is an error as it is answered: an RFC 9457 body and the headers that go with it.
+// A problem is an error response: an RFC 9457 body and its headers.
 type problem struct {
 	status int
 	code   string
 	detail string
-	// hasOp and opIndex name the operation of a batch that failed.
+	// hasOp and opIndex identify the failed operation of a batch.
 	hasOp   bool
 	opIndex int
-	// hasSeq and seq are the newest version that the failure is about: in ETag on 412, in X-Scribe-Seq on both.
-	hasSeq bool
-	seq    uint64
-	allow  string // the Allow header of a 405
-	size   int    // of the representation, for the Content-Range of a 416
-	hangup bool   // the body was not read to its end: close the connection behind the answer
-	cause  error  // for the log, not for the client
-	// retryAfter is when another try makes sense, where that is known; the statuses that always say so have a second.
+	// hasSeq and seq identify the newest version involved. It is sent in X-Scribe-Seq, and also in
+	// ETag for a 412.
+	hasSeq    bool
+	seq       uint64
+	allow     string // Allow header of a 405
+	size      int    // value size, for the Content-Range of a 416
+	closeConn bool   // the body was not fully read, so close the connection after responding
+	cause     error  // logged, but not sent to the client
+	// retryAfter is how long the client should wait, if known. Statuses that always have
+	// Retry-After use one second.
 	retryAfter time.Duration
 }
 
@@ -79,20 +81,20 @@ func badRequest(detail string) *problem {
 }
 
 func noRoute() *problem {
-	return &problem{status: http.StatusNotFound, code: codeNoRoute, detail: "there is nothing at this path"}
+	return &problem{status: http.StatusNotFound, code: codeNoRoute, detail: "no route matches this path"}
 }
 
-// atOp says which operation of a batch the problem is about.
+// atOp marks p as referring to operation i of a batch.
 func (p *problem) atOp(i int) *problem {
 	p.hasOp, p.opIndex = true, i
 	p.detail = "operation " + strconv.Itoa(i) + ": " + p.detail
 	return p
 }
 
-// problemOf maps any error to its answer. write says that the request may have appended something by the time it
-// failed, batch that a failure names one of several operations.
+// problemOf converts any error to a problem. write indicates that the failed request may have
+// appended entries, and batch that the problem should identify the failed operation.
 func problemOf(err error, write, batch bool) *problem {
-	p := classify(err, write)
+	p := classifyError(err, write)
 	var notFound *ledger.NotFoundError
 	var failed *ledger.PreconditionError
 	switch {
@@ -105,13 +107,13 @@ func problemOf(err error, write, batch bool) *problem {
 	return p
 }
 
-func classify(err error, write bool) *problem {
+func classifyError(err error, write bool) *problem {
 	var (
 		p           *problem
 		notFound    *ledger.NotFoundError
 		failed      *ledger.PreconditionError
 		unavailable *nodeapi.Unavailable
-		refused     *nodeapi.ChangeError
+		rejected    *nodeapi.ChangeError
 		invalid     *request.Error
 		corrupt     *vfs.CorruptError
 	)
@@ -139,25 +141,26 @@ func classify(err error, write bool) *problem {
 		return &problem{status: http.StatusUnprocessableEntity, code: codeIdempotency,
 			detail: "the Idempotency-Key was used for a different request"}
 	case errors.Is(err, ledger.ErrAnonymous):
-		return unauthenticated("the ledger takes a key with every request since this one was sent; nothing was written")
+		return unauthenticated("the ledger became protected after this request was sent, and now requires an access key; nothing was written")
 	case errors.Is(err, ledger.ErrReserved):
-		return forbidden("only the ledger itself writes below its reserved prefix")
+		return forbidden("only the ledger itself can write under its reserved prefix")
 	case errors.As(err, &invalid):
 		return payloadProblem(invalid)
 	case errors.As(err, &unavailable):
 		return unavailableProblem(unavailable, write)
-	case errors.As(err, &refused):
-		return memberProblem(refused)
+	case errors.As(err, &rejected):
+		return memberProblem(rejected)
 	case errors.Is(err, tlog.ErrTreeMismatch):
 		return &problem{status: http.StatusInternalServerError, code: codeCorrupt, cause: err,
-			detail: "what is stored does not give the hashes of the ledger tree"}
+			detail: "the stored data does not match the hashes in the ledger tree"}
 	case errors.As(err, &corrupt):
-		// The base name and the place are for the client to report; the directory is nobody's business.
+		// The client gets the file name and offset so that it can report them, but not the
+		// directory.
 		return &problem{status: http.StatusInternalServerError, code: codeCorrupt, cause: err,
-			detail: "stored bytes failed their check: file " + path.Base(corrupt.File) +
+			detail: "stored data failed an integrity check: file " + path.Base(corrupt.File) +
 				", offset " + strconv.FormatInt(corrupt.Offset, 10)}
 	}
-	if p = coldProblem(err); p != nil { // before the deadlines, for the store's is none of the request
+	if p = coldProblem(err); p != nil { // check first: an object store timeout is not a request timeout
 		if write {
 			p.detail += "; nothing was written"
 		}
@@ -170,19 +173,19 @@ func classify(err error, write bool) *problem {
 				Detail: "the write was not confirmed in time; it may or may not commit"}, write)
 		}
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: err,
-			detail: "the request was not finished in time"}
+			detail: "the request timed out"}
 	case errors.Is(err, ledger.ErrClosed):
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: err,
-			detail: "this node has stopped serving; try again, or ask another node"}
+			detail: "this node has stopped serving; try again, or use another node"}
 	case errors.Is(err, ledger.ErrRebuilding):
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: err,
-			detail: "this node is being rebuilt from the other members; ask one of them"}
+			detail: "this node is being rebuilt from the other members; use one of them"}
 	}
 	return &problem{status: http.StatusInternalServerError, code: codeInternal, cause: err,
-		detail: "an error that should not happen; the log has it under the request id"}
+		detail: "internal error; search the server log for the request ID"}
 }
 
-// readerMethods are what a reader of an archive takes, wherever it takes anything.
+// readerMethods lists the methods that an archive reader supports.
 const readerMethods = "GET, HEAD, OPTIONS"
 
 func unavailableProblem(u *nodeapi.Unavailable, write bool) *problem {
@@ -192,7 +195,7 @@ func unavailableProblem(u *nodeapi.Unavailable, write bool) *problem {
 	case nodeapi.OutcomeUnknown:
 		p.status = http.StatusGatewayTimeout
 		if !write {
-			// A read has no outcome to be unsure of.
+			// A read cannot have an unknown outcome.
 			p.status, p.code = http.StatusServiceUnavailable, codeNotReady
 		}
 	case nodeapi.DiskFull:
@@ -216,7 +219,8 @@ func memberProblem(e *nodeapi.ChangeError) *problem {
 	return p
 }
 
-// title is the short text of a code, the same for every occurrence (RFC 9457 §3.1.3).
+// title returns the short description of p's code, which is the same for every occurrence (RFC 9457
+// §3.1.3).
 func (p *problem) title() string {
 	switch p.code {
 	case codeBadRequest:
@@ -234,9 +238,9 @@ func (p *problem) title() string {
 	case codeMethodNotAllowed:
 		return "The method is not allowed here"
 	case codeRequestTimeout:
-		return "The request body came too slowly"
+		return "The request body timed out"
 	case codePrecondition:
-		return "A precondition does not hold"
+		return "A precondition failed"
 	case codeValueTooLarge:
 		return "The value is too large"
 	case codeBatchTooLarge:
@@ -248,27 +252,27 @@ func (p *problem) title() string {
 	case codeIdempotency:
 		return "The idempotency key belongs to another request"
 	case codeCorrupt:
-		return "Stored bytes are damaged"
+		return "Stored data is corrupt"
 	case codeMemberUnknown:
 		return "There is no such member"
 	case codeMemberConflict:
-		return "The membership does not allow it"
+		return "The change conflicts with the current membership"
 	case codeCold:
 		return "The object store is not available"
 	case codeUnauthenticated:
-		return "It is not known who sent the request"
+		return "Authentication is required"
 	case codeKeyUnknown:
 		return "There is no such access key"
 	case codeKeyConflict:
-		return "The access keys do not allow it"
+		return "The change conflicts with the current access keys"
 	case codeSigningConflict:
-		return "The ledger's key cannot be replaced so"
+		return "The signing key cannot be replaced as requested"
 	case codeForbidden:
-		return "The key is not enough for this"
+		return "Permission denied"
 	case codeNoColdTier:
 		return "There is no cold tier"
 	case codeRateLimited:
-		return "Too much was asked for lately"
+		return "A rate limit was exceeded"
 	case codeOverloaded:
 		return "The node is overloaded"
 	case codeNoLeader:
@@ -280,7 +284,7 @@ func (p *problem) title() string {
 	case codeDiskFull:
 		return "The disk is full"
 	case codeReadOnly:
-		return "This server only reads"
+		return "This server is read-only"
 	}
 	return "Internal error"
 }
@@ -288,7 +292,7 @@ func (p *problem) title() string {
 // problemTypePrefix makes a code into the URI of the problem's type.
 const problemTypePrefix = "urn:scribe:problem:"
 
-// appendProblem appends the body.
+// appendProblem appends the JSON body of p.
 func appendProblem(dst []byte, p *problem, requestID []byte) []byte {
 	dst = append(dst, `{"type":"`+problemTypePrefix...)
 	dst = append(dst, p.code...)

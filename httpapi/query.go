@@ -10,11 +10,12 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// maxParams bounds the parameters of one query.
+// maxParams is the maximum number of parameters in a query.
 const maxParams = 64
 
-// query is a parsed query string. Unlike url.ParseQuery it leaves "+" alone, refuses bad percent-encoding, and keeps
-// the bytes of values as they are. Unknown parameters are ignored; one that is looked at and stands twice is refused.
+// query is a parsed query string. Unlike url.ParseQuery, the parser treats "+" literally, rejects
+// invalid percent-encoding and preserves the bytes of values. Unknown parameters are ignored. A
+// duplicated parameter is an error when it is read.
 type query struct {
 	params []param
 }
@@ -27,41 +28,41 @@ type param struct {
 func parseQuery(raw string) (query, error) {
 	var q query
 	for raw != "" {
-		var piece string
-		piece, raw, _ = strings.Cut(raw, "&")
-		if piece == "" {
+		var pair string
+		pair, raw, _ = strings.Cut(raw, "&")
+		if pair == "" {
 			continue
 		}
 		if len(q.params) == maxParams {
 			return query{}, badRequest("more than " + strconv.Itoa(maxParams) + " query parameters")
 		}
-		rawName, rawValue, _ := strings.Cut(piece, "=")
-		name, okName := unescape(nil, rawName)
-		value, okValue := unescape(nil, rawValue)
+		rawName, rawValue, _ := strings.Cut(pair, "=")
+		name, okName := appendUnescaped(nil, rawName)
+		value, okValue := appendUnescaped(nil, rawValue)
 		if !okName || !okValue {
-			return query{}, badRequest("the query has a bad percent-encoding")
+			return query{}, badRequest("the query has invalid percent-encoding")
 		}
 		q.params = append(q.params, param{name: string(name), value: string(value)})
 	}
 	return q, nil
 }
 
-// get returns a parameter's value; ok is false when it is absent.
+// get returns the value of a parameter. ok is false if the parameter is absent.
 func (q *query) get(name string) (value string, ok bool, err error) {
 	for i := range q.params {
 		if q.params[i].name != name {
 			continue
 		}
 		if ok {
-			return "", false, badRequest("the query parameter " + name + " stands twice")
+			return "", false, badRequest("the query parameter " + name + " is given more than once")
 		}
 		value, ok = q.params[i].value, true
 	}
 	return value, ok, nil
 }
 
-// all returns the values of a parameter that may be repeated.
-func (q *query) all(name string) (values []string) {
+// getAll returns the values of a repeatable parameter.
+func (q *query) getAll(name string) (values []string) {
 	for _, p := range q.params {
 		if p.name == name {
 			values = append(values, p.value)
@@ -70,21 +71,21 @@ func (q *query) all(name string) (values []string) {
 	return values
 }
 
-// number returns a seq or a tree size.
-func (q *query) number(name string) (n uint64, ok bool, err error) {
+// getUint returns a numeric parameter, such as a seq or a tree size.
+func (q *query) getUint(name string) (n uint64, ok bool, err error) {
 	s, ok, err := q.get(name)
 	if !ok || err != nil {
 		return 0, false, err
 	}
 	n, err = strconv.ParseUint(s, 10, 64)
 	if err != nil {
-		return 0, false, badRequest("the query parameter " + name + " is not a decimal number below 2^64")
+		return 0, false, badRequest("the query parameter " + name + " must be a decimal number below 2^64")
 	}
 	return n, true, nil
 }
 
-// flag returns a parameter that is 1 or true, 0 or false, or absent, which is false.
-func (q *query) flag(name string) (bool, error) {
+// getBool returns a boolean parameter, which is 1, true, 0 or false. An absent parameter is false.
+func (q *query) getBool(name string) (bool, error) {
 	s, ok, err := q.get(name)
 	if !ok || err != nil {
 		return false, err
@@ -95,17 +96,17 @@ func (q *query) flag(name string) (bool, error) {
 	case "0", "false":
 		return false, nil
 	}
-	return false, badRequest("the query parameter " + name + " is 1 or true, or left out")
+	return false, badRequest("the query parameter " + name + " must be 1, true, 0 or false")
 }
 
-// Limits of a page.
+// Default and maximum number of entries per page.
 const (
 	defaultLimit = 100
 	maxLimit     = 10_000
 )
 
-// limit returns the page limit; 0 when it is absent.
-func (q *query) limit() (int, error) {
+// parseLimit returns the page limit, or 0 if it is absent.
+func (q *query) parseLimit() (int, error) {
 	s, ok, err := q.get("limit")
 	if !ok || err != nil {
 		return 0, err
@@ -115,26 +116,26 @@ func (q *query) limit() (int, error) {
 		n, err = math.MaxUint64, nil
 	}
 	if err != nil || n == 0 {
-		return 0, badRequest("limit is a decimal number from 1; more than " + strconv.Itoa(maxLimit) + " is cut to that")
+		return 0, badRequest("limit must be a decimal number of at least 1; values above " + strconv.Itoa(maxLimit) + " are capped")
 	}
 	return int(min(n, math.MaxInt)), nil
 }
 
-// selector returns which version of a key is asked for.
-func (q *query) selector() (ledger.Selector, error) {
+// parseSelector returns which version of a key is requested.
+func (q *query) parseSelector() (ledger.Selector, error) {
 	if len(q.params) == 0 {
 		return ledger.Selector{}, nil
 	}
 	var sel ledger.Selector
-	seq, bySeq, err := q.number("seq")
+	seq, bySeq, err := q.getUint("seq")
 	if err != nil {
 		return sel, err
 	}
-	asOf, byAsOf, err := q.number("as_of_seq")
+	asOf, byAsOf, err := q.getUint("as_of_seq")
 	if err != nil {
 		return sel, err
 	}
-	at, byTime, err := q.time("as_of_time")
+	at, byTime, err := q.getMicros("as_of_time")
 	if err != nil {
 		return sel, err
 	}
@@ -152,19 +153,19 @@ func (q *query) selector() (ledger.Selector, error) {
 		given++
 	}
 	if given > 1 {
-		return sel, badRequest("only one of seq, as_of_seq and as_of_time can pick the version")
+		return sel, badRequest("seq, as_of_seq and as_of_time are mutually exclusive")
 	}
 	return sel, nil
 }
 
-// consistency is how fresh a read must be.
+// consistency is the consistency level requested for a read.
 type consistency struct {
 	stale        bool
-	maxStaleness time.Duration // valid when bounded
+	maxStaleness time.Duration // valid only if bounded is set
 	bounded      bool
 }
 
-func (q *query) consistency() (consistency, error) {
+func (q *query) parseConsistency() (consistency, error) {
 	var c consistency
 	if len(q.params) == 0 {
 		return c, nil
@@ -179,7 +180,7 @@ func (q *query) consistency() (consistency, error) {
 		case "stale":
 			c.stale = true
 		default:
-			return c, badRequest("consistency is linearizable or stale")
+			return c, badRequest("consistency must be linearizable or stale")
 		}
 	}
 	s, ok, err := q.get("max_staleness")
@@ -187,11 +188,11 @@ func (q *query) consistency() (consistency, error) {
 		return c, err
 	}
 	if !c.stale {
-		return c, badRequest("max_staleness goes with consistency=stale")
+		return c, badRequest("max_staleness requires consistency=stale")
 	}
 	c.maxStaleness, err = time.ParseDuration(s)
 	if err != nil || c.maxStaleness < 0 {
-		return c, badRequest("max_staleness is a duration such as 5s or 250ms")
+		return c, badRequest("max_staleness must be a duration such as 5s or 250ms")
 	}
 	c.bounded = true
 	return c, nil

@@ -7,17 +7,19 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
-// timeOfDay is the cluster's time, by which keys end.
+// clusterTime returns the cluster's time, which determines when keys expire.
 func (az *authorization) clusterTime() time.Time { return az.backend.Clock().Now() }
 
-// meansNewest says whether an as_of_time asks for the present in a ledger whose time is ahead. Proofs and filters do not ask: their
-// callers compare the times of the entries that they get.
+// meansNewest reports whether an as_of_time refers to the present in a ledger whose time is ahead
+// of the clock. Proofs and filters do not use it, because their callers compare the times of the
+// entries that they receive.
 func (rs *readState) meansNewest(micros int64) (bool, error) {
 	now := rs.backend.Clock()
 	if !now.MeansNewest(time.UnixMicro(micros)) {
 		return false, nil
 	}
-	// A moment just before the clock is not the present if an entry carries it, or a time since.
+	// A time just before the clock does not mean the present if an entry has that time, or one
+	// between it and the clock.
 	before, err := rs.backend.SeqAtTime(micros - 1)
 	if err != nil {
 		return false, err
@@ -26,32 +28,34 @@ func (rs *readState) meansNewest(micros int64) (bool, error) {
 	return past <= before, err
 }
 
-// time returns a moment in microseconds since the epoch, rounded down: entry times are whole microseconds, so an entry
-// is at or before the moment exactly when it is at or before the rounded one.
-func (q *query) time(name string) (micros int64, ok bool, err error) {
-	t, ok, err := q.moment(name)
+// getMicros returns a time parameter in microseconds since the epoch, rounded down. Entry times are
+// whole microseconds, so an entry is at or before the given time exactly when it is at or before
+// the rounded one.
+func (q *query) getMicros(name string) (micros int64, ok bool, err error) {
+	t, ok, err := q.getTime(name)
 	if !ok {
 		return 0, false, err
 	}
 	return t.UnixMicro(), true, nil
 }
 
-// timeBound is time for a bound that entries are at or after, and so is rounded up; nil when it is absent.
-func (q *query) timeBound(name string) (*int64, error) {
-	t, ok, err := q.moment(name)
+// getTimeBound is like getMicros, but rounds up, for bounds that entries are compared to with >=.
+// It returns nil if the parameter is absent.
+func (q *query) getTimeBound(name string) (*int64, error) {
+	t, ok, err := q.getTime(name)
 	if !ok {
 		return nil, err
 	}
 	return new(t.Add(time.Microsecond - 1).UnixMicro()), nil
 }
 
-func (q *query) moment(name string) (t time.Time, ok bool, err error) {
+func (q *query) getTime(name string) (t time.Time, ok bool, err error) {
 	s, ok, err := q.get(name)
 	if !ok || err != nil {
 		return t, false, err
 	}
 	if t, ok = request.ParseTime(strings.ToUpper(s)); !ok {
-		err = badRequest(name + " is an RFC 3339 time such as 2026-11-22T10:00:00.000001Z")
+		err = badRequest(name + " must be an RFC 3339 time such as 2026-11-22T10:00:00.000001Z")
 	}
 	return t, ok, err
 }

@@ -2,5 +2,5 @@
 
 package httpapi
 
-// The race detector pads every small allocation, so memory is not measured under it.
+// The race detector pads small allocations, so memory use is not measured when it is enabled.
 const raceDetector = true

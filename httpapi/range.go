@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// scan answers /v1/range.
+// listRange serves /v1/range.
 func (h listHandler) listRange(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
@@ -23,13 +23,13 @@ func (h listHandler) listRange(c *call) error {
 		return err
 	}
 	opts := ledger.ScanOptions{KeysOnly: !p.values && len(f.Fields) == 0, Leaves: true}
-	if opts.Start, opts.End, err = q.bounds(); err != nil {
+	if opts.Start, opts.End, err = q.parseBounds(); err != nil {
 		return err
 	}
-	if opts.Reverse, err = q.flag("reverse"); err != nil {
+	if opts.Reverse, err = q.getBool("reverse"); err != nil {
 		return err
 	}
-	pin, err := q.pin()
+	pin, err := q.parseReadPoint()
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (h listHandler) listRange(c *call) error {
 			return err
 		}
 	}
-	size, wanted, err := pin.resolve(h.backend)
+	size, wanted, err := pin.resolveSize(h.backend)
 	if err != nil {
 		return err
 	}
@@ -66,9 +66,9 @@ func (h listHandler) listRange(c *call) error {
 	if resumed {
 		behind := from.pinned >= next
 		if behind && pin.byTime {
-			wanted = from.pinned // this node cannot tell which entry the time stands for
+			wanted = from.pinned // this node cannot resolve the time to a seq yet
 		}
-		if err := from.belongs(&position, &pin, wanted); err != nil {
+		if err := from.checkQuery(&position, &pin, wanted); err != nil {
 			return err
 		}
 		if behind {
@@ -94,11 +94,12 @@ func (h listHandler) listRange(c *call) error {
 	if c.auth.hasPrefixes() {
 		spans = c.auth.principal.Spans(spans[0])
 	}
-	return h.sendList(c, &filtered{Walk: feed.Scan(h.backend, opts, spans), c: c, reader: h.backend, filter: &f}, p)
+	return h.sendList(c, &filteredWalk{Walk: feed.Scan(h.backend, opts, spans), c: c, reader: h.backend, filter: &f}, p)
 }
 
-// bounds returns the key range of a query: the keys in [start, end) that begin with prefix. A nil end is no bound.
-func (q *query) bounds() (start, end []byte, err error) {
+// parseBounds returns the key range of a query: the keys in [start, end) that have the prefix. A
+// nil end means no upper bound.
+func (q *query) parseBounds() (start, end []byte, err error) {
 	prefix, _, err := q.get("prefix")
 	if err != nil {
 		return nil, nil, err
@@ -112,39 +113,39 @@ func (q *query) bounds() (start, end []byte, err error) {
 		return nil, nil, err
 	}
 	start, end = []byte(max(prefix, from)), access.After(prefix)
-	// An empty end is no bound, as an empty field of a form is no wish.
+	// An empty end means no bound, like a form field that was left blank.
 	if to != "" && (end == nil || to < string(end)) {
 		end = []byte(to)
 	}
 	return start, end, nil
 }
 
-// pin is the moment at which a query wants the ledger: now, as of a seq, or as of a time.
+// readPoint is the point in history that a scan reads at: the present, a seq or a time.
 type pin struct {
 	bySeq, byTime bool
 	seq           uint64
 	micros        int64
-	newest        bool // the time means the present (meansNewest)
+	newest        bool // the time refers to the present; see meansNewest
 }
 
-func (q *query) pin() (pin, error) {
+func (q *query) parseReadPoint() (pin, error) {
 	var p pin
 	var err error
-	if p.seq, p.bySeq, err = q.number("as_of_seq"); err != nil {
+	if p.seq, p.bySeq, err = q.getUint("as_of_seq"); err != nil {
 		return p, err
 	}
-	if p.micros, p.byTime, err = q.time("as_of_time"); err != nil {
+	if p.micros, p.byTime, err = q.getMicros("as_of_time"); err != nil {
 		return p, err
 	}
 	if p.bySeq && p.byTime {
-		return p, badRequest("only one of as_of_seq and as_of_time can pin the scan")
+		return p, badRequest("as_of_seq and as_of_time are mutually exclusive")
 	}
 	return p, nil
 }
 
-// resolve returns how many entries of the ledger the scan sees, and the last seq that was wished for, which may lie
-// beyond the end.
-func (p *pin) resolve(r EntryReader) (size, wanted uint64, err error) {
+// resolveSize returns the number of entries that the scan sees, and the last seq that was
+// requested, which may be past the end of the ledger.
+func (p *pin) resolveSize(r EntryReader) (size, wanted uint64, err error) {
 	size = r.NextSeq()
 	switch {
 	case p.bySeq:
@@ -160,9 +161,10 @@ func (p *pin) resolve(r EntryReader) (size, wanted uint64, err error) {
 	return size, size - min(size, 1), nil
 }
 
-// belongs says whether a cursor was handed out for this query. A moment that the query repeats must be the pinned one;
-// one that reached beyond the ledger's end when the scan began was pinned to the end.
-func (k *cursor) belongs(query *cursor, p *pin, wanted uint64) error {
+// checkQuery returns an error unless the cursor was issued for this query. If the query repeats a
+// read point, it must be the pinned one. A read point that was past the end of the ledger when the
+// scan began was pinned to the end.
+func (k *cursor) checkQuery(query *cursor, p *pin, wanted uint64) error {
 	ok := k.reverse == query.reverse && k.bounds == query.bounds
 	switch {
 	case p.bySeq && k.clamped:
@@ -173,7 +175,7 @@ func (k *cursor) belongs(query *cursor, p *pin, wanted uint64) error {
 		ok = ok && wanted >= k.pinned
 	}
 	if !ok {
-		return badRequest("the cursor belongs to another query; repeat the query that it came from")
+		return badRequest("the cursor belongs to a different query; repeat the query that returned it")
 	}
 	return nil
 }

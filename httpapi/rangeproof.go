@@ -10,8 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// rangeProof answers /v1/proof/range. Each page is a proof of its own, of the part of the range that it names. A cursor has where the
-// next part begins, and how many entries the first page was as of.
+// proveRange serves /v1/proof/range. Each page is a separate proof of the subrange that it names.
+// The cursor holds the start of the next subrange and the number of entries that the first page
+// covered.
 func (h proofHandler) proveRange(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
@@ -25,7 +26,7 @@ func (h proofHandler) proveRange(c *call) error {
 	if err != nil {
 		return err
 	}
-	// A page of records, their text, and the hashes beside them.
+	// Reserve memory for a page of records, their encoding and their hashes.
 	page := h.opt.MaxPageBytes
 	if err := c.usage.reserveMemory(page); err != nil {
 		return err
@@ -40,7 +41,7 @@ func (h proofHandler) proveRange(c *call) error {
 		err = merkle.ErrRange
 	}
 	if err != nil {
-		return unproven(err)
+		return proofError(err)
 	}
 	next := ""
 	if p.More {
@@ -50,7 +51,7 @@ func (h proofHandler) proveRange(c *call) error {
 		position.last = p.End
 		next = position.encode()
 	}
-	c.resp.out = appendRange(c.resp.out[:0], p, next)
+	c.resp.out = appendRangeProof(c.resp.out[:0], p, next)
 	if err := c.resp.reserveOut(); err != nil {
 		return err
 	}
@@ -58,29 +59,31 @@ func (h proofHandler) proveRange(c *call) error {
 	return nil
 }
 
-// partOf returns which part of a range a query wants, and the cursor for the next part but for where that begins.
+// parseRangeProofQuery returns the subrange that q requests, and the cursor for the next subrange
+// without its start key.
 func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cursor, err error) {
-	if opts.Start, opts.End, err = q.bounds(); err != nil {
+	if opts.Start, opts.End, err = q.parseBounds(); err != nil {
 		return opts, position, err
 	}
 	if opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
-		return opts, position, badRequest("no key can lie in the range: start is below end, and both agree with prefix")
+		return opts, position, badRequest("the range is empty: start must be less than end, and both must be compatible with prefix")
 	}
-	if opts.Keys, err = q.limit(); err != nil {
+	if opts.Keys, err = q.parseLimit(); err != nil {
 		return opts, position, err
 	}
 	if opts.Keys == 0 {
 		opts.Keys = defaultLimit
 	}
 	opts.Keys = min(opts.Keys, maxLimit)
-	at, err := q.pin()
+	at, err := q.parseReadPoint()
 	if err != nil {
 		return opts, position, err
 	}
 	if at.bySeq || at.byTime {
-		return opts, position, badRequest("the proof is of the newest versions; as_of is how many entries it must be as of at least")
+		return opts, position, badRequest("this route proves only the newest versions; use as_of to set the minimum number of " +
+			"entries that the proof covers")
 	}
-	position.bounds = ^boundsHash(opts.Start, opts.End) // no list's
+	position.bounds = ^boundsHash(opts.Start, opts.End) // inverted, so that list cursors are not accepted
 	token, _, err := q.get("cursor")
 	if err != nil || token == "" {
 		return opts, position, err
@@ -91,14 +94,14 @@ func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cur
 	}
 	if from.bounds != position.bounds || from.reverse || from.clamped || from.pinned == 0 || bytes.Compare(from.last, opts.Start) <= 0 ||
 		opts.End != nil && bytes.Compare(from.last, opts.End) >= 0 {
-		return opts, position, badRequest("the cursor belongs to another query; repeat the query that it came from")
+		return opts, position, badRequest("the cursor belongs to a different query; repeat the query that returned it")
 	}
 	position.pinned = from.pinned
 	opts.AsOf, opts.Start = from.pinned, from.last
 	return opts, position, nil
 }
 
-func appendRange(dst []byte, p *ledger.RangeProof, next string) []byte {
+func appendRangeProof(dst []byte, p *ledger.RangeProof, next string) []byte {
 	dst = append(dst, '{')
 	dst = appendBytesField(dst, "start", p.Start)
 	if p.End != nil {
@@ -112,7 +115,7 @@ func appendRange(dst []byte, p *ledger.RangeProof, next string) []byte {
 	dst = append(dst, `,"segments":[`...)
 	for i := range p.Segments {
 		s := &p.Segments[i]
-		dst = appendRecorded(dst, i, &s.SegmentInclusion)
+		dst = appendSegmentEntry(dst, i, &s.SegmentInclusion)
 		dst = append(dst, `,"first":`...)
 		dst = strconv.AppendUint(dst, s.First, 10)
 		dst = append(dst, `,"records":[`...)

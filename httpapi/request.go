@@ -25,71 +25,74 @@ type requestInfo struct {
 	key []byte // scratch space, reused across requests
 }
 
-// rawQuery returns the target's query as it was sent.
+// rawQuery returns the query string as it was sent.
 func (ri *requestInfo) rawQuery() string {
 	_, q := splitTarget(ri.Request)
 	return q
 }
 
-// extendRead gives the client another BodyTimeout for the next piece of a body.
+// extendReadDeadline gives the client another BodyTimeout to send the next chunk of the body.
 func (ri *requestInfo) extendReadDeadline() {
 	_ = http.NewResponseController(ri.conn).SetReadDeadline(time.Now().Add(ri.opt.BodyTimeout))
 }
 
-// endRead lifts the limit on reading. net/http watches the connection for the client's leaving while the handler works,
-// and would take a passed deadline for that.
+// clearReadDeadline removes the read deadline. While the handler runs, net/http reads from the
+// connection to detect a disconnect, and would mistake an expired deadline for one.
 func (ri *requestInfo) clearReadDeadline() {
 	_ = http.NewResponseController(ri.conn).SetReadDeadline(time.Time{})
 }
 
-// address is where the request comes from; behind a trusted proxy, where the proxy has it from.
+// clientAddr returns the client's address. For requests from a trusted proxy, it is the address
+// that the proxy reports.
 func (ri *requestInfo) clientAddr() netip.Addr {
 	if !ri.addr.IsValid() {
-		remote, _ := netip.ParseAddrPort(ri.RemoteAddr) // all sockets without addresses are one caller
+		// all sockets without an IP address count as one caller
+		remote, _ := netip.ParseAddrPort(ri.RemoteAddr)
 		ri.addr = request.ClientAddress(remote.Addr().Unmap().WithZone(""), ri.Header, ri.opt.TrustedProxies)
 	}
 	return ri.addr
 }
 
-// query parses the request's query, and leaves out the parameters that the route does not know.
+// parseQuery parses the query string and drops the parameters that the route does not recognize.
 func (ri *requestInfo) parseQuery() (query, error) {
 	q, err := parseQuery(ri.rawQuery())
 	q.params = slices.DeleteFunc(q.params, func(p param) bool { return !slices.Contains(ri.route.params, p.name) })
 	return q, err
 }
 
-// patience returns the context for a wait of the request, and what must be called when that is over.
+// waitContext returns a context that ends when the client disconnects or RequestTimeout expires.
 func (ri *requestInfo) waitContext() (context.Context, context.CancelFunc) {
-	ri.clearReadDeadline() // the wait may outlast the deadline of the headers
+	ri.clearReadDeadline() // the wait may outlast the header deadline
 	return context.WithTimeout(ri.Context(), ri.opt.RequestTimeout)
 }
 
-// unhurried returns the context for a write or a read barrier.
-func (ri *requestInfo) deadlineContext() unhurried {
-	return unhurried{Context: ri.Context(), at: time.Now().Add(ri.opt.RequestTimeout)}
+// deadlineContext returns the context for a write or a read barrier.
+func (ri *requestInfo) deadlineContext() deadlineOnlyContext {
+	return deadlineOnlyContext{Context: ri.Context(), deadline: time.Now().Add(ri.opt.RequestTimeout)}
 }
 
 func (ri *requestInfo) shortWaitContext() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ri.deadlineContext(), min(leaderPatience, ri.opt.RequestTimeout))
+	return context.WithTimeout(ri.deadlineContext(), min(leaderWaitTimeout, ri.opt.RequestTimeout))
 }
 
-// interruptRead ends a read of the body, from any goroutine.
+// interruptRead aborts a pending read of the body. It can be called from any goroutine.
 func (ri *requestInfo) interruptRead() {
 	_ = http.NewResponseController(ri.conn).SetReadDeadline(time.Unix(1, 0))
 }
 
-// unhurried is the request's context with a deadline that the node keeps by itself. It is never done: a write or a read barrier
-// whose client has gone is worth no timer and no watching, as its outcome comes all the same.
-type unhurried struct {
-	context.Context // of the request, for its values
-	at              time.Time
+// deadlineOnlyContext is a context with a deadline that the node enforces itself. It is never done.
+// A write or read barrier completes even if its client disconnects, so a timer and cancellation
+// would be wasted work.
+type deadlineOnlyContext struct {
+	context.Context // the request's context, for its values
+	deadline        time.Time
 }
 
 // Done implements context.Context.
-func (unhurried) Done() <-chan struct{} { return nil }
+func (deadlineOnlyContext) Done() <-chan struct{} { return nil }
 
 // Err implements context.Context.
-func (unhurried) Err() error { return nil }
+func (deadlineOnlyContext) Err() error { return nil }
 
 // Deadline implements context.Context.
-func (u unhurried) Deadline() (time.Time, bool) { return u.at, true }
+func (u deadlineOnlyContext) Deadline() (time.Time, bool) { return u.deadline, true }

@@ -25,8 +25,8 @@ type responseWriter struct {
 	lastWrite time.Time   // when the last chunk was sent
 	unsent    quota.Claim // memory that is held until the client reads it
 	// untyped indicates that the body is a value of type application/octet-stream, explicitly or by
-	// default. Browsers download such values without sniffing them, so the nosniff header is omitted.
-	// See setContentLength for the cost of a ninth header.
+	// default. Browsers download such values without sniffing them, so the nosniff header is
+	// omitted. See setContentLength for the cost of a ninth header.
 	untyped bool
 
 	out []byte // scratch space for the body, reused across requests
@@ -36,17 +36,18 @@ type responseWriter struct {
 // in which case it ends the handler by panicking.
 type responseGuard interface{ beforeResponse() }
 
-// netBuffer is the size up to which net/http holds a body back until the handler returns, and then finds its length.
+// netBuffer is the largest body that net/http buffers until the handler returns, in which case it
+// sets Content-Length itself.
 const netBuffer = 2048
 
-// sendJSON sends a whole JSON body.
+// sendJSON sends a complete JSON body.
 func (rw *responseWriter) sendJSON(status int, body []byte) {
 	rw.head.add("Content-Type", "application/json")
 	rw.send(status, body)
 }
 
-// send sends the status, the prepared headers with the body's length, and the body. An error of the connection is not
-// reported: there is nobody left to tell.
+// send sends the status, the pending headers with Content-Length, and the body. Write errors are
+// ignored, because they mean that the client has disconnected.
 func (rw *responseWriter) send(status int, body []byte) {
 	if status != http.StatusNoContent && status != http.StatusNotModified {
 		rw.setContentLength(len(body))
@@ -57,21 +58,22 @@ func (rw *responseWriter) send(status int, body []byte) {
 	}
 }
 
-// contentLength announces a body that will be sent whole. A short one announces itself, and a header map of at most
-// eight entries costs net/http half of what a larger one does.
+// setContentLength sets Content-Length unless the body is short enough for net/http to set it. A
+// header map of at most eight entries costs net/http half as much as a larger one.
 func (rw *responseWriter) setContentLength(n int) {
 	if n > netBuffer || rw.req.Method == http.MethodHead {
 		rw.head.addUint("Content-Length", uint64(n))
 	}
 }
 
-// begin sends the status line and the prepared headers. What may not be told any more is not: the handler ends there.
+// writeHeader sends the status line and the pending headers. If the guard rejects the response,
+// writeHeader does not return.
 func (rw *responseWriter) writeHeader(status int) {
 	h := rw.w.Header()
 	rw.guard.beforeResponse()
 	rw.head.moveTo(h)
 	if h["Cache-Control"] == nil {
-		h["Cache-Control"] = rw.fixed.noStore // else a cache may guess a lifetime (RFC 9111 §4.2.2)
+		h["Cache-Control"] = rw.fixed.noStore // otherwise a cache may infer a lifetime (RFC 9111 §4.2.2)
 	}
 	if !rw.untyped {
 		h["X-Content-Type-Options"] = rw.fixed.nosniff
@@ -81,11 +83,12 @@ func (rw *responseWriter) writeHeader(status int) {
 	rw.w.WriteHeader(status)
 }
 
-// Write sends a piece of the body behind begin. A long piece is sent in parts, each with time of its own.
+// Write sends part of the body, after writeHeader. Large writes are split into chunks, each with
+// its own deadline.
 func (rw *responseWriter) Write(p []byte) (int, error) {
 	done := 0
 	for len(p) > 0 {
-		part := p[:min(len(p), writePiece)]
+		part := p[:min(len(p), writeChunkSize)]
 		if len(part) > smallBytes/2 {
 			rw.extendWriteDeadline()
 		}
@@ -100,15 +103,17 @@ func (rw *responseWriter) Write(p []byte) (int, error) {
 	return done, nil
 }
 
-// extendWrite gives the client WriteTimeout to take what is sent next. Every answer needs it: net/http lifts the deadline behind each
-// request. A writer without deadlines, such as a test's recorder, has no slow client either.
+// extendWriteDeadline gives the client WriteTimeout to read the next write. Every response needs
+// it, because net/http clears the deadline after each request. Writers that do not support
+// deadlines, such as test recorders, have no slow clients.
 func (rw *responseWriter) extendWriteDeadline() {
 	rw.lastWrite = time.Now()
 	_ = http.NewResponseController(rw.w).SetWriteDeadline(rw.lastWrite.Add(rw.req.opt.WriteTimeout))
 }
 
-// sendPiece sends a piece of a long answer. The time until the next one is not the client's, and in HTTP/2 a deadline would end the answer
-// meanwhile. Behind the last piece the caller calls extendWrite.
+// sendChunk sends one chunk of a long response. The time until the next chunk does not count
+// against the client, so in HTTP/2 it clears the deadline, which would otherwise end the response.
+// The caller must call extendWriteDeadline after the last chunk.
 func (rw *responseWriter) sendChunk(p []byte) error {
 	rw.extendWriteDeadline()
 	_, err := rw.Write(p)
@@ -118,7 +123,7 @@ func (rw *responseWriter) sendChunk(p []byte) error {
 	return err
 }
 
-// beginLasting sends the headers at once, and keeps proxies from holding back what follows.
+// startStreaming sends the headers immediately and disables buffering in proxies.
 func (rw *responseWriter) startStreaming(media string) error {
 	rw.head.add("Content-Type", media)
 	rw.head.add("X-Accel-Buffering", "no")
@@ -126,7 +131,8 @@ func (rw *responseWriter) startStreaming(media string) error {
 	return rw.flush()
 }
 
-// flush sends what was written, and lifts the deadline for it: in HTTP/2 it would end an answer that has nothing to say.
+// flush sends buffered data and clears the write deadline, which in HTTP/2 would end an idle
+// response.
 func (rw *responseWriter) flush() error {
 	rc := http.NewResponseController(rw.w)
 	err := rc.Flush()
@@ -139,7 +145,7 @@ func (rw *responseWriter) sendText(text string) {
 	rw.send(http.StatusOK, []byte(text))
 }
 
-// sendValueJSON encodes and sends the answer of a route that is seldom called.
+// encodeJSON sends v using encoding/json. It is for routes that are not on the hot path.
 func (rw *responseWriter) encodeJSON(status int, v any) error {
 	body, err := json.Marshal(v)
 	if err != nil {

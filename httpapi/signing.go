@@ -7,12 +7,12 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// signingJSON is how the ledger's signatures are, in /health and /metrics.
+// signingJSON is the signing status in /health and /metrics.
 type signingJSON struct {
 	Origin    string        `json:"origin"`
-	HasKey    bool          `json:"has_key"`   // this node has a private key of the ledger
-	Signed    uint64        `json:"signed"`    // entries that the newest signed checkpoint covers
-	Published uint64        `json:"published"` // and those of the one that GET /checkpoint shows
+	HasKey    bool          `json:"has_key"`   // this node has one of the ledger's private signing keys
+	Signed    uint64        `json:"signed"`    // size of the latest signed checkpoint
+	Published uint64        `json:"published"` // size of the checkpoint that GET /checkpoint returns
 	Problem   string        `json:"problem,omitempty"`
 	Runbook   string        `json:"runbook,omitempty"`
 	Witnesses []witnessJSON `json:"witnesses,omitempty"`
@@ -26,7 +26,8 @@ type witnessJSON struct {
 	Runbook    string `json:"runbook,omitempty"`
 }
 
-// signingOf is nil while nothing is known of signatures. A problem with them, or with a witness, is none of the node: it serves as before.
+// signingOf returns nil if there is no signing status yet. A signing or witness problem does not
+// affect the node's ability to serve.
 func signingOf(s nodeapi.SigningStatus) *signingJSON {
 	if s.Origin == "" && s.Problem == "" {
 		return nil

@@ -15,16 +15,16 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// signing is how a model signs: not at all, unless a test gives it a key.
+// modelSigning is a model's signing state. A model does not sign unless a test gives it a key.
 type signing struct {
-	key     *sign.Key
-	state   *sign.State // guarded by model.mu
-	demands int         // checkpoints that were signed for somebody
-	away    bool        // nobody can sign now
+	key          *sign.Key
+	state        *sign.State // guarded by model.mu
+	signRequests int         // checkpoints signed on request
+	unavailable  bool        // no member can sign
 }
 
-// signs gives the model a key, and has it sign what there is.
-func (m *model) signs(t testing.TB) *sign.Key {
+// enableSigning gives the model a signing key and signs the current entries.
+func (m *model) enableSigning(t testing.TB) *sign.Key {
 	t.Helper()
 	key, err := sign.NewKey("example.com/ledger", rand.NewChaCha8([32]byte{7}))
 	if err != nil {
@@ -34,17 +34,17 @@ func (m *model) signs(t testing.TB) *sign.Key {
 	m.signing.key = key
 	m.signing.state = &sign.State{Origin: key.Origin(), Keys: []sign.Public{{Verifier: key.Verifier()}}, Changes: 1}
 	m.mu.Unlock()
-	m.sign()
+	m.signCheckpoint()
 	return key
 }
 
-// sign publishes a checkpoint of all entries.
-func (m *model) sign() {
+// signCheckpoint publishes a checkpoint of all entries.
+func (m *model) signCheckpoint() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	next := *m.signing.state
 	c := tlog.Checkpoint{Origin: next.Origin, Size: uint64(len(m.log))}
-	c.Root, _ = merkle.RootAt(c.Size, m.node) // whose nodes are there
+	c.Root, _ = merkle.RootAt(c.Size, m.subtreeHash) // all subtrees exist
 	note, err := sign.Checkpoint(&c, m.signing.key)
 	if err != nil {
 		panic("model: " + err.Error())
@@ -61,18 +61,18 @@ func (m *model) Signing() *sign.State {
 }
 
 func (m *model) Covering(_ context.Context, size uint64) (sign.Signed, error) {
-	if m.signing.key == nil || m.signing.away {
+	if m.signing.key == nil || m.signing.unavailable {
 		return sign.Signed{}, sign.ErrNoSigner
 	}
 	if m.Signing().Shown.Size < size {
-		m.signing.demands++
-		m.sign()
+		m.signing.signRequests++
+		m.signCheckpoint()
 	}
 	return m.Signing().Shown, nil
 }
 
-// uncovered is the ledger.Cover of one that has no signature.
-func (m *model) uncovered(uint64) (sign.Signed, error) { return sign.Signed{}, nil }
+// noCheckpoint is a ledger.Cover that returns no signature.
+func (m *model) noCheckpoint(uint64) (sign.Signed, error) { return sign.Signed{}, nil }
 
 func (m *model) TileHashes(t merkle.Tile) ([]merkle.Hash, error) {
 	m.mu.Lock()
@@ -82,7 +82,7 @@ func (m *model) TileHashes(t merkle.Tile) ([]merkle.Hash, error) {
 	}
 	out := make([]merkle.Hash, t.Width)
 	for i := range out {
-		out[i], _ = m.node(uint(merkle.TileHeight*t.Level), t.Index*merkle.TileWidth+uint64(i))
+		out[i], _ = m.subtreeHash(uint(merkle.TileHeight*t.Level), t.Index*merkle.TileWidth+uint64(i))
 	}
 	return out, nil
 }
@@ -103,13 +103,14 @@ func (m *model) AppendBundle(dst []byte, index uint64, width int) ([]byte, error
 	return dst, nil
 }
 
-var _ ledger.Cover = (*model)(nil).uncovered
+var _ ledger.Cover = (*model)(nil).noCheckpoint
 
-// TestSigningStatus: what clients are refused for is told, and of witnesses what a node knows.
+// TestSigningStatus checks that /health reports signing problems and the known state of the
+// witnesses.
 func TestSigningStatus(t *testing.T) {
-	r := newRig(t, nil)
-	if p := r.get("/health").wants(t, 200); strings.Contains(p.body, "signing") {
-		t.Errorf("a ledger without a key tells of signatures: %s", p.body)
+	r := newTestServer(t, nil)
+	if p := r.get("/health").wantStatus(t, 200); strings.Contains(p.body, "signing") {
+		t.Errorf("a ledger without a signing key reports signing status: %s", p.body)
 	}
 	s := nodeapi.SigningStatus{Origin: "example.com/ledger", HasKey: true, Signed: 9, Shown: 7, Witnesses: []nodeapi.WitnessStatus{
 		{Name: "w1", Cosigned: 7, CosignedAt: time.Unix(1_790_000_000, 0)}, {Name: "w2", Problem: "it does not answer"}}}
@@ -117,13 +118,13 @@ func TestSigningStatus(t *testing.T) {
 	const want = `"signing":{"origin":"example.com/ledger","has_key":true,"signed":9,"published":7,"witnesses":[` +
 		`{"name":"w1","cosigned":7,"cosigned_at":"2026-09-21T14:13:20Z"},{"name":"w2","cosigned":0,"problem":"it does not answer","runbook":"docs/runbook.md#checkpoints-are-not-signed"}]}`
 	for _, target := range []string{"/health", "/metrics"} {
-		if p := r.get(target).wants(t, 200); !strings.Contains(p.body, want) || strings.Contains(p.body, "degraded") {
+		if p := r.get(target).wantStatus(t, 200); !strings.Contains(p.body, want) || strings.Contains(p.body, "degraded") {
 			t.Errorf("%s: %s", target, p.body)
 		}
 	}
 	s.Warning = "w2 has cosigned other entries"
 	r.model.signatures = s
-	if p := r.get("/health").wants(t, 200); !strings.Contains(p.body, `"status":"degraded"`) || !strings.Contains(p.body, `"detail":"w2 has`) {
+	if p := r.get("/health").wantStatus(t, 200); !strings.Contains(p.body, `"status":"degraded"`) || !strings.Contains(p.body, `"detail":"w2 has`) {
 		t.Error(p.body)
 	}
 }

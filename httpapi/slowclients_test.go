@@ -22,15 +22,15 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// piped is a server in memory, for a test in a synctest bubble. Its connections have no buffers.
-type piped struct {
+// pipeServer is an in-memory server for tests in a synctest bubble. Its connections are unbuffered.
+type pipeServer struct {
 	t        *testing.T
 	api      *API
-	listener pipes
+	listener pipeListener
 }
 
-func newPiped(t *testing.T, opt Options) *piped {
-	p := &piped{t, New(opt), make(pipes)}
+func newPipeServer(t *testing.T, opt Options) *pipeServer {
+	p := &pipeServer{t, New(opt), make(pipeListener)}
 	server := p.api.Server()
 	server.Protocols = new(http.Protocols)
 	server.Protocols.SetHTTP1(true)
@@ -46,43 +46,47 @@ func newPiped(t *testing.T, opt Options) *piped {
 	return p
 }
 
-// begin sends the head of a request and so many bytes of its body, and reads nothing.
-func (p *piped) begin(request string, body int, headers ...string) net.Conn {
+// startRequest sends the headers of a request and the given number of body bytes, and reads
+// nothing.
+func (p *pipeServer) startRequest(request string, body int, headers ...string) net.Conn {
 	conn, _ := p.listener.dial(p.t.Context(), "", "")
 	go fmt.Fprintf(conn, "%s HTTP/1.1\r\n%s\r\n\r\n%s", request, strings.Join(append(headers, "Host: x"), "\r\n"), strings.Repeat("x", body))
 	synctest.Wait()
 	return conn
 }
 
-func (p *piped) upload(size, sent int) net.Conn {
-	return p.begin("PUT /v1/kv/up", sent, fmt.Sprint("Content-Length: ", size))
+func (p *pipeServer) startUpload(size, sent int) net.Conn {
+	return p.startRequest("PUT /v1/kv/up", sent, fmt.Sprint("Content-Length: ", size))
 }
 
-func (p *piped) answer(conn net.Conn) reply { return (&rig{t: p.t}).read(conn, "GET") }
+func (p *pipeServer) readReply(conn net.Conn) reply {
+	return (&testServer{t: p.t}).readReply(conn, "GET")
+}
 
 func TestUploadsAreChargedAsTheyArrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPiped(t, Options{Backend: Always(newModel())})
+		p := newPipeServer(t, Options{Backend: Always(newModel())})
 		for range 8 {
-			p.upload(32<<20, 1)
+			p.startUpload(32<<20, 1)
 		}
-		p.answer(p.upload(1<<20, 1<<20)).wants(t, 201)
+		p.readReply(p.startUpload(1<<20, 1<<20)).wantStatus(t, 201)
 	})
 }
 
-// TestNewestUploadGivesWay: the newest upload is silent when an older one needs its memory.
-func TestNewestUploadGivesWay(t *testing.T) {
+// TestNewestUploadIsEvicted checks that the newest upload is evicted, even while it is idle, when
+// an older one needs its memory.
+func TestNewestUploadIsEvicted(t *testing.T) {
 	const size, half = 768 << 10, 400 << 10
 	for request, header := range map[string]string{"PUT /v1/kv/new": "Content-Type: a/b", "POST /v1/stream": "Content-Type: " + mediaNDJSON} {
 		synctest.Test(t, func(t *testing.T) {
-			p := newPiped(t, Options{Backend: Always(newModel()), MaxInflightBytes: 1 << 20})
+			p := newPipeServer(t, Options{Backend: Always(newModel()), MaxInflightBytes: 1 << 20})
 			began, refusal := time.Now(), make(chan reply, 1)
-			older, newer := p.upload(size, half), p.begin(request, half, header, fmt.Sprint("Content-Length: ", size))
-			go func() { refusal <- p.answer(newer) }()
+			older, newer := p.startUpload(size, half), p.startRequest(request, half, header, fmt.Sprint("Content-Length: ", size))
+			go func() { refusal <- p.readReply(newer) }()
 			synctest.Wait()
-			p.answer(p.upload(1, 1)).wants(t, 201)
+			p.readReply(p.startUpload(1, 1)).wantStatus(t, 201)
 			go older.Write(make([]byte, size-half))
-			p.answer(older).wants(t, 201)
+			p.readReply(older).wantStatus(t, 201)
 			if got := <-refusal; !strings.Contains(got.body, "limits.max_inflight_bytes") || time.Since(began) >= time.Second {
 				t.Errorf("%s: after %v: %s", request, time.Since(began), got.body)
 			}
@@ -90,19 +94,19 @@ func TestNewestUploadGivesWay(t *testing.T) {
 	}
 }
 
-func TestUnreadPagesLeaveRoom(t *testing.T) {
+func TestUnreadPagesDoNotExhaustBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newModel()
 		for i := range 100 {
 			m.put(fmt.Sprint(i), strings.Repeat("x", 10_000))
 		}
-		p := newPiped(t, Options{Backend: Always(m), MaxInflightBytes: 4 << 20})
+		p := newPipeServer(t, Options{Backend: Always(m), MaxInflightBytes: 4 << 20})
 		for range 12 {
-			p.begin("GET /v1/range", 0)
+			p.startRequest("GET /v1/range", 0)
 		}
-		p.answer(p.upload(1<<20, 1<<20)).wants(t, 201)
-		if page := p.answer(p.begin("GET /v1/entries", 0)).list(t); page.Next == nil || *page.Next != fmt.Sprint(len(page.Entries)) {
-			t.Errorf("a page of %d entries goes on at %v", len(page.Entries), page.Next)
+		p.readReply(p.startUpload(1<<20, 1<<20)).wantStatus(t, 201)
+		if page := p.readReply(p.startRequest("GET /v1/entries", 0)).decodeList(t); page.Next == nil || *page.Next != fmt.Sprint(len(page.Entries)) {
+			t.Errorf("a page of %d entries continues at %v", len(page.Entries), page.Next)
 		}
 	})
 }
@@ -110,24 +114,25 @@ func TestUnreadPagesLeaveRoom(t *testing.T) {
 func TestValuesAreChargedBeforeTheyAreLoaded(t *testing.T) {
 	const size = 2 << 20
 	synctest.Test(t, func(t *testing.T) {
-		x := newLife(t)
+		x := newLedgerFixture(t)
 		defer x.l.Close()
-		x.write("big", tlog.OpPut, strings.Repeat("x", size))
+		x.writeKey("big", tlog.OpPut, strings.Repeat("x", size))
 		x.seal()
-		x.work(100)
-		p := newPiped(t, Options{Backend: Always(x), MaxInflightBytes: size})
-		defer claim(t, p.api, size).Release()
+		x.runMaintenance(100)
+		p := newPipeServer(t, Options{Backend: Always(x), MaxInflightBytes: size})
+		defer claimBudget(t, p.api, size).Release()
 		for _, target := range []string{"range?limit=1", "range?where=a:1", "entries?from=1", "entries?prefix=b", "history/big?values=1", "watch?from=0"} {
 			var got reply
-			if n := allocated(func() { got = p.answer(p.begin("GET /v1/"+target, 0)) }); n >= size || !strings.Contains(got.body, codeOverloaded) {
+			if n := bytesAllocated(func() { got = p.readReply(p.startRequest("GET /v1/"+target, 0)) }); n >= size || !strings.Contains(got.body, codeOverloaded) {
 				t.Errorf("%s allocates %d bytes for %.200s", target, n, got.body)
 			}
 		}
 	})
 }
 
-// TestListsOfLargeValuesShareTheBudget: values that have no room are sent piece by piece, as the same bytes, beside clients that read
-// nothing. That these are given up is no error of the node.
+// TestListsOfLargeValuesShareTheBudget checks that values that do not fit in memory are sent in
+// chunks, with identical bytes, while other clients are stalled. Dropping the stalled clients is
+// not logged as an error.
 func TestListsOfLargeValuesShareTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, text := newModel(), strings.Repeat("é€😀\nx", 150_000)
@@ -135,13 +140,13 @@ func TestListsOfLargeValuesShareTheBudget(t *testing.T) {
 			m.put("a", value)
 		}
 		var log bytes.Buffer
-		roomy := newPiped(t, Options{Backend: Always(m)})
-		tight := newPiped(t, Options{Backend: Always(m), MaxInflightBytes: 4 << 20, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		roomy := newPipeServer(t, Options{Backend: Always(m)})
+		tight := newPipeServer(t, Options{Backend: Always(m), MaxInflightBytes: 4 << 20, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		for range 3 {
-			tight.begin("GET /v1/entries", 0, asLines)
+			tight.startRequest("GET /v1/entries", 0, asLines)
 		}
 		for target, accept := range map[string]string{"GET /v1/entries": asLines, "GET /v1/entries?limit=1": "Accept: */*"} {
-			if got := tight.answer(tight.begin(target, 0, accept)); got.body != roomy.answer(roomy.begin(target, 0, accept)).body {
+			if got := tight.readReply(tight.startRequest(target, 0, accept)); got.body != roomy.readReply(roomy.startRequest(target, 0, accept)).body {
 				t.Errorf("%s: %.300s", target, got.body)
 			}
 		}
@@ -152,56 +157,57 @@ func TestListsOfLargeValuesShareTheBudget(t *testing.T) {
 	})
 }
 
-// TestSlowReadersKeepNoMemtable: a memtable goes with its flush, and the answers that began in it are as they would have been.
-func TestSlowReadersKeepNoMemtable(t *testing.T) {
+// TestSlowReadersDoNotPinMemtable checks that a memtable is freed after its flush, and that
+// responses that started reading from it are unaffected.
+func TestSlowReadersDoNotPinMemtable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		x := newLife(t)
+		x := newLedgerFixture(t)
 		defer x.l.Close()
-		x.write("m", tlog.OpPut, strings.Repeat("m", 1<<20+1))
+		x.writeKey("m", tlog.OpPut, strings.Repeat("m", 1<<20+1))
 		for i := range 12 {
-			x.write("aabz"[i%4:][:1], tlog.OpPut, strings.Repeat(fmt.Sprint(i), 100_000))
+			x.writeKey("aabz"[i%4:][:1], tlog.OpPut, strings.Repeat(fmt.Sprint(i), 100_000))
 		}
 		e, _ := x.l.Get([]byte("m"), ledger.Selector{})
 		inMemtable := weak.Make(&e.Value[0])
-		p := newPiped(t, Options{Backend: Always(x)})
+		p := newPipeServer(t, Options{Backend: Always(x)})
 		slow := make(map[net.Conn]string)
 		for _, target := range []string{"range", "range?reverse=1", "entries?from=2", "history/a?values=1", "kv/m"} {
-			slow[p.begin("GET /v1/"+target, 0, asLines)] = p.answer(p.begin("GET /v1/"+target, 0, asLines)).wants(t, 200).body
+			slow[p.startRequest("GET /v1/"+target, 0, asLines)] = p.readReply(p.startRequest("GET /v1/"+target, 0, asLines)).wantStatus(t, 200).body
 		}
-		p.begin("GET /v1/watch?from=2", 0).Read(make([]byte, 4096)) // the headers
+		p.startRequest("GET /v1/watch?from=2", 0).Read(make([]byte, 4096)) // the headers
 		synctest.Wait()
-		x.write("b", tlog.OpDelete, "")
-		x.write("c", tlog.OpPut, "late")
+		x.writeKey("b", tlog.OpDelete, "")
+		x.writeKey("c", tlog.OpPut, "late")
 		x.seal()
-		x.work(100)
+		x.runMaintenance(100)
 		synctest.Wait()
 		if runtime.GC(); inMemtable.Value() != nil {
-			t.Error("the memtable is kept")
+			t.Error("the memtable was not freed")
 		}
 		for conn, want := range slow {
-			if got := p.answer(conn); got.body != want || got.broken != nil {
-				t.Errorf("%d bytes, not %d, of %.80s: %v", len(got.body), len(want), want, got.broken)
+			if got := p.readReply(conn); got.body != want || got.readErr != nil {
+				t.Errorf("%d bytes, not %d, of %.80s: %v", len(got.body), len(want), want, got.readErr)
 			}
 		}
 	})
 }
 
-// crowded is a node that counts the commands of streams that wait for it.
-type crowded struct {
+// queueCountingBackend counts the stream commands that are waiting for it.
+type queueCountingBackend struct {
 	*model
 	waiting atomic.Int64
 	open    chan struct{}
 }
 
-func (b *crowded) WriteAll(_ context.Context, cmds []*ledger.Command) []ledger.Result {
+func (b *queueCountingBackend) WriteAll(_ context.Context, cmds []*ledger.Command) []ledger.Result {
 	b.waiting.Add(int64(len(cmds)))
 	<-b.open
 	return slices.Repeat([]ledger.Result{{Err: ledger.ErrIdempotencyMismatch}}, len(cmds))
 }
 
-func TestStreamsLeaveRoomInTheQueue(t *testing.T) {
+func TestStreamsDoNotFillProposalQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &crowded{model: newModel(), open: make(chan struct{})}
+		b := &queueCountingBackend{model: newModel(), open: make(chan struct{})}
 		api, body := New(Options{Backend: Always(b)}), strings.Repeat(putLine("a", `,"idempotency_key":"k"`), 512)
 		for range 16 {
 			go api.ServeHTTP(httptest.NewRecorder(), streamOf(strings.NewReader(body)))
@@ -211,31 +217,32 @@ func TestStreamsLeaveRoomInTheQueue(t *testing.T) {
 		close(b.open)
 		synctest.Wait()
 		if atOnce != 2048 || b.waiting.Load() != 16*512 {
-			t.Errorf("%d commands at once, %d in all", atOnce, b.waiting.Load())
+			t.Errorf("%d concurrent commands, %d in total", atOnce, b.waiting.Load())
 		}
 	})
 }
 
-// plodding is a node that takes a minute for each step of a walk by seq.
-type plodding struct{ *model }
+// slowScanBackend takes a minute for each step of an iteration in seq order.
+type slowScanBackend struct{ *model }
 
-type plod struct{ ledger.Iterator }
+type slowIter struct{ ledger.Iterator }
 
-func (p plod) Next() bool { <-time.After(time.Minute); return p.Iterator.Next() }
+func (p slowIter) Next() bool { <-time.After(time.Minute); return p.Iterator.Next() }
 
-func (b plodding) Entries(from uint64, keysOnly bool) (ledger.Iterator, error) {
+func (b slowScanBackend) Entries(from uint64, keysOnly bool) (ledger.Iterator, error) {
 	it, err := b.model.Entries(from, keysOnly)
-	return plod{it}, err
+	return slowIter{it}, err
 }
 
-// TestLongSearchIsNotTheClientsPause: in HTTP/2 a deadline ends an answer also while nothing is written.
-func TestLongSearchIsNotTheClientsPause(t *testing.T) {
+// TestLongSearchDoesNotTimeOutClient covers HTTP/2, where a write deadline ends a response even
+// while nothing is being written.
+func TestLongSearchDoesNotTimeOutClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := plodding{newModel()}
+		b := slowScanBackend{newModel()}
 		for _, key := range []string{"a", "b", "a"} {
 			b.put(key, strings.Repeat("x", 100_000))
 		}
-		transport := &http.Transport{Protocols: new(http.Protocols), DialContext: newPiped(t, Options{Backend: Always(b)}).listener.dial}
+		transport := &http.Transport{Protocols: new(http.Protocols), DialContext: newPipeServer(t, Options{Backend: Always(b)}).listener.dial}
 		transport.Protocols.SetUnencryptedHTTP2(true)
 		request, _ := http.NewRequest("GET", "http://127.0.0.1/v1/entries?prefix=a", nil)
 		request.Header.Set("Accept", mediaNDJSON)

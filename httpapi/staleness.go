@@ -12,34 +12,35 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// Replica is a Backend that may know how old its state is.
+// Replica is implemented by a Backend that may know the age of its state.
 type Replica interface {
 	Staleness() clock.Staleness
-	// SignedTime returns the newest signed time that a checkpoint of size entries covers.
+	// SignedTime returns the latest signed time that a checkpoint of the given size covers.
 	SignedTime(size uint64) clock.SignedTime
 }
 
 const (
-	leaderPatience = 700 * time.Millisecond // how long a replica that is too old for a read waits for the leader
-	cutOffAge      = 3 * time.Second        // from this age on it refuses at once
+	// how long a replica that is too stale for a read waits for the leader
+	leaderWaitTimeout = 700 * time.Millisecond
+	partitionedAge    = 3 * time.Second // at this age and above, it rejects the read without waiting
 )
 
-func (rs *readState) staleness() clock.Staleness {
+func (rs *readState) currentStaleness() clock.Staleness {
 	if r, ok := rs.backend.(Replica); ok {
 		return r.Staleness()
 	}
 	return clock.Staleness{}
 }
 
-// keep sees to it that the state is no older than bound.
+// enforceStaleness returns an error unless the state is, or can be made, no older than bound.
 func (rs *readState) enforceStaleness(bound time.Duration) error {
-	if !rs.age.Measured { // without signed times a node can only ask, and then its state is not old at all
+	if !rs.age.Measured { // without signed times, fall back to a linearizable read
 		return rs.backend.Barrier(rs.req.deadlineContext())
 	}
 	if rs.age.Within(bound) {
 		return nil
 	}
-	if _, archive := rs.backend.(Archive); !archive && rs.age.AtMost < cutOffAge {
+	if _, archive := rs.backend.(Archive); !archive && rs.age.AtMost < partitionedAge {
 		wait, cancel := rs.req.shortWaitContext()
 		defer cancel()
 		if rs.backend.Barrier(wait) == nil {
@@ -47,25 +48,25 @@ func (rs *readState) enforceStaleness(bound time.Duration) error {
 			return nil
 		}
 	}
-	return tooOld("state", rs.age, bound)
+	return tooStale("state", rs.age, bound)
 }
 
-func tooOld(what string, age clock.Staleness, bound time.Duration) error {
+func tooStale(what string, age clock.Staleness, bound time.Duration) error {
 	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf(
-		"this node's %s is %v, and max_staleness is %v; ask another node, or allow more", what, age, bound)}
+		"this node's %s is %v, and max_staleness is %v; use another node, or raise max_staleness", what, age, bound)}
 }
 
 func (rs *readState) addStalenessHeader() {
 	if rs.age.Known {
 		rs.head.buf = strconv.AppendFloat(rs.head.buf, rs.age.Seconds(), 'f', 3, 64)
-		rs.head.end("X-Scribe-Staleness")
+		rs.head.endValue("X-Scribe-Staleness")
 	}
 }
 
-// dated returns a checkpoint with a signed time that keeps max_staleness: the given one, or one that is signed for this request. The time
-// goes into the answer's headers.
+// withSignedTime returns a checkpoint whose signed time satisfies max_staleness: either the given
+// one, or one that is signed for this request. It adds the signed time to the response headers.
 func (rs *readState) withSignedTime(q *query, under sign.Signed) (sign.Signed, error) {
-	want, err := q.consistency()
+	want, err := q.parseConsistency()
 	r, ok := rs.backend.(Replica)
 	if err != nil || !ok {
 		return under, err
@@ -74,12 +75,12 @@ func (rs *readState) withSignedTime(q *query, under sign.Signed) (sign.Signed, e
 	if want.bounded && rs.age.Measured && !t.Age.Within(want.maxStaleness) {
 		newest := r.SignedTime(math.MaxUint64)
 		if !newest.Age.Within(want.maxStaleness) {
-			return under, tooOld("signed time", newest.Age, want.maxStaleness)
+			return under, tooStale("signed time", newest.Age, want.maxStaleness)
 		}
 		wait, cancel := rs.req.shortWaitContext()
 		defer cancel()
 		if under, err = rs.backend.Covering(wait, newest.Size); err != nil {
-			return under, tooOld("signed checkpoint", t.Age, want.maxStaleness)
+			return under, tooStale("signed checkpoint", t.Age, want.maxStaleness)
 		}
 		t = newest
 	}
@@ -89,9 +90,10 @@ func (rs *readState) withSignedTime(q *query, under sign.Signed) (sign.Signed, e
 	return under, nil
 }
 
-// proofHeaders gives the answer with a version its portable proof and a signed time, if the query asks for them.
+// addProofHeaders adds the version's portable proof and a signed time to the response, if q
+// requests them.
 func (h kvHandler) addProofHeaders(c *call, q *query, key []byte, seq uint64) error {
-	if wanted, err := q.flag("proof"); err != nil || !wanted {
+	if wanted, err := q.getBool("proof"); err != nil || !wanted {
 		return err
 	}
 	under, err := c.read.checkpointFor(seq)
@@ -108,8 +110,9 @@ func (h kvHandler) addProofHeaders(c *call, q *query, key []byte, seq uint64) er
 	return err
 }
 
-// takesAnyExtent says that the client reads the entries behind a proof's segments itself, so that nothing need be sealed: as_of=0.
+// acceptsAnyExtent reports whether the query has as_of=0. Such a client reads the entries after the
+// proof's segments itself, so nothing needs to be sealed.
 func (rs *readState) acceptsAnyExtent(q *query) bool {
-	size, given, _ := q.number("as_of")
+	size, given, _ := q.getUint("as_of")
 	return given && size == 0 && rs.age.Measured
 }

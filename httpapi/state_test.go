@@ -20,7 +20,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// treeJSON is a proof as section 5 of the contract has it.
+// treeJSON is one tree's part of an inclusion proof response.
 type treeJSON struct {
 	ID         string   `json:"id"`
 	Index      uint64   `json:"index"`
@@ -44,7 +44,7 @@ type proofJSON struct {
 	Segment   *treeJSON `json:"segment"`
 }
 
-func hashes(t *testing.T, texts []string) []merkle.Hash {
+func parseHashes(t *testing.T, texts []string) []merkle.Hash {
 	t.Helper()
 	var out []merkle.Hash
 	for _, s := range texts {
@@ -58,7 +58,7 @@ func hashes(t *testing.T, texts []string) []merkle.Hash {
 }
 
 func TestVerify(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	m := r.model
 	for i := range 5 {
 		m.put("a", fmt.Sprint(i))
@@ -69,7 +69,7 @@ func TestVerify(t *testing.T) {
 	for target, seq := range map[string]uint64{"/verify/a": 10, "/verify/a?seq=10": 10, "/verify/a?seq=4": 4,
 		"/verify/%ff": 9, "/verify/%ff?seq=1": 1} {
 		var p proofJSON
-		r.get(target).wants(t, 200).into(t, &p)
+		r.get(target).wantStatus(t, 200).decodeInto(t, &p)
 		want := m.log[seq]
 		record, err := base64.StdEncoding.DecodeString(p.Record)
 		if err != nil {
@@ -84,32 +84,32 @@ func TestVerify(t *testing.T) {
 			t.Errorf("%s: %+v", target, p)
 		}
 		leaf := merkle.LeafHash(record)
-		if err := merkle.VerifyInclusion(leaf, p.Ledger.Index, p.Ledger.TreeSize, hashes(t, p.Ledger.Proof),
-			hashes(t, []string{p.Ledger.Root})[0]); err != nil {
+		if err := merkle.VerifyInclusion(leaf, p.Ledger.Index, p.Ledger.TreeSize, parseHashes(t, p.Ledger.Proof),
+			parseHashes(t, []string{p.Ledger.Root})[0]); err != nil {
 			t.Errorf("%s: %v", target, err)
 		}
 		if (p.Segment != nil) != (seq < 7) {
 			t.Fatalf("%s: segment %+v", target, p.Segment)
 		}
 		if s := p.Segment; s != nil {
-			if err := merkle.VerifyInclusion(leaf, s.Ordinal, s.Entries, hashes(t, s.Proof),
-				hashes(t, []string{s.Root})[0]); err != nil || s.ID != tlog.SegmentID(0, 6) {
+			if err := merkle.VerifyInclusion(leaf, s.Ordinal, s.Entries, parseHashes(t, s.Proof),
+				parseHashes(t, []string{s.Root})[0]); err != nil || s.ID != tlog.SegmentID(0, 6) {
 				t.Errorf("%s: %v", target, err)
 			}
 		} else if !strings.Contains(r.get(target).body, `"segment":null`) {
 			t.Errorf("segment is left out")
 		}
 	}
-	r.get("/verify/none").problem(t, 404, codeKeyNotFound)
-	r.get("/verify/a?seq=1").problem(t, 404, codeVersionNotFound)
-	r.get("/verify/a?seq=99").problem(t, 404, codeVersionNotFound)
-	r.get("/verify/a?as_of_seq=1").problem(t, 400, codeBadRequest)
+	r.get("/verify/none").wantProblem(t, 404, codeKeyNotFound)
+	r.get("/verify/a?seq=1").wantProblem(t, 404, codeVersionNotFound)
+	r.get("/verify/a?seq=99").wantProblem(t, 404, codeVersionNotFound)
+	r.get("/verify/a?as_of_seq=1").wantProblem(t, 400, codeBadRequest)
 	m.badProof = true
-	r.get("/verify/a").problem(t, 500, codeCorrupt)
+	r.get("/verify/a").wantProblem(t, 500, codeCorrupt)
 }
 
-// No proof in which anything is wrong goes out as verified.
-func TestCheckProofRefuses(t *testing.T) {
+// A proof with any defect is never returned as verified.
+func TestCheckProofRejects(t *testing.T) {
 	m := newModel()
 	for i := range 9 {
 		m.put("a", fmt.Sprint(i))
@@ -147,7 +147,7 @@ func TestCheckProofRefuses(t *testing.T) {
 
 func mustProve(t *testing.T, m *model, seq uint64) *ledger.Proof {
 	t.Helper()
-	p, err := m.Prove([]byte("a"), ledger.Selector{Kind: ledger.BySeq, Seq: seq}, m.uncovered)
+	p, err := m.Prove([]byte("a"), ledger.Selector{Kind: ledger.BySeq, Seq: seq}, m.noCheckpoint)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,7 +155,7 @@ func mustProve(t *testing.T, m *model, seq uint64) *ledger.Proof {
 }
 
 func TestConsistencyProof(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	for range 9 {
 		r.model.put("a", "x")
 	}
@@ -167,10 +167,10 @@ func TestConsistencyProof(t *testing.T) {
 		Proof    []string `json:"proof"`
 	}
 	for _, target := range []string{"from=3&to=9", "from=3", "from=0&to=9", "from=9&to=9", "from=0&to=0"} {
-		p := r.get("/v1/proof/consistency?"+target).wants(t, 200)
-		p.into(t, &c)
-		roots := hashes(t, []string{c.FromRoot, c.ToRoot})
-		if err := merkle.VerifyConsistency(c.From, c.To, roots[0], roots[1], hashes(t, c.Proof)); err != nil {
+		p := r.get("/v1/proof/consistency?"+target).wantStatus(t, 200)
+		p.decodeInto(t, &c)
+		roots := parseHashes(t, []string{c.FromRoot, c.ToRoot})
+		if err := merkle.VerifyConsistency(c.From, c.To, roots[0], roots[1], parseHashes(t, c.Proof)); err != nil {
 			t.Errorf("%s: %v", target, err)
 		}
 		if c.From == 0 && (len(c.Proof) > 0 || !strings.Contains(p.body, `"proof":[]`)) {
@@ -178,37 +178,37 @@ func TestConsistencyProof(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{"", "to=3", "from=4&to=3", "from=3&to=10", "from=x&to=3", "from=1&to=", "from=10"} {
-		r.get("/v1/proof/consistency?"+bad).problem(t, 400, codeBadRequest)
+		r.get("/v1/proof/consistency?"+bad).wantProblem(t, 400, codeBadRequest)
 	}
 }
 
 func TestCompact(t *testing.T) {
-	r := newRig(t, nil)
-	if m := r.do("POST", "/v1/admin/compact", "").wants(t, 200).json(t); fmt.Sprint(m) != "map[left:2 merged:0 segments:[]]" {
+	r := newTestServer(t, nil)
+	if m := r.do("POST", "/v1/admin/compact", "").wantStatus(t, 200).decodeJSON(t); fmt.Sprint(m) != "map[left:2 merged:0 segments:[]]" {
 		t.Errorf("%v", m)
 	}
-	m := r.do("POST", "/v1/admin/compact?full=1", "").wants(t, 200).json(t)
+	m := r.do("POST", "/v1/admin/compact?full=1", "").wantStatus(t, 200).decodeJSON(t)
 	if fmt.Sprint(m) != "map[left:1 merged:2 segments:["+tlog.SegmentID(0, 1)+"]]" {
 		t.Errorf("%v", m)
 	}
-	r.do("POST", "/v1/admin/compact?full=yes", "").problem(t, 400, codeBadRequest)
+	r.do("POST", "/v1/admin/compact?full=yes", "").wantProblem(t, 400, codeBadRequest)
 }
 
 func TestManifestAndSeal(t *testing.T) {
-	r := newRig(t, nil)
-	if p := r.get("/v1/segments").wants(t, 200); strings.TrimSpace(p.body) != `{"segments":[]}` {
+	r := newTestServer(t, nil)
+	if p := r.get("/v1/segments").wantStatus(t, 200); strings.TrimSpace(p.body) != `{"segments":[]}` {
 		t.Errorf("%s", p.body)
 	}
-	if m := r.do("POST", "/v1/admin/seal", "").wants(t, 200).json(t); fmt.Sprint(m) != "map[segments:[]]" {
+	if m := r.do("POST", "/v1/admin/seal", "").wantStatus(t, 200).decodeJSON(t); fmt.Sprint(m) != "map[segments:[]]" {
 		t.Errorf("%v", m)
 	}
 	r.model.put("a", "x")
 	r.model.put("b", "x")
-	m := r.do("POST", "/v1/admin/seal", "").wants(t, 200).json(t)
+	m := r.do("POST", "/v1/admin/seal", "").wantStatus(t, 200).decodeJSON(t)
 	if fmt.Sprint(m) != "map[sealed_through:1 segments:["+tlog.SegmentID(0, 1)+"]]" {
 		t.Errorf("%v", m)
 	}
-	m = r.get("/v1/segments").wants(t, 200).json(t)
+	m = r.get("/v1/segments").wantStatus(t, 200).decodeJSON(t)
 	segment := m["segments"].([]any)[0].(map[string]any)
 	for name, want := range map[string]any{"id": tlog.SegmentID(0, 1), "first_seq": 0.0, "last_seq": 1.0, "entries": 2.0,
 		"bytes": 1234.0, "merkle_root": strings.Repeat("0", 64), "min_key": "a", "max_key_b64": "/w==", "tier": "local",
@@ -217,7 +217,7 @@ func TestManifestAndSeal(t *testing.T) {
 			t.Errorf("segment %s is %v, want %v", name, segment[name], want)
 		}
 	}
-	m = r.get("/v1/manifest").wants(t, 200).json(t)
+	m = r.get("/v1/manifest").wantStatus(t, 200).decodeJSON(t)
 	if m["version"] != 4.0 || m["applied_index"] != 7.0 || m["tree_size"] != 2.0 || len(m["segments"].([]any)) != 1 ||
 		len(m["members"].([]any)) != 1 || fmt.Sprint(m["settings"]) != "map[a:b]" {
 		t.Errorf("%v", m)
@@ -225,9 +225,9 @@ func TestManifestAndSeal(t *testing.T) {
 }
 
 func TestCluster(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	r.model.status.CommitIndex = 12
-	m := r.get("/cluster/status").wants(t, 200).json(t)
+	m := r.get("/cluster/status").wantStatus(t, 200).decodeJSON(t)
 	for name, want := range map[string]any{"node_id": 1.0, "cluster_id": "c0ffee", "role": "leader", "leader": 1.0, "status": "ok",
 		"term":         3.0,
 		"commit_index": 12.0, "applied_index": 0.0, "first_index": 0.0, "last_index": 0.0, "tree_size": 0.0,
@@ -238,19 +238,19 @@ func TestCluster(t *testing.T) {
 	}
 	const member = `{"node_id":1,"raft_addr":"127.0.0.1:9001","http_addr":"127.0.0.1:8001","role":"leader","voter":true,` +
 		`"healthy":true,"match_index":9,"lag":0}`
-	if p := r.get("/cluster/members").wants(t, 200); strings.TrimSpace(p.body) != `{"members":[`+member+`]}` {
+	if p := r.get("/cluster/members").wantStatus(t, 200); strings.TrimSpace(p.body) != `{"members":[`+member+`]}` {
 		t.Errorf("%s", p.body)
 	}
-	if p := r.get("/cluster/leader").wants(t, 200); strings.TrimSpace(p.body) !=
+	if p := r.get("/cluster/leader").wantStatus(t, 200); strings.TrimSpace(p.body) !=
 		`{"leader":1,"term":3,"raft_addr":"127.0.0.1:9001","http_addr":"127.0.0.1:8001"}` {
 		t.Errorf("%s", p.body)
 	}
 	r.model.status.Leader = 0
-	r.get("/cluster/leader").problem(t, 503, codeNoLeader)
+	r.get("/cluster/leader").wantProblem(t, 503, codeNoLeader)
 }
 
 func TestHealth(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	for _, c := range []struct {
 		change        func(*nodeapi.Status)
 		health, ready int
@@ -263,8 +263,8 @@ func TestHealth(t *testing.T) {
 		{func(s *nodeapi.Status) { s.Fault = "diverged" }, 503, 503, "failed"},
 	} {
 		c.change(&r.model.status)
-		p := r.get("/health").wants(t, c.health)
-		m := p.json(t)
+		p := r.get("/health").wantStatus(t, c.health)
+		m := p.decodeJSON(t)
 		if m["status"] != c.status || m["node_id"] != 1.0 || m["role"] != "leader" || m["leader"] != 1.0 {
 			t.Errorf("%v", m)
 		}
@@ -276,17 +276,17 @@ func TestHealth(t *testing.T) {
 		if (p.header.Get("Retry-After") != "") != (c.health == 503) {
 			t.Errorf("Retry-After %q", p.header.Get("Retry-After"))
 		}
-		p = r.get("/readyz").wants(t, c.ready)
+		p = r.get("/readyz").wantStatus(t, c.ready)
 		if c.ready == 503 {
-			p.problem(t, 503, codeNotReady)
+			p.wantProblem(t, 503, codeNotReady)
 		}
-		r.get("/livez").wants(t, 200)
-		r.do("HEAD", "/health", "").wants(t, c.health)
+		r.get("/livez").wantStatus(t, 200)
+		r.do("HEAD", "/health", "").wantStatus(t, c.health)
 	}
 }
 
 func TestBackendErrors(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	r.model.put("a", "x")
 	for _, c := range []struct {
 		err        error
@@ -308,11 +308,11 @@ func TestBackendErrors(t *testing.T) {
 		{fmt.Errorf("surprise"), codeInternal, 500, codeInternal, 500},
 	} {
 		r.model.fail = c.err
-		r.put("/v1/kv/a", "x").problem(t, c.status, c.code)
-		r.do("DELETE", "/v1/kv/a", "").problem(t, c.status, c.code)
-		r.batch(`{"ops":[{"op":"delete","key":"a"}]}`).problem(t, c.status, c.code)
-		r.get("/v1/kv/a").problem(t, c.readStatus, c.readCode)
-		r.get("/v1/range").problem(t, c.readStatus, c.readCode)
+		r.put("/v1/kv/a", "x").wantProblem(t, c.status, c.code)
+		r.do("DELETE", "/v1/kv/a", "").wantProblem(t, c.status, c.code)
+		r.postBatch(`{"ops":[{"op":"delete","key":"a"}]}`).wantProblem(t, c.status, c.code)
+		r.get("/v1/kv/a").wantProblem(t, c.readStatus, c.readCode)
+		r.get("/v1/range").wantProblem(t, c.readStatus, c.readCode)
 		if p := r.put("/v1/kv/a", "x"); c.code == codeInternal && strings.Contains(p.body, "surprise") {
 			t.Errorf("an internal error is shown: %s", p.body)
 		}
@@ -320,30 +320,30 @@ func TestBackendErrors(t *testing.T) {
 }
 
 func TestIndex(t *testing.T) {
-	r := newRig(t, nil)
-	if m := r.get("/?x=1").wants(t, 200).json(t); m["name"] != "Scribe Ledger" || m["version"] != "test" {
+	r := newTestServer(t, nil)
+	if m := r.get("/?x=1").wantStatus(t, 200).decodeJSON(t); m["name"] != "Scribe Ledger" || m["version"] != "test" {
 		t.Errorf("%v", m)
 	}
-	p := r.get("/", "Accept: text/html,application/xhtml+xml,*/*;q=0.8").wants(t, 200)
+	p := r.get("/", "Accept: text/html,application/xhtml+xml,*/*;q=0.8").wantStatus(t, 200)
 	if !strings.HasPrefix(p.header.Get("Content-Type"), "text/html") || !strings.Contains(p.body, "<h1>Scribe Ledger") {
 		t.Errorf("%s", p.body)
 	}
 }
 
 func TestMetrics(t *testing.T) {
-	r := newRig(t, nil)
-	r.put("/v1/kv/a", "x").wants(t, 201)
+	r := newTestServer(t, nil)
+	r.put("/v1/kv/a", "x").wantStatus(t, 201)
 	for range 9 {
-		r.get("/v1/kv/a").wants(t, 200)
+		r.get("/v1/kv/a").wantStatus(t, 200)
 	}
-	r.get("/v1/kv/b").wants(t, 404)
-	r.do("MADEUP", "/v1/x/y", "").wants(t, 404)
+	r.get("/v1/kv/b").wantStatus(t, 404)
+	r.do("MADEUP", "/v1/x/y", "").wantStatus(t, 404)
 	var digest struct {
 		Routes map[string]latencyJSON `json:"routes"`
 		NodeID int                    `json:"node_id"`
 		Uptime float64                `json:"uptime_seconds"`
 	}
-	p := r.get("/metrics").wants(t, 200).has(t, "Content-Type", "application/json")
+	p := r.get("/metrics").wantStatus(t, 200).wantHeaders(t, "Content-Type", "application/json")
 	if err := json.Unmarshal([]byte(p.body), &digest); err != nil {
 		t.Fatal(err)
 	}
@@ -351,7 +351,7 @@ func TestMetrics(t *testing.T) {
 		t.Errorf("%s", p.body)
 	}
 	for _, accept := range []string{"*/*", "application/json, text/plain, */*"} {
-		r.get("/metrics", "Accept: "+accept).wants(t, 200).has(t, "Content-Type", "application/json")
+		r.get("/metrics", "Accept: "+accept).wantStatus(t, 200).wantHeaders(t, "Content-Type", "application/json")
 	}
 	if p := r.get("/metrics/prometheus", "Accept: application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;"+
 		"encoding=delimited"); !strings.HasPrefix(p.header.Get("Content-Type"), "text/plain") {
@@ -359,7 +359,7 @@ func TestMetrics(t *testing.T) {
 	}
 	for _, p := range []reply{r.get("/metrics/prometheus"), r.get("/metrics", "Accept: text/plain;version=0.0.4"),
 		r.get("/metrics", "Accept: application/openmetrics-text;version=1.0.0;q=0.5,text/plain;q=0.3,*/*;q=0.1")} {
-		p.wants(t, 200)
+		p.wantStatus(t, 200)
 		for _, want := range []string{
 			`scribe_http_requests_total{code="2xx",method="GET",route="kv_get"} 9`,
 			`scribe_http_requests_total{code="4xx",method="GET",route="kv_get"} 1`,
@@ -380,7 +380,7 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestRequestIDs(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	for id, taken := range map[string]bool{"abc-123": true, strings.Repeat("i", 128): true,
 		strings.Repeat("i", 129): false,
 		"a\tb":                   false, "\xc3\xa9": false, "": false, "with space": true, `"quoted"`: true} {
@@ -390,7 +390,7 @@ func TestRequestIDs(t *testing.T) {
 				t.Errorf("%q is answered with %q", id, got)
 			}
 			if target != "/livez" {
-				p.problem(t, 404, codeKeyNotFound)
+				p.wantProblem(t, 404, codeKeyNotFound)
 			}
 		}
 	}
@@ -420,7 +420,7 @@ func TestLogLines(t *testing.T) {
 	}
 	m.onGet = func() { panic("boom") }
 	w := ask("/v1/kv/a")
-	reply{status: w.Code, header: w.Header(), body: w.Body.String()}.problem(t, 500, codeInternal)
+	reply{status: w.Code, header: w.Header(), body: w.Body.String()}.wantProblem(t, 500, codeInternal)
 	for _, want := range []string{"boom", "request_id=req-7", "traceparent=00-4bf9", "route=kv_get", "model_test.go"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("the log of a panic has no %q: %s", want, text.String())

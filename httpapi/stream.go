@@ -17,50 +17,55 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// A stream has three goroutines, so that reading, committing and answering overlap, and a client may send all before it reads:
+// A write stream uses three goroutines, so that reading, committing and responding overlap, and so
+// that a client can send everything before it reads:
 //
-//	reader (streamread.go) → pieces → committer (streamcommit.go) → results (streamresults.go) → the handler, which answers
+//	reader (streamread.go) → chunks → committer (streamcommit.go)
+//	  → results (streamresults.go) → handler, which sends the response
 //
-// One group of operations is on its way through the log at a time, so they take effect in their order. An operation that is refused
-// stands for itself. One that the node cannot confirm ends the stream: later ones would overtake its retry.
+// Only one group of operations is in flight at a time, so operations take effect in order. A
+// rejected operation does not affect the others. An operation that the node cannot confirm ends the
+// stream, because later operations would overtake its retry.
 
 const (
-	// maxStreamAhead bounds the memory of a stream's operations that are read and not committed, unless one is larger.
+	// maxStreamAhead limits the memory for operations that have been read but not committed. A
+	// single operation may exceed it.
 	maxStreamAhead = 4 << 20
-	// maxStreamPieces bounds the same in reads of the body.
-	maxStreamPieces = 1024
+	// maxStreamChunks limits the number of chunks that have been read but not committed.
+	maxStreamChunks = 1024
 )
 
-// streaming is a stream under way. Reader and committer only read the fields of the call.
-type streaming struct {
+// writeStream is an open write stream. The reader and the committer only read the fields of the
+// call.
+type writeStream struct {
 	h           streamHandler
 	c           *call
 	conn        *http.ResponseController
-	cut         request.Cutter
+	splitter    request.Cutter
 	stopOnError bool
 
-	intake  context.Context // done once no further operation is taken
-	pieces  chan *piece     // closed behind the last one
+	intake  context.Context   // done once no more operations are accepted
+	chunks  chan *streamChunk // closed after the last chunk
 	ahead   *semaphore.Weighted
-	results results
-	// answered is when the last line was sent; nil before.
-	answered atomic.Pointer[time.Time]
+	results resultQueue
+	// finishedAt is when the last line was sent, or nil before that.
+	finishedAt atomic.Pointer[time.Time]
 }
 
-// writeStream answers POST /v1/stream.
+// serveStream serves POST /v1/stream.
 func (h streamHandler) serveStream(c *call) error {
 	c.body.unread = true
 	s, err := h.prepareStream(c)
 	if err != nil {
 		return err
 	}
-	if err := h.streams.take(); err != nil {
+	if err := h.streams.acquire(); err != nil {
 		return err
 	}
-	defer h.streams.leave()
+	defer h.streams.release()
 	if c.req.ProtoMajor < 2 {
 		_ = s.conn.EnableFullDuplex()
-		c.resp.head.add("Connection", "close") // the body may not be read to its end
+		c.resp.head.add("Connection", "close") // the body may not be read to the end
 	}
 	if c.req.Header["Expect"] != nil {
 		c.resp.w.WriteHeader(http.StatusContinue)
@@ -71,78 +76,81 @@ func (h streamHandler) serveStream(c *call) error {
 	return nil
 }
 
-func (h streamHandler) prepareStream(c *call) (*streaming, error) {
+func (h streamHandler) prepareStream(c *call) (*writeStream, error) {
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return nil, err
 	}
-	s := &streaming{h: h, c: c, conn: http.NewResponseController(c.resp.w), pieces: make(chan *piece, maxStreamPieces),
-		ahead: semaphore.NewWeighted(maxStreamAhead), results: results{claim: &c.resp.unsent, ready: make(chan struct{}, 1)}}
-	if s.stopOnError, err = q.flag("stop_on_error"); err != nil {
+	s := &writeStream{h: h, c: c, conn: http.NewResponseController(c.resp.w), chunks: make(chan *streamChunk, maxStreamChunks),
+		ahead: semaphore.NewWeighted(maxStreamAhead), results: resultQueue{claim: &c.resp.unsent, ready: make(chan struct{}, 1)}}
+	if s.stopOnError, err = q.getBool("stop_on_error"); err != nil {
 		return nil, err
 	}
 	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", ifUnchanged, "Idempotency-Key"} {
 		if c.req.Header[name] != nil {
-			return nil, badRequest("the preconditions and idempotency keys of a stream stand in its operations, not in " + name)
+			return nil, badRequest("the preconditions and idempotency keys of a stream must be in its operations, not in " + name)
 		}
 	}
 	switch media, _, _ := mime.ParseMediaType(c.req.Header.Get("Content-Type")); media {
 	case mediaNDJSON:
-		s.cut = &request.LineCutter{}
+		s.splitter = &request.LineCutter{}
 	case mediaBinaryBatch:
-		s.cut = request.BinaryCutter{}
+		s.splitter = request.BinaryCutter{}
 	default:
 		return nil, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
-			detail: "a stream is " + mediaNDJSON + " or " + mediaBinaryBatch}
+			detail: "the Content-Type of a stream must be " + mediaNDJSON + " or " + mediaBinaryBatch}
 	}
 	return s, c.body.checkEncoding()
 }
 
-// run serves the stream to its end, and gives back all that it has held.
-func (s *streaming) run() {
+// run serves the stream until it ends, and releases all of its memory.
+func (s *writeStream) run() {
 	var stop context.CancelFunc
 	s.intake, stop = context.WithCancel(s.h.closing)
 	var workers sync.WaitGroup
-	workers.Go(s.read)
+	workers.Go(s.readLoop)
 	workers.Go(func() {
-		end := s.guarded(s.commitAll)
+		end := s.runRecovered(s.commitAll)
 		stop()
-		s.extendWrite()
+		s.extendWriteDeadline()
 		s.results.finish(end)
-		for p := range s.pieces {
-			s.release(p)
+		for p := range s.chunks {
+			s.releaseChunk(p)
 		}
 	})
 	defer func() {
 		stop()
-		s.answered.Store(new(time.Now()))
-		_ = s.conn.SetReadDeadline(time.Now().Add(lingerPause))
+		s.finishedAt.Store(new(time.Now()))
+		_ = s.conn.SetReadDeadline(time.Now().Add(lingerTimeout))
 		workers.Wait()
-		s.results.keep(0)
+		s.results.shrinkTo(0)
 	}()
-	s.answer()
+	s.sendResults()
 }
 
-// guarded turns a panic into the end of the stream: net/http recovers only those of the handler's own goroutine.
-func (s *streaming) guarded(work func() error) (err error) {
+// runRecovered calls work and converts a panic to an error that ends the stream. net/http recovers
+// only from panics in the handler's own goroutine.
+func (s *writeStream) runRecovered(work func() error) (err error) {
 	defer func() {
 		if fault := recover(); fault != nil {
 			s.c.logger().Error("panic in handler", "panic", fault, "stack", string(debug.Stack()))
-			err = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "an error that should not happen; the log has it under the request id"}
+			err = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "internal error; search the server log for the request ID"}
 		}
 	}()
 	return work()
 }
 
-// extendWrite gives the client time to take what is sent. While it sends operations it need not read: their results are bounded.
-func (s *streaming) extendWrite() {
+// extendWriteDeadline sets a write deadline once no more operations are accepted. Until then the
+// client does not have to read, because its pending results are bounded.
+func (s *writeStream) extendWriteDeadline() {
 	if s.intake.Err() != nil {
 		_ = s.conn.SetWriteDeadline(time.Now().Add(s.h.opt.WriteTimeout))
 	}
 }
 
-// answer sends a line for each result, and one more if the stream ends before its body does.
-func (s *streaming) answer() {
+// sendResults sends a line for each result, and a final line if the stream ends before its body
+// does.
+func (s *writeStream) sendResults() {
 	c, lines := s.c, uint64(0)
 	c.resp.out = c.resp.out[:0]
 	for {
@@ -154,16 +162,16 @@ func (s *streaming) answer() {
 		case r.count > 0:
 			n, err := s.appendReceipts(r)
 			if lines += n; err != nil {
-				c.logger().Warn("receipts cannot be read", "err", err)
+				c.logger().Warn("failed to read receipts", "err", err)
 				last, end = true, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
-					Detail: "this node cannot read the next receipt; operations without an answer may have been applied"}
+					Detail: "this node cannot read the next receipt; operations without a result may have been applied"}
 			}
 		}
 		if end != nil {
 			c.resp.out = s.h.appendEnd(c, c.resp.out, end, lines)
 		}
 		idle := r.count == 0 && r.failure == nil
-		if (idle || last || len(c.resp.out) >= streamPiece) && s.send() != nil || last {
+		if (idle || last || len(c.resp.out) >= streamFlushSize) && s.flushResults() != nil || last {
 			return
 		}
 		if idle {
@@ -172,19 +180,21 @@ func (s *streaming) answer() {
 	}
 }
 
-func (s *streaming) send() error {
+func (s *writeStream) flushResults() error {
 	c := s.c
-	s.extendWrite()
+	s.extendWriteDeadline()
 	n, err := c.resp.w.Write(c.resp.out)
 	c.usage.addBytes(n)
 	c.resp.out, c.resp.lastWrite = c.resp.out[:0], time.Now()
 	return cmp.Or(err, s.conn.Flush())
 }
 
-// appendReceipts makes receipts of the ledger's entries, and says how many.
-func (s *streaming) appendReceipts(r result) (n uint64, err error) {
+// appendReceipts appends receipts built from the ledger's entries, and returns how many it
+// appended.
+func (s *writeStream) appendReceipts(r streamResult) (n uint64, err error) {
 	c := s.c
-	if s.h.backend.NextSeq() < r.first+r.count { // a follower that lags far acknowledges what it has yet to apply
+	// a lagging follower acknowledges writes before it applies them
+	if s.h.backend.NextSeq() < r.first+r.count {
 		ctx, cancel := context.WithTimeout(context.Background(), s.h.opt.RequestTimeout)
 		defer cancel()
 		if err := s.h.backend.Barrier(ctx); err != nil {

@@ -14,87 +14,91 @@ import (
 )
 
 const (
-	// streamOpBytes is the memory of an operation beside its bytes, as it is read and in its command.
+	// streamOpBytes is the memory overhead of an operation, both as decoded and in its command.
 	streamOpBytes = 256
-	// lingerPause is how long a client that has its last answer may be silent before the connection is closed.
-	lingerPause = 250 * time.Millisecond
+	// lingerTimeout is how long a client may be idle after its last result before the connection is
+	// closed.
+	lingerTimeout = 250 * time.Millisecond
 )
 
-// piece is the operations that one read of the body has completed.
-type piece struct {
+// A streamChunk holds the operations that one read of the body completed.
+type streamChunk struct {
 	ops    []request.StreamOp
 	memory int64
-	held   *quota.Claim
-	end    error // why the body cannot be read further; such a piece is the last one, and empty
+	claim  *quota.Claim
+	end    error // why the body cannot be read further; set only on a final, empty chunk
 }
 
-// read is the reader of a stream.
-func (s *streaming) read() {
-	body := bodyBuffer{s: s, held: new(s.h.budget.Claim())}
-	err := s.guarded(body.readAll)
+// readLoop runs the reader.
+func (s *writeStream) readLoop() {
+	body := bodyBuffer{s: s, claim: new(s.h.budget.Claim())}
+	err := s.runRecovered(body.readAll)
 	body.buf = nil
-	body.held.Release()
+	body.claim.Release()
 	if err != nil {
-		s.pieces <- &piece{end: err, held: body.held}
+		s.chunks <- &streamChunk{end: err, claim: body.claim}
 	}
-	close(s.pieces)
+	close(s.chunks)
 	if err != nil {
-		s.linger()
+		s.discardBody()
 	}
 }
 
-// linger throws away what the client still sends. One that sends all before it reads would else never get to its answers.
-func (s *streaming) linger() {
-	buf := make([]byte, bodyPiece)
+// discardBody discards the rest of the body. Otherwise a client that sends everything before it
+// reads would never reach its results.
+func (s *writeStream) discardBody() {
+	buf := make([]byte, bodyChunkSize)
 	for {
-		at := s.answered.Load()
+		at := s.finishedAt.Load()
 		if at != nil && time.Since(*at) > s.h.opt.BodyTimeout {
 			return
 		}
-		s.extendRead(s.h.opt.BodyTimeout)
+		s.extendReadDeadline(s.h.opt.BodyTimeout)
 		if _, err := s.c.req.Body.Read(buf); err != nil {
 			return
 		}
 	}
 }
 
-// extendRead gives the client time to send more, but little once it has its last answer.
-func (s *streaming) extendRead(d time.Duration) {
+// extendReadDeadline gives the client d to send more data, or only lingerTimeout after its last
+// result.
+func (s *writeStream) extendReadDeadline(d time.Duration) {
 	_ = s.conn.SetReadDeadline(time.Now().Add(d))
-	if s.answered.Load() != nil {
-		_ = s.conn.SetReadDeadline(time.Now().Add(lingerPause))
+	if s.finishedAt.Load() != nil {
+		_ = s.conn.SetReadDeadline(time.Now().Add(lingerTimeout))
 	}
 }
 
-// release gives back the memory of a piece.
-func (s *streaming) release(p *piece) {
-	p.held.Release()
+// releaseChunk releases the memory of p.
+func (s *writeStream) releaseChunk(p *streamChunk) {
+	p.claim.Release()
 	s.ahead.Release(min(p.memory, maxStreamAhead))
 }
 
-// bodyBuffer has the beginning of the operation that is on its way.
+// bodyBuffer holds the start of an operation that has not fully arrived.
 type bodyBuffer struct {
-	s    *streaming
-	buf  []byte
-	held *quota.Claim  // an upload of cap(buf), while buf is larger than bodyPiece
-	due  int           // length of buf at which the client gets more time
-	left time.Duration // of that time; only the wait for the client counts
+	s         *writeStream
+	buf       []byte
+	claim     *quota.Claim  // an upload claim for cap(buf), while that exceeds bodyChunkSize
+	renewAt   int           // length of buf at which the deadline is renewed
+	remaining time.Duration // time remaining; only time spent waiting for the client counts
 }
 
-// readAll passes on all operations of the body. nil says that it has ended well.
+// readAll passes all operations in the body to the committer. It returns nil if the body ended
+// normally.
 func (b *bodyBuffer) readAll() error {
 	s := b.s
-	b.buf = make([]byte, 0, bodyPiece)
+	b.buf = make([]byte, 0, bodyChunkSize)
 	for s.intake.Err() == nil {
-		if err := b.makeRoom(); err != nil {
+		if err := b.growIfFull(); err != nil {
 			return err
 		}
-		readErr := b.fill()
-		if b.held.Evicted() {
-			return noRoom()
+		readErr := b.readOnce()
+		if b.claim.Evicted() {
+			return budgetExhausted()
 		}
-		n, ops, malformed := s.cut.Whole(b.buf, readErr == io.EOF)
-		if err := cmp.Or(b.pass(n, ops), malformed); err != nil {
+		n, ops, malformed := s.splitter.Whole(b.buf, readErr == io.EOF)
+		if err := cmp.Or(b.emitChunk(n, ops), malformed); err != nil {
 			return err
 		}
 		switch {
@@ -102,89 +106,93 @@ func (b *bodyBuffer) readAll() error {
 			return nil
 		case readErr != nil:
 			p := bodyError(readErr)
-			p.detail = "the body stopped coming, or is malformed"
+			p.detail = "the request body timed out or is malformed"
 			return p
 		}
 	}
 	return ledger.ErrClosed
 }
 
-// fill reads once. A client may pause between operations; within one it has to get on as with any body.
-func (b *bodyBuffer) fill() error {
+// readOnce performs one read. A client may be idle between operations, but within an operation the
+// usual body timeout applies.
+func (b *bodyBuffer) readOnce() error {
 	s, have := b.s, len(b.buf)
 	if have == 0 {
-		b.left = b.s.h.opt.IdleTimeout
-	} else if have >= b.due {
-		b.left, b.due = b.s.h.opt.BodyTimeout, have+bodyPiece
+		b.remaining = b.s.h.opt.IdleTimeout
+	} else if have >= b.renewAt {
+		b.remaining, b.renewAt = b.s.h.opt.BodyTimeout, have+bodyChunkSize
 	}
 	begun := time.Now()
-	s.extendRead(b.left)
-	if b.held.Evicted() { // the new deadline may have undone the interruption
-		return noRoom()
+	s.extendReadDeadline(b.remaining)
+	if b.claim.Evicted() { // the new deadline may have overridden interruptRead
+		return budgetExhausted()
 	}
-	n, err := s.c.req.Body.Read(b.buf[have:min(cap(b.buf), have+bodyPiece)])
-	s.c.req.clearReadDeadline() // in HTTP/2 the deadline would end the body while the reader waits for the committer, or for the caller's rate
-	b.buf, b.left = b.buf[:have+n], b.left-time.Since(begun)
+	n, err := s.c.req.Body.Read(b.buf[have:min(cap(b.buf), have+bodyChunkSize)])
+	// in HTTP/2, the deadline would end the body during a wait for the committer or the rate limit
+	s.c.req.clearReadDeadline()
+	b.buf, b.remaining = b.buf[:have+n], b.remaining-time.Since(begun)
 	s.c.usage.throttle(s.intake, n)
 	return err
 }
 
-// makeRoom doubles a buffer that one operation fills.
-func (b *bodyBuffer) makeRoom() error {
+// growIfFull doubles the buffer if a single operation fills it.
+func (b *bodyBuffer) growIfFull() error {
 	if len(b.buf) < cap(b.buf) {
 		return nil
 	}
 	opt := b.s.h.opt
 	if len(b.buf) >= opt.MaxBatchBytes {
 		return &problem{status: http.StatusRequestEntityTooLarge, code: codeValueTooLarge,
-			detail: fmt.Sprintf("an operation of a stream takes at most %d bytes", opt.MaxBatchBytes)}
+			detail: fmt.Sprintf("a stream operation must be at most %d bytes", opt.MaxBatchBytes)}
 	}
 	size := min(2*cap(b.buf), opt.MaxBatchBytes)
-	b.held.BeginUpload(b.s.c.req.interruptRead)
-	if !b.held.Grow(b.s.intake, int64(size)-b.charged()) {
-		return noRoom()
+	b.claim.BeginUpload(b.s.c.req.interruptRead)
+	if !b.claim.Grow(b.s.intake, int64(size)-b.reservedBytes()) {
+		return budgetExhausted()
 	}
 	b.buf = append(make([]byte, 0, size), b.buf...)
 	return nil
 }
 
-// charged is what the buffer has of the budget. Seats bound those that have not grown.
-func (b *bodyBuffer) charged() int64 {
-	if cap(b.buf) <= bodyPiece {
+// reservedBytes returns the memory that the buffer has reserved. Buffers that have not grown
+// reserve none, because MaxStreams bounds them.
+func (b *bodyBuffer) reservedBytes() int64 {
+	if cap(b.buf) <= bodyChunkSize {
 		return 0
 	}
 	return int64(cap(b.buf))
 }
 
-// pass gives the committer the first n bytes, which have at most so many operations. It waits while the committer is behind.
-func (b *bodyBuffer) pass(n, ops int) error {
+// emitChunk passes the first n bytes, which hold at most ops operations, to the committer. It
+// blocks while the committer is behind.
+func (b *bodyBuffer) emitChunk(n, ops int) error {
 	if n == 0 {
 		return nil
 	}
 	s := b.s
-	p := &piece{memory: int64(n + ops*streamOpBytes), held: b.held}
+	p := &streamChunk{memory: int64(n + ops*streamOpBytes), claim: b.claim}
 	if s.ahead.Acquire(s.intake, min(p.memory, maxStreamAhead)) != nil {
 		return ledger.ErrClosed
 	}
-	if !p.held.Grow(s.intake, p.memory-b.charged()) || !p.held.EndUpload() {
-		s.release(p)
-		return noRoom()
+	if !p.claim.Grow(s.intake, p.memory-b.reservedBytes()) || !p.claim.EndUpload() {
+		s.releaseChunk(p)
+		return budgetExhausted()
 	}
-	b.held = new(b.s.h.budget.Claim())
+	b.claim = new(b.s.h.budget.Claim())
 	whole, rest := b.buf[:n], b.buf[n:]
-	if cap(b.buf) > bodyPiece { // a large buffer goes with its operation
-		b.buf = make([]byte, 0, bodyPiece)
+	if cap(b.buf) > bodyChunkSize { // hand over a large buffer instead of copying it
+		b.buf = make([]byte, 0, bodyChunkSize)
 	} else {
 		whole = bytes.Clone(whole)
 	}
-	b.buf, b.due = append(b.buf[:0], rest...), 0
-	p.ops = s.cut.Decode(make([]request.StreamOp, 0, ops), whole)
-	limits := b.s.h.opt.limits()
+	b.buf, b.renewAt = append(b.buf[:0], rest...), 0
+	p.ops = s.splitter.Decode(make([]request.StreamOp, 0, ops), whole)
+	limits := b.s.h.opt.requestLimits()
 	for i := range p.ops {
 		if op := &p.ops[i]; op.Refused == nil {
 			op.Refused = cmp.Or(limits.Check(&op.Op), s.c.auth.checkWritable(op.Key))
 		}
 	}
-	s.pieces <- p
+	s.chunks <- p
 	return nil
 }

@@ -8,104 +8,109 @@ import (
 )
 
 const (
-	// maxWaitingResults bounds the results of a stream that wait for its client. A receipt counts for receiptBytes.
+	// maxWaitingResults limits the size of a stream's unsent results. Each receipt is counted as
+	// receiptBytes.
 	maxWaitingResults = 16 << 20
 	receiptBytes      = 16
-	// resultBytes is the memory of a result, with the room that its queue has to spare.
+	// resultBytes is the memory overhead of a result, including spare capacity in the queue.
 	resultBytes = 80
-	// maxReceipts is how many receipts are made at a time.
+	// maxReceipts is the number of receipts that are built at a time.
 	maxReceipts = 128
 )
 
-// result is the answer to one operation that has failed, or to some that are neighbours in the ledger.
-type result struct {
-	failure      []byte // its line
+// A streamResult is the outcome of one failed operation, or of a run of operations with consecutive
+// seqs.
+type streamResult struct {
+	failure      []byte // encoded error line
 	first, count uint64
 }
 
-func (r *result) weight() int   { return len(r.failure) + receiptBytes*int(r.count) }
-func (r *result) memory() int64 { return int64(cap(r.failure)) + resultBytes }
+func (r *streamResult) responseSize() int { return len(r.failure) + receiptBytes*int(r.count) }
+func (r *streamResult) memorySize() int64 { return int64(cap(r.failure)) + resultBytes }
 
-// results are those of a stream that are not sent yet. The committer adds them, and the handler takes them.
-type results struct {
+// resultQueue holds a stream's unsent results. The committer adds them and the handler removes
+// them.
+type resultQueue struct {
 	claim *quota.Claim
-	ready chan struct{} // capacity 1; gets a value when there is something to take
+	ready chan struct{} // capacity 1; signaled when next has something to return
 
 	mu       sync.Mutex
-	queue    []result
+	queue    []streamResult
 	weight   int
 	memory   int64
-	held     int64 // of the claim
+	held     int64 // bytes reserved in claim
 	finished bool
-	end      error // why the stream ends before its body; nil when it does not
+	end      error // why the stream ended before its body, if it did
 }
 
-// add queues results. The error says that no further ones fit.
-func (q *results) add(ctx context.Context, more []result) error {
+// add queues results. It returns an error if the queue cannot accept any more after these.
+func (q *resultQueue) add(ctx context.Context, more []streamResult) error {
 	q.mu.Lock()
 	for _, r := range more {
-		q.weight += r.weight()
+		q.weight += r.responseSize()
 		if n := len(q.queue); n > 0 && r.count > 0 && q.queue[n-1].count > 0 && q.queue[n-1].first+q.queue[n-1].count == r.first {
 			q.queue[n-1].count += r.count
 			continue
 		}
-		q.queue, q.memory = append(q.queue, r), q.memory+r.memory()
+		q.queue, q.memory = append(q.queue, r), q.memory+r.memorySize()
 	}
 	full, owed := q.weight > maxWaitingResults, max(0, q.memory-q.held-smallBytes)
 	q.mu.Unlock()
-	q.wake()
+	q.signalReady()
 	granted := q.claim.Grow(ctx, owed)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if granted {
 		q.held += owed
 	}
-	q.keep(q.memory) // the client may have read meanwhile
+	q.shrinkTo(q.memory) // the client may have read some in the meantime
 	if full || !granted && q.memory-q.held > smallBytes {
-		return overloaded("there is no room for more results that wait to be read; read them while you send")
+		return overloaded("too many results are waiting to be read; read results while sending operations")
 	}
 	return nil
 }
 
-// keep gives back what is held beyond n bytes. The caller holds mu, or nobody adds or takes any more.
-func (q *results) keep(n int64) {
+// shrinkTo releases reserved memory above n bytes. The caller must hold mu, unless the queue is no
+// longer in use.
+func (q *resultQueue) shrinkTo(n int64) {
 	q.claim.Shrink(q.held - n)
 	q.held = min(q.held, n)
 }
 
-// finish says that no result follows.
-func (q *results) finish(end error) {
+// finish marks the end of the results.
+func (q *resultQueue) finish(end error) {
 	q.mu.Lock()
 	q.finished, q.end = true, end
 	q.mu.Unlock()
-	q.wake()
+	q.signalReady()
 }
 
-func (q *results) wake() {
+func (q *resultQueue) signalReady() {
 	select {
 	case q.ready <- struct{}{}:
 	default:
 	}
 }
 
-// next takes the oldest result. It is the zero one when none waits; then last says that none will come, and end why.
-func (q *results) next() (r result, last bool, end error) {
+// next removes and returns the oldest result. If the queue is empty, it returns the zero result;
+// last then reports whether the stream has ended, and end gives the reason.
+func (q *resultQueue) next() (r streamResult, last bool, end error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.queue) == 0 {
 		return r, q.finished, q.end
 	}
 	if r = q.queue[0]; r.count > maxReceipts {
-		q.queue[0] = result{first: r.first + maxReceipts, count: r.count - maxReceipts}
+		q.queue[0] = streamResult{first: r.first + maxReceipts, count: r.count - maxReceipts}
 		r.count = maxReceipts
 	} else {
-		q.queue[0] = result{}
-		q.queue, q.memory = q.queue[1:], q.memory-r.memory()
+		q.queue[0] = streamResult{}
+		q.queue, q.memory = q.queue[1:], q.memory-r.memorySize()
 	}
-	q.weight -= r.weight()
-	q.keep(q.memory)
+	q.weight -= r.responseSize()
+	q.shrinkTo(q.memory)
 	if len(q.queue) == 0 {
-		q.queue = nil // its array may be large, and is not charged any more
+		q.queue = nil // the backing array may be large and is no longer reserved
 	}
 	return r, false, nil
 }

@@ -10,38 +10,40 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// maxStreamCommands bounds the commands that all streams have at the node: a quarter of its queue, which other writers need too.
+// maxStreamCommands limits the in-flight commands of all streams to a quarter of the node's
+// proposal queue, which other writers also need.
 const maxStreamCommands = 4 * maxGroupCommands
 
-// streamCommands has streams take turns at the node's queue.
+// streamCommands shares the node's proposal queue among streams.
 type streamCommands struct {
-	room     *semaphore.Weighted
-	underWay prometheus.Gauge
+	capacity *semaphore.Weighted
+	inFlight prometheus.Gauge
 }
 
 func newStreamCommands(reg prometheus.Registerer) *streamCommands {
-	s := &streamCommands{room: semaphore.NewWeighted(maxStreamCommands), underWay: prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "scribe_http_stream_commands", Help: fmt.Sprintf("Commands of streams that wait for their commit, of at most %d.", maxStreamCommands)})}
+	s := &streamCommands{capacity: semaphore.NewWeighted(maxStreamCommands), inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "scribe_http_stream_commands", Help: fmt.Sprintf("Stream commands waiting to commit (limit %d).", maxStreamCommands)})}
 	if reg != nil {
-		reg.MustRegister(s.underWay)
+		reg.MustRegister(s.inFlight)
 	}
 	return s
 }
 
-// writeAll writes the commands of a group when it is their turn. An error says that none was tried.
-func (s *streaming) writeAll(commands []*ledger.Command) ([]ledger.Result, error) {
+// writeAll waits for queue capacity and writes a group's commands. If it returns an error, none of
+// them was attempted.
+func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, error) {
 	c, all, n := s.c, s.h.commands, len(commands)
 	ctx, cancel := context.WithTimeout(s.intake, s.h.opt.RequestTimeout)
 	defer cancel()
-	if all.room.Acquire(ctx, int64(n)) != nil {
+	if all.capacity.Acquire(ctx, int64(n)) != nil {
 		if s.intake.Err() != nil {
 			return nil, ledger.ErrClosed
 		}
-		return nil, overloaded("too many writes of other streams wait for their commit")
+		return nil, overloaded("too many writes from other streams are waiting to commit")
 	}
-	defer all.room.Release(int64(n))
-	all.underWay.Add(float64(n))
-	defer all.underWay.Sub(float64(n))
+	defer all.capacity.Release(int64(n))
+	all.inFlight.Add(float64(n))
+	defer all.inFlight.Sub(float64(n))
 	if err := c.auth.reauthorize(); err != nil {
 		return nil, err
 	}

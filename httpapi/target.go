@@ -7,16 +7,16 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
-// splitTarget returns the path and the query of a request's target, both raw. The target is taken from the request
-// line as it was sent, since URL.Path has lost the difference between "/" and "%2F". A request that was made inside
-// the process has no request line; its URL's own encoding stands in.
+// splitTarget returns the raw path and query of a request. It uses the request line as it was sent,
+// because URL.Path does not distinguish "/" from "%2F". An in-process request has no request line,
+// so its encoded URL is used instead.
 func splitTarget(r *http.Request) (path, query string) {
 	target := r.RequestURI
 	if target == "" {
 		target = r.URL.RequestURI()
 	}
 	if target != "" && target[0] != '/' {
-		// Absolute form (RFC 9112 §3.2.2): the path begins at the first slash behind the authority.
+		// Absolute form (RFC 9112 §3.2.2): the path starts at the first slash after the authority.
 		if _, rest, ok := strings.Cut(target, "://"); ok {
 			at := strings.IndexAny(rest, "/?")
 			switch {
@@ -33,9 +33,9 @@ func splitTarget(r *http.Request) (path, query string) {
 	return path, query
 }
 
-// unescape appends the percent-decoded bytes of s to dst, once over. "+" is a plus. ok is false when a "%" is not
-// followed by two hex digits.
-func unescape(dst []byte, s string) (_ []byte, ok bool) {
+// appendUnescaped percent-decodes s once and appends the result to dst. "+" is not decoded. ok is
+// false if a "%" is not followed by two hex digits.
+func appendUnescaped(dst []byte, s string) (_ []byte, ok bool) {
 	for {
 		at := strings.IndexByte(s, '%')
 		if at < 0 {
@@ -67,23 +67,25 @@ func unhex(b byte) (v byte, ok bool) {
 	return 0, false
 }
 
-// decodeKey appends the key that a raw piece of a target stands for to dst and checks its length.
+// decodeKey percent-decodes raw, appends the key to dst and checks its length.
 func decodeKey(dst []byte, raw string, maxKey int) ([]byte, error) {
 	if len(raw) > 3*maxKey {
-		return dst, request.CheckKeyLength(len(raw), maxKey) // each byte of a key takes three at most
+		// each key byte is at most three bytes when encoded
+		return dst, request.CheckKeyLength(len(raw), maxKey)
 	}
-	key, ok := unescape(dst, raw)
+	key, ok := appendUnescaped(dst, raw)
 	if !ok {
-		return dst, badRequest("the key has a bad percent-encoding")
+		return dst, badRequest("the key has invalid percent-encoding")
 	}
 	return key, request.CheckKeyLength(len(key)-len(dst), maxKey)
 }
 
-// appendEscapedKey appends the key as it stands in a URL's path. A slash stays raw as long as every segment it makes
-// is an ordinary one. With an empty or dot segment in the key all slashes are encoded, and the keys "." and ".." too,
-// so that no client or proxy that resolves the URL (RFC 3986 §5.2.4) can arrive at another key.
+// appendEscapedKey appends key, escaped for a URL path. Slashes are left unescaped unless the key
+// has an empty or dot segment. In that case all slashes are escaped, as are the keys "." and "..",
+// so that a client or proxy that resolves the URL (RFC 3986 §5.2.4) cannot arrive at a different
+// key.
 func appendEscapedKey(dst, key []byte) []byte {
-	plain := ordinarySegments(key)
+	plain := hasOrdinarySegments(key)
 	dots := string(key) == "." || string(key) == ".."
 	for _, b := range key {
 		switch {
@@ -102,8 +104,8 @@ func appendEscapedKey(dst, key []byte) []byte {
 
 func upperHex(n byte) byte { return "0123456789ABCDEF"[n] }
 
-// ordinarySegments says that no segment between slashes is empty, "." or "..".
-func ordinarySegments(key []byte) bool {
+// hasOrdinarySegments reports whether no slash-separated segment of key is empty, "." or "..".
+func hasOrdinarySegments(key []byte) bool {
 	start := 0
 	for i := 0; i <= len(key); i++ {
 		if i < len(key) && key[i] != '/' {
@@ -118,8 +120,8 @@ func ordinarySegments(key []byte) bool {
 	return true
 }
 
-// reserved says that a word cannot be the root short form of a key.
-func reserved(segment string) bool {
+// isReservedWord reports whether segment cannot be used as a key in the short form /{key}.
+func isReservedWord(segment string) bool {
 	switch segment {
 	case "v1", "health", "livez", "readyz", "metrics", "verify", "cluster", "checkpoint", "tile", "debug", "ui":
 		return true

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// oddKeys are raw targets behind /v1/kv/ and the keys they stand for.
+// oddKeys maps raw targets after /v1/kv/ to the keys that they denote.
 var oddKeys = map[string]string{
 	"a":                   "a",
 	"a/b":                 "a/b",
@@ -36,7 +36,7 @@ var oddKeys = map[string]string{
 	"%2525":               "%25",
 	"%2Fa":                "/a",
 	"caf%C3%A9":           "café",
-	"cafe%CC%81":          "cafe\u0301", // not the same key as the one before
+	"cafe%CC%81":          "cafe\u0301", // a different key from the previous one
 	";a=b":                ";a=b",
 	"a%3Fb%23c":           "a?b#c",
 	"a#b":                 "a#b",
@@ -47,97 +47,97 @@ var oddKeys = map[string]string{
 	"%E2%80%AE":           "\u202e",
 	"v1/kv/a":             "v1/kv/a",
 	"health":              "health",
-	"%0d%0aX-Injected: 1": "", // a raw space ends the target: net/http refuses the line
+	"%0d%0aX-Injected: 1": "", // a raw space ends the target, so net/http rejects the request line
 }
 
 func TestOddTargetsAreExactKeys(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	for raw, key := range oddKeys {
 		if key == "" {
-			r.put("/v1/kv/"+raw, "v").wants(t, 400)
+			r.put("/v1/kv/"+raw, "v").wantStatus(t, 400)
 			continue
 		}
-		p := r.put("/v1/kv/"+raw, "v:"+raw).wants(t, 201)
+		p := r.put("/v1/kv/"+raw, "v:"+raw).wantStatus(t, 201)
 		last := r.model.log[len(r.model.log)-1]
 		if string(last.Key) != key {
 			t.Errorf("%q put key %q, want %q", raw, last.Key, key)
 		}
-		if p := r.get("/v1/kv/"+raw).wants(t, 200); p.body != "v:"+raw {
+		if p := r.get("/v1/kv/"+raw).wantStatus(t, 200); p.body != "v:"+raw {
 			t.Errorf("%q reads %q", raw, p.body)
 		}
-		if p := r.get("http://elsewhere/v1/kv/"+raw).wants(t, 200); p.body != "v:"+raw {
+		if p := r.get("http://elsewhere/v1/kv/"+raw).wantStatus(t, 200); p.body != "v:"+raw {
 			t.Errorf("absolute form of %q reads %q", raw, p.body)
 		}
 		location := p.header.Get("Location")
-		if p := r.get(location).wants(t, 200); p.body != "v:"+raw {
+		if p := r.get(location).wantStatus(t, 200); p.body != "v:"+raw {
 			t.Errorf("%q: location %q reads %q", raw, location, p.body)
 		}
-		if p := r.get("/v1/history/" + raw).list(t); len(p.Entries) == 0 || p.Entries[0].key() != key {
+		if p := r.get("/v1/history/" + raw).decodeList(t); len(p.Entries) == 0 || p.Entries[0].key() != key {
 			t.Errorf("history of %q: %+v", raw, p)
 		}
-		if m := r.get("/verify/"+raw).wants(t, 200).json(t); m["seq"] != float64(last.Seq) {
+		if m := r.get("/verify/"+raw).wantStatus(t, 200).decodeJSON(t); m["seq"] != float64(last.Seq) {
 			t.Errorf("verify of %q: %v", raw, m)
 		}
-		r.do("DELETE", "/v1/kv/"+raw, "").wants(t, 200)
-		r.get("/v1/kv/"+raw).problem(t, 404, codeKeyNotFound)
+		r.do("DELETE", "/v1/kv/"+raw, "").wantStatus(t, 200)
+		r.get("/v1/kv/"+raw).wantProblem(t, 404, codeKeyNotFound)
 	}
 }
 
 func TestBadTargets(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	for _, raw := range []string{"%", "%2", "%zz", "a%2", "%%30"} {
-		// net/http refuses these before us; the handler alone is asked as well.
-		r.get("/v1/kv/"+raw).wants(t, 400)
+		// net/http rejects these first, so the handler is also called directly.
+		r.get("/v1/kv/"+raw).wantStatus(t, 400)
 		req := httptest.NewRequest("GET", "/", nil)
 		req.RequestURI = "/v1/kv/" + raw
 		w := httptest.NewRecorder()
 		r.api.ServeHTTP(w, req)
-		reply{status: w.Code, header: w.Header(), body: w.Body.String()}.problem(t, 400, codeBadRequest)
+		reply{status: w.Code, header: w.Header(), body: w.Body.String()}.wantProblem(t, 400, codeBadRequest)
 	}
-	r.get("/v1/kv/").problem(t, 400, codeKeyEmpty)
-	r.put("/v1/kv/?x=1", "v").problem(t, 400, codeKeyEmpty)
-	r.get("/v1/history/").problem(t, 400, codeKeyEmpty)
-	r.get("/verify/").problem(t, 400, codeKeyEmpty)
+	r.get("/v1/kv/").wantProblem(t, 400, codeKeyEmpty)
+	r.put("/v1/kv/?x=1", "v").wantProblem(t, 400, codeKeyEmpty)
+	r.get("/v1/history/").wantProblem(t, 400, codeKeyEmpty)
+	r.get("/verify/").wantProblem(t, 400, codeKeyEmpty)
 	key := strings.Repeat("%C3", 4096)
-	r.put("/v1/kv/"+key, "v").wants(t, 201)
-	r.get("/v1/kv/"+key).wants(t, 200)
+	r.put("/v1/kv/"+key, "v").wantStatus(t, 201)
+	r.get("/v1/kv/"+key).wantStatus(t, 200)
 	for _, method := range []string{"GET", "PUT", "DELETE"} {
-		r.do(method, "/v1/kv/"+key+"a", "").problem(t, 400, codeKeyTooLong)
+		r.do(method, "/v1/kv/"+key+"a", "").wantProblem(t, 400, codeKeyTooLong)
 	}
-	r.get("/v1/kv/"+strings.Repeat("k", 200_000)).wants(t, 431)
-	r.get("/v1/kv/a", "X-Long: "+strings.Repeat("k", 200_000)).wants(t, 431)
+	r.get("/v1/kv/"+strings.Repeat("k", 200_000)).wantStatus(t, 431)
+	r.get("/v1/kv/a", "X-Long: "+strings.Repeat("k", 200_000)).wantStatus(t, 431)
 }
 
 func TestShortForm(t *testing.T) {
-	r := newRig(t, nil)
-	r.put("/greeting", "hello").wants(t, 201).has(t, "Location", "/v1/kv/greeting?seq=0")
-	r.get("/greeting?seq=0").wants(t, 200)
-	r.do("HEAD", "/greeting", "").wants(t, 200)
-	r.put("/a%2Fb", "deep").wants(t, 201)
+	r := newTestServer(t, nil)
+	r.put("/greeting", "hello").wantStatus(t, 201).wantHeaders(t, "Location", "/v1/kv/greeting?seq=0")
+	r.get("/greeting?seq=0").wantStatus(t, 200)
+	r.do("HEAD", "/greeting", "").wantStatus(t, 200)
+	r.put("/a%2Fb", "deep").wantStatus(t, 201)
 	if p := r.get("/v1/kv/a/b"); p.body != "deep" {
 		t.Errorf("/a%%2Fb wrote another key: %v", p)
 	}
-	r.put("/v1%2Fkv%2Fx", "odd").wants(t, 201)
+	r.put("/v1%2Fkv%2Fx", "odd").wantStatus(t, 201)
 	if got := string(r.model.log[2].Key); got != "v1/kv/x" {
 		t.Errorf("key %q", got)
 	}
-	r.put("/V1", "upper").wants(t, 201)
-	r.put("/..", "dots").wants(t, 201)
-	r.do("DELETE", "/..", "").wants(t, 200)
+	r.put("/V1", "upper").wantStatus(t, 201)
+	r.put("/..", "dots").wantStatus(t, 201)
+	r.do("DELETE", "/..", "").wantStatus(t, 200)
 	for _, target := range []string{"/a/", "/a/b", "//", "//a", "/v1", "/v1/", "/v1/kv", "/v1/nothing", "/health/",
 		"/debug",
 		"/debug/pprof/", "/ui", "/tile", "/verify", "/cluster", "/cluster/", "/cluster/joined", "/%76%31",
 		"/v1/nowhere", "/v1/proof/latest", "/v1/proof/range/", "/v1/admin/other", "/metrics/",
 		"/v1/kv%2Fa", "/./greeting", "/../greeting", "/v1/../greeting"} {
 		for _, method := range []string{"GET", "PUT", "POST", "DELETE"} {
-			r.do(method, target, "").problem(t, 404, codeNoRoute)
+			r.do(method, target, "").wantProblem(t, 404, codeNoRoute)
 		}
 	}
-	r.get("/checkpoint").problem(t, 404, codeNoRoute)
+	r.get("/checkpoint").wantProblem(t, 404, codeNoRoute)
 }
 
 func TestMethods(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	for target, allow := range map[string]string{
 		"/v1/kv/a":              "GET, HEAD, PUT, DELETE, OPTIONS",
 		"/a":                    "GET, HEAD, PUT, DELETE, OPTIONS",
@@ -155,18 +155,19 @@ func TestMethods(t *testing.T) {
 		"/":                     "GET, HEAD, OPTIONS",
 	} {
 		p := r.do("PATCH", target, "")
-		p.problem(t, 405, codeMethodNotAllowed)
-		p.has(t, "Allow", allow)
+		p.wantProblem(t, 405, codeMethodNotAllowed)
+		p.wantHeaders(t, "Allow", allow)
 		p = r.do("MADEUP", target, "")
-		p.problem(t, 405, codeMethodNotAllowed)
-		r.do("OPTIONS", target, "").wants(t, 204).has(t, "Allow", allow)
+		p.wantProblem(t, 405, codeMethodNotAllowed)
+		r.do("OPTIONS", target, "").wantStatus(t, 204).wantHeaders(t, "Allow", allow)
 	}
-	r.do("OPTIONS", "*", "").wants(t, 200)
-	r.get("/v1/batch").problem(t, 405, codeMethodNotAllowed)
-	r.put("/v1/range", "").problem(t, 405, codeMethodNotAllowed)
+	r.do("OPTIONS", "*", "").wantStatus(t, 200)
+	r.get("/v1/batch").wantProblem(t, 405, codeMethodNotAllowed)
+	r.put("/v1/range", "").wantProblem(t, 405, codeMethodNotAllowed)
 }
 
-// A key survives being written as we escape it, and being written with any mix of raw and encoded bytes.
+// A key survives a round trip both with the server's escaping and with any mix of raw and escaped
+// bytes.
 func TestKeyRoundTrip(t *testing.T) {
 	m := newModel()
 	api := New(Options{Backend: Always(m)})
@@ -197,7 +198,7 @@ func TestKeyRoundTrip(t *testing.T) {
 	})
 }
 
-// What we put into Location comes out of a client's URL resolution as it went in.
+// A Location header is unchanged by a client's URL resolution.
 func TestEscapedKeySurvivesResolution(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		key := rapid.SliceOfN(rapid.OneOf(rapid.Byte(), rapid.SampledFrom([]byte("/."))), 1, 12).Draw(t, "key")
@@ -216,7 +217,7 @@ func TestEscapedKeySurvivesResolution(t *testing.T) {
 	})
 }
 
-// A request made inside the process has no request line.
+// An in-process request has no request line.
 func TestTargetWithoutRequestLine(t *testing.T) {
 	req, err := http.NewRequest("GET", "http://h/v1/kv/a%2Fb/c?seq=1", nil)
 	if err != nil {

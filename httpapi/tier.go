@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// tierHealthJSON is how the cold tier is, in /health.
+// tierHealthJSON is the cold tier's status in /health.
 type tierHealthJSON struct {
 	Store   string `json:"store"`
 	Usable  bool   `json:"usable"`
@@ -19,8 +19,8 @@ type tierHealthJSON struct {
 	Runbook string `json:"runbook,omitempty"`
 }
 
-// tierHealthOf is nil for a node without a cold tier. A problem of the store is none of the node: what is here is
-// served, and written, as before.
+// tierHealthOf returns nil if the node has no cold tier. An object store problem does not make the
+// node unhealthy, because local reads and writes still work.
 func tierHealthOf(s nodeapi.TierStatus) *tierHealthJSON {
 	if s.Store == "" {
 		return nil
@@ -28,21 +28,21 @@ func tierHealthOf(s nodeapi.TierStatus) *tierHealthJSON {
 	return &tierHealthJSON{s.Store, s.Usable, s.Problem, runbook.OfTier(s.Problem).LinkFor(s.Problem)}
 }
 
-// tierStatusJSON is the answer of GET /v1/admin/tier.
+// tierStatusJSON is the response to GET /v1/admin/tier.
 type tierStatusJSON struct {
 	Store  string `json:"store"`
 	Report string `json:"report"`
 	Usable bool   `json:"usable"`
-	// Problem says why nothing is uploaded or evicted at the moment.
+	// Problem explains why nothing is being uploaded or evicted.
 	Problem           string  `json:"problem,omitempty"`
-	Waiting           int     `json:"waiting"` // segments that are due and have no object yet
+	Waiting           int     `json:"waiting"` // segments that are eligible but not uploaded yet
 	WaitingBytes      uint64  `json:"waiting_bytes"`
 	WaitingAgeSeconds float64 `json:"waiting_age_seconds"`
 	LocalSegments     int     `json:"local_segments"`
 	LocalBytes        uint64  `json:"local_bytes"`
 	ColdSegments      int     `json:"cold_segments"`
 	ColdBytes         uint64  `json:"cold_bytes"`
-	Published         uint64  `json:"published"` // tree size of the newest archive
+	Published         uint64  `json:"published"` // tree size of the latest published archive
 	PublishedAt       string  `json:"published_at,omitempty"`
 }
 
@@ -56,8 +56,8 @@ func tierStatusOf(s nodeapi.TierStatus) tierStatusJSON {
 	return out
 }
 
-// tierDigest is nil for a node without a cold tier.
-func tierDigest(s nodeapi.TierStatus) *tierStatusJSON {
+// tierSummary returns nil if the node has no cold tier.
+func tierSummary(s nodeapi.TierStatus) *tierStatusJSON {
 	if s.Store == "" {
 		return nil
 	}
@@ -65,22 +65,23 @@ func tierDigest(s nodeapi.TierStatus) *tierStatusJSON {
 	return &out
 }
 
-// tierStatus answers GET /v1/admin/tier, from what this node knows; the store is not asked.
+// getTierStatus serves GET /v1/admin/tier from local state, without contacting the object store.
 func (h adminHandler) getTierStatus(c *call) error {
-	s := tierDigest(h.backend.TierStatus())
+	s := tierSummary(h.backend.TierStatus())
 	if s == nil {
 		return noColdTier()
 	}
 	return c.resp.encodeJSON(http.StatusOK, s)
 }
 
-// tier answers POST /v1/admin/tier. It takes as long as the uploads do; the client's leaving ends the wait.
+// runTiering serves POST /v1/admin/tier. It blocks until the uploads finish or the client
+// disconnects.
 func (h adminHandler) runTiering(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	evict, err := q.flag("evict")
+	evict, err := q.getBool("evict")
 	if err != nil {
 		return err
 	}
@@ -95,20 +96,21 @@ func (h adminHandler) runTiering(c *call) error {
 		EvictedBytes  uint64   `json:"evicted_bytes"`
 		Published     uint64   `json:"published"`
 		Waiting       int      `json:"waiting"`
-	}{list(r.Uploaded), r.UploadedBytes, list(r.Evicted), r.EvictedBytes, r.Published, r.Waiting})
+	}{emptyIfNil(r.Uploaded), r.UploadedBytes, emptyIfNil(r.Evicted), r.EvictedBytes, r.Published, r.Waiting})
 }
 
-// findingJSON is what the scrubber found wrong.
+// findingJSON is a problem found by a scrub.
 type findingJSON struct {
 	Segment  string `json:"segment"`
-	File     string `json:"file"` // a path or an object
+	File     string `json:"file"` // a file path or an object name
 	Offset   int64  `json:"offset"`
 	Reason   string `json:"reason"`
 	Repaired bool   `json:"repaired"`
-	From     string `json:"from,omitempty"` // where the good copy was
+	From     string `json:"from,omitempty"` // source of the repair
 }
 
-// scrub answers POST /v1/admin/scrub, once all copies that this node has were read and checked.
+// runScrub serves POST /v1/admin/scrub. It responds after all of this node's copies have been
+// verified.
 func (h adminHandler) runScrub(c *call) error {
 	r, err := h.backend.Scrub(c.req.Context())
 	if err != nil {
@@ -128,8 +130,8 @@ func (h adminHandler) runScrub(c *call) error {
 	}{r.Segments, r.Objects, r.Bytes, findings, r.SkippedObjects})
 }
 
-// list is ids as JSON has them: never null.
-func list(ids []string) []string {
+// emptyIfNil returns ids, or an empty slice if ids is nil, so that it is never encoded as null.
+func emptyIfNil(ids []string) []string {
 	if ids == nil {
 		return []string{}
 	}
@@ -138,23 +140,23 @@ func list(ids []string) []string {
 
 func noColdTier() *problem {
 	return &problem{status: http.StatusConflict, code: codeNoColdTier,
-		detail: "this node has no cold tier: tier.backend is none, or it is one of several members and no store is named that " +
-			"all of them reach; set tier.backend, tier.dir or tier.s3"}
+		detail: "this node has no cold tier: tier.backend is none, or the cluster has several members " +
+			"and no object store that all of them can reach; set tier.backend, tier.dir or tier.s3"}
 }
 
-// coldProblem is the answer to a request that needs bytes which are in the object store only, and did not come. It says
-// nothing of whether there is such a key. nil when err is something else.
+// coldProblem returns the problem for a failure to read data that exists only in the object store,
+// or nil for any other error. The problem does not indicate whether the key exists.
 func coldProblem(err error) *problem {
 	var unavailable *objstore.UnavailableError
 	var cold *ledger.ColdError
 	p := &problem{status: http.StatusBadGateway, code: codeCold, cause: err,
-		detail: "what was asked for is in the object store, which cannot be read now; what is here is served as before"}
+		detail: "the requested data is in the object store, which is unavailable; local data is still served"}
 	switch {
 	case errors.As(err, &unavailable):
 		p.retryAfter = unavailable.RetryAfter
 		if unavailable.Timeout {
 			p.status = http.StatusGatewayTimeout
-			p.detail = "what was asked for is in the object store, which did not answer in time; what is here is served as before"
+			p.detail = "the requested data is in the object store, which timed out; local data is still served"
 		}
 	case errors.Is(err, objstore.ErrUnavailable), errors.As(err, &cold):
 	default:
@@ -163,7 +165,8 @@ func coldProblem(err error) *problem {
 	return p
 }
 
-// storeProblem is for the routes of operators, who are told what the store said, and what to do about it.
+// storeProblem converts an object store error to a problem for operators, which includes the
+// store's message and a remedy.
 func storeProblem(err error) error {
 	var unused *nodeapi.TierError
 	var of *objstore.Error
@@ -178,7 +181,7 @@ func storeProblem(err error) error {
 		detail: err.Error() + objstore.Advice(err)}
 }
 
-// retrySeconds is a wait as Retry-After says it (RFC 9110 §10.2.3): whole seconds, rounded up.
+// retrySeconds converts d to a Retry-After value (RFC 9110 §10.2.3): whole seconds, rounded up.
 func retrySeconds(d time.Duration) uint64 {
 	return uint64((d + time.Second - 1) / time.Second)
 }

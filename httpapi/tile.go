@@ -7,15 +7,15 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// tile answers /tile/…: the tiles of C2SP tlog-tiles, and the entries that go with them, for every size up to that of the newest signed
-// checkpoint. What was served once is the same for good.
+// getTile serves /tile/…: the C2SP tlog-tiles tiles and entry bundles for every size up to the
+// latest signed checkpoint. A tile never changes once it has been served.
 func (h proofHandler) getTile(c *call) error {
 	t, err := merkle.ParseTilePath("tile/" + c.req.rawKey)
 	if err != nil {
 		return noRoute()
 	}
 	if t.Level == merkle.EntryBundle && c.auth.principal != nil && !c.auth.principal.May(access.InspectAll) {
-		return lacking(c.auth.principal, []access.Need{access.InspectAll}) // an entry shows its key
+		return missingPermission(c.auth.principal, []access.Need{access.InspectAll}) // entries reveal their keys
 	}
 	q, err := c.req.parseQuery()
 	if err != nil {
@@ -29,7 +29,7 @@ func (h proofHandler) getTile(c *call) error {
 		if err := c.read.checkDecided(nil, nil); err != nil {
 			return err
 		}
-		return unsigned("this server knows of no signed checkpoint that has this tile")
+		return notSigned("this server has no signed checkpoint that covers this tile")
 	}
 	if t.Level == merkle.EntryBundle {
 		err = h.readBundle(c, t)
@@ -42,7 +42,7 @@ func (h proofHandler) getTile(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.resp.w.Header()["Cache-Control"] = c.cachePolicy().forever
+	c.resp.w.Header()["Cache-Control"] = c.cachePolicy().immutable
 	c.resp.head.add("Content-Type", "application/octet-stream")
 	c.resp.send(http.StatusOK, c.resp.out)
 	return nil

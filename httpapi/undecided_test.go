@@ -5,17 +5,17 @@ import (
 	"testing"
 )
 
-// A node that has started again may lack writes that it answered with before: a read of its own state alone does not deny them,
-// and answers whatever else it is asked.
+// A restarted node may lack writes that it served before. A local read must not deny that they
+// exist, but all other local reads succeed.
 func TestStaleReadsDoNotDenyWhatIsUndecided(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	check := func(size string, wants map[string]int) {
 		t.Helper()
 		for target, status := range wants {
 			if status == 503 {
-				r.get(target).problem(t, 503, codeNotReady)
+				r.get(target).wantProblem(t, 503, codeNotReady)
 			} else {
-				r.get(target).wants(t, status)
+				r.get(target).wantStatus(t, status)
 			}
 			if t.Failed() {
 				t.Fatalf("%s, ledger with %s", target, size)
@@ -31,8 +31,8 @@ func TestStaleReadsDoNotDenyWhatIsUndecided(t *testing.T) {
 		"/v1/range?consistency=stale":     503,
 		"/v1/entries?consistency=stale":   503,
 	})
-	r.do("PUT", "/v1/kv/a", "1").wants(t, 201)
-	r.do("PUT", "/v1/kv/z", "2").wants(t, 201)
+	r.do("PUT", "/v1/kv/a", "1").wantStatus(t, 201)
+	r.do("PUT", "/v1/kv/z", "2").wantStatus(t, 201)
 	check("two entries", map[string]int{
 		"/v1/kv/a?consistency=stale":                       200,
 		"/v1/kv/never?consistency=stale":                   404,
@@ -40,7 +40,7 @@ func TestStaleReadsDoNotDenyWhatIsUndecided(t *testing.T) {
 		"/v1/kv/m/lost?consistency=stale&seq=2":            503,
 		"/v1/kv/m/lost?consistency=stale&seq=1":            404,
 		"/v1/kv/m/lost?consistency=stale&as_of_seq=1":      404,
-		"/v1/kv/m/lost":                                    404, // a leader was asked
+		"/v1/kv/m/lost":                                    404, // linearizable, so the leader was consulted
 		"/v1/kv/m/lost?consistency=stale&max_staleness=1s": 404,
 		"/v1/history/m/lost?consistency=stale":             503,
 		"/v1/history/a?consistency=stale":                  200,

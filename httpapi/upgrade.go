@@ -7,7 +7,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// upgradeJSON is how far an upgrade is, in /cluster/status.
+// upgradeJSON is the upgrade progress in /cluster/status.
 type upgradeJSON struct {
 	State    string        `json:"state"`
 	Target   uint16        `json:"target_level"`
@@ -29,9 +29,10 @@ func upgradeOf(u nodeapi.Upgrade) upgradeJSON {
 	return out
 }
 
-// confirmUpgrade answers POST /cluster/upgrade/confirm. It cannot be undone, so a body that asks for anything is refused.
+// confirmUpgrade serves POST /cluster/upgrade/confirm. The operation is irreversible, so a body
+// with any fields is rejected.
 func (h clusterHandler) confirmUpgrade(c *call) error {
-	body, err := c.body.readAll(maxChangeBody, func() error { return badRequest("a confirmation has no body") })
+	body, err := c.body.readAll(maxChangeBody, func() error { return badRequest("an upgrade confirmation must not have a body") })
 	if err == nil && len(body) > 0 {
 		err = request.DecodeObject(body, func(*request.Scanner, string) (bool, error) { return false, nil })
 	}

@@ -13,14 +13,14 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// verify answers /verify/<key>: a proof that was checked here before it goes out.
+// proveInclusion serves /verify/<key>. It verifies the proof before sending it.
 func (h proofHandler) proveInclusion(c *call) error {
 	key, q, sel, err := c.parseVersionRequest()
 	if err != nil {
 		return err
 	}
 	if sel.Kind != ledger.Newest && sel.Kind != ledger.BySeq {
-		return badRequest("a proof is for the newest version, or for one picked by seq")
+		return badRequest("this route proves only the newest version or a version selected by seq")
 	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
@@ -38,22 +38,22 @@ func (h proofHandler) proveInclusion(c *call) error {
 	return nil
 }
 
-// checkProof does what a client does, with the same code: record, leaf, and the way from the leaf to both roots. A
-// proof that fails means that stored hashes or records are damaged.
+// checkProof verifies p with the same code that a client uses: the record, the leaf hash, and the
+// paths from the leaf to both roots. A failure means that stored hashes or records are corrupt.
 func checkProof(p *ledger.Proof, key []byte) (tlog.Record, error) {
-	damaged := func(what string) error { return &vfs.CorruptError{File: "ledger tree", Reason: what} }
+	corrupt := func(what string) error { return &vfs.CorruptError{File: "ledger tree", Reason: what} }
 	record, err := tlog.ParseRecord(p.Record)
 	if err != nil {
-		return record, damaged("the record does not parse: " + err.Error())
+		return record, corrupt("cannot parse the record: " + err.Error())
 	}
 	if !bytes.Equal(record.Key, key) || record.Seq != p.Entry.Seq {
-		return record, damaged("the record is of another entry")
+		return record, corrupt("the record belongs to a different entry")
 	}
 	if merkle.LeafHash(p.Record) != p.Leaf {
-		return record, damaged("the leaf hash is not the record's")
+		return record, corrupt("the leaf hash does not match the record")
 	}
 	if err := merkle.VerifyInclusion(p.Leaf, record.Seq, p.TreeSize, p.Inclusion, p.Root); err != nil {
-		return record, damaged("ledger proof: " + err.Error())
+		return record, corrupt("ledger proof: " + err.Error())
 	}
 	if s := p.Segment; s != nil {
 		if err := merkle.VerifyInclusion(p.Leaf, s.Ordinal, s.Entries, s.Inclusion, s.Root); err != nil {
@@ -103,20 +103,21 @@ func appendProof(dst []byte, p *ledger.Proof, record *tlog.Record) []byte {
 	return append(dst, "}\n"...)
 }
 
-// consistencyProof answers /v1/proof/consistency. Without to, it is to the ledger's present size.
+// proveConsistency serves /v1/proof/consistency. The to parameter defaults to the current size of
+// the ledger.
 func (h proofHandler) proveConsistency(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
-	from, ok, err := q.number("from")
+	from, ok, err := q.getUint("from")
 	if err != nil {
 		return err
 	}
 	if !ok {
-		return badRequest("from is the smaller ledger size")
+		return badRequest("from is required: the earlier size of the ledger")
 	}
-	to, ok, err := q.number("to")
+	to, ok, err := q.getUint("to")
 	if err != nil {
 		return err
 	}
@@ -133,7 +134,7 @@ func (h proofHandler) proveConsistency(c *call) error {
 		}
 	}
 	if from > to || to > size {
-		return badRequest("from is at most to, and to at most the ledger's size, which is " + strconv.FormatUint(size, 10))
+		return badRequest("from must not exceed to, and to must not exceed the size of the ledger, which is " + strconv.FormatUint(size, 10))
 	}
 	fromRoot, toRoot, proof, err := h.backend.Consistency(from, to)
 	if err != nil {

@@ -13,32 +13,33 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// watching is a watch under way. Its walk is paused while it waits for its client, and it has none while it waits for entries.
-type watching struct {
+// watchStream is an open watch. Its walk is paused while it waits for the client, and it has no
+// walk while it waits for entries.
+type watchStream struct {
 	h      streamHandler
 	c      *call
 	filter request.Filter
-	sse    bool // Server-Sent Events; else NDJSON
+	sse    bool // Server-Sent Events instead of NDJSON
 	out    listWriter
-	unsent bool // something is in out, or in the buffers of net/http
+	unsent bool // out or the buffers of net/http hold data
 
-	next   uint64 // all wanted entries below it are sent, or in out
-	beat   *time.Ticker
-	doubts int // signs of life in a row at which no majority has confirmed this node's state
+	next           uint64 // all matching entries below this seq have been sent or are in out
+	heartbeat      *time.Ticker
+	failedBarriers int // consecutive heartbeats at which the read barrier failed
 }
 
-var errGone = errors.New("the client has gone")
+var errDisconnected = errors.New("the client disconnected")
 
-// watch answers /v1/watch.
+// serveWatch serves /v1/watch.
 func (h streamHandler) serveWatch(c *call) error {
 	w, err := h.prepareWatch(c)
 	if err != nil {
 		return err
 	}
-	if err := h.watches.take(); err != nil {
+	if err := h.watches.acquire(); err != nil {
 		return err
 	}
-	defer h.watches.leave()
+	defer h.watches.release()
 	media := mediaNDJSON
 	if w.sse {
 		media = "text/event-stream"
@@ -48,32 +49,33 @@ func (h streamHandler) serveWatch(c *call) error {
 	if c.resp.startStreaming(media) != nil || c.req.Method == http.MethodHead {
 		return nil
 	}
-	if err := w.follow(); !errors.Is(err, errGone) && c.req.Context().Err() == nil {
-		w.frame("event: end\ndata: ")
+	if err := w.followEntries(); !errors.Is(err, errDisconnected) && c.req.Context().Err() == nil {
+		w.addFraming("event: end\ndata: ")
 		w.out.buf = h.appendEnd(c, w.out.buf, err, w.next)
-		w.frame("\n")
-		_ = w.out.spill() // there is nobody else to tell
+		w.addFraming("\n")
+		_ = w.out.flushBuffer() // the client may already be gone
 	}
-	c.resp.extendWriteDeadline() // for what net/http sends at the end
+	c.resp.extendWriteDeadline() // for the final write by net/http
 	return nil
 }
 
-// prepareWatch reads the request, and finds where the watch begins.
-func (h streamHandler) prepareWatch(c *call) (*watching, error) {
+// prepareWatch parses the request and determines where the watch starts.
+func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return nil, err
 	}
-	w := &watching{h: h, c: c, sse: !c.resp.negotiate(mediaNDJSON)}
-	// A piece that is not full yet has room for one more small entry. Such pieces do not draw on the budget: seats bound them.
-	w.out = listWriter{c: c, ndjson: true, sent: true, room: 2 * watchPiece}
+	w := &watchStream{h: h, c: c, sse: !c.resp.negotiate(mediaNDJSON)}
+	// A chunk that is not yet full has space for one more small entry. Such chunks reserve no
+	// memory, because MaxWatches bounds them.
+	w.out = listWriter{c: c, ndjson: true, sent: true, capacity: 2 * watchChunkSize}
 	if w.filter, err = parseFeedFilter(c, &q); err != nil {
 		return nil, err
 	}
 	if w.filter.To != nil {
-		return nil, badRequest("a watch has no end; /v1/entries takes to_time")
+		return nil, badRequest("a watch does not support to_time; use /v1/entries")
 	}
-	keysOnly, err := q.flag("keys_only")
+	keysOnly, err := q.getBool("keys_only")
 	if err != nil {
 		return nil, err
 	}
@@ -88,29 +90,30 @@ func (h streamHandler) prepareWatch(c *call) (*watching, error) {
 	if !given && w.filter.From == nil {
 		from = h.backend.NextSeq()
 	}
-	w.next, err = skipEarly(h.backend, &w.filter, from)
+	w.next, err = seekFromTime(h.backend, &w.filter, from)
 	return w, err
 }
 
-// watchFrom returns the first seq that is asked for. A browser that connects again repeats its query, so Last-Event-ID beats from.
+// parseWatchStart returns the first seq that is requested. A browser repeats its query when it
+// reconnects, so Last-Event-ID takes precedence over from.
 func parseWatchStart(c *call, q *query) (from uint64, given bool, err error) {
-	from, given, err = q.number("from")
+	from, given, err = q.getUint("from")
 	if id := c.req.Header.Get("Last-Event-Id"); id != "" && err == nil {
 		last, err := strconv.ParseUint(id, 10, 63)
 		if err != nil {
-			return 0, false, badRequest("Last-Event-ID is the seq of the last entry that was seen")
+			return 0, false, badRequest("Last-Event-ID must be the seq of the last entry received")
 		}
 		return last + 1, true, nil
 	}
 	return from, given, err
 }
 
-// follow sends entries as they come, and returns why it has ceased to.
-func (w *watching) follow() error {
+// followEntries sends entries as they are committed, and returns the reason why it stopped.
+func (w *watchStream) followEntries() error {
 	watcher := w.h.hub.Watch(string(w.filter.Prefix), w.next)
 	defer watcher.Close()
-	w.beat = time.NewTicker(w.h.opt.Heartbeat)
-	defer w.beat.Stop()
+	w.heartbeat = time.NewTicker(w.h.opt.Heartbeat)
+	defer w.heartbeat.Stop()
 	for {
 		spans, through := watcher.Take()
 		for _, s := range spans {
@@ -119,16 +122,16 @@ func (w *watching) follow() error {
 			}
 		}
 		w.next = through
-		err := w.send()
+		err := w.flushChunk()
 		if err != nil {
 			return err
 		}
 		select {
 		case <-watcher.Woken():
-		case <-w.beat.C:
-			err = w.signOfLife()
+		case <-w.heartbeat.C:
+			err = w.sendHeartbeat()
 		case <-w.c.req.Context().Done():
-			err = errGone
+			err = errDisconnected
 		case <-w.h.closing.Done():
 			err = ledger.ErrClosed
 		}
@@ -138,24 +141,24 @@ func (w *watching) follow() error {
 	}
 }
 
-// sendSpan sends the wanted entries of a span, all but its last piece.
-func (w *watching) sendSpan(s feed.Span) error {
-	w.out.from = walkFeed(w.c, w.h.backend, s.First, s.End, &w.filter, w.out.values)
+// sendSpan sends the matching entries of a span, leaving the last chunk buffered.
+func (w *watchStream) sendSpan(s feed.Span) error {
+	w.out.walk = walkFeed(w.c, w.h.backend, s.First, s.End, &w.filter, w.out.values)
 	defer func() {
-		w.out.from.Close()
-		w.out.from = nil
+		w.out.walk.Close()
+		w.out.walk = nil
 	}()
 	for w.next = s.First; w.next < s.End; {
-		err := w.gather()
-		if len(w.out.buf) >= watchPiece || w.next < s.End {
-			err = cmp.Or(w.send(), err)
+		err := w.encodeChunk()
+		if len(w.out.buf) >= watchChunkSize || w.next < s.End {
+			err = cmp.Or(w.flushChunk(), err)
 		}
 		if err != nil {
 			return err
 		}
 		select {
-		case <-w.beat.C: // a long history may have nothing that is wanted
-			err = w.signOfLife()
+		case <-w.heartbeat.C: // a long span may have no matching entries
+			err = w.sendHeartbeat()
 		case <-w.h.closing.Done():
 			err = ledger.ErrClosed
 		default:
@@ -167,9 +170,11 @@ func (w *watching) sendSpan(s feed.Span) error {
 	return nil
 }
 
-// signOfLife keeps proxies from closing the watch. It is sent only while silence means that nothing was written: a node that is cut off
-// from the others ends its watches, unless they are stale ones. An election is over before the second look.
-func (w *watching) signOfLife() error {
+// sendHeartbeat keeps proxies from closing an idle watch. A heartbeat is sent only while silence
+// means that nothing was written, so a node that is partitioned from the quorum ends its watches,
+// unless they allow stale reads. One failed barrier is tolerated, because an election finishes
+// before the next heartbeat.
+func (w *watchStream) sendHeartbeat() error {
 	c := w.c
 	if w.h.opt.Backend() != w.h.backend {
 		return ledger.ErrRebuilding
@@ -181,12 +186,12 @@ func (w *watching) signOfLife() error {
 		ctx, cancel := context.WithTimeout(c.req.Context(), w.h.opt.Heartbeat/3)
 		defer cancel()
 		if err := w.h.backend.Barrier(ctx); err == nil {
-			w.doubts = 0
-		} else if w.doubts++; w.doubts == 2 {
+			w.failedBarriers = 0
+		} else if w.failedBarriers++; w.failedBarriers == 2 {
 			return err
 		}
 	}
-	w.frame(":\n")
+	w.addFraming(":\n")
 	w.out.buf, w.unsent = append(w.out.buf, '\n'), true
-	return w.send()
+	return w.flushChunk()
 }

@@ -31,16 +31,16 @@ type readBackend interface {
 	Signing() *sign.State
 }
 
-// barrier makes the reads that follow as fresh as the query asks.
+// awaitConsistency waits until subsequent reads meet the consistency level that q requests.
 func (rs *readState) awaitConsistency(q *query) error {
-	want, err := q.consistency()
+	want, err := q.parseConsistency()
 	if err != nil {
 		return err
 	}
 	if !want.stale {
 		return rs.backend.Barrier(rs.req.deadlineContext())
 	}
-	rs.age, rs.localOnly = rs.staleness(), !want.bounded
+	rs.age, rs.localOnly = rs.currentStaleness(), !want.bounded
 	if want.bounded {
 		if err := rs.enforceStaleness(want.maxStaleness); err != nil {
 			return err
@@ -50,8 +50,8 @@ func (rs *readState) awaitConsistency(q *query) error {
 	return rs.addAppliedHeader()
 }
 
-// applied tells how far the state is that a stale read is about to see. It is called before the read, so what is read is
-// at least that far.
+// addAppliedHeader reports the last applied seq for a stale read. It is called before the read, so
+// the data is at least that recent.
 func (rs *readState) addAppliedHeader() error {
 	next := rs.backend.NextSeq()
 	if next == 0 {
@@ -62,22 +62,23 @@ func (rs *readState) addAppliedHeader() error {
 	return nil
 }
 
-// present tells an empty ledger from none at all, of which any read is an error.
+// checkAvailable distinguishes an empty ledger from an unavailable one, for which every read fails.
 func (rs *readState) checkAvailable() error {
 	_, err := rs.backend.Exists([]byte{0})
 	return err
 }
 
-// Archive is a Backend that knows only what its ledger has published.
+// Archive is implemented by a Backend that has only the ledger's published data.
 type Archive interface{ Archived() }
 
-// mayLag says whether a read may miss writes that were acknowledged before it began.
+// canLag reports whether the read can miss writes that were acknowledged before it began.
 func (rs *readState) canLag() bool {
 	_, archive := rs.backend.(Archive)
 	return rs.localOnly || archive || rs.age.AtMost > 0
 }
 
-// undecided says that what a read finds between two keys may lack what this node answered with before it was started again.
+// checkDecided returns an error if a local read of [start, end) could miss writes that this node
+// served before it restarted.
 func (rs *readState) checkDecided(start, end []byte) error {
 	if !rs.localOnly {
 		return nil
@@ -93,9 +94,10 @@ func (rs *readState) checkDecided(start, end []byte) error {
 	return nil
 }
 
-// missing is the answer of a read that has failed with err: that a key or a version is not there is said only as far as it is known.
+// explainNotFound returns the error to send for a read that failed with err. It reports a key or
+// version as missing only to the extent that this node can know.
 func (rs *readState) explainNotFound(key []byte, sel ledger.Selector, err error) error {
-	p := classify(err, false)
+	p := classifyError(err, false)
 	if p.status != http.StatusNotFound {
 		return err
 	}
@@ -106,9 +108,9 @@ func (rs *readState) explainNotFound(key []byte, sel ledger.Selector, err error)
 		}
 	}
 	switch {
-	case p.hasSeq: // that the key was deleted then stays true
+	case p.hasSeq: // the deletion at that seq remains a fact
 	case !settled && rs.canLag():
-		p.detail = "the entries that are known here hold no such version; the ledger may be further"
+		p.detail = "this server has no such version, but it may be behind the ledger"
 	case !settled && sel.Kind == ledger.BySeq:
 		p.detail = "the ledger has no entry with that seq yet"
 	case sel.Kind == ledger.AsOfSeq:

@@ -21,8 +21,9 @@ func streamOf(body io.Reader) *http.Request {
 	return r
 }
 
-// TestStalledClientsLeaveRoom: watches and streams that are not read cannot keep a put from the budget.
-func TestStalledClientsLeaveRoom(t *testing.T) {
+// TestStalledClientsDoNotStarvePuts checks that unread watches and streams cannot exhaust the
+// budget that a put needs.
+func TestStalledClientsDoNotStarvePuts(t *testing.T) {
 	for name, request := range map[string]func() *http.Request{
 		"watches": func() *http.Request { return httptest.NewRequest("GET", "/v1/watch?from=0", nil) },
 		"streams": func() *http.Request { return streamOf(strings.NewReader(strings.Repeat("x\n", 2000))) },
@@ -34,7 +35,7 @@ func TestStalledClientsLeaveRoom(t *testing.T) {
 				api := New(Options{Backend: Always(m), MaxInflightBytes: 2 << 20, BudgetWait: time.Second / 10})
 				var clients sync.WaitGroup
 				for range 12 {
-					clients.Go(func() { api.ServeHTTP(sluggish{httptest.NewRecorder(), 20 * time.Second}, request()) })
+					clients.Go(func() { api.ServeHTTP(slowWriter{httptest.NewRecorder(), 20 * time.Second}, request()) })
 					<-time.After(time.Second / 2)
 				}
 				answer := httptest.NewRecorder()
@@ -48,14 +49,15 @@ func TestStalledClientsLeaveRoom(t *testing.T) {
 	}
 }
 
-// TestResultsThatWereSentHoldNothing: the client may take results while their committer waits for the budget.
-func TestResultsThatWereSentHoldNothing(t *testing.T) {
+// TestSentResultsReleaseMemory covers a client that reads results while the committer is waiting
+// for the budget.
+func TestSentResultsReleaseMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := New(Options{Backend: Always(newModel())})
-		all := claim(t, api, api.opt.MaxInflightBytes)
-		q := results{claim: new(api.budget.Unread())}
+		all := claimBudget(t, api, api.opt.MaxInflightBytes)
+		q := resultQueue{claim: new(api.budget.Unread())}
 		added := make(chan error)
-		go func() { added <- q.add(t.Context(), []result{{failure: make([]byte, 2*smallBytes)}}) }()
+		go func() { added <- q.add(t.Context(), []streamResult{{failure: make([]byte, 2*smallBytes)}}) }()
 		synctest.Wait()
 		q.next()
 		all.Release()
@@ -65,13 +67,13 @@ func TestResultsThatWereSentHoldNothing(t *testing.T) {
 	})
 }
 
-// hooked is a node that does something before each write of a stream.
-type hooked struct {
+// hookedBackend calls a function before each stream write.
+type hookedBackend struct {
 	*model
 	before func()
 }
 
-func (b hooked) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
+func (b hookedBackend) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	b.before()
 	return b.model.WriteAll(ctx, cmds)
 }
@@ -83,44 +85,46 @@ func (p *panicsOnce) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// TestPanicEndsOnlyItsStream: net/http recovers no panic of the reader or the committer.
+// TestPanicEndsOnlyItsStream covers panics in the reader and the committer, which net/http does not
+// recover.
 func TestPanicEndsOnlyItsStream(t *testing.T) {
-	api := New(Options{Backend: Always(hooked{newModel(), func() { panic("a bug") }})})
+	api := New(Options{Backend: Always(hookedBackend{newModel(), func() { panic("a bug") }})})
 	for _, body := range []io.Reader{strings.NewReader(putLine("a", "")), &panicsOnce{}} {
 		answer := httptest.NewRecorder()
 		api.ServeHTTP(answer, streamOf(body))
 		if got := answer.Body.String(); !strings.Contains(got, "outcome_unknown") || !strings.Contains(got, `"resume":0`) || api.budget.Held() != 0 {
-			t.Errorf("%d bytes are held behind %s", api.budget.Held(), got)
+			t.Errorf("%d bytes are still held after %s", api.budget.Held(), got)
 		}
 	}
 }
 
-// pipes is a listener in memory.
-type pipes chan net.Conn
+// pipeListener is an in-memory listener.
+type pipeListener chan net.Conn
 
-func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }
-func (p pipes) Close() error   { close(p); return nil }
+func (p pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
+func (p pipeListener) Close() error   { close(p); return nil }
 
-func (p pipes) Accept() (net.Conn, error) {
+func (p pipeListener) Accept() (net.Conn, error) {
 	if conn, ok := <-p; ok {
 		return conn, nil
 	}
 	return nil, net.ErrClosed
 }
 
-func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
+func (p pipeListener) dial(context.Context, string, string) (net.Conn, error) {
 	near, far := net.Pipe()
 	p <- far
 	return near, nil
 }
 
-// TestSlowCommitIsNotTheClientsPause: in HTTP/2 a deadline ends a body also while nobody reads it.
-func TestSlowCommitIsNotTheClientsPause(t *testing.T) {
+// TestSlowCommitDoesNotTimeOutClient covers HTTP/2, where a read deadline ends a body even while
+// the server is not reading it.
+func TestSlowCommitDoesNotTimeOutClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := New(Options{Backend: Always(hooked{newModel(), func() { <-time.After(20 * time.Second) }})}).Server()
+		server := New(Options{Backend: Always(hookedBackend{newModel(), func() { <-time.After(20 * time.Second) }})}).Server()
 		server.Protocols = new(http.Protocols)
 		server.Protocols.SetUnencryptedHTTP2(true)
-		listener := make(pipes)
+		listener := make(pipeListener)
 		go server.Serve(listener)
 		defer server.Close()
 		client := http.Client{Transport: &http.Transport{Protocols: server.Protocols, DialContext: listener.dial}}

@@ -11,7 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// keyChanges answers /checkpoint/key/changes: the signed notes by which whoever trusts an old key finds the one of today.
+// getKeyChanges serves /checkpoint/key/changes. It returns the signed notes that lead from an old
+// verifier key to the current one.
 func (h proofHandler) getKeyChanges(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
@@ -27,10 +28,10 @@ func (h proofHandler) getKeyChanges(c *call) error {
 	c.resp.w.Header()["Cache-Control"] = c.resp.fixed.noCache
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Changes []string `json:"changes"`
-	}{list(changes)})
+	}{emptyIfNil(changes)})
 }
 
-// rotateSigningKey answers POST /v1/admin/signing/rotate.
+// rotateSigningKey serves POST /v1/admin/signing/rotate.
 func (h keysHandler) rotateSigningKey(c *call) error {
 	body, err := c.body.readKeyBody()
 	if err != nil {
@@ -47,7 +48,7 @@ func (h keysHandler) rotateSigningKey(c *call) error {
 		return signingProblem(err)
 	}
 	c.auth.subject = done.Key
-	_, _ = c.read.awaitCheckpoint(done.Seq) // the key is the ledger's, whether its first checkpoint comes in time or not
+	_, _ = c.read.awaitCheckpoint(done.Seq) // the rotation is valid even if its first checkpoint is late
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Key             string    `json:"key"`
 		Seq             uint64    `json:"seq"`
@@ -55,7 +56,7 @@ func (h keysHandler) rotateSigningKey(c *call) error {
 	}{done.Key, done.Seq, done.PreviousUntil.UTC().Truncate(time.Second)})
 }
 
-// decodeReplacement reads the body of a rotation, which may be empty.
+// decodeReplacement parses the optional body of a signing key rotation.
 func decodeReplacement(body []byte) (nodeapi.KeyReplacement, error) {
 	r := nodeapi.KeyReplacement{KeepOld: defaultOverlap}
 	if len(body) == 0 {
@@ -79,21 +80,22 @@ func decodeReplacement(body []byte) (nodeapi.KeyReplacement, error) {
 	return r, err
 }
 
-// scanVerifier reads a public key. Any other text stays out of the message, since it may be a private key.
+// scanVerifier parses a verifier key. Invalid input is not echoed in the error, because it may be a
+// private key.
 func scanVerifier(s *request.Scanner, name string) (string, error) {
 	text, err := s.Text()
 	if text = strings.TrimSpace(text); err == nil && !sign.IsVerifier(text) {
-		err = s.Errorf("%s is a public key, origin+hash+base64", name)
+		err = s.Errorf("%s must be a public key of the form origin+hash+base64", name)
 	}
 	return text, err
 }
 
-// signingProblem is the answer to a rotation that was refused.
+// signingProblem converts the error from a rejected rotation to a problem.
 func signingProblem(err error) error {
-	var refused *nodeapi.ChangeError
+	var rejected *nodeapi.ChangeError
 	switch {
-	case errors.As(err, &refused) && refused.Problem == nodeapi.Conflict:
-		return &problem{status: http.StatusConflict, code: codeSigningConflict, detail: refused.Reason}
+	case errors.As(err, &rejected) && rejected.Problem == nodeapi.Conflict:
+		return &problem{status: http.StatusConflict, code: codeSigningConflict, detail: rejected.Reason}
 	case errors.As(err, new(*nodeapi.KeyElsewhereError)), errors.Is(err, sign.ErrNoSigner):
 		return &problem{status: http.StatusConflict, code: codeSigningConflict, detail: err.Error()}
 	}

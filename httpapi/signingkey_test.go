@@ -40,21 +40,23 @@ func TestDecodeReplacement(t *testing.T) {
 	}
 }
 
-// lagging is a member that learns of a new key at its next barrier.
-type lagging struct {
+// laggingMember learns of a new signing key at its next barrier.
+type laggingMember struct {
 	*model
 	key string
 }
 
-func (b *lagging) Signing() *sign.State { return &sign.State{Keys: []sign.Public{{Verifier: b.key}}} }
+func (b *laggingMember) Signing() *sign.State {
+	return &sign.State{Keys: []sign.Public{{Verifier: b.key}}}
+}
 
-func (b *lagging) Barrier(context.Context) error {
+func (b *laggingMember) Barrier(context.Context) error {
 	b.key = "new"
 	return nil
 }
 
 func TestLaggingMemberShowsTheNewKey(t *testing.T) {
-	if got := ask(New(Options{Backend: Always(&lagging{newModel(), "old"})}), "GET /checkpoint/key", ""); got.body != "new\n" {
+	if got := doRequest(New(Options{Backend: Always(&laggingMember{newModel(), "old"})}), "GET /checkpoint/key", ""); got.body != "new\n" {
 		t.Errorf("status %d: %s", got.status, got.body)
 	}
 }

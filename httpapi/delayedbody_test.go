@@ -11,13 +11,13 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// heldBody is a body of which nothing comes until something has happened.
-type heldBody struct {
+// delayedBody is a request body that delivers no data until a hook has run.
+type delayedBody struct {
 	io.Reader
 	first func()
 }
 
-func (b *heldBody) Read(p []byte) (int, error) {
+func (b *delayedBody) Read(p []byte) (int, error) {
 	if b.first != nil {
 		b.first()
 		b.first = nil
@@ -25,22 +25,23 @@ func (b *heldBody) Read(p []byte) (int, error) {
 	return b.Reader.Read(p)
 }
 
-// TestHeldBody: a request whose body is held back is judged by the keys of when it is whole. Else one that was begun in time would
-// outlive the end of its key, or the time in which the ledger was open, and remove members.
-func TestHeldBody(t *testing.T) {
+// TestDelayedBody checks that a request is authorized against the access keys in effect when its
+// body is complete. Otherwise a request that started in time could outlast its access key, or the
+// period in which the ledger was unprotected, and remove members.
+func TestDelayedBody(t *testing.T) {
 	for request, body := range map[string]string{"PUT /v1/kv/a": "v", "POST /v1/batch": `{"ops":[{"op":"put","key":"a","value":"v"}]}`,
 		"POST /cluster/leave": `{"node_id":4}`, "POST /v1/admin/keys": `{"name":"eve","role":"admin"}`} {
 		for _, open := range []bool{true, false} {
 			m := newModel()
 			ring := keyring{}
 			if !open {
-				ring = protect(t, m)
-				ring.add(t, m, rand.NewChaCha8([32]byte{8}), access.Key{Name: "leaked", Role: access.Admin})
+				ring = protectModel(t, m)
+				ring.addKey(t, m, rand.NewChaCha8([32]byte{8}), access.Key{Name: "leaked", Role: access.Admin})
 			}
 			size := 0
-			held := &heldBody{strings.NewReader(body), func() {
+			held := &delayedBody{strings.NewReader(body), func() {
 				if open {
-					protect(t, m)
+					protectModel(t, m)
 				} else {
 					ring.revoke(t, m, "leaked")
 				}
@@ -56,18 +57,19 @@ func TestHeldBody(t *testing.T) {
 			w := httptest.NewRecorder()
 			New(Options{Backend: Always(m)}).ServeHTTP(w, r)
 			if w.Code != 401 || len(m.changed) > 0 || len(m.log) != size {
-				t.Errorf("%s, begun in an open ledger %v: %d %s", request, open, w.Code, w.Body)
+				t.Errorf("%s, started while unprotected=%v: %d %s", request, open, w.Code, w.Body)
 			}
 		}
 	}
 }
 
-// TestHeldBodyAndExpiry: no body outlives the end of its key either, though the ledger's keys stay as they are.
-func TestHeldBodyAndExpiry(t *testing.T) {
+// TestDelayedBodyAndExpiry checks that a delayed body cannot outlast the expiry of its access key,
+// even though the key table does not change.
+func TestDelayedBodyAndExpiry(t *testing.T) {
 	m := newModel()
-	ring, ends := protect(t, m), time.Now().Add(1500*time.Millisecond)
-	ring.add(t, m, rand.NewChaCha8([32]byte{8}), access.Key{Name: "brief", Role: access.Writer, Expires: ends})
-	r := httptest.NewRequest("PUT", "/", &heldBody{strings.NewReader("v"), func() { time.Sleep(time.Until(ends)) }})
+	ring, ends := protectModel(t, m), time.Now().Add(1500*time.Millisecond)
+	ring.addKey(t, m, rand.NewChaCha8([32]byte{8}), access.Key{Name: "brief", Role: access.Writer, Expires: ends})
+	r := httptest.NewRequest("PUT", "/", &delayedBody{strings.NewReader("v"), func() { time.Sleep(time.Until(ends)) }})
 	r.RequestURI, r.ContentLength = "/v1/kv/a", 1
 	r.Header.Set("Authorization", "Bearer "+ring["brief"])
 	w, size := httptest.NewRecorder(), len(m.log)

@@ -20,14 +20,14 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// middleman stands between a client and the API, and may change requests and answers.
-type middleman struct {
-	x      *life
+// interceptor sits between a client and the API, and can modify requests and responses.
+type interceptor struct {
+	x      *ledgerFixture
 	target func(string) string
 	answer func(target string, w *httptest.ResponseRecorder)
 }
 
-func (m *middleman) RoundTrip(r *http.Request) (*http.Response, error) {
+func (m *interceptor) RoundTrip(r *http.Request) (*http.Response, error) {
 	target, w := r.URL.RequestURI(), httptest.NewRecorder()
 	if m.target != nil {
 		target = m.target(target)
@@ -41,7 +41,7 @@ func (m *middleman) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-func (m *middleman) client(o client.Options) *client.Client {
+func (m *interceptor) client(o client.Options) *client.Client {
 	o.HTTPClient, o.Rounds = &http.Client{Transport: m}, 1
 	c, err := client.New(nil, o)
 	if err != nil {
@@ -50,11 +50,11 @@ func (m *middleman) client(o client.Options) *client.Client {
 	return c
 }
 
-func (m *middleman) checking() *client.Client {
+func (m *interceptor) verifyingClient() *client.Client {
 	return m.client(client.Options{Verifiers: []string{m.x.key.Verifier()}})
 }
 
-func gathered(list iter.Seq2[*client.Entry, error]) (out []client.Entry, _ error) {
+func collectEntries(list iter.Seq2[*client.Entry, error]) (out []client.Entry, _ error) {
 	for e, err := range list {
 		if err != nil {
 			return out, err
@@ -64,8 +64,9 @@ func gathered(list iter.Seq2[*client.Entry, error]) (out []client.Entry, _ error
 	return out, nil
 }
 
-// unsealing has proofs be as of what is sealed already, under the newest checkpoint.
-func unsealing(target string) string {
+// withoutSealing rewrites target so that its proof covers only the entries that are already sealed,
+// under the latest checkpoint.
+func withoutSealing(target string) string {
 	switch {
 	case !strings.HasPrefix(target, "/v1/proof/"):
 		return target
@@ -75,18 +76,19 @@ func unsealing(target string) string {
 	return target + "?consistency=stale"
 }
 
-// TestCheckedReadsAreTheSame: a client that checks reads what one reads that does not, also from a server whose proofs end early.
-func TestCheckedReadsAreTheSame(t *testing.T) {
+// TestVerifiedReadsMatchPlainReads checks that a verifying client reads the same data as a plain
+// one, even if the server's proofs end early.
+func TestVerifiedReadsMatchPlainReads(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		x, ctx := newLife(t), t.Context()
-		m := &middleman{x: x}
+		x, ctx := newLedgerFixture(t), t.Context()
+		m := &interceptor{x: x}
 		if rapid.Bool().Draw(t, "proofs end early") {
-			m.target = unsealing
+			m.target = withoutSealing
 		}
-		checking, plain := m.checking(), m.client(client.Options{})
+		checking, plain := m.verifyingClient(), m.client(client.Options{})
 		for range 2 {
-			x.live(t)
-			key := rapid.SampledFrom(lifeKeys()).Draw(t, "key")
+			x.runRandomOps(t)
+			key := rapid.SampledFrom(fixtureKeys()).Draw(t, "key")
 			seq, limit := rapid.Uint64Range(0, uint64(len(x.all))).Draw(t, "seq"), rapid.Uint64Range(0, 3).Draw(t, "limit")
 			span := client.RangeOptions{Prefix: rapid.SampledFrom([]string{"", "a", "\xff"}).Draw(t, "prefix"), Limit: limit, PageSize: 2,
 				KeysOnly: rapid.Bool().Draw(t, "keys only")}
@@ -95,12 +97,12 @@ func TestCheckedReadsAreTheSame(t *testing.T) {
 				func(c *client.Client) (any, error) {
 					return c.Get(ctx, key, client.GetOptions{Version: client.AtSeq(seq)})
 				},
-				func(c *client.Client) (any, error) { return gathered(c.Range(ctx, span)) },
+				func(c *client.Client) (any, error) { return collectEntries(c.Range(ctx, span)) },
 				func(c *client.Client) (any, error) {
-					return gathered(c.History(ctx, key, client.HistoryOptions{Values: true}))
+					return collectEntries(c.History(ctx, key, client.HistoryOptions{Values: true}))
 				},
 				func(c *client.Client) (any, error) {
-					return gathered(c.Entries(ctx, client.EntriesOptions{From: seq, Limit: limit}))
+					return collectEntries(c.Entries(ctx, client.EntriesOptions{From: seq, Limit: limit}))
 				},
 			} {
 				got, err := read(checking)
@@ -114,27 +116,29 @@ func TestCheckedReadsAreTheSame(t *testing.T) {
 	})
 }
 
-// TestNothingHidesBehindTheSegments: a true proof as of old segments, under a new checkpoint, does not pass for the present.
-func TestNothingHidesBehindTheSegments(t *testing.T) {
-	for _, unsealed := range []int{0, 600, 2100} { // in one tile, in some, and more than the client reads
-		x, _ := answers(t)
-		x.write("hidden", tlog.OpPut, "")
+// TestUnsealedEntriesCannotBeHidden checks that a valid proof over old segments, under a new
+// checkpoint, is not accepted as current.
+func TestUnsealedEntriesCannotBeHidden(t *testing.T) {
+	// within one tile, across several, and more than the client reads
+	for _, unsealed := range []int{0, 600, 2100} {
+		x, _ := sampleProofs(t)
+		x.writeKey("hidden", tlog.OpPut, "")
 		for range unsealed {
-			x.write("hot", tlog.OpPut, "")
+			x.writeKey("hot", tlog.OpPut, "")
 		}
 		size := x.l.NextSeq()
-		m := &middleman{x: x, target: func(s string) string { return unsealing(strings.Replace(s, "as_of=", "ignored=", 1)) },
+		m := &interceptor{x: x, target: func(s string) string { return withoutSealing(strings.Replace(s, "as_of=", "ignored=", 1)) },
 			answer: func(_ string, w *httptest.ResponseRecorder) {
 				w.Body = bytes.NewBuffer(bytes.Replace(w.Body.Bytes(), []byte("\x06hidden"), []byte("\x06hiddeN"), 1))
 			}}
-		if l, err := m.checking().VerifyLatest(t.Context(), "hidden", client.LatestOptions{}); !client.Refused(err) {
+		if l, err := m.verifyingClient().VerifyLatest(t.Context(), "hidden", client.LatestOptions{}); !client.Refused(err) {
 			t.Errorf("%d unsealed, and one hidden: %+v, %v", unsealed, l, err)
 		}
-		if got, err := gathered(m.checking().Range(t.Context(), client.RangeOptions{Prefix: "hidden"})); !client.Refused(err) {
+		if got, err := collectEntries(m.verifyingClient().Range(t.Context(), client.RangeOptions{Prefix: "hidden"})); !client.Refused(err) {
 			t.Errorf("%d unsealed, and one hidden from a range: %+v, %v", unsealed, got, err)
 		}
-		m = &middleman{x: x, target: unsealing}
-		if l, err := m.checking().VerifyLatest(t.Context(), "hidden", client.LatestOptions{}); err != nil || !l.Live() || l.AsOf < size {
+		m = &interceptor{x: x, target: withoutSealing}
+		if l, err := m.verifyingClient().VerifyLatest(t.Context(), "hidden", client.LatestOptions{}); err != nil || !l.Live() || l.AsOf < size {
 			t.Errorf("%d unsealed: %+v, %v", unsealed, l, err)
 		}
 		if sealed := x.l.NextSeq() > size; sealed != (unsealed > 2048) {
@@ -143,19 +147,19 @@ func TestNothingHidesBehindTheSegments(t *testing.T) {
 	}
 }
 
-// checkedLists reads the three lists, and returns how each has ended.
+// checkedLists reads the three kinds of list and returns the error from each.
 func checkedLists(t *testing.T, c *client.Client) (errs [3]error) {
-	_, errs[0] = gathered(c.Range(t.Context(), client.RangeOptions{Prefix: "a"}))
-	_, errs[1] = gathered(c.Entries(t.Context(), client.EntriesOptions{From: 1}))
-	_, errs[2] = gathered(c.History(t.Context(), "a", client.HistoryOptions{Values: true}))
+	_, errs[0] = collectEntries(c.Range(t.Context(), client.RangeOptions{Prefix: "a"}))
+	_, errs[1] = collectEntries(c.Entries(t.Context(), client.EntriesOptions{From: 1}))
+	_, errs[2] = collectEntries(c.History(t.Context(), "a", client.HistoryOptions{Values: true}))
 	return errs
 }
 
 func TestAlteredLists(t *testing.T) {
-	x, _ := answers(t)
+	x, _ := sampleProofs(t)
 	for member, lie := range map[string]any{"value": "X", "time": "2020-01-01T00:00:00.000000Z", "op": "delete", "principal": "mallory",
 		"content_type": "text/html", "leaf_hash": strings.Repeat("0", 64), "entries": []any{}} {
-		m := &middleman{x: x, answer: func(_ string, w *httptest.ResponseRecorder) {
+		m := &interceptor{x: x, answer: func(_ string, w *httptest.ResponseRecorder) {
 			if !strings.HasPrefix(w.Body.String(), `{"entries"`) {
 				return
 			}
@@ -166,13 +170,14 @@ func TestAlteredLists(t *testing.T) {
 			w.Body.Reset()
 			json.NewEncoder(w.Body).Encode(d)
 		}}
-		for i, err := range checkedLists(t, m.checking()) {
+		for i, err := range checkedLists(t, m.verifyingClient()) {
 			if !client.Refused(err) {
 				t.Errorf("list %d with other %s: %v", i, member, err)
 			}
 		}
 	}
-	old := (&middleman{x: x}).client(client.Options{Verifiers: []string{x.key.Verifier()}, MaxAge: time.Hour}) // its entries are of 1970
+	// the entries are dated 1970
+	old := (&interceptor{x: x}).client(client.Options{Verifiers: []string{x.key.Verifier()}, MaxAge: time.Hour})
 	for i, err := range checkedLists(t, old) {
 		if !errors.As(err, new(*client.StaleError)) {
 			t.Errorf("list %d of an old ledger: %v", i, err)
@@ -180,11 +185,12 @@ func TestAlteredLists(t *testing.T) {
 	}
 }
 
-// TestNotFoundIsProven: whichever route denies a key that is there, the caller is not told that it is missing.
+// TestNotFoundIsProven checks that the client does not report an existing key as missing, whichever
+// route denies it.
 func TestNotFoundIsProven(t *testing.T) {
-	x, _ := answers(t)
+	x, _ := sampleProofs(t)
 	denying := func(status int, code client.Code, routes ...string) *client.Client {
-		return (&middleman{x: x, answer: func(target string, w *httptest.ResponseRecorder) {
+		return (&interceptor{x: x, answer: func(target string, w *httptest.ResponseRecorder) {
 			for _, route := range routes {
 				if strings.HasPrefix(target, route) {
 					*w = *httptest.NewRecorder()
@@ -193,7 +199,7 @@ func TestNotFoundIsProven(t *testing.T) {
 					fmt.Fprintf(w, `{"code":%q}`, code)
 				}
 			}
-		}}).checking()
+		}}).verifyingClient()
 	}
 	for _, routes := range [][]string{{"/v1/kv/", "/v1/history/"}, {"/verify/"}, {"/"}} {
 		c := denying(404, client.CodeKeyNotFound, routes...)
@@ -205,8 +211,8 @@ func TestNotFoundIsProven(t *testing.T) {
 			}
 		}
 	}
-	c := (&middleman{x: x}).checking()
-	_, reverse := gathered(c.Range(t.Context(), client.RangeOptions{Reverse: true}))
+	c := (&interceptor{x: x}).verifyingClient()
+	_, reverse := collectEntries(c.Range(t.Context(), client.RangeOptions{Reverse: true}))
 	_, earlier := c.Get(t.Context(), "a", client.GetOptions{Version: client.AsOfSeq(0)})
 	_, forbidden := denying(403, client.CodeForbidden, "/v1/proof/latest/").Get(t.Context(), "none", client.GetOptions{})
 	for i, err := range []error{reverse, earlier, forbidden} {
@@ -216,7 +222,7 @@ func TestNotFoundIsProven(t *testing.T) {
 	}
 }
 
-// cosignedFrom is a policy that checkpoints meet from a size on.
+// cosignedFrom is a witness policy that is met by checkpoints of at least this size.
 type cosignedFrom uint64
 
 func (n cosignedFrom) Open(note string, verifiers ...string) (sign.Signed, error) {
@@ -227,15 +233,16 @@ func (n cosignedFrom) Open(note string, verifiers ...string) (sign.Signed, error
 	return sign.Signed{Checkpoint: c, Note: note}, err
 }
 
-// TestProofBeforeItsWitnesses: a proof that comes before the cosignatures holds if the cosigned checkpoint continues its own.
-func TestProofBeforeItsWitnesses(t *testing.T) {
+// TestProofBeforeCosignatures checks that a proof that arrives before the cosignatures is accepted
+// if the cosigned checkpoint is consistent with the proof's own.
+func TestProofBeforeCosignatures(t *testing.T) {
 	for _, forked := range []bool{false, true} {
-		x, _ := answers(t)
-		published, _ := answers(t)
-		x.write("one", tlog.OpPut, "false")
-		published.write("one", tlog.OpPut, fmt.Sprint(forked))
-		published.write("two", tlog.OpPut, "")
-		m := &middleman{x: x}
+		x, _ := sampleProofs(t)
+		published, _ := sampleProofs(t)
+		x.writeKey("one", tlog.OpPut, "false")
+		published.writeKey("one", tlog.OpPut, fmt.Sprint(forked))
+		published.writeKey("two", tlog.OpPut, "")
+		m := &interceptor{x: x}
 		m.answer = func(string, *httptest.ResponseRecorder) { m.x = published }
 		c := m.client(client.Options{Verifiers: []string{x.key.Verifier()}, Policy: cosignedFrom(published.l.NextSeq())})
 		if _, err := c.VerifyLatest(t.Context(), "a", client.LatestOptions{}); forked != (err != nil) || forked && !errors.As(err, new(*client.ForkError)) {

@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// Protected says whether a ledger takes a key with every request, as far as its node knows.
+// Protected reports whether the ledger requires an access key for every request, as far as b knows.
 func Protected(b Backend) bool {
 	keys, err := b.Access()
 	return err != nil || keys.Protected()
@@ -42,7 +42,7 @@ func (az *authorization) hasSynced() bool {
 	return b != nil && *b == az.backend
 }
 
-// admit finds out who asks, and whether the route is for them.
+// authorizeRequest identifies the caller and checks that it is allowed to use the route.
 func (az *authorization) authorizeRequest() error {
 	if az.req.route.public {
 		return nil
@@ -52,9 +52,10 @@ func (az *authorization) authorizeRequest() error {
 	if err != nil {
 		return err
 	}
-	if keys == nil && az.req.route.operates && !az.req.route.mends && !az.req.route.offline && !az.hasSynced() {
-		// A node that has just started may not know yet that the ledger is protected. Writes are judged once more when they are
-		// applied, and reads before they are answered, but what an operator has done is done.
+	if keys == nil && az.req.route.administrative && !az.req.route.repairs && !az.req.route.offline && !az.hasSynced() {
+		// A node that has just started may not know yet that the ledger is protected. Writes are
+		// checked again when they are applied, and reads before the response is sent, but an
+		// administrative operation cannot be undone. Catch up before authorizing one.
 		wait, cancel := az.req.waitContext()
 		defer cancel()
 		if err := az.backend.Barrier(wait); err != nil {
@@ -71,7 +72,8 @@ func (az *authorization) authorizeRequest() error {
 	return err
 }
 
-// access returns the keys to judge by. With offline, those that a node without a leader knew last are good enough.
+// keyTable returns the access keys to authorize against. If offline is set and the node has no
+// leader, the last known keys are used.
 func (az *authorization) keyTable(offline bool) (*access.Table, error) {
 	keys, err := az.backend.Access()
 	if node, ok := az.backend.(Failovers); err != nil && offline && ok && az.backend.Status().Leader == 0 {
@@ -82,27 +84,29 @@ func (az *authorization) keyTable(offline bool) (*access.Table, error) {
 	return keys, err
 }
 
-// judge says who asks, by these keys: nobody in an open ledger. The error says why the route is not for them.
+// authorize authenticates the request against keys and returns its principal, or nil if the ledger
+// is unprotected. It returns an error if authentication fails or the principal is not allowed to
+// use the route.
 func (az *authorization) authorize(keys *access.Table) (*access.Principal, error) {
 	needs := az.req.route.needs
 	if keys == nil && len(needs) > 0 {
 		return nil, nil
 	}
 	if keys == nil {
-		return nil, lacking(&access.Principal{}, needs)
+		return nil, missingPermission(&access.Principal{}, needs)
 	}
 	who, err := authenticate(keys, az.req.Request, az.clusterTime())
 	if err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(needs, who.May) {
-		return who, lacking(who, needs)
+		return who, missingPermission(who, needs)
 	}
 	return who, nil
 }
 
-// lacking says which keys are enough for a route.
-func lacking(who *access.Principal, needs []access.Need) *problem {
+// missingPermission returns a 403 problem that describes which access keys satisfy needs.
+func missingPermission(who *access.Principal, needs []access.Need) *problem {
 	var roles []string
 	for _, role := range access.Roles() {
 		if slices.ContainsFunc(needs, (&access.Principal{Role: role}).May) {
@@ -111,16 +115,17 @@ func lacking(who *access.Principal, needs []access.Need) *problem {
 	}
 	switch {
 	case roles == nil:
-		return forbidden("this route is closed to all keys")
+		return forbidden("no access key is allowed to use this route")
 	case slices.Contains(roles, string(who.Role)):
-		return forbidden("this tells about the whole ledger, and takes a key without prefixes")
+		return forbidden("this route covers the whole ledger and requires an access key without prefixes")
 	}
-	return forbidden("this takes a key with the role " + strings.Join(roles, " or ") + "; yours has the role " + string(who.Role))
+	return forbidden("this route requires an access key with the role " + strings.Join(roles, " or ") + "; yours has the role " + string(who.Role))
 }
 
-// review looks whether a read may still be answered, once all that it read is read: since it was let in, the ledger may have been
-// protected or its key revoked, and the barrier has made visible what was written after that. What was changed is not reviewed: it is
-// done, and who did it is told so.
+// recheckRead authorizes a read again, after its data has been read and before the response is
+// sent. Since the request was admitted, the ledger may have become protected or the access key may
+// have been revoked, and the read barrier may have exposed entries written after that. Writes are
+// not rechecked: they have taken effect, so the caller gets the result.
 func (az *authorization) recheckRead() error {
 	if az.rechecked || az.req.route.public || az.req.Method != http.MethodGet && az.req.Method != http.MethodHead {
 		return nil
@@ -129,14 +134,16 @@ func (az *authorization) recheckRead() error {
 	return az.reauthorize()
 }
 
-// rejudge looks whether a request is still for who sent it, by the keys of now. What takes long is judged again when it has come: a
-// body that is held back outlives neither the key that it came with nor the time in which the ledger was open.
+// reauthorize checks the request against the current access keys. Slow requests call it as their
+// data arrives, so that a client cannot delay a body to outlast its access key or the period in
+// which the ledger was unprotected.
 func (az *authorization) reauthorize() error {
 	if az.req.route.public {
 		return nil
 	}
 	keys, err := az.keyTable(az.req.route.offline)
-	if err != nil || keys == az.keys && (keys == nil || time.Since(az.req.start) < time.Second) { // else the key may have expired
+	// after a second, the access key may have expired
+	if err != nil || keys == az.keys && (keys == nil || time.Since(az.req.start) < time.Second) {
 		return err
 	}
 	who, err := az.authorize(keys)
@@ -145,12 +152,13 @@ func (az *authorization) reauthorize() error {
 	}
 	if az.principal == nil || who.Role != az.principal.Role || !slices.Equal(who.Prefixes, az.principal.Prefixes) {
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
-			detail: "what you may do has changed since this request began; ask again"}
+			detail: "your permissions changed while the request was in progress; retry it"}
 	}
 	return nil
 }
 
-// operator says whether who asks may know what only operators do. It is for routes that everybody may ask.
+// isOperator reports whether the caller is allowed to see operator-only details. It is used on
+// public routes.
 func (az *authorization) isOperator() bool {
 	keys, err := az.keyTable(az.backend.Status().Fenced != nil)
 	if err != nil || keys == nil {
@@ -160,34 +168,34 @@ func (az *authorization) isOperator() bool {
 	return err == nil && who.May(access.Operate)
 }
 
-// covered says why a key of the ledger is not for who asks. It is asked before anything is looked up, so that the answer is the same
-// whether there is such a key or not.
+// checkKey returns an error if key is outside the caller's prefixes. It must be called before any
+// lookup, so that the response does not reveal whether the key exists.
 func (az *authorization) checkKey(key []byte) error {
 	if az.principal == nil || az.principal.Covers(key) {
 		return nil
 	}
-	return forbidden("the key lies below none of the prefixes that you may use")
+	return forbidden("the key is outside the prefixes that your access key allows")
 }
 
-// writable is covered for a write.
+// checkWritable is like checkKey, but also rejects keys under the reserved prefix.
 func (az *authorization) checkWritable(key []byte) error {
 	if az.keys.Reserved(key) {
-		return forbidden("only the ledger itself writes below " + az.keys.Prefix())
+		return forbidden("only the ledger itself can write under the reserved prefix " + az.keys.Prefix())
 	}
 	return az.checkKey(key)
 }
 
-// bounded says whether who asks sees a part of the ledger only.
+// hasPrefixes reports whether the caller is restricted to certain key prefixes.
 func (az *authorization) hasPrefixes() bool {
 	return az.principal != nil && az.principal.Prefixes != nil
 }
 
-// readsValues says whether lists may show values to who asks.
+// canReadValues reports whether the caller is allowed to see values in lists.
 func (az *authorization) canReadValues() bool {
 	return az.principal == nil || az.principal.May(access.Read)
 }
 
-// principal is the name of who asks; empty in an open ledger.
+// principalName returns the caller's name, or "" if the ledger is unprotected.
 func (az *authorization) principalName() string {
 	if az.principal == nil {
 		return ""

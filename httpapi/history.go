@@ -8,10 +8,11 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// history answers /v1/history/<key>. Its cursor is the seq of the last version shown, in decimal, and works as
-// ?cursor= beside the first query or as ?before= alone.
+// listHistory serves /v1/history/<key>. The cursor is the decimal seq of the last version returned.
+// It can be passed as ?cursor= with the original query, or as ?before= on its own.
 func (h listHandler) listHistory(c *call) error {
-	// Not c.parseVersionRequest: that scratch space is what list keeps the last key in, while the iterator may look at this one.
+	// Do not decode into c.req.key: sendList stores the last key there while the iterator may still
+	// be using this one.
 	key, err := decodeKey(nil, c.req.rawKey, ledger.MaxKeyBytes)
 	if err != nil {
 		return err
@@ -27,20 +28,20 @@ func (h listHandler) listHistory(c *call) error {
 	if err != nil {
 		return err
 	}
-	before, ok, err := q.number("before")
+	before, ok, err := q.getUint("before")
 	if err != nil {
 		return err
 	}
 	if !ok {
 		before = math.MaxUint64
 	}
-	at, resumed, err := q.number("cursor")
+	at, resumed, err := q.getUint("cursor")
 	if err != nil {
 		return err
 	}
 	if resumed {
 		if at > before {
-			return badRequest("the cursor belongs to another query")
+			return badRequest("the cursor belongs to a different query")
 		}
 		before = at
 	}
@@ -58,11 +59,11 @@ func (h listHandler) listHistory(c *call) error {
 		return c.read.explainNotFound(key, ledger.Selector{}, &ledger.NotFoundError{})
 	}
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq, 10) }
-	return h.sendList(c, &filtered{Walk: feed.History(h.backend, key, before, p.values), c: c, reader: h.backend}, p)
+	return h.sendList(c, &filteredWalk{Walk: feed.History(h.backend, key, before, p.values), c: c, reader: h.backend}, p)
 }
 
-// entries answers /v1/entries. Its cursor is the seq that comes next, in decimal, and works as ?cursor= beside the
-// first query or as ?from= alone.
+// listEntries serves /v1/entries. The cursor is the decimal seq of the next entry. It can be passed
+// as ?cursor= with the original query, or as ?from= on its own.
 func (h listHandler) listEntries(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
@@ -76,17 +77,17 @@ func (h listHandler) listEntries(c *call) error {
 	if err != nil {
 		return err
 	}
-	from, _, err := q.number("from")
+	from, _, err := q.getUint("from")
 	if err != nil {
 		return err
 	}
-	at, resumed, err := q.number("cursor")
+	at, resumed, err := q.getUint("cursor")
 	if err != nil {
 		return err
 	}
 	if resumed {
 		if at < from {
-			return badRequest("the cursor belongs to another query")
+			return badRequest("the cursor belongs to a different query")
 		}
 		from = at
 	}
@@ -96,7 +97,7 @@ func (h listHandler) listEntries(c *call) error {
 	if resumed && c.read.canLag() && at > h.backend.NextSeq() {
 		return cursorAhead()
 	}
-	if from, err = skipEarly(h.backend, &f, from); err != nil {
+	if from, err = seekFromTime(h.backend, &f, from); err != nil {
 		return err
 	}
 	if from >= h.backend.NextSeq() {

@@ -13,27 +13,28 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
-// through sends a request that comes to the test's proxy from an address.
-func through(address string) string { return "X-Forwarded-For: 6.6.6.6, " + address }
+// forwardedFor returns the header of a request that reached the test's proxy from address.
+func forwardedFor(address string) string { return "X-Forwarded-For: 6.6.6.6, " + address }
 
-// behindProxy is an API that everybody reaches through the address that httptest gives to requests.
+// behindProxy returns an API that trusts httptest's default remote address as a proxy.
 func behindProxy(m *model, change func(*Options)) *API {
 	opt := Options{Backend: Always(m), TrustedProxies: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}}
 	change(&opt)
 	return New(opt)
 }
 
-// TestRequestRates: who goes beyond a limit gets 429 and a Retry-After after which it is let in; others are served meanwhile.
+// TestRequestRates checks that a caller over its limit gets 429 and is admitted again after
+// Retry-After, while other callers are still served.
 func TestRequestRates(t *testing.T) {
 	m := newModel()
-	ring := protect(t, m)
+	ring := protectModel(t, m)
 	api := behindProxy(m, func(o *Options) {
 		o.CallerRates.RequestsPerSecond = 2
 		o.AddressRates.RequestsPerSecond = 5
 	})
 	statuses := func(n int, path string, headers ...string) (all []int) {
 		for range n {
-			all = append(all, ask(api, "GET "+path, "", headers...).status)
+			all = append(all, doRequest(api, "GET "+path, "", headers...).status)
 		}
 		return all
 	}
@@ -41,16 +42,17 @@ func TestRequestRates(t *testing.T) {
 		path, from, key string
 		want            []int
 	}{
-		{"/v1/range", "10.0.0.1", "reader", []int{200, 200, 429}}, // the key has done enough, wherever it is
+		{"/v1/range", "10.0.0.1", "reader", []int{200, 200, 429}}, // the access key is limited at any address
 		{"/v1/range", "10.0.0.2", "reader", []int{429}},
-		{"/v1/range", "10.0.0.1", "writer", []int{200, 200, 429}}, // and the address, whoever is there
+		// the address is limited for any access key
+		{"/v1/range", "10.0.0.1", "writer", []int{200, 200, 429}},
 		{"/v1/range", "10.0.0.1", "admin", []int{429}},
 		{"/v1/range", "10.0.0.3", "admin", []int{200}},
 		{"/v1/range", "10.0.0.4", "", []int{401, 401, 429}},
 		{"/livez", "10.0.0.1", "", []int{200, 200, 200, 200, 200, 200}},
 		{"/readyz", "10.0.0.1", "", []int{200, 200, 200, 200, 200, 200}},
 	} {
-		headers := []string{through(c.from)}
+		headers := []string{forwardedFor(c.from)}
 		if c.key != "" {
 			headers = append(headers, bearer(ring[c.key]))
 		}
@@ -58,68 +60,70 @@ func TestRequestRates(t *testing.T) {
 			t.Errorf("step %d: %v, want %v", i, got, c.want)
 		}
 	}
-	refused := ask(api, "GET /v1/range", "", through("10.0.0.2"), bearer(ring["reader"]))
-	refused.problem(t, 429, "rate_limited")
+	refused := doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.2"), bearer(ring["reader"]))
+	refused.wantProblem(t, 429, "rate_limited")
 	wait, err := strconv.Atoi(refused.header.Get("Retry-After"))
 	if err != nil || wait < 1 {
 		t.Fatalf("Retry-After %q", refused.header.Get("Retry-After"))
 	}
-	time.Sleep(time.Duration(wait) * time.Second) // what is tested is that this is long enough
-	ask(api, "GET /v1/range", "", through("10.0.0.2"), bearer(ring["reader"])).wants(t, 200)
+	time.Sleep(time.Duration(wait) * time.Second) // the test checks that this is long enough
+	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.2"), bearer(ring["reader"])).wantStatus(t, 200)
 }
 
-// TestByteRates: bodies and answers count, and a request of any size is served when nothing is owed.
+// TestByteRates checks that request and response bodies are both charged, and that a caller with no
+// debt can send a request of any size.
 func TestByteRates(t *testing.T) {
 	m := newModel()
 	api := behindProxy(m, func(o *Options) { o.CallerRates.BytesPerSecond = 1000 })
 	value := strings.Repeat("v", 5000)
-	ask(api, "PUT /v1/kv/k", value, through("10.0.0.1")).wants(t, 201)
-	p := ask(api, "GET /v1/kv/k", "", through("10.0.0.1"))
-	p.problem(t, 429, "rate_limited")
+	doRequest(api, "PUT /v1/kv/k", value, forwardedFor("10.0.0.1")).wantStatus(t, 201)
+	p := doRequest(api, "GET /v1/kv/k", "", forwardedFor("10.0.0.1"))
+	p.wantProblem(t, 429, "rate_limited")
 	if wait := p.header.Get("Retry-After"); wait != "4" && wait != "5" {
-		t.Errorf("Retry-After %s behind 5000 bytes, at 1000 a second and with 1000 in advance", wait)
+		t.Errorf("Retry-After is %s after 5000 bytes, at 1000 per second with a burst of 1000", wait)
 	}
-	ask(api, "GET /v1/kv/k", "", through("10.0.0.2")).wants(t, 200)
-	ask(api, "GET /v1/kv/k", "", through("10.0.0.2")).wants(t, 429)
+	doRequest(api, "GET /v1/kv/k", "", forwardedFor("10.0.0.2")).wantStatus(t, 200)
+	doRequest(api, "GET /v1/kv/k", "", forwardedFor("10.0.0.2")).wantStatus(t, 429)
 }
 
-// TestOpenRequests: one that is answered, refused or cut off is not open any more.
+// TestOpenRequests checks that a completed, rejected or aborted request no longer counts as open.
 func TestOpenRequests(t *testing.T) {
 	m := newModel()
 	api := behindProxy(m, func(o *Options) { o.CallerRates.OpenRequests, o.AddressRates.OpenRequests = 1, 2 })
 	for _, request := range []string{"GET /v1/range", "GET /v1/kv/none", "PUT /v1/kv/", "GET /v1/nothing", "GET /v1/range"} {
-		if p := ask(api, request, "", through("10.0.0.1")); p.status == 429 {
-			t.Fatalf("%s: refused, and nothing is open", request)
+		if p := doRequest(api, request, "", forwardedFor("10.0.0.1")); p.status == 429 {
+			t.Fatalf("%s: rejected although no request is open", request)
 		}
 	}
 	who := api.callers.At(netip.MustParseAddr("10.0.0.1"))
 	api.callers.caller.open.Enter(who)
-	ask(api, "GET /v1/range", "", through("10.0.0.1")).problem(t, 429, "rate_limited")
-	ask(api, "GET /v1/range", "", through("10.0.0.1")).problem(t, 429, "rate_limited")
-	ask(api, "GET /v1/range", "", through("10.0.0.2")).wants(t, 200)
+	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.1")).wantProblem(t, 429, "rate_limited")
+	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.1")).wantProblem(t, 429, "rate_limited")
+	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.2")).wantStatus(t, 200)
 	api.callers.caller.open.Leave(who)
-	ask(api, "GET /v1/range", "", through("10.0.0.1")).wants(t, 200)
+	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.1")).wantStatus(t, 200)
 }
 
-// TestWrongKeys: a flood of them is answered with 429 where it comes from, and a right key is served from there and from anywhere.
-func TestWrongKeys(t *testing.T) {
+// TestInvalidKeyFlood checks that a flood of invalid access keys gets 429 at its source address,
+// and that a valid key is still served from any address.
+func TestInvalidKeyFlood(t *testing.T) {
 	m := newModel()
-	ring := protect(t, m)
+	ring := protectModel(t, m)
 	registry := prometheus.NewRegistry()
 	api := behindProxy(m, func(o *Options) { o.Registerer = registry })
 	wrong := bearer("scribe_" + strings.Repeat("a", 52))
 	count := map[int]int{}
 	for range 2000 {
-		count[ask(api, "GET /v1/range", "", through("10.0.0.1"), wrong).status]++
+		count[doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.1"), wrong).status]++
 	}
 	if count[401] < 500 || count[429] < 500 || count[401]+count[429] != 2000 {
-		t.Errorf("answers by status: %v", count)
+		t.Errorf("responses by status: %v", count)
 	}
-	ask(api, "GET /v1/range", "", through("10.0.0.1"), wrong).problem(t, 429, "rate_limited")
-	ask(api, "GET /v1/range", "", through("10.0.0.1"), bearer(ring["reader"])).wants(t, 200)
-	ask(api, "GET /v1/range", "", through("10.0.0.1")).wants(t, 401)
-	ask(api, "GET /v1/range", "", through("10.0.0.2"), wrong).wants(t, 401)
-	want := `# HELP scribe_http_rate_limited_total Requests answered with 429, by whose limit it was and which.
+	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.1"), wrong).wantProblem(t, 429, "rate_limited")
+	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.1"), bearer(ring["reader"])).wantStatus(t, 200)
+	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.1")).wantStatus(t, 401)
+	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.2"), wrong).wantStatus(t, 401)
+	want := `# HELP scribe_http_rate_limited_total Requests rejected with 429, by the scope and type of the limit.
 # TYPE scribe_http_rate_limited_total counter
 scribe_http_rate_limited_total{by="address",limit="wrong_keys"} ` + strconv.Itoa(count[429]+1) + "\n"
 	if err := testutil.GatherAndCompare(registry, strings.NewReader(want), "scribe_http_rate_limited_total"); err != nil {
@@ -127,15 +131,16 @@ scribe_http_rate_limited_total{by="address",limit="wrong_keys"} ` + strconv.Itoa
 	}
 }
 
-// TestAudit: what is refused or operated is told, with who, from where and what came of it; all else is not, nor is any text of a client.
+// TestAudit checks that rejected and administrative requests are audited with their principal,
+// address and outcome. Other requests, and free text from clients, are not.
 func TestAudit(t *testing.T) {
 	m := newModel()
-	ring := protect(t, m)
-	var told []AuditEvent
-	api := behindProxy(m, func(o *Options) { o.Audit = func(e AuditEvent) { told = append(told, e) } })
+	ring := protectModel(t, m)
+	var events []AuditEvent
+	api := behindProxy(m, func(o *Options) { o.Audit = func(e AuditEvent) { events = append(events, e) } })
 	for _, c := range []struct {
 		request, body, key string
-		want               AuditEvent // without what is the same for all
+		want               AuditEvent // without the fields that all cases share
 	}{
 		{"GET /v1/kv/secret-key", "", "", AuditEvent{Event: "refused", Route: "/v1/kv/*key", Status: 401, Outcome: "unauthenticated"}},
 		{"PUT /secret-key", "secret-value", "reader", AuditEvent{Event: "refused", Principal: "reader", Route: "/v1/kv/*key", Status: 403, Outcome: "forbidden"}},
@@ -152,33 +157,33 @@ func TestAudit(t *testing.T) {
 		{"GET /metrics", "", "operator", AuditEvent{}},
 		{"GET /health", "", "", AuditEvent{}},
 	} {
-		told = nil
-		headers := []string{through("10.0.0.1"), "X-Request-Id: mine"}
+		events = nil
+		headers := []string{forwardedFor("10.0.0.1"), "X-Request-Id: mine"}
 		if c.key != "" {
 			headers = append(headers, bearer(ring[c.key]))
 		}
-		ask(api, c.request, c.body, headers...)
+		doRequest(api, c.request, c.body, headers...)
 		if c.want == (AuditEvent{}) {
-			if len(told) > 0 {
-				t.Errorf("%s: told %+v", c.request, told)
+			if len(events) > 0 {
+				t.Errorf("%s: audited %+v", c.request, events)
 			}
 			continue
 		}
 		c.want.Address, c.want.RequestID = netip.MustParseAddr("10.0.0.1"), "mine"
 		c.want.Method, _, _ = strings.Cut(c.request, " ")
-		if len(told) == 1 && time.Since(told[0].Time) < time.Minute {
-			c.want.Time = told[0].Time
+		if len(events) == 1 && time.Since(events[0].Time) < time.Minute {
+			c.want.Time = events[0].Time
 		}
-		if !slices.Equal(told, []AuditEvent{c.want}) {
-			t.Errorf("%s: told %+v, want %+v", c.request, told, c.want)
+		if !slices.Equal(events, []AuditEvent{c.want}) {
+			t.Errorf("%s: audited %+v, want %+v", c.request, events, c.want)
 		}
 	}
 }
 
-// BenchmarkWrongKey is the cost of a wrong key in a flood of them, without the connection.
+// BenchmarkWrongKey measures one invalid access key in a flood, excluding the connection.
 func BenchmarkWrongKey(b *testing.B) {
 	m := newModel()
-	protect(b, m)
+	protectModel(b, m)
 	api := New(Options{Backend: Always(m)})
 	r := httptest.NewRequest("GET", "/v1/kv/k", nil)
 	r.Header.Set("Authorization", "Bearer scribe_"+strings.Repeat("a", 52))

@@ -14,46 +14,47 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// Watches and streams last as long as their clients like. So they are counted, they are held to their callers' rates while they go on,
-// and a server that shuts down ends them.
+// Watches and streams stay open for as long as their clients want. They are therefore limited in
+// number, throttled to their callers' rates while they run, and ended when the server shuts down.
 
 const mediaNDJSON = "application/x-ndjson"
 
-// seats bound how many requests of one kind are open.
-type seats struct {
-	kind string // in the plural
-	most int
+// A concurrencyLimit caps the number of open requests of one kind.
+type concurrencyLimit struct {
+	kind string // plural noun, for messages and the metric name
+	max  int
 	open atomic.Int64
 }
 
-func newSeats(kind string, most int, reg prometheus.Registerer) *seats {
-	s := &seats{kind: kind, most: most}
+func newConcurrencyLimit(kind string, maxOpen int, reg prometheus.Registerer) *concurrencyLimit {
+	s := &concurrencyLimit{kind: kind, max: maxOpen}
 	if reg != nil {
 		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_http_open_" + kind,
-			Help: fmt.Sprintf("Open %s, of at most %d.", kind, most)}, func() float64 { return float64(s.open.Load()) }))
+			Help: fmt.Sprintf("Number of open %s (limit %d).", kind, maxOpen)}, func() float64 { return float64(s.open.Load()) }))
 	}
 	return s
 }
 
-func (s *seats) take() error {
-	if s.open.Add(1) > int64(s.most) {
-		s.leave()
-		return overloaded(fmt.Sprintf("%d %s are open on this node already", s.most, s.kind))
+func (s *concurrencyLimit) acquire() error {
+	if s.open.Add(1) > int64(s.max) {
+		s.release()
+		return overloaded(fmt.Sprintf("this node already has the maximum of %d open %s", s.max, s.kind))
 	}
 	return nil
 }
 
-func (s *seats) leave() { s.open.Add(-1) }
+func (s *concurrencyLimit) release() { s.open.Add(-1) }
 
 func overloaded(detail string) *problem {
 	return &problem{status: http.StatusServiceUnavailable, code: codeOverloaded, detail: detail}
 }
 
-// throttle charges n bytes, and waits until the rates of the caller allow more. Any goroutine of the request may call it.
+// throttle charges n bytes and waits until the caller's rate limits allow more. It can be called
+// from any goroutine of the request.
 func (u *usage) throttle(ctx context.Context, n int) {
 	now := time.Now()
 	var wait time.Duration
-	take := func(b *bounds, who quota.Caller) {
+	take := func(b *rateLimiter, who quota.Caller) {
 		if b != nil {
 			b.bytes.Take(now, who, int64(n))
 			wait = max(wait, b.bytes.Wait(now, who))
@@ -70,13 +71,14 @@ func (u *usage) throttle(ctx context.Context, n int) {
 	}
 }
 
-// appendFailure appends a problem as a line of an answer that is under way.
+// appendFailure appends p as one line of a streaming response.
 func appendFailure(dst []byte, p *problem) []byte {
 	dst = fmt.Appendf(dst, `{"status":%d,"code":"%s","detail":`, p.status, p.code)
 	return append(appendString(dst, p.detail), "}\n"...)
 }
 
-// appendEnd appends the last line of a watch or a stream: why it ends, and where its client goes on.
+// appendEnd appends the last line of a watch or stream, which gives the reason for ending and the
+// position to resume from.
 func (h streamHandler) appendEnd(c *call, dst []byte, err error, resume uint64) []byte {
 	p := problemOf(err, c.req.route.writes, false)
 	if h.closing.Err() == nil {

@@ -6,14 +6,15 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// unroutedNeeds is the row of all that has no route.
-const unroutedNeeds = "*"
+// unroutedPattern is the entry in routePermissions for requests that match no route.
+const unroutedPattern = "*"
 
-// routeNeeds says what each route takes of who asks, by method and path as the router has it. One of the needs is enough, and
-// HEAD takes what GET does. A route without a row is refused to everybody, in an open ledger too.
+// routePermissions returns the permissions that each route requires, indexed by method and router
+// pattern. Any one of the listed permissions is sufficient, and HEAD requires the same as GET. A
+// route that is not listed is denied to everyone, even if the ledger is unprotected.
 //
-// What a route shows or changes of single keys is judged by its handler, which knows them.
-func routeNeeds() map[string][]access.Need {
+// Access to individual keys is checked by the handlers.
+func routePermissions() map[string][]access.Need {
 	return map[string][]access.Need{
 		"GET /v1/kv/*key":    {access.Read},
 		"PUT /v1/kv/*key":    {access.Write},
@@ -21,16 +22,16 @@ func routeNeeds() map[string][]access.Need {
 		"POST /v1/batch":     {access.Write},
 		"POST /v1/stream":    {access.Write},
 
-		"GET /v1/history/*key":      {access.Inspect}, // these four without values, unless the role reads them
+		"GET /v1/history/*key":      {access.Inspect}, // these four omit values unless the role can read them
 		"GET /v1/range":             {access.Inspect},
 		"GET /v1/entries":           {access.Inspect},
 		"GET /v1/watch":             {access.Inspect},
 		"GET /verify/*key":          {access.Inspect},
 		"GET /v1/proof/consistency": {access.Inspect},
-		"GET /v1/proof/latest/*key": {access.InspectAll}, // these two show the neighbours of what they are of
+		"GET /v1/proof/latest/*key": {access.InspectAll}, // these two reveal neighboring keys
 		"GET /v1/proof/range":       {access.InspectAll},
 		"GET /checkpoint":           {access.Inspect},
-		"GET /tile/*tile":           {access.Inspect}, // and the entries that go with tiles, which have keys, InspectAll
+		"GET /tile/*tile":           {access.Inspect}, // entry bundles contain keys and require InspectAll
 		"GET /v1/manifest":          {access.InspectAll, access.Operate},
 		"GET /v1/segments":          {access.InspectAll, access.Operate},
 
@@ -53,31 +54,33 @@ func routeNeeds() map[string][]access.Need {
 
 		"GET /v1/admin/debug/:part": {access.Operate},
 
-		"GET /v1/admin/keys":               {access.Administer}, // in an open ledger anybody makes the first one
+		// in an unprotected ledger, anyone can create the first key
+		"GET /v1/admin/keys":               {access.Administer},
 		"POST /v1/admin/keys":              {access.Administer},
 		"DELETE /v1/admin/keys/:name":      {access.Administer},
 		"POST /v1/admin/keys/:name/rotate": {access.Administer},
-		"POST /v1/admin/backup":            {access.Administer}, // it has all values, and the hashes of all secrets
-		"POST /cluster/failover":           {access.Administer},
-		"GET /v1/admin/tail/:cluster":      {access.Administer},
-		"GET /v1/admin/failback":           {access.Administer},
-		"POST /v1/admin/failback":          {access.Administer},
-		"POST /v1/admin/signing/rotate":    {access.Administer},
+		// contains all values and the hashes of all secrets
+		"POST /v1/admin/backup":         {access.Administer},
+		"POST /cluster/failover":        {access.Administer},
+		"GET /v1/admin/tail/:cluster":   {access.Administer},
+		"GET /v1/admin/failback":        {access.Administer},
+		"POST /v1/admin/failback":       {access.Administer},
+		"POST /v1/admin/signing/rotate": {access.Administer},
 
 		"GET /v1/openapi.yaml":        {access.AnyKey},
 		"GET /checkpoint/key":         {access.Nothing},
 		"GET /checkpoint/key/changes": {access.Inspect},
 
-		"GET /health": {access.Nothing}, // this and /readyz tell operators more
-		"GET /readyz": {access.Nothing},
-		"GET /livez":  {access.Nothing},
-		"GET /":       {access.AnyKey},
-		unroutedNeeds: {access.AnyKey},
+		"GET /health":   {access.Nothing}, // /health and /readyz show more detail to operators
+		"GET /readyz":   {access.Nothing},
+		"GET /livez":    {access.Nothing},
+		"GET /":         {access.AnyKey},
+		unroutedPattern: {access.AnyKey},
 	}
 }
 
-// needsOf returns the needs of a route.
-func (a *API) needsOf(method, path string) []access.Need {
+// permissionsFor returns the permissions that a route requires.
+func (a *API) permissionsFor(method, path string) []access.Need {
 	if method == http.MethodHead {
 		method = http.MethodGet
 	}

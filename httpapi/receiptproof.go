@@ -8,29 +8,32 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// awaitsCheckpoint says that a write is to be answered once a signed checkpoint covers it: wait=checkpoint.
-func (q *query) awaitsCheckpoint() (bool, error) {
+// waitsForCheckpoint reports whether the query has wait=checkpoint, which delays the response to a
+// write until a signed checkpoint covers it.
+func (q *query) waitsForCheckpoint() (bool, error) {
 	what, ok, err := q.get("wait")
 	if err == nil && ok && what != "checkpoint" {
-		err = badRequest("wait is checkpoint, or left out")
+		err = badRequest("wait must be checkpoint or be omitted")
 	}
 	return ok, err
 }
 
-// appendProven puts the proof of an entry that was written just now into its receipt, which dst ends with. The entry is durable whether
-// there is a proof or not, so what keeps one from coming is told, and is no error.
+// appendEntryProof adds the proof of a newly written entry to the receipt at the end of dst. The
+// entry is durable even without a proof, so a failure is reported in the receipt and not as an
+// error.
 func (h kvHandler) appendEntryProof(c *call, dst []byte, key []byte, seq uint64) []byte {
 	text, err := h.portableProof(key, seq, c.read.awaitCheckpoint)
 	return appendOptionalField(dst, "proof", text, err)
 }
 
-// appendCovered is appendProven for a batch, whose entries share a checkpoint.
+// appendCheckpoint is like appendEntryProof for a batch, whose entries share one checkpoint.
 func (h kvHandler) appendCheckpoint(c *call, dst []byte, rc *ledger.Receipt) []byte {
 	signed, err := c.read.awaitCheckpoint(rc.FirstSeq + max(rc.Count, 1) - 1)
 	return appendOptionalField(dst, "checkpoint", signed.Note, err)
 }
 
-// appendLate puts one more field before the end of an object: a text, or null with the reason why there is none yet.
+// appendOptionalField adds a field to the JSON object at the end of dst. If err is not nil, the
+// field is null and a second field gives the reason.
 func appendOptionalField(dst []byte, name, text string, err error) []byte {
 	dst = append(dst[:len(dst)-len("}\n")], `,"`...)
 	dst = append(dst, name...)
@@ -44,11 +47,12 @@ func appendOptionalField(dst []byte, name, text string, err error) []byte {
 	}
 	dst = append(dst, `":null,"`...)
 	dst = append(dst, name...)
-	dst = appendString(append(dst, `_missing":`...), "it is written; "+detail)
+	dst = appendString(append(dst, `_missing":`...), "the write succeeded, but "+detail)
 	return append(dst, "}\n"...)
 }
 
-// portable returns the proof of an entry as C2SP tlog-proof has it, with the entry's record.
+// portableProof returns the proof of an entry in C2SP tlog-proof format, including the entry's
+// record.
 func (h kvHandler) portableProof(key []byte, seq uint64, cover ledger.Cover) (string, error) {
 	p, err := h.backend.Prove(key, ledger.Selector{Kind: ledger.BySeq, Seq: seq}, cover)
 	if err != nil {
@@ -61,7 +65,7 @@ func (h kvHandler) portableProof(key []byte, seq uint64, cover ledger.Cover) (st
 	return portable.Text()
 }
 
-// covering returns the signed checkpoint that is shown and covers an entry, and waits for one.
+// awaitCheckpoint returns the published signed checkpoint, after waiting until it covers entry seq.
 func (rs *readState) awaitCheckpoint(seq uint64) (sign.Signed, error) {
 	if state := rs.backend.Signing(); state != nil && state.Shown.Size > seq {
 		return state.Shown, nil

@@ -11,11 +11,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// TestEveryRouteHasNeeds walks the router itself, so that a route is found however it came there, and holds it against the table.
-func TestEveryRouteHasNeeds(t *testing.T) {
+// TestEveryRouteHasPermissions compares routePermissions with the router's own trees, so that it
+// finds routes however they were registered.
+func TestEveryRouteHasPermissions(t *testing.T) {
 	api := New(Options{Backend: Always(newModel())})
-	left := routeNeeds()
-	delete(left, unroutedNeeds)
+	left := routePermissions()
+	delete(left, unroutedPattern)
 	routes := 0
 	var walk func(method, path string, node reflect.Value)
 	walk = func(method, path string, node reflect.Value) {
@@ -26,8 +27,8 @@ func TestEveryRouteHasNeeds(t *testing.T) {
 			if method == http.MethodHead {
 				method = http.MethodGet
 			}
-			if _, ok := routeNeeds()[method+" "+path]; !ok {
-				t.Errorf("%s %s is not in the table of needs", method, path)
+			if _, ok := routePermissions()[method+" "+path]; !ok {
+				t.Errorf("%s %s is not in routePermissions", method, path)
 			}
 			delete(left, method+" "+path)
 		}
@@ -44,26 +45,27 @@ func TestEveryRouteHasNeeds(t *testing.T) {
 		t.Errorf("the walk found %d routes only", routes)
 	}
 	if len(left) > 0 {
-		t.Errorf("needs of routes that do not exist: %q", slices.Sorted(maps.Keys(left)))
+		t.Errorf("permissions for routes that do not exist: %q", slices.Sorted(maps.Keys(left)))
 	}
 }
 
-// TestRouteWithoutNeeds: what is missing in the table is refused to everybody, also while the ledger is open.
-func TestRouteWithoutNeeds(t *testing.T) {
-	for route := range routeNeeds() {
-		needs := routeNeeds()
+// TestRouteWithoutPermissions checks that a route missing from the table is denied to everyone,
+// even if the ledger is unprotected.
+func TestRouteWithoutPermissions(t *testing.T) {
+	for route := range routePermissions() {
+		needs := routePermissions()
 		delete(needs, route)
 		m := newModel()
 		api := newAPI(Options{Backend: Always(m)}, needs)
 		request := strings.NewReplacer("*key", "a", ":name", "a").Replace(route)
-		if route == unroutedNeeds {
+		if route == unroutedPattern {
 			request = "GET /v1/nothing"
 		}
-		ask(api, request, "").problem(t, 403, codeForbidden)
-		ring := protect(t, m)
-		ask(api, request, "", bearer(ring["admin"])).problem(t, 403, codeForbidden)
+		doRequest(api, request, "").wantProblem(t, 403, codeForbidden)
+		ring := protectModel(t, m)
+		doRequest(api, request, "", bearer(ring["admin"])).wantProblem(t, 403, codeForbidden)
 	}
 	if (&access.Principal{Role: access.Admin}).May(0) {
-		t.Error("the zero need is granted")
+		t.Error("the zero permission is granted")
 	}
 }

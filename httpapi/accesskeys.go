@@ -10,10 +10,10 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// defaultOverlap is how long the secrets before a rotation go on, when nothing else is asked for.
+// defaultOverlap is how long previous secrets stay valid after a rotation, by default.
 const defaultOverlap = 24 * time.Hour
 
-// accessKeyJSON is a key as /v1/admin/keys shows it.
+// accessKeyJSON is an access key in the responses of /v1/admin/keys.
 type accessKeyJSON struct {
 	Name        string    `json:"name"`
 	Role        string    `json:"role"`
@@ -21,15 +21,16 @@ type accessKeyJSON struct {
 	Expires     time.Time `json:"expires,omitzero"`
 	Certificate bool      `json:"certificate"`
 
-	Key             string    `json:"key,omitempty"`             // the secret, shown this once
-	PreviousExpires time.Time `json:"previous_expires,omitzero"` // of a rotation
+	Key             string    `json:"key,omitempty"`             // the secret, which is returned only once
+	PreviousExpires time.Time `json:"previous_expires,omitzero"` // rotation only
 }
 
 func accessKeyOf(k *access.Key) accessKeyJSON {
-	return accessKeyJSON{Name: k.Name, Role: string(k.Role), Prefixes: list(k.Prefixes), Expires: k.Expires, Certificate: k.Certificate}
+	return accessKeyJSON{Name: k.Name, Role: string(k.Role), Prefixes: emptyIfNil(k.Prefixes), Expires: k.Expires, Certificate: k.Certificate}
 }
 
-// listKeys answers GET /v1/admin/keys, with those that another node has just made too.
+// listKeys serves GET /v1/admin/keys. The list includes access keys that were just created on
+// another node.
 func (h keysHandler) listKeys(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
@@ -51,29 +52,29 @@ func (h keysHandler) listKeys(c *call) error {
 	}{out})
 }
 
-// addKey answers POST /v1/admin/keys. The same request again is answered as the first one, if the client has drawn the secret: the
-// answer to the first key of a ledger must not be the only way to open it.
+// addKey serves POST /v1/admin/keys. If the client generated the secret, the request is idempotent,
+// so that losing the response for a ledger's first access key does not lock the client out.
 func (h keysHandler) addKey(c *call) error {
-	asked, err := readKeyRequest(c, true)
+	req, err := readKeyRequest(c, true)
 	if err != nil {
 		return err
 	}
-	k := asked.key
+	k := req.key
 	c.auth.subject = k.Name
-	secret, hash, err := asked.secret()
+	secret, hash, err := req.resolveSecret()
 	if err != nil {
 		return err
 	}
 	err = h.changeKeys(c, func(keys *access.Table) (access.Change, error) {
-		if !k.Certificate || keys == nil || asked.hash != nil { // a certificate is enough, but not for the first key
+		if !k.Certificate || keys == nil || req.hash != nil { // the first access key always needs a secret
 			k.Secrets = []access.Secret{{SHA256: hash}}
 		} else {
 			secret = ""
 		}
-		if held := keys.Key(k.Name); held != nil && sameKey(held, &k) {
-			return access.Change{}, errHolds
+		if held := keys.Key(k.Name); held != nil && isSameKey(held, &k) {
+			return access.Change{}, errAlreadyApplied
 		}
-		return keys.Add(k, asked.reserved, c.auth.clusterTime())
+		return keys.Add(k, req.reserved, c.auth.clusterTime())
 	})
 	if err != nil {
 		return err
@@ -81,21 +82,21 @@ func (h keysHandler) addKey(c *call) error {
 	return sendKey(c, http.StatusCreated, &k, secret, time.Time{})
 }
 
-// rotateKey answers POST /v1/admin/keys/<name>/rotate.
+// rotateKey serves POST /v1/admin/keys/<name>/rotate.
 func (h keysHandler) rotateKey(c *call) error {
 	name, err := parseKeyName(c)
 	if err != nil {
 		return err
 	}
-	asked, err := readKeyRequest(c, false)
+	req, err := readKeyRequest(c, false)
 	if err != nil {
 		return err
 	}
-	secret, hash, err := asked.secret()
+	secret, hash, err := req.resolveSecret()
 	if err != nil {
 		return err
 	}
-	until := c.auth.clusterTime().Add(asked.overlap).UTC().Truncate(time.Second)
+	until := c.auth.clusterTime().Add(req.overlap).UTC().Truncate(time.Second)
 	var k access.Key
 	err = h.changeKeys(c, func(keys *access.Table) (access.Change, error) {
 		held := keys.Key(name)
@@ -103,8 +104,8 @@ func (h keysHandler) rotateKey(c *call) error {
 			return access.Change{}, access.ErrNoKey
 		}
 		k = *held
-		if lasts(held, hash) {
-			return access.Change{}, errHolds
+		if hasCurrentSecret(held, hash) {
+			return access.Change{}, errAlreadyApplied
 		}
 		return keys.Rotate(name, hash, until, c.auth.clusterTime())
 	})
@@ -114,7 +115,7 @@ func (h keysHandler) rotateKey(c *call) error {
 	return sendKey(c, http.StatusOK, &k, secret, until)
 }
 
-// revokeKey answers DELETE /v1/admin/keys/<name>.
+// revokeKey serves DELETE /v1/admin/keys/<name>.
 func (h keysHandler) revokeKey(c *call) error {
 	name, err := parseKeyName(c)
 	if err != nil {
@@ -135,26 +136,27 @@ func (h keysHandler) revokeKey(c *call) error {
 }
 
 func sendKey(c *call, status int, k *access.Key, secret string, previous time.Time) error {
-	answer := accessKeyOf(k)
-	answer.Key, answer.PreviousExpires = secret, previous
+	response := accessKeyOf(k)
+	response.Key, response.PreviousExpires = secret, previous
 	c.resp.head.add("Cache-Control", "no-store")
-	return c.resp.encodeJSON(status, answer)
+	return c.resp.encodeJSON(status, response)
 }
 
-// keyName returns the name in the path.
+// parseKeyName returns the access key name from the path and records it for the audit log.
 func parseKeyName(c *call) (string, error) {
-	name, ok := unescape(nil, c.req.rawKey)
+	name, ok := appendUnescaped(nil, c.req.rawKey)
 	if !ok {
-		return "", badRequest("the name has a bad percent-encoding")
+		return "", badRequest("the name has invalid percent-encoding")
 	}
 	c.auth.subject = string(name[:min(len(name), access.MaxNameBytes)])
 	return string(name), nil
 }
 
-// errHolds ends a change that is there already, by an earlier attempt.
-var errHolds = errors.New("the keys are as they were asked to be")
+// errAlreadyApplied ends a change that an earlier attempt has already made.
+var errAlreadyApplied = errors.New("the access key change is already applied")
 
-// changeKeys changes the ledger's keys, if by the newest of them whoever asks may do so.
+// changeKeys changes the access keys, provided that the latest key table authorizes the caller to
+// do so.
 func (h keysHandler) changeKeys(c *call, change func(*access.Table) (access.Change, error)) error {
 	wait, cancel := c.req.waitContext()
 	defer cancel()
@@ -165,16 +167,16 @@ func (h keysHandler) changeKeys(c *call, change func(*access.Table) (access.Chan
 		made, err := change(keys)
 		return made, keyProblem(err)
 	})
-	if errors.Is(err, errHolds) {
+	if errors.Is(err, errAlreadyApplied) {
 		return nil
 	}
 	return err
 }
 
-// keyProblem is the answer to a change that cannot be made.
+// keyProblem converts an error from an access key change to a problem.
 func keyProblem(err error) error {
 	switch {
-	case err == nil, errors.Is(err, errHolds):
+	case err == nil, errors.Is(err, errAlreadyApplied):
 		return err
 	case errors.Is(err, access.ErrNoKey):
 		return &problem{status: http.StatusNotFound, code: codeKeyUnknown, detail: err.Error()}
@@ -185,19 +187,20 @@ func keyProblem(err error) error {
 	return badRequest(err.Error())
 }
 
-// sameKey says whether a key that is there is the one that is asked for, its secret included.
-func sameKey(held, asked *access.Key) bool {
-	return held.Name == asked.Name && held.Role == asked.Role && held.Certificate == asked.Certificate && held.Expires.Equal(asked.Expires) &&
-		slices.Equal(held.Prefixes, asked.Prefixes) && len(asked.Secrets) > 0 && lasts(held, asked.Secrets[0].SHA256)
+// isSameKey reports whether an existing access key matches the requested one, including its secret.
+func isSameKey(existing, requested *access.Key) bool {
+	return existing.Name == requested.Name && existing.Role == requested.Role && existing.Certificate == requested.Certificate && existing.Expires.Equal(requested.Expires) &&
+		slices.Equal(existing.Prefixes, requested.Prefixes) && len(requested.Secrets) > 0 && hasCurrentSecret(existing, requested.Secrets[0].SHA256)
 }
 
-// lasts says whether a key has a secret that no rotation has ended.
-func lasts(k *access.Key, secret access.Hash) bool {
+// hasCurrentSecret reports whether k has the secret and no rotation has set an expiry on it.
+func hasCurrentSecret(k *access.Key, secret access.Hash) bool {
 	return slices.Contains(k.Secrets, access.Secret{SHA256: secret})
 }
 
-// secret returns the hash that is asked for or, when there is none, a new secret and its hash.
-func (r *keyRequest) secret() (string, access.Hash, error) {
+// resolveSecret returns the hash that the client supplied or, if there is none, a new secret and
+// its hash.
+func (r *keyRequest) resolveSecret() (string, access.Hash, error) {
 	if r.hash != nil {
 		return "", *r.hash, nil
 	}

@@ -1,0 +1,87 @@
+package httpapi
+
+import (
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// A chunk of a watch ends after watchChunkSize bytes, or after watchScanLimit entries have been
+// scanned.
+const (
+	watchChunkSize = 32 << 10
+	watchScanLimit = 1024
+)
+
+// encodeChunk encodes the next chunk of the walk.
+func (w *watchStream) encodeChunk() error {
+	// the access keys are at least as new as the entries, which were applied before the walk began
+	if err := w.c.auth.reauthorize(); err != nil {
+		return err
+	}
+	it := w.out.walk
+	it.scanned, it.bytes, it.scanLimit = 0, 0, watchScanLimit
+	for size := len(w.out.buf); it.Next(); {
+		e := it.Entry()
+		if err := w.addEvent(e); err != nil {
+			return err
+		}
+		w.next = e.Seq + 1
+		if size += encodedLen(e, w.out.values); size >= watchChunkSize {
+			break
+		}
+	}
+	if it.Err() == nil {
+		w.next = it.Entry().Seq + 1
+	}
+	return it.Err()
+}
+
+func (w *watchStream) addEvent(e *ledger.Entry) error {
+	if w.out.values { // fail before the event starts, so that the watch can still report why it ends
+		if err := w.out.walk.prepareValue(); err != nil {
+			return err
+		}
+	}
+	if w.sse {
+		w.out.buf = strconv.AppendUint(append(w.out.buf, "id: "...), e.Seq, 10)
+	}
+	w.addFraming("\nevent: entry\ndata: ")
+	if err := w.out.addEntry("", "\n"); err != nil {
+		if !errors.Is(err, errDisconnected) {
+			w.c.fail(err) // an error cannot be sent in the middle of an event, so abort the connection
+		}
+		return err
+	}
+	w.addFraming("\n")
+	w.unsent = true
+	return nil
+}
+
+// addFraming adds text only if the watch uses Server-Sent Events.
+func (w *watchStream) addFraming(text string) {
+	if w.sse {
+		w.out.buf = append(w.out.buf, text...)
+	}
+}
+
+// flushChunk sends the buffered data. If the client takes more than half of the write timeout to
+// read it, the watch ends while the client can still be notified.
+func (w *watchStream) flushChunk() error {
+	if !w.unsent {
+		return nil
+	}
+	w.unsent = false
+	c := w.c
+	if w.out.flushBuffer() != nil || c.resp.flush() != nil {
+		return errDisconnected
+	}
+	if time.Since(c.resp.lastWrite) > w.h.opt.WriteTimeout/2 {
+		return overloaded("the client is reading this watch too slowly")
+	}
+	w.out.buf = reuseBuffer(w.out.buf)
+	c.usage.throttle(c.req.Context(), 0)
+	return nil
+}
