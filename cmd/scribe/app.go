@@ -17,7 +17,7 @@ const (
 	exitOK      = 0
 	exitFailure = 1
 	exitUsage   = 2
-	exitDamage  = 5 // fsck, scrub, and what does not hold against a key that was given
+	exitCorrupt = 5 // fsck or scrub found corruption, or verification against a given key failed
 )
 
 const (
@@ -46,12 +46,12 @@ func newApp(env *environment, stdout io.Writer, loginFile string) *app {
 }
 
 func (a *app) run(ctx context.Context, args []string) int {
-	root := a.root()
+	root := a.newRootCommand()
 	a.env.interrupted = ctx.Done()
 	if len(args) == 2 && slices.Contains(args, "--version") && slices.Contains(args, "--json") {
 		args = []string{"version", "--json"}
 	}
-	root.SetArgs(keepDashes(root, args))
+	root.SetArgs(protectDashArgs(root, args))
 	root.SetIn(a.env.stdin)
 	root.SetOut(a.out.stdout)
 	root.SetErr(a.env.stderr)
@@ -62,16 +62,24 @@ func (a *app) run(ctx context.Context, args []string) int {
 	return a.exit.reportError(ctx, a.env.stderr, cmd, err)
 }
 
-func (a *app) root() *cobra.Command {
+func (a *app) newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "scribe",
 		Short: "Work with a Scribe Ledger",
-		Long: `Scribe writes to, reads from and verifies a Scribe Ledger.
+		Long: `Scribe writes to, reads from, verifies and administers a Scribe Ledger. A KEY
+argument is used byte for byte.
 
-A key is taken as the argument's bytes. Exit status: 0 when all went well, 1 when something failed, was not found or
-did not verify, 2 for a mistake on the command line, 5 when fsck or scrub found damage, or audit or verify --key
-what does not hold. With --detailed-exit-codes, in place of 1: 3 not found, 4 conflict, 6 unavailable, 7 a write
-whose outcome is unknown.`,
+Exit status:
+  0  success
+  1  failure, including not found and failed verification
+  2  usage error
+  5  fsck or scrub found corruption, or audit or verify --key found a violation
+
+With --detailed-exit-codes, these replace status 1:
+  3  not found
+  4  conflict
+  6  unavailable
+  7  the outcome of a write is unknown`,
 		Example: `  scribe put greeting 'hello, world'
   scribe get greeting
   scribe history greeting
@@ -86,20 +94,20 @@ whose outcome is unknown.`,
 	}
 	flags := root.PersistentFlags()
 	flags.StringVar(&a.conn.endpoint, "endpoint", "",
-		"URLs or HOST:PORT of the ledger's nodes, separated by commas (default $"+endpointEnv+", else "+client.DefaultEndpoint+")")
+		"comma-separated URLs or HOST:PORT of the ledger's nodes (default $"+endpointEnv+", or "+client.DefaultEndpoint+")")
 	flags.StringVar(&a.conn.preferRegions, "prefer-regions", "",
-		"`REGIONS` to read from, the best first, separated by commas (default $"+preferEnv+", else the nearest endpoint)")
+		"comma-separated `REGIONS` to read from, in order of preference (default $"+preferEnv+", or the nearest endpoint)")
 	flags.StringVar(&a.conn.tls.CA, "ca-file", "",
-		"PEM `FILE` of the CA of the nodes' certificates (default $"+caFileEnv+", else the system's CAs)")
-	flags.StringVar(&a.conn.tls.Cert, "cert-file", "", "PEM `FILE` of a certificate to show to nodes (default $"+certFileEnv+")")
-	flags.StringVar(&a.conn.tls.Key, "key-file", "", "PEM `FILE` of the certificate's private key (default $"+keyFileEnv+")")
+		"PEM `FILE` with the CA that issued the nodes' certificates (default $"+caFileEnv+", or the system CAs)")
+	flags.StringVar(&a.conn.tls.Cert, "cert-file", "", "PEM `FILE` with the client certificate (default $"+certFileEnv+")")
+	flags.StringVar(&a.conn.tls.Key, "key-file", "", "PEM `FILE` with the client certificate's private key (default $"+keyFileEnv+")")
 	flags.StringVar(&a.conn.keyFrom, "key-from", "",
-		"`FILE` that holds a key of the ledger, - for standard input (default $"+keyFromEnv+", or the key itself in $"+keyEnv+")")
-	flags.BoolVar(&a.conn.keyInClear, "key-in-clear", false, "send the key over plain HTTP to other machines, where all on the way can read it")
-	flags.StringVar(&a.contexts.contextName, "context", "", "the ledger that scribe context add has kept under this `NAME` (default $"+contextEnv+")")
+		"`FILE` with the access key, or - for standard input (default $"+keyFromEnv+", or the key itself in $"+keyEnv+")")
+	flags.BoolVar(&a.conn.keyInClear, "key-in-clear", false, "allow sending the access key to other machines over unencrypted HTTP")
+	flags.StringVar(&a.contexts.contextName, "context", "", "use the saved context with this `NAME` (default $"+contextEnv+")")
 	flags.BoolVar(&a.exit.detailed, "detailed-exit-codes", false,
-		"exit with 3 for not found, 4 for a conflict, 6 for unavailable, 7 for an unknown outcome (default $"+detailedExitEnv+")")
-	flags.BoolVar(&a.out.json, "json", false, "print JSON, one object a line")
+		"exit with 3 for not found, 4 for a conflict, 6 for unavailable and 7 for an unknown outcome (default $"+detailedExitEnv+")")
+	flags.BoolVar(&a.out.json, "json", false, "print JSON, one object per line")
 	a.addCommands(root)
 	root.PersistentPreRunE = a.checkGlobalFlags
 	root.SetFlagErrorFunc(flagError)
@@ -174,8 +182,9 @@ func (a *app) addCommands(root *cobra.Command) {
 }
 
 func (a *app) checkGlobalFlags(cmd *cobra.Command, _ []string) error {
-	if cmd.Flags().Changed("context") && a.contexts.contextName == "" { // an unset variable of a script must not choose another ledger
-		return &usageError{"--context is empty"}
+	// an unset shell variable must not select a different ledger
+	if cmd.Flags().Changed("context") && a.contexts.contextName == "" {
+		return &usageError{"--context must not be empty"}
 	}
 	if cmd.Flags().Changed("detailed-exit-codes") {
 		return nil
@@ -183,9 +192,9 @@ func (a *app) checkGlobalFlags(cmd *cobra.Command, _ []string) error {
 	return a.exit.readEnv(a.env.getenv)
 }
 
-// addBuiltins adds cobra's own commands, with examples. They print no JSON, and say so.
+// addBuiltins adds cobra's help and completion commands, with examples. They reject --json.
 func (a *app) addBuiltins(root *cobra.Command) {
-	root.SetOut(a.out.stdout) // completion keeps the writer that it finds
+	root.SetOut(a.out.stdout) // the completion command captures the writer when it is created
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	for _, cmd := range root.Commands() {
@@ -202,18 +211,19 @@ func (a *app) addBuiltins(root *cobra.Command) {
 		}
 		cmd.PersistentPreRunE = func(*cobra.Command, []string) error {
 			if a.out.json {
-				return &usageError{cmd.Name() + " has no --json"}
+				return &usageError{cmd.Name() + " does not support --json"}
 			}
 			return nil
 		}
 	}
 }
 
-// addCompletions has the shell complete keys and the names of contexts.
+// addCompletions enables shell completion of keys and context names.
 func (a *app) addCompletions(root *cobra.Command) {
-	_ = root.RegisterFlagCompletionFunc("context", a.contexts.completeName) // fails only for a flag that is not there
+	// fails only if the flag does not exist
+	_ = root.RegisterFlagCompletionFunc("context", a.contexts.completeName)
 	for _, cmd := range root.Commands() {
-		if takesKey(cmd) {
+		if hasKeyArg(cmd) {
 			cmd.ValidArgsFunction = a.conn.completeKey
 		}
 		if cmd.Flags().Lookup("prefix") != nil {
@@ -222,7 +232,7 @@ func (a *app) addCompletions(root *cobra.Command) {
 	}
 }
 
-// usageError is a mistake on the command line that only the command itself can see.
+// usageError is a command line error that a command detects after flag parsing.
 type usageError struct{ text string }
 
 func (e *usageError) Error() string { return e.text }

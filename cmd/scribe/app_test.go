@@ -25,13 +25,14 @@ import (
 
 const moment = "2026-11-22T10:00:00.000001Z"
 
-// ledgerServer is a server whose one key is "a". It holds size entries, all of them puts of "a"; entry n has the value vn.
+// ledgerServer is a fake server with one key, "a". It holds size entries, all puts of that key;
+// entry n has the value vn.
 type ledgerServer struct {
-	mu   sync.Mutex // for a test that changes it while an audit runs
+	mu   sync.Mutex // for tests that change the ledger while an audit runs
 	t    *testing.T
 	size uint64
-	salt string    // goes into every value: another salt is another history
-	key  *sign.Key // signs; nil for nobody
+	salt string    // appended to every value, so a different salt gives a different history
+	key  *sign.Key // signing key; nil if checkpoints are unsigned
 	last *http.Request
 	body []byte
 }
@@ -68,13 +69,13 @@ func (l *ledgerServer) leaves(n uint64) []merkle.Hash {
 	return out
 }
 
-func nodes(leaves []merkle.Hash) merkle.NodeFunc {
+func nodeFunc(leaves []merkle.Hash) merkle.NodeFunc {
 	return func(level uint, index uint64) (merkle.Hash, error) {
 		return merkle.RootOf(leaves[index<<level : (index+1)<<level]), nil
 	}
 }
 
-func hexes(hashes []merkle.Hash, err error) []string {
+func hexHashes(hashes []merkle.Hash, err error) []string {
 	out := []string{}
 	for _, h := range hashes {
 		out = append(out, h.String())
@@ -108,7 +109,7 @@ func (l *ledgerServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Sscan(r.URL.Query().Get("from")+" "+r.URL.Query().Get("to"), &from, &to)
 		h := merkle.Hash{}.String()
 		answer(http.StatusOK, map[string]any{"from": from, "to": to, "from_root": h, "to_root": h,
-			"proof": hexes(merkle.ConsistencyProof(from, to, nodes(l.leaves(to))))})
+			"proof": hexHashes(merkle.ConsistencyProof(from, to, nodeFunc(l.leaves(to))))})
 	case path == "/checkpoint" && l.key != nil:
 		io.WriteString(w, l.checkpoint())
 	case path == "/checkpoint/key" && l.key != nil:
@@ -140,29 +141,29 @@ func (l *ledgerServer) proof(seq uint64) map[string]any {
 	return map[string]any{"key": "a", "seq": seq, "verified": true, "leaf_hash": leaves[seq].String(),
 		"record": base64.StdEncoding.EncodeToString(l.record(seq)), "value_sha256": sum.String(), "segment": nil,
 		"ledger": map[string]any{"index": seq, "tree_size": l.size, "root": root.String(), "checkpoint": note,
-			"proof": hexes(merkle.InclusionProof(seq, l.size, nodes(leaves)))}}
+			"proof": hexHashes(merkle.InclusionProof(seq, l.size, nodeFunc(leaves)))}}
 }
 
-// command runs the command against a server and gives what it printed.
-type command struct {
+// testCLI runs scribe against a server and captures its output.
+type testCLI struct {
 	t        *testing.T
 	env      map[string]string
 	stdin    string
 	terminal bool
-	typed    string // what is typed without an echo
-	full     bool   // nothing can be printed
-	login    string // where scribe login keeps things
+	typed    string // input for the secret prompt
+	full     bool   // writes to standard output fail
+	login    string // path of the login file
 	fs       vfs.FS
 }
 
-func newCommand(t *testing.T) (*ledgerServer, *command) {
+func newTestCLI(t *testing.T) (*ledgerServer, *testCLI) {
 	l := &ledgerServer{t: t, size: 5}
 	server := httptest.NewServer(l)
 	t.Cleanup(server.Close)
-	return l, &command{t: t, env: map[string]string{endpointEnv: server.URL}, fs: vfs.NewOS()}
+	return l, &testCLI{t: t, env: map[string]string{endpointEnv: server.URL}, fs: vfs.NewOS()}
 }
 
-func (c *command) run(args ...string) (code int, stdout, stderr string) {
+func (c *testCLI) run(args ...string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
 	a := newApp(&environment{stdin: strings.NewReader(c.stdin), stderr: &errs, fs: c.fs, lock: vfs.NewOS().LockShared,
 		getenv: func(name string) string { return c.env[name] }, isTerminal: func(any) bool { return c.terminal },
@@ -181,8 +182,8 @@ type fullDisk struct{}
 
 func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("no space left on device") }
 
-// ok runs a command that must succeed.
-func (c *command) ok(args ...string) string {
+// mustRun runs a command that must succeed, and returns its output.
+func (c *testCLI) mustRun(args ...string) string {
 	c.t.Helper()
 	code, stdout, stderr := c.run(args...)
 	if code != exitOK {
@@ -192,7 +193,7 @@ func (c *command) ok(args ...string) string {
 }
 
 func TestPutSendsTheValue(t *testing.T) {
-	l, c := newCommand(t)
+	l, c := newTestCLI(t)
 	file := filepath.Join(t.TempDir(), "f")
 	if err := os.WriteFile(file, []byte("from\x00file"), 0o600); err != nil {
 		t.Fatal(err)
@@ -205,36 +206,36 @@ func TestPutSendsTheValue(t *testing.T) {
 		{[]string{"plain"}, "plain"}, {[]string{""}, ""}, {[]string{"-"}, "from stdin"}, {nil, "from stdin"},
 		{[]string{"@" + file}, "from\x00file"},
 	} {
-		c.ok(append([]string{"put", "a"}, tc.args...)...)
+		c.mustRun(append([]string{"put", "a"}, tc.args...)...)
 		if string(l.body) != tc.want {
 			t.Errorf("%q sends %q", tc.args, l.body)
 		}
 	}
-	c.ok("put", "a", "x", "--content-type", "text/x", "--if-match", "3", "--idempotency-key", "once")
+	c.mustRun("put", "a", "x", "--content-type", "text/x", "--if-match", "3", "--idempotency-key", "once")
 	h := l.last.Header
 	if h.Get("Content-Type") != "text/x" || h.Get("If-Match") != `"3"` || h.Get("Idempotency-Key") != "once" {
 		t.Errorf("sent %v", h)
 	}
-	c.ok("put", "a", "x", "--if-none-match", "*")
+	c.mustRun("put", "a", "x", "--if-none-match", "*")
 	if l.last.Header.Get("If-None-Match") != "*" {
 		t.Errorf("sent %v", l.last.Header)
 	}
-	if out := c.ok("put", "a", "x", "--json"); !strings.Contains(out, `"key":"a"`) || !strings.Contains(out, `"seq":`) {
+	if out := c.mustRun("put", "a", "x", "--json"); !strings.Contains(out, `"key":"a"`) || !strings.Contains(out, `"seq":`) {
 		t.Error(out)
 	}
-	c.ok("del", "a", "--if-match", "12")
+	c.mustRun("del", "a", "--if-match", "12")
 	if l.last.Method != http.MethodDelete || l.last.Header.Get("If-Match") != `"12"` {
 		t.Errorf("sent %s %v", l.last.Method, l.last.Header)
 	}
 }
 
 func TestGetWritesTheBytes(t *testing.T) {
-	l, c := newCommand(t)
-	if out := c.ok("get", "a"); out != "v4" {
+	l, c := newTestCLI(t)
+	if out := c.mustRun("get", "a"); out != "v4" {
 		t.Errorf("%q", out)
 	}
 	file := filepath.Join(t.TempDir(), "f")
-	if out := c.ok("get", "a", "--output", file); out != "" {
+	if out := c.mustRun("get", "a", "--output", file); out != "" {
 		t.Errorf("%q", out)
 	}
 	if b, err := os.ReadFile(file); err != nil || string(b) != "v4" {
@@ -244,7 +245,7 @@ func TestGetWritesTheBytes(t *testing.T) {
 		"--seq 3": "seq=3", "--as-of-seq 3": "as_of_seq=3", "--stale": "consistency=stale",
 		"--as-of-time 2026-11-22T12:00:00+02:00": "as_of_time=2026-11-22T10%3A00%3A00Z",
 	} {
-		c.ok(append([]string{"get", "a"}, strings.Fields(args)...)...)
+		c.mustRun(append([]string{"get", "a"}, strings.Fields(args)...)...)
 		if l.last.URL.RawQuery != want {
 			t.Errorf("%s sends %s", args, l.last.URL.RawQuery)
 		}
@@ -252,37 +253,37 @@ func TestGetWritesTheBytes(t *testing.T) {
 }
 
 func TestLists(t *testing.T) {
-	_, c := newCommand(t)
+	_, c := newTestCLI(t)
 	row := "         4  " + moment + "  put                 2  a\n"
-	if out := c.ok("history", "a"); out != row {
+	if out := c.mustRun("history", "a"); out != row {
 		t.Errorf("%q", out)
 	}
 	c.terminal = true
-	out := c.ok("range")
+	out := c.mustRun("range")
 	if !strings.HasPrefix(out, "       SEQ") || !strings.Contains(out, row) || strings.Contains(out, "\x1b") ||
 		!strings.Contains(out, `"b\x1b[2J\xff"`) {
 		t.Errorf("%q", out)
 	}
-	out = c.ok("range", "--json", "--keys-only")
+	out = c.mustRun("range", "--json", "--keys-only")
 	if lines := strings.Split(strings.TrimSpace(out), "\n"); len(lines) != 2 || !json.Valid([]byte(lines[1])) ||
 		!strings.Contains(lines[1], `"key_b64"`) {
 		t.Errorf("%q", out)
 	}
-	if out := c.ok("entries", "--from", "4", "--json", "--keys-only"); !strings.HasPrefix(out, `{"seq":4,`) {
+	if out := c.mustRun("entries", "--from", "4", "--json", "--keys-only"); !strings.HasPrefix(out, `{"seq":4,`) {
 		t.Errorf("%q", out)
 	}
-	if out := c.ok("status"); !strings.Contains(out, "5 entries") {
+	if out := c.mustRun("status"); !strings.Contains(out, "5 entries") {
 		t.Errorf("%q", out)
 	}
-	if out := c.ok("status", "--json"); !json.Valid([]byte(out)) || !strings.Contains(out, `"tree_size":5`) {
+	if out := c.mustRun("status", "--json"); !json.Valid([]byte(out)) || !strings.Contains(out, `"tree_size":5`) {
 		t.Errorf("%q", out)
 	}
 }
 
 func TestVerifyKeepsState(t *testing.T) {
-	l, c := newCommand(t)
+	l, c := newTestCLI(t)
 	state := filepath.Join(t.TempDir(), "state")
-	out := c.ok("verify", "a", "--state", state)
+	out := c.mustRun("verify", "a", "--state", state)
 	for _, want := range []string{"ok    record", "ok    value", "ok    leaf", "ok    ledger", "ok    checkpoint",
 		"no earlier checkpoint is known", "verified against the server's own root: entry 4 of a"} {
 		if !strings.Contains(out, want) {
@@ -290,7 +291,7 @@ func TestVerifyKeepsState(t *testing.T) {
 		}
 	}
 	l.size = 9
-	if out := c.ok("verify", "a", "--state", state); !strings.Contains(out, "pinned checkpoint of 5 entries") ||
+	if out := c.mustRun("verify", "a", "--state", state); !strings.Contains(out, "pinned checkpoint of 5 entries") ||
 		!strings.Contains(out, "\nverified: entry 8 of a") {
 		t.Errorf("%q", out)
 	}
@@ -302,19 +303,19 @@ func TestVerifyKeepsState(t *testing.T) {
 	l.salt, l.size = "!", 12
 	code, out, stderr := c.run("verify", "a", "--state", state)
 	if code != exitFailure || !strings.HasSuffix(out, "FAIL\n") || !strings.Contains(stderr, "not the one seen before") {
-		t.Errorf("another history: exit %d, %q, %q", code, out, stderr)
+		t.Errorf("different history: exit %d, %q, %q", code, out, stderr)
 	}
 	if after, _ := os.ReadFile(state); !bytes.Equal(before, after) {
-		t.Errorf("the state file follows another history: %q", after)
+		t.Errorf("the state file was updated to a different history: %q", after)
 	}
-	if out := c.ok("verify", "a"); !strings.Contains(out, "verified against the server's own root") {
+	if out := c.mustRun("verify", "a"); !strings.Contains(out, "verified against the server's own root") {
 		t.Errorf("%q", out)
 	}
 	if code, _, stderr := c.run("verify", "a", "--value", "forged"); code != exitFailure ||
 		!strings.Contains(stderr, "value") {
 		t.Errorf("a wrong value: exit %d, %q", code, stderr)
 	}
-	c.ok("verify", "a", "--value", "v11!")
+	c.mustRun("verify", "a", "--value", "v11!")
 	code, out, _ = c.run("verify", "a", "--state", state, "--json")
 	var doc struct{ Verified bool }
 	if err := json.Unmarshal([]byte(out), &doc); err != nil || doc.Verified || code != exitFailure {
@@ -324,12 +325,12 @@ func TestVerifyKeepsState(t *testing.T) {
 		t.Fatal(err)
 	}
 	if code, _, stderr := c.run("verify", "a", "--state", state); code != exitFailure ||
-		!strings.Contains(stderr, "remove it to trust the ledger anew") {
-		t.Errorf("a damaged state file: exit %d, %q", code, stderr)
+		!strings.Contains(stderr, "remove it to trust the ledger's current state") {
+		t.Errorf("corrupt state file: exit %d, %q", code, stderr)
 	}
 }
 
-// syncFails is a file system on which nothing becomes durable.
+// syncFails is a file system on which every Sync fails.
 type syncFails struct{ vfs.FS }
 
 type syncFailsFile struct{ vfs.File }
@@ -343,8 +344,8 @@ func (s syncFails) Create(name string) (vfs.File, error) {
 
 func (syncFailsFile) Sync() error { return errSync }
 
-func TestStateThatIsNotKeptIsAFailure(t *testing.T) {
-	_, c := newCommand(t)
+func TestUnsavedStateIsAFailure(t *testing.T) {
+	_, c := newTestCLI(t)
 	state := filepath.Join(t.TempDir(), "state")
 	c.fs = syncFails{vfs.NewOS()}
 	if code, _, stderr := c.run("verify", "a", "--state", state); code != exitFailure ||
@@ -354,12 +355,12 @@ func TestStateThatIsNotKeptIsAFailure(t *testing.T) {
 	if _, err := os.Stat(state); err == nil {
 		t.Error("a state file that is not durable replaced the old one")
 	}
-	c.fs = vfs.NewOS() // and what is left over does not stand in the way
-	c.ok("verify", "a", "--state", state)
+	c.fs = vfs.NewOS() // the leftover temporary file must not get in the way
+	c.mustRun("verify", "a", "--state", state)
 }
 
 func TestExitCodes(t *testing.T) {
-	_, c := newCommand(t)
+	_, c := newTestCLI(t)
 	for _, tc := range []struct {
 		args string
 		code int
@@ -370,20 +371,20 @@ func TestExitCodes(t *testing.T) {
 		{"verify none", exitFailure, "key_not_found"},
 		{"get a --output /nonexistent/f", exitFailure, "/nonexistent/f"},
 		{"put a @/nonexistent/f", exitFailure, "/nonexistent/f"},
-		{"get a --endpoint http://127.0.0.1:1", exitFailure, "is the node running? name another with --endpoint"},
+		{"get a --endpoint http://127.0.0.1:1", exitFailure, "is the node running? Specify another with --endpoint"},
 		{"get", exitUsage, "see scribe get --help"},
 		{"get a b", exitUsage, "see scribe get --help"},
 		{"gett a", exitUsage, `unknown command "gett"`},
 		{"get a --nope", exitUsage, "--nope"},
-		{"get a --seq x", exitUsage, "--seq takes a whole number"},
+		{"get a --seq x", exitUsage, "--seq must be a non-negative integer"},
 		{"get a --seq 1 --as-of-seq 2", exitUsage, "as-of-seq"},
 		{"get a --as-of-time yesterday", exitUsage, "2026-11-22T10:00:00Z"},
 		{"get a --endpoint nowhere", exitUsage, "endpoint"},
-		{"put a b --if-match x", exitUsage, "--if-match takes the seq"},
-		{"put a b --if-none-match x", exitUsage, "--if-none-match takes '*' only"},
+		{"put a b --if-match x", exitUsage, "--if-match must be the seq"},
+		{"put a b --if-none-match x", exitUsage, "--if-none-match must be '*'"},
 		{"put a b --if-none-match * --if-match 1", exitUsage, "if-match"},
 		{"range x y", exitUsage, "see scribe range --help"},
-		{"history a --before x", exitUsage, "--before takes a whole number"},
+		{"history a --before x", exitUsage, "--before must be a non-negative integer"},
 		{"verify a --value x --no-value", exitUsage, "no-value"},
 	} {
 		code, out, stderr := c.run(strings.Fields(tc.args)...)
@@ -392,20 +393,20 @@ func TestExitCodes(t *testing.T) {
 		}
 	}
 	c.terminal = true
-	if code, _, stderr := c.run("put", "a"); code != exitUsage || !strings.Contains(stderr, "needs a value") {
+	if code, _, stderr := c.run("put", "a"); code != exitUsage || !strings.Contains(stderr, "requires a value") {
 		t.Errorf("put with a terminal for standard input: exit %d, %q", code, stderr)
 	}
 }
 
 func TestEveryCommandHasExamples(t *testing.T) {
-	_, c := newCommand(t)
+	_, c := newTestCLI(t)
 	for _, name := range []string{"put", "get", "del", "history", "range", "entries", "verify", "checkpoint", "status", "members", "join",
 		"leave", "promote", "transfer"} {
-		if out := c.ok(name, "--help"); !strings.Contains(out, "Examples:\n  ") {
+		if out := c.mustRun(name, "--help"); !strings.Contains(out, "Examples:\n  ") {
 			t.Errorf("%s --help has no examples", name)
 		}
 	}
-	if out := c.ok("--help"); !strings.Contains(out, "Exit status") || !strings.Contains(out, endpointEnv) {
+	if out := c.mustRun("--help"); !strings.Contains(out, "Exit status") || !strings.Contains(out, endpointEnv) {
 		t.Errorf("%q", out)
 	}
 }

@@ -12,17 +12,18 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// takesKey says that the first argument of a command is a key, or a prefix of keys.
-func takesKey(cmd *cobra.Command) bool {
+// hasKeyArg reports whether the first argument of cmd is a key or a key prefix.
+func hasKeyArg(cmd *cobra.Command) bool {
 	words := strings.Fields(cmd.Use)
 	return len(words) > 1 && slices.Contains([]string{"KEY", "PREFIX"}, strings.Trim(words[1], "[]"))
 }
 
-// keepDashes moves arguments that begin with a dash and cannot be flags behind a "--": -5, '- milk', -----BEGIN. What may be a
-// mistyped flag stays an error, since a value is appended for good.
-func keepDashes(root *cobra.Command, args []string) []string {
+// protectDashArgs inserts "--" before arguments that start with a dash but cannot be flags, such as
+// -5, '- milk' or -----BEGIN. Anything that could be a mistyped flag remains an error, because a
+// value is appended permanently.
+func protectDashArgs(root *cobra.Command, args []string) []string {
 	cmd, _, err := root.Find(args)
-	if err != nil || cmd.Parent() != root || !takesKey(cmd) || slices.Contains(args, "--") {
+	if err != nil || cmd.Parent() != root || !hasKeyArg(cmd) || slices.Contains(args, "--") {
 		return args
 	}
 	likeFlag := regexp.MustCompile(`^--?[a-zA-Z][\w-]*(=|$)`)
@@ -43,7 +44,7 @@ func keepDashes(root *cobra.Command, args []string) []string {
 		if len(arg) == 2 {
 			f = short
 		}
-		if f != nil && f.NoOptDefVal == "" { // the next argument is its value
+		if f != nil && f.NoOptDefVal == "" { // the next argument is the flag's value
 			if i++; i == len(args) {
 				return args
 			}
@@ -56,15 +57,15 @@ func keepDashes(root *cobra.Command, args []string) []string {
 	return slices.Concat(words[:1], flags, []string{"--"}, words[1:])
 }
 
-// flagError says how an argument gets past the parser of flags.
+// flagError adds a hint on how to pass an argument that looks like a flag.
 func flagError(cmd *cobra.Command, err error) error {
-	if takesKey(cmd) {
-		return &usageError{err.Error() + " (a key or value that looks like a flag goes behind --)"}
+	if hasKeyArg(cmd) {
+		return &usageError{err.Error() + " (put -- before a key or value that looks like a flag)"}
 	}
 	return err
 }
 
-// Bounds of one completion, for which a person waits.
+// Limits for one shell completion, which the user is waiting for.
 const (
 	completionTimeout = 2 * time.Second
 	completionPage    = 100
@@ -76,7 +77,7 @@ func (cn *connector) completeKey(cmd *cobra.Command, args []string, typed string
 	if len(args) > 0 || cmd.Flags().Changed("bucket") {
 		return nil, directive
 	}
-	cn.env.stdin = strings.NewReader("") // the terminal is the shell's, so --key-from - must not wait for it
+	cn.env.stdin = strings.NewReader("") // the shell owns the terminal, so --key-from - must not read it
 	c, err := cn.newClient(client.Options{Rounds: 1})
 	if err != nil {
 		return nil, directive
@@ -84,17 +85,18 @@ func (cn *connector) completeKey(cmd *cobra.Command, args []string, typed string
 	defer c.CloseIdleConnections()
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
-	// Keys are anybody's bytes, and shells expand what they are offered.
+	// Keys are arbitrary bytes, and shells expand the completions they are given.
 	harmless := regexp.MustCompile(`^[\pL\pN/@%+=:,.-][\pL\pN/@%+=:,._-]*$`)
-	names := slices.DeleteFunc(namesBelow(ctx, c, typed), func(name string) bool { return !harmless.MatchString(name) })
+	names := slices.DeleteFunc(listChildren(ctx, c, typed), func(name string) bool { return !harmless.MatchString(name) })
 	if slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "/") }) {
 		directive |= cobra.ShellCompDirectiveNoSpace
 	}
 	return names, directive
 }
 
-// namesBelow lists the keys with a prefix as a folder is listed: each up to its next slash. After an error it returns what it has.
-func namesBelow(ctx context.Context, c *client.Client, prefix string) (names []string) {
+// listChildren lists the keys with a prefix like a directory, truncating each after its next slash.
+// On error it returns the names found so far.
+func listChildren(ctx context.Context, c *client.Client, prefix string) (names []string) {
 	o := client.RangeOptions{Prefix: prefix, KeysOnly: true, PageSize: completionPage}
 	for more := true; more; {
 		more = false
@@ -102,9 +104,10 @@ func namesBelow(ctx context.Context, c *client.Client, prefix string) (names []s
 			if err != nil || len(names) == maxCompletions {
 				return names
 			}
-			if name, _, folder := strings.Cut(strings.TrimPrefix(e.Key, prefix), "/"); folder {
+			if name, _, isDir := strings.Cut(strings.TrimPrefix(e.Key, prefix), "/"); isDir {
 				names = append(names, prefix+name+"/")
-				o.Start, more = prefix+name+"0", true // '0' follows '/', so the scan goes on behind the folder
+				// '0' follows '/', so the scan resumes after this directory
+				o.Start, more = prefix+name+"0", true
 				break
 			}
 			names = append(names, e.Key)

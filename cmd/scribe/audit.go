@@ -15,14 +15,14 @@ import (
 	"github.com/scribe-ledger/scribe/witness"
 )
 
-// auditing is what scribe audit was told.
-type auditing struct {
+// auditFlags holds the flags of scribe audit.
+type auditFlags struct {
 	bucket, dir, state, policy, metrics string
 	keys                                []string
 	follow                              time.Duration
 	all, noValues                       bool
 
-	shown string // the keys that are trusted because the source shows them
+	sourceKeys string // verifier keys taken from the source because none was given
 }
 
 // auditCmd implements scribe audit.
@@ -32,34 +32,46 @@ type auditCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	flags auditing
+	flags auditFlags
 }
 
 func newAuditCommand(env *environment, conn *connector, out *printer, exit *exitPolicy) *cobra.Command {
 	ac := &auditCmd{env: env, conn: conn, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "audit",
-		Short: "Check the whole ledger from outside, and go on from where the last audit ended",
-		Long: `Audit reads a ledger from a server, or from files without one, and trusts nothing but the log's public key and what it has
-audited before. It checks that the newest checkpoint is signed; that the ledger has only grown since the last one; that every entry and value
-is the one that was signed, by all hashes computed again; and that each segment that the ledger records is the sorted form of its entries, on
-which proofs of the newest version and of absence stand. What does not hold is told with its place: segment, file, block, entry and key.
+		Short: "Independently verify the whole ledger, resuming from the last audit",
+		Long: `Audit reads a ledger from a server or from files, and trusts only the ledger's
+verifier key and the results of earlier audits. It checks that:
+  - the latest checkpoint is signed;
+  - the ledger has only grown since the previous checkpoint;
+  - every entry and value matches what was signed, by recomputing all hashes;
+  - every recorded segment is the sorted form of its entries, which proofs of
+    the newest version and of absence rely on.
+Each violation is reported with its segment, file, block, entry and key.
 
---key is the log's public key, or a file with it, as the ledger's operator has published it. Without one, the key that the source shows is
-taken the first time. A new key is trusted when the one before has handed over to it; after a lost key or a restore, give the new one.
+--key is the verifier key that the ledger's operator has published, or a file
+that contains it. Without --key, the key that the source presents is trusted on
+first use. A new key is trusted if the previous key signed the change. After a
+lost key or a restore, pass the new key.
 
---state FILE remembers the key, the checkpoint and how far the audit has come, in a few kilobytes. The next audit reads what is new, and one
-that was cut short goes on. Keep the file where the ledger's operator cannot change it. --all reads the older entries again, too.
+--state FILE stores the key, the checkpoint and the audit's progress in a few
+kilobytes. The next audit reads only new entries, and an interrupted audit
+resumes. Keep the file where the ledger's operator cannot change it. --all also
+rereads the entries that were audited before.
 
---no-values is for an access key of the role auditor, which gets no values: all else is checked, with the hashes of values in their place.
+--no-values is for access keys with the auditor role, which cannot read values.
+Everything else is checked, using the hashes of the values.
 
---follow INTERVAL audits again and again until it is stopped. With --metrics ADDRESS it serves Prometheus metrics on this machine:
-scribe_audit_findings is not 0 when something does not hold.
+--follow INTERVAL repeats the audit until it is stopped. With --metrics ADDRESS
+it serves Prometheus metrics on this machine; scribe_audit_findings is nonzero
+if there is a violation.
 
-The ledger is read from --endpoint; from its archive with --bucket URL; or from the data directory of a node that is stopped, or a copy of
-one, with --data-dir DIR. Temporary files in $TMPDIR take some 60 bytes for each new entry.
+The ledger is read from --endpoint, from its archive with --bucket URL, or with
+--data-dir DIR from the data directory of a stopped node or a copy of one.
+Temporary files in $TMPDIR need about 60 bytes per new entry.
 
-Exit status: 0 when all holds, 5 when something does not, 1 when it could not be audited, 2 for a mistake on the command line.`,
+Exit status: 0 if all checks pass, 5 for a violation, 1 if the audit could not
+be completed, 2 for a usage error.`,
 		Example: `  scribe checkpoint --key > ledger.key
   scribe audit --key ledger.key --state ledger.audit
   scribe audit --state ledger.audit --follow 1m --metrics 127.0.0.1:9101
@@ -69,14 +81,14 @@ Exit status: 0 when all holds, 5 when something does not, 1 when it could not be
 	}
 	f := cmd.Flags()
 	f.StringVar(&ac.flags.bucket, "bucket", "", bucketHelp)
-	f.StringVar(&ac.flags.dir, "data-dir", "", "read the segments in this data `DIR`, which no node uses")
-	f.StringArrayVar(&ac.flags.keys, "key", nil, "the ledger's `VERIFIER_OR_FILE`: a verifier key, or a file with some; can be repeated")
-	f.StringVar(&ac.flags.state, "state", "", "go on from what `FILE` says, and keep it there")
-	f.StringVar(&ac.flags.policy, "policy", "", "C2SP tlog-policy `FILE`: enough of its witnesses must have signed the checkpoint, too")
-	f.BoolVar(&ac.flags.all, "all", false, "with --state: read the entries again that were audited before")
-	f.BoolVar(&ac.flags.noValues, "no-values", false, "ask the server for no values, and check all else")
-	f.DurationVar(&ac.flags.follow, "follow", 0, "audit again after this `INTERVAL`, until it is stopped")
-	f.StringVar(&ac.flags.metrics, "metrics", "", "with --follow: serve Prometheus metrics at this loopback `ADDRESS`, like 127.0.0.1:9101")
+	f.StringVar(&ac.flags.dir, "data-dir", "", "read the segments in data directory `DIR`, which no node may be using")
+	f.StringArrayVar(&ac.flags.keys, "key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
+	f.StringVar(&ac.flags.state, "state", "", "resume from the state in `FILE`, and update it")
+	f.StringVar(&ac.flags.policy, "policy", "", "C2SP tlog-policy `FILE` that lists the witnesses that must have cosigned")
+	f.BoolVar(&ac.flags.all, "all", false, "with --state, also reread the entries that were audited before")
+	f.BoolVar(&ac.flags.noValues, "no-values", false, "check everything except the values, without requesting them")
+	f.DurationVar(&ac.flags.follow, "follow", 0, "repeat the audit at this `INTERVAL` until stopped")
+	f.StringVar(&ac.flags.metrics, "metrics", "", "with --follow, serve Prometheus metrics at this loopback `ADDRESS`, such as 127.0.0.1:9101")
 	cmd.MarkFlagsMutuallyExclusive("bucket", "data-dir", "no-values")
 	cmd.RunE = ac.run
 	return cmd
@@ -84,10 +96,10 @@ Exit status: 0 when all holds, 5 when something does not, 1 when it could not be
 
 func (ac *auditCmd) run(cmd *cobra.Command, _ []string) error {
 	if (ac.flags.bucket != "" || ac.flags.dir != "") && cmd.Flags().Changed("endpoint") {
-		return &usageError{"--bucket and --data-dir read without a server, and --endpoint names one: give one of them"}
+		return &usageError{"--endpoint cannot be combined with --bucket or --data-dir, which read without a server"}
 	}
 	if ac.flags.follow < 0 || ac.flags.metrics != "" && ac.flags.follow == 0 {
-		return &usageError{"--follow takes a time such as 1m, and --metrics goes with it"}
+		return &usageError{"--follow must be a duration such as 1m, and --metrics requires --follow"}
 	}
 	if ac.flags.metrics != "" {
 		if err := checkMetricsAddress(ac.flags.metrics); err != nil {
@@ -120,12 +132,12 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 		}
 	}
 	if len(opts.Keys) == 0 && (state == nil || len(state.Keys) == 0) {
-		if opts.Keys, err = from.keys(ctx); audit.Damaged(err) != nil {
+		if opts.Keys, err = from.verifierKeys(ctx); audit.Damaged(err) != nil {
 			return ac.finishAudit(from.name(), "", "", audit.Damaged(err))
 		} else if err != nil {
 			return err
 		}
-		ac.flags.shown = strings.Join(opts.Keys, " ")
+		ac.flags.sourceKeys = strings.Join(opts.Keys, " ")
 	}
 	var end func()
 	if ac.flags.follow == 0 {
@@ -139,31 +151,32 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 		err := ac.followLedger(ctx, from, auditor)
 		return errors.Join(err, auditor.Close())
 	}
-	known, r, err := auditor.step(ctx, from)
+	known, r, err := auditor.auditStep(ctx, from)
 	end()
 	if err = errors.Join(err, auditor.Close()); err != nil {
 		return err
 	}
-	return ac.finishAudit(from.name(), known, ac.flags.shown, r)
+	return ac.finishAudit(from.name(), known, ac.flags.sourceKeys, r)
 }
 
-// endAudit prints a report, and returns what decides the exit status.
+// finishAudit prints a report and returns the error that determines the exit status.
 func (ac *auditCmd) finishAudit(source, known, shown string, r *audit.Report) error {
 	if err := ac.out.printAuditReport(source, known, shown, r); err != nil {
 		return err
 	}
 	if !r.Clean() {
-		return &statusError{exitDamage, fmt.Sprintf("%s in %s", humanize.Count(len(r.Findings), "thing does not hold", "things do not hold"), source)}
+		return &statusError{exitCorrupt, fmt.Sprintf("%s in %s", humanize.Count(len(r.Findings), "violation", "violations"), source)}
 	}
-	return lagOf(source, r)
+	return lagError(source, r)
 }
 
-// lagOf is the error of a source that shows less than was seen before; nil for others.
-func lagOf(source string, r *audit.Report) error {
+// lagError returns an error if the source has fewer entries than an earlier audit saw.
+func lagError(source string, r *audit.Report) error {
 	if !r.Behind {
 		return nil
 	}
-	return fmt.Errorf("%s shows %d entries, and more were seen before: it lags, or was put back; ask another node, or again later", source,
+	return fmt.Errorf("%s has %d entries, fewer than seen before: it is lagging or was restored from an old "+
+		"copy; use another node, or try again later", source,
 		r.Checkpoint.Size)
 }
 
@@ -172,12 +185,12 @@ func auditScratch() (audit.Scratch, error) {
 	if err != nil {
 		return nil, err
 	}
-	return f.(scratch), nil
+	return f.(scratchFile), nil
 }
 
-// auditOnce is a step. A source that is too damaged to be opened has a report, too.
+// auditOnce runs one audit. A source that is too corrupt to open also produces a report.
 func auditOnce(ctx context.Context, from auditSource, auditor *audit.Auditor) (*audit.Report, error) {
-	r, err := from.step(ctx, auditor)
+	r, err := from.auditStep(ctx, auditor)
 	if damaged := audit.Damaged(err); damaged != nil {
 		return damaged, nil
 	}

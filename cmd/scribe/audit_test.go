@@ -18,9 +18,10 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// newAudited is newCommand with a server that can be audited: it signs, gives all its entries, and proves.
-func newAudited(t *testing.T) (*ledgerServer, *command) {
-	l, c := newCommand(t)
+// newAuditCLI is like newTestCLI, with a server that signs checkpoints and serves entries and
+// proofs.
+func newAuditCLI(t *testing.T) (*ledgerServer, *testCLI) {
+	l, c := newTestCLI(t)
 	key, err := sign.NewKey("ledger.test", rand.NewChaCha8([32]byte{1}))
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +37,7 @@ func newAudited(t *testing.T) (*ledgerServer, *command) {
 			fmt.Sscan(q.Get("from")+" "+q.Get("to"), &from, &to)
 			leaves := l.leaves(to)
 			json.NewEncoder(w).Encode(map[string]any{"from": from, "to": to, "from_root": merkle.RootOf(leaves[:from]).String(),
-				"to_root": merkle.RootOf(leaves).String(), "proof": hexes(merkle.ConsistencyProof(from, to, nodes(leaves)))})
+				"to_root": merkle.RootOf(leaves).String(), "proof": hexHashes(merkle.ConsistencyProof(from, to, nodeFunc(leaves)))})
 		case "/v1/entries":
 			fmt.Sscan(q.Get("from"), &from)
 			entries := []any{}
@@ -56,11 +57,12 @@ func newAudited(t *testing.T) (*ledgerServer, *command) {
 	return l, c
 }
 
-// TestAudit goes on from where the last audit has ended, and tells a ledger that is not the one of before.
+// TestAudit checks that an audit resumes from the previous one and detects a ledger with a
+// different history.
 func TestAudit(t *testing.T) {
-	l, c := newAudited(t)
+	l, c := newAuditCLI(t)
 	state := filepath.Join(t.TempDir(), "ledger.audit")
-	out := c.ok("audit", "--state", state)
+	out := c.mustRun("audit", "--state", state)
 	for _, want := range []string{"ledger.test", "5 entries, root", "as it is shown there", "all holds"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q lacks %q", out, want)
@@ -72,12 +74,12 @@ func TestAudit(t *testing.T) {
 		Entries        uint64
 		Audited_before uint64
 	}
-	if err := json.Unmarshal([]byte(c.ok("audit", "--state", state, "--json")), &doc); err != nil || !doc.Clean || doc.Entries != 4 || doc.Audited_before != 5 {
+	if err := json.Unmarshal([]byte(c.mustRun("audit", "--state", state, "--json")), &doc); err != nil || !doc.Clean || doc.Entries != 4 || doc.Audited_before != 5 {
 		t.Errorf("%+v, %v", doc, err)
 	}
 	l.size = 7
 	if code, _, stderr := c.run("audit", "--state", state); code != exitFailure || !strings.Contains(stderr, "lags") {
-		t.Errorf("a node that lags: exit %d, %q", code, stderr)
+		t.Errorf("lagging node: exit %d, %q", code, stderr)
 	}
 	before, err := os.ReadFile(state)
 	if err != nil {
@@ -85,29 +87,29 @@ func TestAudit(t *testing.T) {
 	}
 	l.size, l.salt = 12, "!"
 	code, out, _ := c.run("audit", "--state", state)
-	if code != exitDamage || !strings.Contains(out, "DOES NOT HOLD  history") || strings.Count(out, "— ledger.test") != 2 {
-		t.Errorf("another history: exit %d, %q", code, out)
+	if code != exitCorrupt || !strings.Contains(out, "DOES NOT HOLD  history") || strings.Count(out, "— ledger.test") != 2 {
+		t.Errorf("different history: exit %d, %q", code, out)
 	}
 	if after, _ := os.ReadFile(state); string(after) != string(before) {
-		t.Error("the state follows another history")
+		t.Error("the state was updated to a different history")
 	}
 	if err := os.WriteFile(state, []byte("garbage"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, stderr := c.run("audit", "--state", state); code != exitFailure || !strings.Contains(stderr, "remove it to begin anew") {
-		t.Errorf("a damaged state: exit %d, %q", code, stderr)
+	if code, _, stderr := c.run("audit", "--state", state); code != exitFailure || !strings.Contains(stderr, "remove it to start over") {
+		t.Errorf("corrupt state file: exit %d, %q", code, stderr)
 	}
 }
 
-// TestAuditKey: the key that was given counts, and no other.
+// TestAuditKey checks that only the given verifier key is trusted.
 func TestAuditKey(t *testing.T) {
-	l, c := newAudited(t)
-	c.ok("audit", "--key", l.key.Verifier())
+	l, c := newAuditCLI(t)
+	c.mustRun("audit", "--key", l.key.Verifier())
 	other, err := sign.NewKey("ledger.test", rand.NewChaCha8([32]byte{2}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if code, out, _ := c.run("audit", "--key", other.Verifier()); code != exitDamage || !strings.Contains(out, "checkpoint") {
+	if code, out, _ := c.run("audit", "--key", other.Verifier()); code != exitCorrupt || !strings.Contains(out, "checkpoint") {
 		t.Errorf("exit %d, %q", code, out)
 	}
 	l.key = nil
@@ -117,7 +119,7 @@ func TestAuditKey(t *testing.T) {
 }
 
 func TestAuditUsage(t *testing.T) {
-	_, c := newAudited(t)
+	_, c := newAuditCLI(t)
 	for _, args := range [][]string{
 		{"--bucket", "a", "--data-dir", "b"},
 		{"--bucket", "a", "--endpoint", c.env[endpointEnv]},
@@ -131,31 +133,32 @@ func TestAuditUsage(t *testing.T) {
 	}
 }
 
-// TestTamperDemo: the byte that is changed in the copy is found, and the ledger is asked for nothing but what it shows.
+// TestTamperDemo checks that the changed byte is detected and that the ledger is only read.
 func TestTamperDemo(t *testing.T) {
-	_, c := newAudited(t)
+	_, c := newAuditCLI(t)
 	t.Setenv("TMPDIR", t.TempDir())
-	out := c.ok("tamper-demo")
+	out := c.mustRun("tamper-demo")
 	for _, want := range []string{"a was   v", "and no error", "DOES NOT HOLD  entry", "segment  0000000000000000-0000000000000004", "block    at offset", "entry    4",
 		"key      a"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%s lacks %q", out, want)
 		}
 	}
-	if out := c.ok("tamper-demo", "--json"); !json.Valid([]byte(out)) {
+	if out := c.mustRun("tamper-demo", "--json"); !json.Valid([]byte(out)) {
 		t.Errorf("no JSON: %s", out)
 	}
-	if code, _, stderr := c.run("tamper-demo", "b"); code != exitFailure || !strings.Contains(stderr, "name another key") {
+	if code, _, stderr := c.run("tamper-demo", "b"); code != exitFailure || !strings.Contains(stderr, "specify another key") {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
 	if left, err := os.ReadDir(os.TempDir()); err != nil || len(left) > 0 {
-		t.Errorf("it leaves %v, %v", left, err)
+		t.Errorf("files left behind: %v, %v", left, err)
 	}
 }
 
-// TestAuditFollows a ledger until it is stopped, and tells Prometheus. That something did not hold decides the exit status.
+// TestAuditFollows checks that --follow runs until stopped and exports metrics, and that any
+// violation determines the exit status.
 func TestAuditFollows(t *testing.T) {
-	l, c := newAudited(t)
+	l, c := newAuditCLI(t)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	read, write := io.Pipe()
@@ -176,7 +179,7 @@ func TestAuditFollows(t *testing.T) {
 		}
 		defer resp.Body.Close()
 		if b, _ := io.ReadAll(resp.Body); !strings.Contains(string(b), "\n"+want+"\n") {
-			t.Errorf("there is no %s in\n%s", want, b)
+			t.Errorf("%s is missing from\n%s", want, b)
 		}
 	}
 	for lines.Scan() {
@@ -188,17 +191,17 @@ func TestAuditFollows(t *testing.T) {
 			metric("scribe_audit_entries 5")
 			metric("scribe_audit_findings 0")
 			l.mu.Lock()
-			l.salt = "!" // another history of the same length
+			l.salt = "!" // a different history of the same length
 			l.mu.Unlock()
 		case what == "DOES":
 			metric("scribe_audit_findings 1")
 			stop()
 			go io.Copy(io.Discard, read)
-			if code := <-ended; code != exitDamage {
+			if code := <-ended; code != exitCorrupt {
 				t.Errorf("exit %d", code)
 			}
 			return
 		}
 	}
-	t.Fatalf("it ended: %d", <-ended)
+	t.Fatalf("the audit exited early with status %d", <-ended)
 }

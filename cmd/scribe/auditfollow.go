@@ -15,15 +15,16 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-// rest is how much longer an audit that found something waits than it took: it reads the same again.
-const rest = 10
+// findingsBackoff multiplies the duration of an audit that had findings to get the minimum pause
+// after it, because the next audit rereads the same data.
+const findingsBackoff = 10
 
-// followLedger audits again and again until the context ends. What does not hold is told each time, and decides the exit status;
-// else the last audit does.
-func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor *keptAudit) error {
+// followLedger repeats the audit until ctx is done. Findings are reported every time and determine
+// the exit status. If there were none, the last audit determines it.
+func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor *persistentAuditor) error {
 	m := newAuditMetrics()
 	if ac.flags.metrics != "" {
-		at, end, err := m.serve(ac.flags.metrics)
+		at, end, err := m.startServer(ac.flags.metrics)
 		if err != nil {
 			return err
 		}
@@ -32,17 +33,17 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 			fmt.Fprintf(ac.out.stdout, "metrics     http://%s/metrics\n", at)
 		}
 	}
-	found, shown := 0, ac.flags.shown
-	last := errors.New("it was stopped before the first audit had ended")
+	found, shown := 0, ac.flags.sourceKeys
+	last := errors.New("stopped before the first audit finished")
 	for {
 		began := time.Now()
-		known, r, err := auditor.step(ctx, from)
+		known, r, err := auditor.auditStep(ctx, from)
 		if err != nil && ctx.Err() != nil {
 			break
 		}
-		m.seen(r, err, auditor.State().Audited())
+		m.recordAudit(r, err, auditor.State().Audited())
 		if err == nil {
-			err = lagOf(from.name(), r)
+			err = lagError(from.name(), r)
 		}
 		last = err
 		pause := ac.flags.follow
@@ -51,7 +52,7 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 			fmt.Fprintf(ac.env.stderr, "scribe: audit: %s%s\n", oneLine(err.Error()), ac.exit.hintFor(err))
 		case !r.Clean():
 			found += len(r.Findings)
-			pause = max(pause, rest*time.Since(began))
+			pause = max(pause, findingsBackoff*time.Since(began))
 			fallthrough
 		case r.Entries > 0 || shown != "" || r.NewKeys != nil || ac.out.json:
 			if err := ac.out.printAuditReport(from.name(), known, shown, r); err != nil {
@@ -67,12 +68,12 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 		break
 	}
 	if found > 0 {
-		return &statusError{exitDamage, fmt.Sprintf("%s in %s", humanize.Count(found, "thing did not hold", "things did not hold"), from.name())}
+		return &statusError{exitCorrupt, fmt.Sprintf("%s in %s", humanize.Count(found, "violation", "violations"), from.name())}
 	}
 	return last
 }
 
-// auditMetrics are what an audit that goes on tells Prometheus.
+// auditMetrics are the Prometheus metrics of scribe audit --follow.
 type auditMetrics struct {
 	registry                              *prometheus.Registry
 	findings, audited, checkpoint, behind prometheus.Gauge
@@ -85,13 +86,13 @@ func newAuditMetrics() *auditMetrics {
 		return prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "scribe", Subsystem: "audit", Name: name, Help: help})
 	}
 	m := &auditMetrics{registry: prometheus.NewRegistry(),
-		findings:   gauge("findings", "Things that did not hold in the last audit that could be made."),
-		audited:    gauge("entries", "Entries that were audited, and hold."),
-		checkpoint: gauge("checkpoint_entries", "Entries of the newest signed checkpoint that the ledger has shown."),
-		behind:     gauge("behind", "1 when the ledger shows fewer entries than it did before."),
-		last:       gauge("last_success_timestamp_seconds", "When all held last."),
+		findings:   gauge("findings", "Violations found by the last audit that completed."),
+		audited:    gauge("entries", "Entries that have been audited successfully."),
+		checkpoint: gauge("checkpoint_entries", "Size of the latest signed checkpoint that the ledger has presented."),
+		behind:     gauge("behind", "1 if the ledger has fewer entries than it had before."),
+		last:       gauge("last_success_timestamp_seconds", "Time of the last audit that passed."),
 		steps: prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "scribe", Subsystem: "audit", Name: "steps_total",
-			Help: "Audits: ok, findings, or failed when they could not be made."}, []string{"result"}),
+			Help: "Audits by result: ok, findings, or failed if the audit could not be completed."}, []string{"result"}),
 	}
 	m.registry.MustRegister(m.findings, m.audited, m.checkpoint, m.behind, m.last, m.steps)
 	for _, result := range []string{"ok", "findings", "failed"} {
@@ -100,7 +101,7 @@ func newAuditMetrics() *auditMetrics {
 	return m
 }
 
-func (m *auditMetrics) seen(r *audit.Report, err error, audited uint64) {
+func (m *auditMetrics) recordAudit(r *audit.Report, err error, audited uint64) {
 	m.audited.Set(float64(audited))
 	if err != nil {
 		m.steps.WithLabelValues("failed").Inc()
@@ -125,17 +126,18 @@ func (m *auditMetrics) seen(r *audit.Report, err error, audited uint64) {
 	}
 }
 
-// checkMetricsAddress refuses addresses that other machines could reach: the metrics are for a scraper on this one.
+// checkMetricsAddress rejects addresses that other machines could reach. The metrics are for a
+// local scraper.
 func checkMetricsAddress(address string) error {
 	host, _, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err != nil || host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return &usageError{fmt.Sprintf("--metrics %s is no loopback address with a port; use 127.0.0.1:9101", address)}
+		return &usageError{fmt.Sprintf("--metrics %s is not a loopback address with a port; use 127.0.0.1:9101", address)}
 	}
 	return nil
 }
 
-// serve answers Prometheus until end is called.
-func (m *auditMetrics) serve(address string) (at string, end func(), err error) {
+// startServer serves the metrics until end is called.
+func (m *auditMetrics) startServer(address string) (at string, end func(), err error) {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return "", nil, err
@@ -147,7 +149,7 @@ func (m *auditMetrics) serve(address string) (at string, end func(), err error) 
 	go func() {
 		defer close(done)
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			return // without metrics the audit goes on
+			return // the audit continues without metrics
 		}
 	}()
 	return l.Addr().String(), func() {

@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-// auditJSON is one step of an audit.
+// auditJSON is the result of one audit.
 type auditJSON struct {
 	Source     string        `json:"source"`
 	Clean      bool          `json:"clean"`
@@ -28,7 +28,7 @@ type auditJSON struct {
 	NewKeys    []string      `json:"new_keys,omitempty"`
 	Findings   []findingJSON `json:"findings"`
 	Checkpoint string        `json:"checkpoint,omitempty"`
-	Known      string        `json:"known_checkpoint,omitempty"` // where the two contradict each other
+	Known      string        `json:"known_checkpoint,omitempty"` // set if it contradicts Checkpoint
 }
 
 type findingJSON struct {
@@ -69,7 +69,8 @@ func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) 
 	return encode.Encode(out)
 }
 
-// reportAudit prints what a step came to. known is the checkpoint that was seen before it, shown the keys that nobody has given.
+// printAuditReport prints the result of one audit. known is the previously accepted checkpoint, and
+// shown holds the verifier keys that were taken from the source.
 func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report) error {
 	if pr.json {
 		return pr.printAuditJSON(source, known, shown, r)
@@ -99,7 +100,7 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 		f := &r.Findings[i]
 		printFinding(out, f)
 		if f.Kind == audit.KindHistory {
-			out.Printf("  seen before:\n%s  now:\n%s", indented(known), indented(r.Note))
+			out.Printf("  seen before:\n%s  now:\n%s", indentNote(known), indentNote(r.Note))
 		}
 	}
 	if r.More {
@@ -119,7 +120,7 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 	return out.Err
 }
 
-// printFinding says what does not hold, then where, from the outside in.
+// printFinding prints a violation and its location, from the outermost part to the innermost.
 func printFinding(out *humanize.Printer, f *audit.Finding) {
 	out.Printf("DOES NOT HOLD  %s: %s\n", f.Kind, humanize.Line(f.Problem))
 	if f.Segment != "" {
@@ -145,7 +146,7 @@ func printFinding(out *humanize.Printer, f *audit.Finding) {
 	}
 }
 
-func indented(note string) string {
+func indentNote(note string) string {
 	var b strings.Builder
 	for line := range strings.Lines(note) {
 		b.WriteString("    " + humanize.Line(strings.TrimSuffix(line, "\n")) + "\n")

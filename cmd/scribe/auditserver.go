@@ -14,61 +14,66 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// auditedServer is a running ledger. It is an audit.Feed: the client brings the answers, and package audit judges them.
-type auditedServer struct {
-	c        *client.Client
-	at       string // its endpoints
-	noValues bool   // records are read from entry bundles
+// serverSource audits a running ledger. It implements audit.Feed: the client fetches the data, and
+// package audit verifies it.
+type serverSource struct {
+	c         *client.Client
+	endpoints string // the server's endpoints
+	noValues  bool   // read records from entry bundles
 }
 
-// errNoValues ends an audit. It does not go on without values by itself: a server could then hide an edited one by giving none.
-var errNoValues = errors.New("the server gives no values, as is right for the role auditor")
+// errNoValues ends an audit. The audit does not fall back to skipping values, because a server
+// could then hide a modified value by withholding it.
+var errNoValues = errors.New("the server returns no values, as expected for the auditor role")
 
-func (s *auditedServer) name() string { return s.at }
-func (s *auditedServer) close()       { s.c.CloseIdleConnections() }
+func (s *serverSource) name() string { return s.endpoints }
+func (s *serverSource) close()       { s.c.CloseIdleConnections() }
 
-func (s *auditedServer) keys(ctx context.Context) ([]string, error) { return s.c.FetchVerifiers(ctx) }
+func (s *serverSource) verifierKeys(ctx context.Context) ([]string, error) {
+	return s.c.FetchVerifiers(ctx)
+}
 
-func (s *auditedServer) step(ctx context.Context, a *audit.Auditor) (*audit.Report, error) {
+func (s *serverSource) auditStep(ctx context.Context, a *audit.Auditor) (*audit.Report, error) {
 	r, err := a.Feed(ctx, s)
 	switch {
 	case errors.Is(err, errNoValues):
-		err = fmt.Errorf("%w: use the access key of a reader, or audit all but the values with --no-values", err)
-	case err != nil && r.Checkpoint.Size > 0 && !s.noValues && s.seesPart(ctx):
-		err = fmt.Errorf("the access key is not for the whole ledger, as an audit needs it: %w", err)
+		err = fmt.Errorf("%w: use an access key with the reader role, or skip the values with --no-values", err)
+	case err != nil && r.Checkpoint.Size > 0 && !s.noValues && s.isPrefixRestricted(ctx):
+		err = fmt.Errorf("an audit requires an access key that covers the whole ledger: %w", err)
 	}
 	return r, err
 }
 
-// seesPart says that the access key has prefixes. Lists then leave entries out in silence, and bundles are refused.
-func (s *auditedServer) seesPart(ctx context.Context) bool {
+// isPrefixRestricted reports whether the access key has prefixes. For such a key, lists silently
+// omit entries and bundles are forbidden.
+func (s *serverSource) isPrefixRestricted(ctx context.Context) bool {
 	_, err := s.c.FetchBundle(ctx, 0, 1)
 	return client.IsCode(err, client.CodeForbidden)
 }
 
 // Name implements audit.Source.
-func (s *auditedServer) Name() string { return s.name() }
+func (s *serverSource) Name() string { return s.name() }
 
-// Checkpoint implements audit.Source. The client checks nothing here.
-func (s *auditedServer) Checkpoint(ctx context.Context) (string, error) {
+// Checkpoint implements audit.Source. The client does not verify the checkpoint.
+func (s *serverSource) Checkpoint(ctx context.Context) (string, error) {
 	c, err := s.c.Checkpoint(ctx)
 	return c.Note, err
 }
 
 // KeyChanges implements audit.Source.
-func (s *auditedServer) KeyChanges(ctx context.Context) ([]string, error) {
+func (s *serverSource) KeyChanges(ctx context.Context) ([]string, error) {
 	return s.c.FetchKeyChanges(ctx)
 }
 
 // Consistency implements audit.Tree.
-func (s *auditedServer) Consistency(ctx context.Context, from, to uint64) (merkle.Hash, []merkle.Hash, error) {
+func (s *serverSource) Consistency(ctx context.Context, from, to uint64) (merkle.Hash, []merkle.Hash, error) {
 	return s.c.ConsistencyProof(ctx, from, to)
 }
 
 // Entries implements audit.Feed.
-func (s *auditedServer) Entries(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
+func (s *serverSource) Entries(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
 	if s.noValues {
-		return s.records(ctx, from, to)
+		return s.readRecords(ctx, from, to)
 	}
 	return func(yield func(*sstable.Entry, error) bool) {
 		if from >= to {
@@ -99,8 +104,8 @@ func (s *auditedServer) Entries(ctx context.Context, from, to uint64) iter.Seq2[
 	}
 }
 
-// records gives entries with the hashes of their values.
-func (s *auditedServer) records(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
+// readRecords returns entries with value hashes instead of values.
+func (s *serverSource) readRecords(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
 	return func(yield func(*sstable.Entry, error) bool) {
 		for next := from; next < to; {
 			index := next / merkle.TileWidth
@@ -118,11 +123,12 @@ func (s *auditedServer) records(ctx context.Context, from, to uint64) iter.Seq2[
 	}
 }
 
-// awaitSigned gives the checkpoint, which lags by about a second, some time to cover what was just written. A ledger that is written to
-// all the time is never covered. Errors are left to the requests that follow.
-func (s *auditedServer) awaitSigned(ctx context.Context) {
+// awaitSigned waits briefly for the checkpoint, which lags by about a second, to cover recent
+// writes. A ledger that is written to continuously is never fully covered. Errors are left for
+// later requests to report.
+func (s *serverSource) awaitSigned(ctx context.Context) {
 	for range 30 {
-		c, _ := s.c.Checkpoint(ctx) // of no entries while there is none
+		c, _ := s.c.Checkpoint(ctx) // has size 0 if there is no checkpoint yet
 		lags := false
 		for _, err := range s.c.Entries(ctx, client.EntriesOptions{From: c.Size, Limit: 1, KeysOnly: true}) {
 			lags = err == nil

@@ -20,17 +20,17 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// auditSource is what is audited.
+// An auditSource is a server, data directory or archive to audit.
 type auditSource interface {
 	name() string
-	// keys are the public keys that it shows.
-	keys(ctx context.Context) ([]string, error)
-	step(ctx context.Context, a *audit.Auditor) (*audit.Report, error)
+	// verifierKeys returns the verifier keys that the source presents.
+	verifierKeys(ctx context.Context) ([]string, error)
+	auditStep(ctx context.Context, a *audit.Auditor) (*audit.Report, error)
 	close()
 }
 
-// openAudited opens what is to be audited.
-func openAuditSource(env *environment, conn *connector, exit *exitPolicy, o *auditing) (auditSource, error) {
+// openAuditSource opens the source that the flags select.
+func openAuditSource(env *environment, conn *connector, exit *exitPolicy, o *auditFlags) (auditSource, error) {
 	switch {
 	case o.dir != "":
 		dir := filepath.ToSlash(filepath.Clean(o.dir))
@@ -38,36 +38,37 @@ func openAuditSource(env *environment, conn *connector, exit *exitPolicy, o *aud
 			exit.started = true
 			return nil, err
 		}
-		return &auditedDirectory{env: env, dir: dir, witnessed: o.policy != ""}, nil
+		return &directorySource{env: env, dir: dir, witnessed: o.policy != ""}, nil
 	case o.bucket != "":
 		exit.offline = true
 		store, err := env.openBucket(o.bucket)
-		return &auditedBucket{store: store}, err
+		return &bucketSource{store: store}, err
 	}
 	c, err := conn.newClient(client.Options{})
 	if err != nil {
 		return nil, err
 	}
 	r, err := conn.resolveTarget()
-	return &auditedServer{c: c, noValues: o.noValues, at: cmp.Or(strings.Join(r.endpoints, ","), client.DefaultEndpoint)}, err
+	return &serverSource{c: c, noValues: o.noValues, endpoints: cmp.Or(strings.Join(r.endpoints, ","), client.DefaultEndpoint)}, err
 }
 
-// auditedDirectory is the data directory of a node that is stopped.
-type auditedDirectory struct {
+// directorySource audits the data directory of a stopped node.
+type directorySource struct {
 	env       *environment
 	dir       string
-	witnessed bool // cosignatures are asked for
+	witnessed bool // cosignatures are required
 }
 
-func (d *auditedDirectory) name() string { return humanize.Key(d.dir) }
-func (d *auditedDirectory) close()       {}
+func (d *directorySource) name() string { return humanize.Key(d.dir) }
+func (d *directorySource) close()       {}
 
-// open reads the manifest, and keeps nodes away meanwhile.
-func (d *auditedDirectory) open(do func(*audit.Directory) error) error {
+// withDirectory opens the directory and calls do, holding the lock so that no node can start.
+func (d *directorySource) withDirectory(do func(*audit.Directory) error) error {
 	held, err := d.env.lock(path.Join(d.dir, identity.LockName))
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
-		return fmt.Errorf("%w: a node uses this directory; stop it, audit a copy or a snapshot of the directory, or ask the node", err)
+		return fmt.Errorf("%w: a node is using this directory; stop it, audit a copy or snapshot of the directory, "+
+			"or audit the running node", err)
 	case err == nil:
 		defer held.Close()
 	case !errors.Is(err, fs.ErrNotExist):
@@ -81,23 +82,23 @@ func (d *auditedDirectory) open(do func(*audit.Directory) error) error {
 	return errors.Join(do(opened), opened.Close())
 }
 
-func (d *auditedDirectory) keys(context.Context) (keys []string, err error) {
-	err = d.open(func(o *audit.Directory) error { keys = o.Keys(); return nil })
+func (d *directorySource) verifierKeys(context.Context) (keys []string, err error) {
+	err = d.withDirectory(func(o *audit.Directory) error { keys = o.Keys(); return nil })
 	return keys, err
 }
 
-func (d *auditedDirectory) step(ctx context.Context, a *audit.Auditor) (r *audit.Report, err error) {
-	err = d.open(func(o *audit.Directory) (err error) { r, err = a.Copy(ctx, o); return err })
+func (d *directorySource) auditStep(ctx context.Context, a *audit.Auditor) (r *audit.Report, err error) {
+	err = d.withDirectory(func(o *audit.Directory) (err error) { r, err = a.Copy(ctx, o); return err })
 	return r, err
 }
 
-// auditedBucket is an archive. Each step sees what is published then.
-type auditedBucket struct{ store objstore.Store }
+// bucketSource audits an archive. Each audit sees the latest publication.
+type bucketSource struct{ store objstore.Store }
 
-func (b *auditedBucket) name() string { return b.store.Name() }
-func (b *auditedBucket) close()       { objopen.Close(b.store) }
+func (b *bucketSource) name() string { return b.store.Name() }
+func (b *bucketSource) close()       { objopen.Close(b.store) }
 
-func (b *auditedBucket) keys(ctx context.Context) ([]string, error) {
+func (b *bucketSource) verifierKeys(ctx context.Context) ([]string, error) {
 	opened, err := audit.OpenBucket(ctx, b.store)
 	if err != nil {
 		return nil, err
@@ -105,6 +106,6 @@ func (b *auditedBucket) keys(ctx context.Context) ([]string, error) {
 	return opened.Keys(), opened.Close()
 }
 
-func (b *auditedBucket) step(ctx context.Context, a *audit.Auditor) (*audit.Report, error) {
+func (b *bucketSource) auditStep(ctx context.Context, a *audit.Auditor) (*audit.Report, error) {
 	return a.Archive(ctx, b.store)
 }

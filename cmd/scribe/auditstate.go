@@ -11,18 +11,19 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// keptAudit is an auditor whose state may be in a file. Audits with one file take turns, and each goes on from what the last has saved:
-// so none writes an older state over a newer one, and a fork between two shows.
-type keptAudit struct {
+// persistentAuditor is an auditor that can keep its state in a file. Audits that share a file take
+// turns, and each resumes from the last saved state. An older state therefore never overwrites a
+// newer one, and a fork between two audits is detected.
+type persistentAuditor struct {
 	*audit.Auditor
 	env   *environment
-	flags *auditing
+	flags *auditFlags
 	opts  audit.Options
-	saved []byte // the state as this audit has last read or written it
+	saved []byte // the state that this audit last read or wrote
 }
 
-func (ac *auditCmd) newPersistentAuditor(state *audit.State, opts audit.Options) *keptAudit {
-	k := &keptAudit{env: ac.env, flags: &ac.flags, opts: opts}
+func (ac *auditCmd) newPersistentAuditor(state *audit.State, opts audit.Options) *persistentAuditor {
+	k := &persistentAuditor{env: ac.env, flags: &ac.flags, opts: opts}
 	if ac.flags.state != "" {
 		k.opts.Save = func(s *audit.State) error {
 			k.saved = s.Encode()
@@ -36,33 +37,34 @@ func (ac *auditCmd) newPersistentAuditor(state *audit.State, opts audit.Options)
 	return k
 }
 
-// step audits once. known is the checkpoint that was accepted before.
-func (k *keptAudit) step(ctx context.Context, from auditSource) (known string, r *audit.Report, err error) {
+// auditStep runs one audit. known is the previously accepted checkpoint.
+func (k *persistentAuditor) auditStep(ctx context.Context, from auditSource) (known string, r *audit.Report, err error) {
 	if k.flags.state != "" {
 		lock, err := lockState(ctx, k.env.fs, k.flags.state)
 		if err != nil {
 			return "", nil, err
 		}
 		defer lock.Close()
-		if err := k.reload(); err != nil {
+		if err := k.reloadState(); err != nil {
 			return "", nil, err
 		}
 	}
 	known = k.State().Checkpoint.Note
 	r, err = auditOnce(ctx, from, k.Auditor)
 	if err == nil && r.Clean() && !r.Behind {
-		k.opts.All = false // a reload does not read everything once more
+		k.opts.All = false // do not reread everything after a reload
 	}
 	return known, r, err
 }
 
-// reload takes over what another audit has saved meanwhile.
-func (k *keptAudit) reload() error {
+// reloadState adopts any state that another audit has saved in the meantime.
+func (k *persistentAuditor) reloadState() error {
 	state, err := k.env.readAuditState(k.flags.state)
 	if err != nil || state == nil || bytes.Equal(state.Encode(), k.saved) {
 		return err
 	}
-	if k.flags.shown != "" && len(state.Keys) > 0 { // saved keys come before those that the source has shown
+	// saved keys take precedence over keys from the source
+	if k.flags.sourceKeys != "" && len(state.Keys) > 0 {
 		k.opts.Keys = nil
 	}
 	k.saved, err = state.Encode(), k.Close()
@@ -70,7 +72,7 @@ func (k *keptAudit) reload() error {
 	return err
 }
 
-// readAudit reads the state of an audit; nil when there is none yet.
+// readAuditState reads an audit state file. It returns nil if there is none yet.
 func (env *environment) readAuditState(name string) (*audit.State, error) {
 	if name == "" {
 		return nil, nil
@@ -84,7 +86,7 @@ func (env *environment) readAuditState(name string) (*audit.State, error) {
 	}
 	s, err := audit.DecodeState(b)
 	if err != nil {
-		return nil, fmt.Errorf("state file %s: %w; restore it, or remove it to begin anew", name, err)
+		return nil, fmt.Errorf("state file %s: %w; restore it, or remove it to start over", name, err)
 	}
 	return s, nil
 }

@@ -23,9 +23,13 @@ import (
 
 const backupNote = `
 
-A place is s3://bucket/prefix, dir:/path or a folder. Endpoint and credentials of a bucket are as for a node:
-SCRIBE_TIER_S3_ENDPOINT and so on, or the file that SCRIBE_CONFIG names; else the AWS SDK's usual chain.
-What was cut short goes on when it is run again. Exit status: 5 for damage.`
+A location is s3://bucket/prefix, dir:/path or a directory. The endpoint and
+credentials of a bucket are configured as for a node: by SCRIBE_TIER_S3_ENDPOINT
+and related variables, by the file named in SCRIBE_CONFIG, or by the AWS SDK's
+default chain.
+
+If the command is interrupted, run it again to resume. The exit status is 5 if
+data is corrupt.`
 
 // backupCmd implements scribe backup.
 type backupCmd struct {
@@ -41,26 +45,28 @@ func newBackupCommand(run *runner, env *environment, out *printer) *cobra.Comman
 	bc := &backupCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "backup DEST",
-		Short: "Back up a running ledger into a folder or a bucket",
-		Long: `Backup brings the archive at DEST up to date: it then has every write that was acknowledged before the command began, and
-never the ledger's private key. Only segments that DEST lacks are copied. Each is verified in $TMPDIR, and read back from DEST.
-A protected ledger asks for an admin's key.` + backupNote,
+		Short: "Back up a running ledger to a directory or bucket",
+		Long: `Backup updates the archive at DEST so that it contains every write that was
+acknowledged before the command started. It never contains the private signing
+key. Only segments that are missing from DEST are copied. Each one is verified
+in $TMPDIR and read back from DEST. A protected ledger requires an access key
+with the admin role.` + backupNote,
 		Example: `  scribe backup ./backup
   scribe backup ./backup --recheck --prune-after 24h`,
 		Args: cobra.ExactArgs(1),
 	}
 	bc.cmd = cmd
 	bc.opts = backup.Options{Scratch: newScratch, Retrying: func(err error) {
-		fmt.Fprintf(env.stderr, "scribe: backup: %s; trying again\n", oneLine(err.Error()))
+		fmt.Fprintf(env.stderr, "scribe: backup: %s; retrying\n", oneLine(err.Error()))
 	}}
-	cmd.Flags().BoolVar(&bc.opts.Recheck, "recheck", false, "read the segments that DEST has already, too, and replace damaged ones")
-	cmd.Flags().DurationVar(&bc.pruneAfter, "prune-after", 0, "delete segments and manifests that newer ones in DEST replaced this long ago (default: never)")
+	cmd.Flags().BoolVar(&bc.opts.Recheck, "recheck", false, "also verify the segments already in DEST, and replace corrupt ones")
+	cmd.Flags().DurationVar(&bc.pruneAfter, "prune-after", 0, "delete segments and manifests in DEST that were superseded this long ago (default never)")
 	return run.withClient(cmd, bc.run)
 }
 
 func (bc *backupCmd) run(ctx context.Context, c *client.Client, args []string) error {
 	if bc.cmd.Flags().Changed("prune-after") && bc.pruneAfter <= 0 {
-		return &usageError{"--prune-after takes a time above zero, such as 24h"}
+		return &usageError{"--prune-after must be a positive duration, such as 24h"}
 	}
 	store, err := bc.env.openOrCreateBucket(args[0])
 	if err != nil {
@@ -80,12 +86,12 @@ func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts 
 	}
 	out := struct {
 		backupJSON
-		Copied      int   `json:"copied"` // segments
+		Copied      int   `json:"copied"` // number of segments
 		CopiedBytes int64 `json:"copied_bytes"`
 		PrunedBytes int64 `json:"pruned_bytes"`
 	}{backupJSON: backupOf(store, r.Published), Copied: r.Copied, CopiedBytes: r.Bytes}
 	if !out.Signed {
-		fmt.Fprintln(bc.env.stderr, "scribe: backup: its checkpoint has no signature; see signing.problem in /health")
+		fmt.Fprintln(bc.env.stderr, "scribe: backup: the backup's checkpoint is not signed; see signing.problem in /health")
 	}
 	if pruneAge > 0 {
 		if out.PrunedBytes, err = backup.Prune(ctx, store, r.Published, pruneAge); err != nil {
@@ -95,7 +101,7 @@ func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts 
 	if bc.out.json {
 		return json.NewEncoder(bc.out.stdout).Encode(out)
 	}
-	p := out.print(bc.out.stdout)
+	p := out.printSummary(bc.out.stdout)
 	p.Printf("copied    %s, %s\n", humanize.Count(r.Copied, "segment", "segments"), humanize.Size(uint64(r.Bytes)))
 	if pruneAge > 0 {
 		p.Printf("pruned    %s\n", humanize.Size(uint64(out.PrunedBytes)))
@@ -116,23 +122,27 @@ func newRestoreCommand(env *environment, out *printer, exit *exitPolicy) *cobra.
 	rc := &restoreCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "restore SOURCE DIR",
-		Short: "Make a data directory of a backup",
-		Long: `Restore makes DIR the data directory of a one-node ledger with all that the backup or cold tier at SOURCE has published.
-Every segment is verified. It needs no server, SOURCE is only read, and the node never needs it. Other nodes can then join.
-The ledger keeps its access keys, and goes on under a new signing key and origin.` + backupNote,
+		Short: "Create a data directory from a backup",
+		Long: `Restore creates DIR as the data directory of a single-node ledger, with
+everything that the backup or cold tier at SOURCE has published. Every segment
+is verified. No server is needed, SOURCE is only read, and the restored node
+does not depend on it. Other nodes can join afterwards.
+
+The ledger keeps its access keys, and continues with a new signing key and
+origin.` + backupNote,
 		Example: `  scribe backup ./backup
   scribe restore ./backup ./restored`,
 		Args: cobra.ExactArgs(2),
 	}
 	rc.opts = backup.RestoreOptions{RaftAddr: "127.0.0.1:9001", HTTPAddr: "127.0.0.1:8001"}
-	cmd.Flags().Uint64Var(&rc.opts.NodeID, "node-id", 1, "the id of the node that is to run on DIR")
+	cmd.Flags().Uint64Var(&rc.opts.NodeID, "node-id", 1, "ID of the node that will run on DIR")
 	cmd.RunE = rc.run
 	return cmd
 }
 
 func (rc *restoreCmd) run(cmd *cobra.Command, args []string) error {
 	if rc.opts.NodeID == 0 || args[1] == "" {
-		return &usageError{"DIR must not be empty, and --node-id is 1 or more"}
+		return &usageError{"DIR must not be empty, and --node-id must be at least 1"}
 	}
 	rc.exit.started, rc.exit.offline = true, true
 	store, err := rc.env.openBucket(args[0])
@@ -150,7 +160,7 @@ func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, o
 	from, err := backup.Restore(ctx, store, opts)
 	done()
 	if errors.Is(err, archive.ErrNothingPublished) {
-		return fmt.Errorf("%s holds no finished backup", store.Name())
+		return fmt.Errorf("%s contains no completed backup", store.Name())
 	} else if err != nil {
 		return err
 	}
@@ -161,12 +171,12 @@ func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, o
 	if rc.out.json {
 		return json.NewEncoder(rc.out.stdout).Encode(out)
 	}
-	p := out.print(rc.out.stdout)
+	p := out.printSummary(rc.out.stdout)
 	p.Printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", humanize.Key(opts.Dir), opts.NodeID)
 	return p.Err
 }
 
-// backupJSON is what a backup holds.
+// backupJSON describes the contents of a backup.
 type backupJSON struct {
 	Backup   string `json:"backup"`
 	Entries  uint64 `json:"entries"`
@@ -176,11 +186,11 @@ type backupJSON struct {
 }
 
 func backupOf(store objstore.Store, p *archive.Published) backupJSON {
-	_, signatures, _ := tlog.ParseCheckpoint(string(p.Note)) // archive.Read has parsed it
+	_, signatures, _ := tlog.ParseCheckpoint(string(p.Note)) // archive.Read has already validated it
 	return backupJSON{store.Name(), p.Checkpoint.Size, p.Checkpoint.Root.String(), len(p.State.Segments), signatures != ""}
 }
 
-func (b *backupJSON) print(w io.Writer) *humanize.Printer {
+func (b *backupJSON) printSummary(w io.Writer) *humanize.Printer {
 	p := &humanize.Printer{W: w}
 	p.Printf("backup    %s\n", humanize.Key(b.Backup))
 	p.Printf("entries   %d in %s\n", b.Entries, humanize.Count(b.Segments, "segment", "segments"))
@@ -191,12 +201,12 @@ func (b *backupJSON) print(w io.Writer) *humanize.Printer {
 func backupError(err error) error {
 	switch {
 	case errors.Is(err, context.Canceled):
-		return errors.New("it was cut short; run it again, and it goes on")
+		return errors.New("interrupted; run the command again to resume")
 	case client.IsCode(err, "no_route"):
-		return fmt.Errorf("%w; if the endpoint is right, this server has no route for backups: upgrade it, "+
-			"or copy its cold tier with scribe tier copy", err)
+		return fmt.Errorf("%w; if the endpoint is correct, this server does not support backups: upgrade it, or "+
+			"copy its cold tier with scribe tier copy", err)
 	case vfs.IsCorrupt(err):
-		return &statusError{exitDamage, err.Error() + "; scribe fsck says what is damaged, and what to do"}
+		return &statusError{exitCorrupt, err.Error() + "; run scribe fsck to see what is corrupt and how to repair it"}
 	}
 	return err
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// maxBatchOps is the most that any ledger takes in a batch.
+// maxBatchOps is the largest batch that any ledger accepts.
 const maxBatchOps = 10_000
 
 // batchCmd implements scribe batch.
@@ -26,30 +26,32 @@ type batchCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	key string
+	idempotencyKey string
 }
 
 func newBatchCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	bc := &batchCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "batch [FILE | -]",
-		Short: "Append several puts and deletes, all or none",
-		Long: `Batch appends the operations in FILE or on standard input as one step: all of them, or none. They are JSON objects, one
-after the other, in an array, or in {"ops":[…]}; at most 10,000. Messages count them from 0.
+		Short: "Append several puts and deletes atomically",
+		Long: `Batch reads up to 10,000 operations from FILE or standard input and appends
+either all of them or none. The operations are JSON objects, given one after
+another, in an array, or as {"ops":[…]}. Error messages number them from 0.
 
-Fields: op (put or delete), key or key_b64, value or value_b64, content_type, if_match (a seq), if_none_match ("*").`,
+Fields: op (put or delete), key or key_b64, value or value_b64, content_type,
+if_match (a seq), if_none_match ("*").`,
 		Example: `  echo '{"op":"put","key":"a","value":"1"} {"op":"put","key":"b","value":"2"}' | scribe batch
   scribe batch changes.json --idempotency-key release-42`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	cmd.Flags().StringVar(&bc.key, "idempotency-key", "", "to repeat a write whose outcome is unknown")
+	cmd.Flags().StringVar(&bc.idempotencyKey, "idempotency-key", "", "idempotency key, for safely retrying a write whose outcome is unknown")
 	return run.withClient(cmd, bc.run)
 }
 
 func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) error {
 	bc.exit.writes = true
 	if len(args) == 0 && bc.env.isTerminal(bc.env.stdin) {
-		return &usageError{"batch needs operations: FILE, or - for standard input"}
+		return &usageError{"batch requires operations: FILE, or - for standard input"}
 	}
 	if len(args) > 0 && args[0] != "-" {
 		args = []string{"@" + strings.TrimPrefix(args[0], "@")}
@@ -62,7 +64,7 @@ func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) er
 	if err != nil {
 		return fmt.Errorf("%w; nothing was written", err)
 	}
-	r, err := c.Batch(ctx, ops, bc.key)
+	r, err := c.Batch(ctx, ops, bc.idempotencyKey)
 	if err != nil {
 		return err
 	}
@@ -74,14 +76,15 @@ func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) er
 	}{r.FirstSeq, r.Count, at}, "%s  %s", humanize.Indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
 }
 
-// parseBatch reads operations in any of the three forms. An unknown field is refused: it may be a mistyped condition.
+// parseBatch parses operations in any of the three forms. It rejects unknown fields, which could be
+// mistyped conditions.
 func parseBatch(text string) (ops []client.BatchOp, err error) {
 	if !utf8.ValidString(text) {
-		return nil, errors.New("the operations are not UTF-8; other bytes go into key_b64 and value_b64")
+		return nil, errors.New("the operations are not valid UTF-8; use key_b64 and value_b64 for binary data")
 	}
 	d := json.NewDecoder(strings.NewReader(text))
 	d.DisallowUnknownFields()
-	opening, closing := 0, "" // the tokens around the operations
+	opening, closing := 0, "" // the tokens that enclose the operations
 	if regexp.MustCompile(`^\s*\{\s*"ops"\s*:\s*\[`).MatchString(text) {
 		opening, closing = 3, "]}"
 	} else if strings.HasPrefix(strings.TrimSpace(text), "[") {
@@ -94,7 +97,7 @@ func parseBatch(text string) (ops []client.BatchOp, err error) {
 	}
 	for d.More() {
 		if len(ops) == maxBatchOps {
-			return nil, errors.New("a batch has at most 10,000 operations")
+			return nil, errors.New("a batch can have at most 10,000 operations")
 		}
 		op, err := nextBatchOp(d)
 		if err != nil {
@@ -104,14 +107,14 @@ func parseBatch(text string) (ops []client.BatchOp, err error) {
 	}
 	for _, want := range closing {
 		if got, _ := d.Token(); got != json.Delim(want) {
-			return nil, fmt.Errorf("a %c must follow the operations", want)
+			return nil, fmt.Errorf("expected %c after the operations", want)
 		}
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return nil, errors.New("there is more text behind the operations")
+		return nil, errors.New("unexpected text after the operations")
 	}
 	if len(ops) == 0 {
-		return nil, errors.New("there are no operations")
+		return nil, errors.New("the batch has no operations")
 	}
 	return ops, nil
 }
@@ -130,19 +133,19 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 	var mistyped *json.UnmarshalTypeError
 	switch err := d.Decode(&w); {
 	case errors.As(err, &mistyped):
-		return op, fmt.Errorf("a JSON %s is out of place: an operation is an object of strings, and if_match a whole number", mistyped.Value)
+		return op, fmt.Errorf("unexpected JSON %s: an operation is an object of strings, except that if_match is an integer", mistyped.Value)
 	case err != nil:
 		return op, err
 	case w.Op != client.OpPut && w.Op != client.OpDelete:
 		return op, errors.New(`op must be "put" or "delete"`)
 	case (w.Key == "") == (w.KeyB64 == nil):
-		return op, errors.New("it needs either key or key_b64")
+		return op, errors.New("exactly one of key and key_b64 is required")
 	case w.Op == client.OpPut && (w.Value == nil) == (w.ValueB64 == nil):
-		return op, errors.New("a put needs either value or value_b64")
+		return op, errors.New("a put requires exactly one of value and value_b64")
 	case w.Op == client.OpDelete && (w.Value != nil || w.ValueB64 != nil):
-		return op, errors.New("a delete has no value")
+		return op, errors.New("a delete must not have a value")
 	case w.IfNoneMatch != "" && (w.IfNoneMatch != "*" || w.IfMatch != nil):
-		return op, errors.New(`if_none_match takes "*" only, and no if_match beside it`)
+		return op, errors.New(`if_none_match must be "*" and cannot be combined with if_match`)
 	}
 	op = client.BatchOp{Op: w.Op, Key: w.Key + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType}
 	if w.Value != nil {

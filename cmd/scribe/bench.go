@@ -17,10 +17,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// Bounds of a benchmark, which keeps every latency, the keys that it reads, and a value for each client.
+// Limits for a benchmark, which keeps in memory every latency, the keys that it reads, and one
+// value per client.
 const (
 	maxBenchRequests = 10_000_000
-	maxBenchClients  = 256 // as many connections as a client keeps open
+	maxBenchClients  = 256 // the number of connections that a client keeps open
 	maxBenchKeys     = 10_000
 	maxBenchBytes    = 1 << 30
 )
@@ -31,7 +32,7 @@ type benchFlags struct {
 	yes               bool
 }
 
-// benchRequest makes request number n, and returns how long the ledger took.
+// A benchRequest sends request number n and returns its latency.
 type benchRequest func(ctx context.Context, n int) (time.Duration, error)
 
 // benchCmd implements scribe bench.
@@ -46,34 +47,37 @@ func newBenchCommand(run *runner, prompt *prompter, out *printer) *cobra.Command
 	bc := &benchCmd{prompt: prompt, out: out}
 	cmd := &cobra.Command{
 		Use:   "bench [put | get]",
-		Short: "Measure how fast a ledger writes or reads",
-		Long: `Bench prints the rate of requests and a histogram of their latencies. Each client sends its next request when the last one is
-answered. An interrupt or a failed request ends the run, and what was measured until then is printed.
+		Short: "Measure write or read throughput and latency",
+		Long: `Bench prints the request rate and a latency histogram. Each client sends its
+next request when it receives the previous response. An interrupt or a failed
+request ends the run, and the results so far are printed.
 
-Put, the default, appends random values under new keys below the prefix. They stay in the ledger for good, so it asks first: use a
-ledger that you can throw away. Get writes nothing: it reads the first 10,000 keys that have the prefix, at random.`,
+put, the default, appends random values under new keys with the prefix. These
+entries are permanent, so the command asks for confirmation; use a disposable
+ledger. get writes nothing, and reads at random from the first 10,000 keys with
+the prefix.`,
 		Example: `  scribe bench --requests 200 --yes
   scribe bench put --requests 100000 --clients 64 --size 1KiB
   scribe bench get --prefix orders/ --json`,
 		ValidArgs: []string{"put", "get"},
 		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
 	}
-	cmd.Flags().IntVarP(&bc.flags.requests, "requests", "n", 10_000, "requests in all")
-	cmd.Flags().IntVarP(&bc.flags.clients, "clients", "c", 16, "requests at a time")
-	cmd.Flags().StringVar(&bc.flags.size, "size", "256", "`BYTES` of each value that is put")
-	cmd.Flags().StringVar(&bc.flags.prefix, "prefix", "bench/", "of the keys")
-	cmd.Flags().BoolVarP(&bc.flags.yes, "yes", "y", false, "write without asking")
+	cmd.Flags().IntVarP(&bc.flags.requests, "requests", "n", 10_000, "total number of requests")
+	cmd.Flags().IntVarP(&bc.flags.clients, "clients", "c", 16, "number of concurrent clients")
+	cmd.Flags().StringVar(&bc.flags.size, "size", "256", "size of each value written, in `BYTES`")
+	cmd.Flags().StringVar(&bc.flags.prefix, "prefix", "bench/", "prefix of the keys to write or read")
+	cmd.Flags().BoolVarP(&bc.flags.yes, "yes", "y", false, "write without asking for confirmation")
 	return run.withClient(cmd, bc.run)
 }
 
 func (bc *benchCmd) run(ctx context.Context, c *client.Client, args []string) error {
 	if bc.flags.requests < 1 || bc.flags.requests > maxBenchRequests || bc.flags.clients < 1 || bc.flags.clients > maxBenchClients {
-		return &usageError{fmt.Sprintf("--requests takes 1 to %d, and --clients 1 to %d", maxBenchRequests, maxBenchClients)}
+		return &usageError{fmt.Sprintf("--requests must be from 1 to %d, and --clients from 1 to %d", maxBenchRequests, maxBenchClients)}
 	}
 	bc.flags.clients = min(bc.flags.clients, bc.flags.requests)
 	op, prepare := "put", bc.preparePuts
 	if len(args) > 0 && args[0] == "get" {
-		op, prepare = "get", benchGets
+		op, prepare = "get", prepareGets
 	}
 	request, err := prepare(ctx, c, bc.flags)
 	if err != nil {
@@ -81,7 +85,7 @@ func (bc *benchCmd) run(ctx context.Context, c *client.Client, args []string) er
 	}
 	move, end := bc.out.startProgressWith(op, progressbar.OptionShowCount(), progressbar.OptionShowIts())
 	began := time.Now()
-	latencies, err := bc.flags.run(ctx, request, move)
+	latencies, err := bc.flags.runClients(ctx, request, move)
 	took := time.Since(began)
 	end()
 	if err != nil {
@@ -97,10 +101,11 @@ func (bc *benchCmd) run(ctx context.Context, c *client.Client, args []string) er
 func (bc *benchCmd) preparePuts(_ context.Context, c *client.Client, f benchFlags) (benchRequest, error) {
 	size, err := config.ParseSize(f.size)
 	if err != nil || size > maxValueBytes || size*int64(f.clients) > maxBenchBytes {
-		return nil, &usageError{"--size takes a size such as 256 or 4KiB: at most 64MiB, and 1GiB for all clients together"}
+		return nil, &usageError{"--size must be a size such as 256 or 4KiB, up to 64MiB, and up to 1GiB for all clients together"}
 	}
-	prefix := fmt.Sprintf("%s%012x/", f.prefix, rand.Uint64()>>16) // so that no key of anybody gets a new version
-	err = bc.prompt.confirmChange(f.yes, fmt.Sprintf("appends %s with %s of values below %s, which can never be removed",
+	// random, so that no existing key gets a new version
+	prefix := fmt.Sprintf("%s%012x/", f.prefix, rand.Uint64()>>16)
+	err = bc.prompt.confirmChange(f.yes, fmt.Sprintf("appends %s with %s of values under %s, which can never be removed",
 		humanize.Count(f.requests, "entry", "entries"), humanize.Size(uint64(size)*uint64(f.requests)), humanize.Key(f.prefix)))
 	return func(ctx context.Context, n int) (time.Duration, error) {
 		value := make([]byte, 0, size+8)
@@ -113,7 +118,7 @@ func (bc *benchCmd) preparePuts(_ context.Context, c *client.Client, f benchFlag
 	}, err
 }
 
-func benchGets(ctx context.Context, c *client.Client, f benchFlags) (benchRequest, error) {
+func prepareGets(ctx context.Context, c *client.Client, f benchFlags) (benchRequest, error) {
 	var keys []string
 	for e, err := range c.Range(ctx, client.RangeOptions{Prefix: f.prefix, KeysOnly: true, Limit: maxBenchKeys}) {
 		if err != nil {
@@ -122,7 +127,7 @@ func benchGets(ctx context.Context, c *client.Client, f benchFlags) (benchReques
 		keys = append(keys, e.Key)
 	}
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("%s: %w; name the keys to read with --prefix", humanize.Key(f.prefix), errNoKeys)
+		return nil, fmt.Errorf("%s: %w; select the keys to read with --prefix", humanize.Key(f.prefix), errNoKeys)
 	}
 	return func(ctx context.Context, _ int) (time.Duration, error) {
 		began := time.Now()
@@ -131,10 +136,11 @@ func benchGets(ctx context.Context, c *client.Client, f benchFlags) (benchReques
 	}, nil
 }
 
-// run returns the latencies of the requests that succeeded. After the first failure no request begins.
-func (f benchFlags) run(ctx context.Context, request benchRequest, move func(done, total int64)) (latencies []time.Duration, failed error) {
+// runClients returns the latencies of the successful requests. No request starts after the first
+// failure.
+func (f benchFlags) runClients(ctx context.Context, request benchRequest, move func(done, total int64)) (latencies []time.Duration, failed error) {
 	latencies = make([]time.Duration, 0, f.requests)
-	var mu sync.Mutex // over the results, next and move; released while a request runs
+	var mu sync.Mutex // guards the results, next and move; released during a request
 	var clients sync.WaitGroup
 	next := 0
 	for range f.clients {

@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-// benchReport is what a benchmark has measured. Latencies are in milliseconds.
+// benchReport holds the results of a benchmark. Latencies are in milliseconds.
 type benchReport struct {
 	Op        string        `json:"op"`
 	Requests  int           `json:"requests"`
@@ -23,19 +23,20 @@ type benchReport struct {
 	Histogram []benchBucket `json:"histogram"`
 }
 
-// benchBucket counts the latencies above the bound of the bucket before it, up to its own.
+// benchBucket counts the latencies above the previous bucket's bound, up to and including its own.
 type benchBucket struct {
 	UpTo  float64 `json:"up_to_ms"`
 	Count int     `json:"count"`
 }
 
-// newBenchReport sorts the latencies, of which there is at least one. Percentiles are by nearest rank.
-func newBenchReport(op string, clients int, took time.Duration, latencies []time.Duration) benchReport {
+// newBenchReport sorts and summarizes latencies, which must not be empty. Percentiles use the
+// nearest-rank method.
+func newBenchReport(op string, clients int, elapsed time.Duration, latencies []time.Duration) benchReport {
 	slices.Sort(latencies)
 	n := len(latencies)
 	ms := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 	percentile := func(p int) float64 { return ms(latencies[(n*p+99)/100-1]) }
-	r := benchReport{Op: op, Requests: n, Clients: clients, Seconds: took.Seconds(), PerSecond: float64(n) / max(took, 1).Seconds(),
+	r := benchReport{Op: op, Requests: n, Clients: clients, Seconds: elapsed.Seconds(), PerSecond: float64(n) / max(elapsed, 1).Seconds(),
 		P50: percentile(50), P95: percentile(95), P99: percentile(99), Max: percentile(100)}
 	for bound, counted := 125*time.Microsecond, 0; counted < n; bound *= 2 {
 		within, _ := slices.BinarySearch(latencies, bound+1)
@@ -48,7 +49,7 @@ func newBenchReport(op string, clients int, took time.Duration, latencies []time
 }
 
 func (r benchReport) String() string {
-	const width = 50 // of a bar with all requests
+	const width = 50 // width of a bar that represents all requests
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s by %s in %.2f s: %.0f a second\n", humanize.Count(r.Requests, r.Op, r.Op+"s"), humanize.Count(r.Clients, "client", "clients"),
 		r.Seconds, r.PerSecond)

@@ -13,17 +13,19 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-const bucketHelp = "read the ledger's archive at this `URL`, with no server: s3://bucket/prefix, dir:/path or a folder"
+const bucketHelp = "read from the archive at `URL` instead of a server: s3://bucket/prefix, dir:/path or a directory"
 
-// bucketNote is what the help of commands says that can read an archive.
+// bucketNote is appended to the help of commands that can read from an archive.
 const bucketNote = `
 
-With --bucket URL it is read from the ledger's archive in an object store, with no server: what was published last, held
-against its checkpoint. Endpoint and credentials of the store are as for a node: SCRIBE_TIER_S3_ENDPOINT,
-SCRIBE_TIER_S3_PATH_STYLE and so on, or the file that SCRIBE_CONFIG names; else the AWS SDK's usual chain.`
+With --bucket URL, the command reads the latest publication in the ledger's
+archive, checked against its checkpoint, and needs no server. The endpoint and
+credentials of the object store are configured as for a node: by
+SCRIBE_TIER_S3_ENDPOINT, SCRIBE_TIER_S3_PATH_STYLE and related variables, by the
+file named in SCRIBE_CONFIG, or by the AWS SDK's default chain.`
 
-// withArchive opens an archive for a client. They speak HTTP, as a client and a node do, through a pipe: so what an
-// archive answers, and what a client checks of it, is what it is with a server.
+// withArchive opens an archive and calls do with a client for it. The client uses HTTP over an
+// in-memory pipe, so the responses and the client's checks are the same as with a server.
 func withArchive(ctx context.Context, store objstore.Store, do func(*client.Client) error) error {
 	a, err := readonly.Open(ctx, store, readonly.Options{Interval: -1, Open: true})
 	if err != nil {
@@ -34,7 +36,7 @@ func withArchive(ctx context.Context, store objstore.Store, do func(*client.Clie
 	server := httpapi.New(httpapi.Options{Backend: httpapi.Always(a)}).Server()
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(pipe) }()
-	c, err := client.New([]string{"http://archive"}, client.Options{Name: store.Name(), Rounds: 1, HTTPClient: pipe.client()})
+	c, err := client.New([]string{"http://archive"}, client.Options{Name: store.Name(), Rounds: 1, HTTPClient: pipe.httpClient()})
 	if err != nil {
 		return err
 	}
@@ -45,7 +47,7 @@ func withArchive(ctx context.Context, store objstore.Store, do func(*client.Clie
 	return err
 }
 
-// pipeListener is a net.Listener whose connections are in memory.
+// pipeListener is a net.Listener with in-memory connections.
 type pipeListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -92,8 +94,8 @@ func (l *pipeListener) dial(ctx context.Context, _, _ string) (net.Conn, error) 
 	}
 }
 
-// client is what an HTTP client of the listener sends requests with.
-func (l *pipeListener) client() *http.Client {
+// httpClient returns an HTTP client that connects to the listener.
+func (l *pipeListener) httpClient() *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: l.dial, DisableCompression: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }

@@ -5,13 +5,14 @@ import (
 	"testing"
 )
 
-// TestBucketHasNoSuchKey: what an archive does not have is told as a node tells it, with the store for the one that answers.
+// TestBucketHasNoSuchKey checks that a key missing from an archive is reported as by a node, with
+// the object store named as the source.
 func TestBucketHasNoSuchKey(t *testing.T) {
-	s := newShelf(t)
+	s := newArchiveFixture(t)
 	for _, tc := range [][2]string{{"nothing", "key_not_found: "}, {"greeting", "key_not_found: the key was deleted"}} {
 		for _, name := range []string{"get", "history"} {
 			if name == "history" && tc[0] == "greeting" {
-				continue // which has one
+				continue // this key has a history
 			}
 			code, _, stderr := s.run(name, tc[0], "--bucket", s.url)
 			want := "scribe: " + name + ": " + tc[0] + ": " + s.url + " answered 404 " + tc[1]

@@ -14,20 +14,20 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// maxDays is more than any certificate should last, and little enough to count in nanoseconds.
+	// maxDays is longer than any reasonable lifetime, and still fits in a time.Duration.
 	maxDays = 36_500
 )
 
-// issuing are the flags that all commands of certs have.
-type issuing struct {
+// certFlags holds the flags that all certs subcommands share.
+type certFlags struct {
 	dir       string
 	days      int
 	overwrite bool
 }
 
-func (i *issuing) lifetime() (time.Duration, error) {
+func (i *certFlags) parseLifetime() (time.Duration, error) {
 	if i.days < 1 || i.days > maxDays {
-		return 0, &usageError{fmt.Sprintf("--days takes a whole number from 1 to %d", maxDays)}
+		return 0, &usageError{fmt.Sprintf("--days must be an integer from 1 to %d", maxDays)}
 	}
 	return time.Duration(i.days) * day, nil
 }
@@ -35,10 +35,12 @@ func (i *issuing) lifetime() (time.Duration, error) {
 func newCertsCommand(out *printer, exit *exitPolicy) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "certs",
-		Short: "Make a private CA, and certificates for nodes and clients",
-		Long: `Certs makes what a ledger needs for TLS, where no other CA gives certificates: a private CA, and certificates of it. All are
-files of mode 0600 in one directory: NAME.pem is a certificate and NAME-key.pem its key. ca-key.pem makes new certificates, and
-belongs on no node; ca.pem goes to everyone.`,
+		Short: "Create a private CA and TLS certificates for nodes and clients",
+		Long: `Certs creates a private CA and issues TLS certificates from it, for ledgers that
+have no other CA. All files are written to one directory with mode 0600.
+NAME.pem is a certificate, and NAME-key.pem is its private key. Distribute
+ca.pem to all nodes and clients. ca-key.pem can issue new certificates, so do
+not copy it to any node.`,
 		Example: `  scribe certs ca
   scribe certs node node1 10.0.0.1 ledger1.example.com
   scribe certs client orders`,
@@ -46,27 +48,31 @@ belongs on no node; ca.pem goes to everyone.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newCertsCACommand(out, exit),
-		newCertsIssueCommand(out, exit, certs.Node, "node NAME HOST...", "Make the certificate of a node", 365,
-			`Node makes a certificate for the node that clients reach at each HOST: a name, a wildcard such as *.example.com, or an IP
-address. Give all that stand in URLs, and 127.0.0.1 or localhost for commands on the node itself.
+		newCertsIssueCommand(out, exit, certs.Node, "node NAME HOST...", "Issue a certificate for a node", 365,
+			`Node issues a certificate for a node that clients reach at each HOST. A HOST is
+a name, a wildcard such as *.example.com, or an IP address. List every host that
+appears in a URL, and add 127.0.0.1 or localhost for commands that run on the
+node itself.
 
-For TLS between members it says who the node is, by --ledger and --node-id, and has the host of its raft address.`,
+For TLS between members, identify the node with --ledger and --node-id, and
+include the host of its Raft address.`,
 			`  scribe certs node node1 10.0.0.1 ledger1.example.com localhost 127.0.0.1
   scribe certs node node1 10.0.0.1 --ledger payments --node-id 1`, cobra.MinimumNArgs(2)),
-		newCertsIssueCommand(out, exit, certs.Client, "client NAME", "Make the certificate of a program that reads and writes", 365,
-			`Client makes a certificate that a node with tls.client_ca_file lets in.`,
+		newCertsIssueCommand(out, exit, certs.Client, "client NAME", "Issue a certificate for a client application", 365,
+			`Client issues a client certificate for nodes that set tls.client_ca_file.`,
 			`  scribe certs client orders`, cobra.ExactArgs(1)),
-		newCertsIssueCommand(out, exit, certs.Operator, "operator NAME", "Make the certificate of a person who runs the ledger", 90,
-			`Operator makes a certificate that a node with tls.client_ca_file lets in. It says that it is an operator's, and lasts for a
-shorter time; what it may do is what every client may.`,
+		newCertsIssueCommand(out, exit, certs.Operator, "operator NAME", "Issue a certificate for an operator", 90,
+			`Operator issues a client certificate for nodes that set tls.client_ca_file. It
+is marked as an operator's certificate and has a shorter lifetime, but grants
+the same access as any client certificate.`,
 			`  scribe certs operator alice`, cobra.ExactArgs(1)))
 	return cmd
 }
 
-func (i *issuing) flags(cmd *cobra.Command, days int) {
-	cmd.Flags().StringVar(&i.dir, "dir", "certs", "the `DIRECTORY` of the CA, where all files go")
-	cmd.Flags().IntVar(&i.days, "days", days, "how long it is valid")
-	cmd.Flags().BoolVar(&i.overwrite, "overwrite", false, "replace files of the same name")
+func (i *certFlags) addFlags(cmd *cobra.Command, days int) {
+	cmd.Flags().StringVar(&i.dir, "dir", "certs", "`DIRECTORY` that holds the CA and receives all files")
+	cmd.Flags().IntVar(&i.days, "days", days, "number of days for which the certificate is valid")
+	cmd.Flags().BoolVar(&i.overwrite, "overwrite", false, "replace existing files")
 }
 
 // certsCACmd implements scribe certs ca.
@@ -74,7 +80,7 @@ type certsCACmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	flags issuing
+	flags certFlags
 	name  string
 }
 
@@ -82,21 +88,22 @@ func newCertsCACommand(out *printer, exit *exitPolicy) *cobra.Command {
 	cc := &certsCACmd{out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "ca",
-		Short: "Make a private CA",
-		Long: `Ca makes a private CA. Whoever has its key, ca-key.pem, can make certificates that nodes and clients trust: keep it where
-only you can read it. With another CA in its place, every certificate has to be made anew.`,
+		Short: "Create a private CA",
+		Long: `Ca creates a private CA. Anyone who has its private key, ca-key.pem, can issue
+certificates that nodes and clients trust, so keep that file private. If you
+replace the CA, you must reissue every certificate.`,
 		Example: `  scribe certs ca
   scribe certs ca --dir /root/ledger-ca --name 'Example Ltd, ledgers'`,
 		Args: cobra.NoArgs,
 	}
-	cc.flags.flags(cmd, 3650)
-	cmd.Flags().StringVar(&cc.name, "name", "Scribe Ledger CA", "what certificates call it")
+	cc.flags.addFlags(cmd, 3650)
+	cmd.Flags().StringVar(&cc.name, "name", "Scribe Ledger CA", "name of the CA in certificates")
 	cmd.RunE = cc.run
 	return cmd
 }
 
 func (cc *certsCACmd) run(*cobra.Command, []string) error {
-	lifetime, err := cc.flags.lifetime()
+	lifetime, err := cc.flags.parseLifetime()
 	if err != nil {
 		return err
 	}
@@ -105,37 +112,37 @@ func (cc *certsCACmd) run(*cobra.Command, []string) error {
 	return cc.out.printCertificate(cc.flags.dir, "ca", expires, err)
 }
 
-// certsIssueCmd implements scribe certs node, client and operator.
+// certsIssueCmd implements scribe certs node, certs client and certs operator.
 type certsIssueCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	flags  issuing
+	flags  certFlags
 	member certs.Member
 	role   certs.Role
 }
 
-// certsFor is the command that makes certificates of one role.
+// newCertsIssueCommand returns the command that issues certificates for role.
 func newCertsIssueCommand(out *printer, exit *exitPolicy, role certs.Role, use, short string, days int, long, example string, args cobra.PositionalArgs) *cobra.Command {
 	cc := &certsIssueCmd{out: out, exit: exit}
 	cmd := &cobra.Command{Use: use, Short: short, Long: long, Example: example, Args: args}
-	cc.flags.flags(cmd, days)
+	cc.flags.addFlags(cmd, days)
 	cc.role = role
 	if role == certs.Node {
-		cmd.Flags().StringVar(&cc.member.Ledger, "ledger", "", "`NAME` of the ledger, the same for all its members, for TLS between them")
-		cmd.Flags().Uint64Var(&cc.member.ID, "node-id", 0, "the node's id, for TLS between members")
+		cmd.Flags().StringVar(&cc.member.Ledger, "ledger", "", "`NAME` of the ledger, the same on all members, for TLS between members")
+		cmd.Flags().Uint64Var(&cc.member.ID, "node-id", 0, "ID of the node, for TLS between members")
 	}
 	cmd.RunE = cc.run
 	return cmd
 }
 
 func (cc *certsIssueCmd) run(_ *cobra.Command, args []string) error {
-	lifetime, err := cc.flags.lifetime()
+	lifetime, err := cc.flags.parseLifetime()
 	if err != nil {
 		return err
 	}
 	if (cc.member.Ledger == "") != (cc.member.ID == 0) {
-		return &usageError{"--ledger and --node-id go together: give both or none"}
+		return &usageError{"--ledger and --node-id must be given together"}
 	}
 	if cc.member.ID != 0 {
 		args = append(args, cc.member.String())
@@ -150,7 +157,8 @@ func (cc *certsIssueCmd) run(_ *cobra.Command, args []string) error {
 	return cc.out.printCertificate(cc.flags.dir, args[0], expires, err)
 }
 
-// issued tells what was made.
+// printCertificate prints the files and expiry of a new certificate, or returns err if it is not
+// nil.
 func (pr *printer) printCertificate(dir, name string, expires time.Time, err error) error {
 	if err != nil {
 		return err

@@ -7,18 +7,19 @@ import (
 	"testing"
 )
 
-// TestCerts: the commands say what they made; what cannot be made is refused in one line, and changes nothing.
+// TestCerts checks that the commands report the files they create, and that a rejected command
+// prints one line and changes nothing.
 func TestCerts(t *testing.T) {
-	_, c := newCommand(t)
+	_, c := newTestCLI(t)
 	dir := filepath.Join(t.TempDir(), "ca")
 	in := func(args ...string) []string { return append(append([]string{"certs"}, args...), "--dir", dir) }
-	if out := c.ok(in("ca")...); !strings.HasPrefix(out, filepath.Join(dir, "ca.pem")+" and ") {
+	if out := c.mustRun(in("ca")...); !strings.HasPrefix(out, filepath.Join(dir, "ca.pem")+" and ") {
 		t.Errorf("%q", out)
 	}
-	if out := c.ok(in("node", "n1", "10.0.0.1", "--json")...); !strings.Contains(out, `"key_file":"`+filepath.Join(dir, "n1-key.pem")) {
+	if out := c.mustRun(in("node", "n1", "10.0.0.1", "--json")...); !strings.Contains(out, `"key_file":"`+filepath.Join(dir, "n1-key.pem")) {
 		t.Errorf("%q", out)
 	}
-	c.ok(in("client", "orders", "--days", "7")...)
+	c.mustRun(in("client", "orders", "--days", "7")...)
 	before, err := os.ReadFile(filepath.Join(dir, "n1.pem"))
 	if err != nil {
 		t.Fatal(err)
@@ -33,8 +34,8 @@ func TestCerts(t *testing.T) {
 		{"node n2", exitUsage, "arg"},
 		{"node n2 10.0.0.1:8001", exitFailure, "without a port"},
 		{"client a/b", exitFailure, "a file's name"},
-		{"client x --days 0", exitUsage, "--days takes"},
-		{"client x --days 99999999", exitUsage, "--days takes"},
+		{"client x --days 0", exitUsage, "--days must be"},
+		{"client x --days 99999999", exitUsage, "--days must be"},
 	} {
 		code, _, errs := c.run(in(strings.Fields(tc.args)...)...)
 		if code != tc.code || strings.Count(errs, "\n") != 1 || !strings.Contains(errs, tc.says) {
@@ -42,6 +43,6 @@ func TestCerts(t *testing.T) {
 		}
 	}
 	if after, err := os.ReadFile(filepath.Join(dir, "n1.pem")); err != nil || string(after) != string(before) {
-		t.Errorf("a refused command changed a certificate (%v)", err)
+		t.Errorf("a rejected command changed a certificate (%v)", err)
 	}
 }

@@ -22,12 +22,15 @@ func newCheckpointCommand(run *runner, out *printer) *cobra.Command {
 	cc := &checkpointCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "checkpoint",
-		Short: "Show the newest signed checkpoint, or the key that signs",
-		Long: `Checkpoint prints the newest checkpoint that the ledger has signed, a C2SP signed note: the ledger's name, its size, its root, and
-the signatures. Compare it with what somebody else is shown, or keep it where the ledger's operator cannot change it.
+		Short: "Show the latest signed checkpoint or the verifier key",
+		Long: `Checkpoint prints the ledger's latest signed checkpoint. This is a C2SP signed
+note with the ledger's origin, size, root hash and signatures. Compare it with
+the checkpoint that others see, or store it where the ledger's operator cannot
+change it.
 
-With --key it prints the key that signs, a verifier key, one for each line while a new key replaces an old one. It is the server's
-word: compare it with what the ledger's operator has published before you trust it.`,
+With --key, it prints the verifier key instead, or one key per line during a key
+rotation. The key comes from the server, so compare it with the one that the
+ledger's operator has published before you trust it.`,
 		Example: `  scribe checkpoint
   scribe checkpoint --key > ledger.key
   scribe verify greeting --key ledger.key

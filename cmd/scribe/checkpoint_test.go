@@ -13,8 +13,8 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-func signedCommand(t *testing.T) (*ledgerServer, *command, func(name string) string) {
-	l, c := newCommand(t)
+func newSignedCLI(t *testing.T) (*ledgerServer, *testCLI, func(name string) string) {
+	l, c := newTestCLI(t)
 	var err error
 	if l.key, err = sign.NewKey("ledger.test", strings.NewReader(strings.Repeat("scribe", 9))); err != nil {
 		t.Fatal(err)
@@ -24,11 +24,11 @@ func signedCommand(t *testing.T) (*ledgerServer, *command, func(name string) str
 }
 
 func TestCheckpointIsPipeable(t *testing.T) {
-	l, c, _ := signedCommand(t)
-	if out := c.ok("checkpoint"); out != l.checkpoint() {
+	l, c, _ := newSignedCLI(t)
+	if out := c.mustRun("checkpoint"); out != l.checkpoint() {
 		t.Errorf("%q", out)
 	}
-	if out := c.ok("checkpoint", "--key"); out != l.key.Verifier()+"\n" {
+	if out := c.mustRun("checkpoint", "--key"); out != l.key.Verifier()+"\n" {
 		t.Errorf("%q", out)
 	}
 	var doc struct {
@@ -36,10 +36,10 @@ func TestCheckpointIsPipeable(t *testing.T) {
 		Note string `json:"checkpoint"`
 		Keys []string
 	}
-	if err := json.Unmarshal([]byte(c.ok("checkpoint", "--json")), &doc); err != nil || doc.Size != 5 || doc.Note != l.checkpoint() {
+	if err := json.Unmarshal([]byte(c.mustRun("checkpoint", "--json")), &doc); err != nil || doc.Size != 5 || doc.Note != l.checkpoint() {
 		t.Errorf("%+v, %v", doc, err)
 	}
-	if err := json.Unmarshal([]byte(c.ok("checkpoint", "--key", "--json")), &doc); err != nil || len(doc.Keys) != 1 {
+	if err := json.Unmarshal([]byte(c.mustRun("checkpoint", "--key", "--json")), &doc); err != nil || len(doc.Keys) != 1 {
 		t.Errorf("%+v, %v", doc, err)
 	}
 	l.key = nil
@@ -49,18 +49,18 @@ func TestCheckpointIsPipeable(t *testing.T) {
 }
 
 func TestPortableProofOffline(t *testing.T) {
-	l, c, file := signedCommand(t)
-	if err := os.WriteFile(file("key"), []byte(c.ok("checkpoint", "--key")), 0o600); err != nil {
+	l, c, file := newSignedCLI(t)
+	if err := os.WriteFile(file("key"), []byte(c.mustRun("checkpoint", "--key")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out := c.ok("verify", "a", "--key", file("key"), "--save", file("a.tlog-proof"), "--save-value", file("value"))
+	out := c.mustRun("verify", "a", "--key", file("key"), "--save", file("a.tlog-proof"), "--save-value", file("value"))
 	if strings.Contains(out, "not checked") || !strings.Contains(out, "ok    signature   by ledger.test+") ||
 		!strings.Contains(out, "\nverified: entry 4 of a") {
 		t.Errorf("%q", out)
 	}
 
-	c.env[endpointEnv] = "http://127.0.0.1:1" // from here on there is no server
-	out = c.ok("verify", "--proof", file("a.tlog-proof"), "--key", l.key.Verifier(), "--value", "@"+file("value"))
+	c.env[endpointEnv] = "http://127.0.0.1:1" // no server from here on
+	out = c.mustRun("verify", "--proof", file("a.tlog-proof"), "--key", l.key.Verifier(), "--value", "@"+file("value"))
 	for _, want := range []string{"written 1970-01-01T00:00:00.000001Z", "2 bytes hash to", "\nverified: entry 4 of a is in the ledger of 5 entries"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q lacks %q", out, want)
@@ -70,7 +70,7 @@ func TestPortableProofOffline(t *testing.T) {
 		Verified, Signed bool
 		Written          struct{ Time string }
 	}
-	out = c.ok("verify", "a", "--proof", file("a.tlog-proof"), "--key", file("key"), "--json")
+	out = c.mustRun("verify", "a", "--proof", file("a.tlog-proof"), "--key", file("key"), "--json")
 	if err := json.Unmarshal([]byte(out), &doc); err != nil || !doc.Verified || !doc.Signed || doc.Written.Time == "" {
 		t.Errorf("%s, %v", out, err)
 	}
@@ -92,13 +92,13 @@ func TestPortableProofOffline(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"--proof", file("forged"), "--key", key}, exitDamage, "refused"},
-		{[]string{"--proof", saved, "--key", other.Verifier()}, exitDamage, "no key that is trusted"},
-		{[]string{"--proof", saved, "--key", key, "--value", "v5"}, exitDamage, "value"},
-		{[]string{"b", "--proof", saved, "--key", key}, exitDamage, "of the key a, not b"},
-		{[]string{"--proof", file("value"), "--key", key}, exitDamage, "does not begin with"},
+		{[]string{"--proof", file("forged"), "--key", key}, exitCorrupt, "refused"},
+		{[]string{"--proof", saved, "--key", other.Verifier()}, exitCorrupt, "no key that is trusted"},
+		{[]string{"--proof", saved, "--key", key, "--value", "v5"}, exitCorrupt, "value"},
+		{[]string{"b", "--proof", saved, "--key", key}, exitCorrupt, "for key a, not b"},
+		{[]string{"--proof", file("value"), "--key", key}, exitCorrupt, "does not begin with"},
 		{[]string{"--proof", file("none"), "--key", key}, exitFailure, "no such file"},
-		{[]string{"--proof", saved}, exitUsage, "needs --key"},
+		{[]string{"--proof", saved}, exitUsage, "requires --key"},
 		{[]string{"--proof", saved, "--key", file("none")}, exitUsage, "scribe checkpoint --key"},
 		{[]string{"--proof", saved, "--key", file("value")}, exitFailure, "no verifier key"},
 		{[]string{"--proof", saved, "--key", key, "--state", file("s")}, exitUsage, "state"},
@@ -115,7 +115,7 @@ func TestPortableProofOffline(t *testing.T) {
 }
 
 func TestPolicyOfWitnesses(t *testing.T) {
-	l, c, file := signedCommand(t)
+	l, c, file := newSignedCLI(t)
 	write := func(name, text string) string {
 		if err := os.WriteFile(file(name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -123,40 +123,40 @@ func TestPolicyOfWitnesses(t *testing.T) {
 		return file(name)
 	}
 	enough := write("enough", "log "+l.key.Verifier()+"\nquorum none\n")
-	c.ok("verify", "a", "--policy", enough, "--save", file("proof"))
-	if out := c.ok("verify", "--proof", file("proof"), "--policy", enough); !strings.Contains(out, "ok    policy") {
+	c.mustRun("verify", "a", "--policy", enough, "--save", file("proof"))
+	if out := c.mustRun("verify", "--proof", file("proof"), "--policy", enough); !strings.Contains(out, "ok    policy") {
 		t.Errorf("%q", out)
 	}
 	if code, _, stderr := c.run("verify", "a", "--policy", write("bare", "quorum none\n")); code != exitUsage || !strings.Contains(stderr, "--key") {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
-	c.ok("verify", "a", "--policy", file("bare"), "--key", l.key.Verifier())
+	c.mustRun("verify", "a", "--policy", file("bare"), "--key", l.key.Verifier())
 	if code, _, stderr := c.run("verify", "a", "--policy", write("odd", "quorum nobody\n")); code != exitFailure || !strings.Contains(stderr, "line 1") {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
-	// A witness that has not cosigned: its key, as C2SP tlog-cosignature has it.
+	// The key of a witness that has not cosigned, in C2SP tlog-cosignature format.
 	public := append([]byte{4}, make([]byte, 32)...)
 	id := sha256.Sum256(append([]byte("w.example\n"), public...))
 	witness := fmt.Sprintf("w.example+%x+%s", id[:4], base64.StdEncoding.EncodeToString(public))
 	one := write("one", "log "+l.key.Verifier()+"\nwitness w "+witness+"\nquorum w\n")
 	for _, args := range [][]string{{"a"}, {"--proof", file("proof")}} {
-		if code, _, stderr := c.run(append([]string{"verify", "--policy", one}, args...)...); code != exitDamage || !strings.Contains(stderr, "w has not signed") {
+		if code, _, stderr := c.run(append([]string{"verify", "--policy", one}, args...)...); code != exitCorrupt || !strings.Contains(stderr, "w has not signed") {
 			t.Errorf("%v: exit %d, %q", args, code, stderr)
 		}
 	}
 }
 
-func TestKeyIsHeldAgainstTheServer(t *testing.T) {
-	l, c, file := signedCommand(t)
+func TestServerIsCheckedAgainstKey(t *testing.T) {
+	l, c, file := newSignedCLI(t)
 	key := l.key.Verifier()
 	l.key = nil
-	if code, _, stderr := c.run("verify", "a", "--key", key); code != exitDamage || !strings.Contains(stderr, "signed by nobody") {
+	if code, _, stderr := c.run("verify", "a", "--key", key); code != exitCorrupt || !strings.Contains(stderr, "signed by nobody") {
 		t.Errorf("nothing is signed: exit %d, %q", code, stderr)
 	}
-	if code, _, stderr := c.run("verify", "a", "--save", file("p")); code != exitFailure || !strings.Contains(stderr, "no proof is saved") {
+	if code, _, stderr := c.run("verify", "a", "--save", file("p")); code != exitFailure || !strings.Contains(stderr, "cannot save the proof") {
 		t.Errorf("nothing is signed: exit %d, %q", code, stderr)
 	}
 	if _, err := os.Stat(file("p")); err == nil {
-		t.Error("a proof that nobody has signed is saved")
+		t.Error("an unsigned proof was saved")
 	}
 }

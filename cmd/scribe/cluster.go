@@ -25,12 +25,13 @@ func newMembersCommand(run *runner, out *printer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "members",
 		Short: "List the members of the cluster",
-		Long:  `Members lists the members of the cluster as the node that is asked knows them; scribe status asks each of them.`,
+		Long: `Members lists the members of the cluster, as known to the node that is queried.
+Use scribe status to query every member.`,
 		Example: `  scribe members
   scribe members --json`,
 		Args: cobra.NoArgs,
 	}
-	return run.withClientOptions(cmd, impatient(), mc.run)
+	return run.withClientOptions(cmd, quickOptions(), mc.run)
 }
 
 func (mc *membersCmd) run(ctx context.Context, c *client.Client, _ []string) error {
@@ -52,17 +53,21 @@ func newJoinCommand(run *runner, out *printer) *cobra.Command {
 	jc := &joinCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "join NODE_ID",
-		Short: "Make a node a member of the cluster",
-		Long: `Join makes a node a member: first as a learner, that gets the ledger and no vote, and as a voter once it has caught
-up. A node that is started with --join asks for this by itself, so this command is for adding one before it is started.
-It succeeds when the change is committed, and when the node is a member already.`,
+		Short: "Add a node to the cluster",
+		Long: `Join adds a node to the cluster. The node starts as a learner, which replicates
+the ledger but does not vote, and becomes a voter once it has caught up. A node
+that is started with --join does this automatically, so use this command to add
+a node before it starts.
+
+The command succeeds when the change is committed, or if the node is already a
+member.`,
 		Example: `  scribe join 4 --raft-addr 10.0.0.4:9001 --http-addr 10.0.0.4:8001
   scribe join 5 --raft-addr 10.0.0.5:9001 --http-addr 10.0.0.5:8001 --learner`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVar(&jc.member.RaftAddr, "raft-addr", "", "the node's raft address, `HOST:PORT`")
-	cmd.Flags().StringVar(&jc.member.HTTPAddr, "http-addr", "", "the node's HTTP address, `HOST:PORT`")
-	cmd.Flags().BoolVar(&jc.member.Learner, "learner", false, "it stays a learner, without a vote")
+	cmd.Flags().StringVar(&jc.member.RaftAddr, "raft-addr", "", "the node's Raft address, as `HOST:PORT`")
+	cmd.Flags().StringVar(&jc.member.HTTPAddr, "http-addr", "", "the node's HTTP address, as `HOST:PORT`")
+	cmd.Flags().BoolVar(&jc.member.Learner, "learner", false, "keep the node as a non-voting learner")
 	return run.withClient(cmd, jc.run)
 }
 
@@ -71,7 +76,7 @@ func (jc *joinCmd) run(ctx context.Context, c *client.Client, args []string) (er
 		return err
 	}
 	if jc.member.RaftAddr == "" {
-		return &usageError{"join needs --raft-addr, where the others reach the node"}
+		return &usageError{"join requires --raft-addr, the address at which other members reach the node"}
 	}
 	out, err := c.Join(ctx, jc.member)
 	return jc.out.printMembershipChange(fmt.Sprintf("node %d is a member", jc.member.NodeID), out, err)
@@ -79,24 +84,27 @@ func (jc *joinCmd) run(ctx context.Context, c *client.Client, args []string) (er
 
 func newLeaveCommand(run *runner, out *printer) *cobra.Command {
 	return newMemberChangeCommand(run, out, "leave NODE_ID", "Remove a member from the cluster",
-		`Leave removes a member, living or dead. Its data directory stays as it is, and cannot be used in this cluster again;
-its node id can, with an empty directory. The members that remain must be able to commit without it, so replace a
-dead member before another one dies.`,
+		`Leave removes a member, whether it is running or not. Its data directory is not
+changed and cannot be used in this cluster again, but its node ID can be reused
+with an empty directory. The remaining members must have a quorum without it, so
+replace a failed member before another one fails.`,
 		`  scribe leave 3
   scribe leave 3 --endpoint http://10.0.0.1:8001,http://10.0.0.2:8001`,
 		"node %d is no member", (*client.Client).Leave)
 }
 
 func newPromoteCommand(run *runner, out *printer) *cobra.Command {
-	return newMemberChangeCommand(run, out, "promote NODE_ID", "Give a learner a vote",
-		`Promote makes a learner a voter. It must have caught up, or the others would wait for it.`,
+	return newMemberChangeCommand(run, out, "promote NODE_ID", "Promote a learner to a voter",
+		`Promote makes a learner a voter. The learner must have caught up, because
+otherwise commits would wait for it.`,
 		`  scribe promote 4`,
 		"node %d has a vote", (*client.Client).Promote)
 }
 
 func newDemoteCommand(run *runner, out *printer) *cobra.Command {
-	return newMemberChangeCommand(run, out, "demote NODE_ID", "Take a member's vote away",
-		`Demote makes a voter a learner, which keeps its copy and serves reads. The leader hands over first, by scribe transfer.`,
+	return newMemberChangeCommand(run, out, "demote NODE_ID", "Demote a voter to a learner",
+		`Demote makes a voter a learner, which keeps its copy of the ledger and serves
+reads. To demote the leader, first run scribe transfer.`,
 		`  scribe demote 2`,
 		"node %d is a learner", (*client.Client).Demote)
 }
@@ -109,7 +117,7 @@ type memberChangeCmd struct {
 	change func(*client.Client, context.Context, uint64) (client.Membership, error)
 }
 
-// memberChange is a command that takes a node's id and no more.
+// newMemberChangeCommand returns a command whose only argument is a node ID.
 func newMemberChangeCommand(run *runner, out *printer, use, short, long, example, done string,
 	change func(*client.Client, context.Context, uint64) (client.Membership, error)) *cobra.Command {
 	mc := &memberChangeCmd{out: out}
@@ -136,9 +144,10 @@ func newTransferCommand(run *runner, out *printer) *cobra.Command {
 	tc := &transferCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "transfer [NODE_ID]",
-		Short: "Hand the leadership to another member",
-		Long: `Transfer makes a voter the leader: the one named, or the one that is furthest. Writes wait for a moment and none
-is lost. A node that is stopped by SIGTERM does this by itself.`,
+		Short: "Transfer leadership to another member",
+		Long: `Transfer makes the given voter the leader or, by default, the most up-to-date
+voter. Writes pause briefly, and none is lost. A leader that is stopped with
+SIGTERM does this automatically.`,
 		Example: `  scribe transfer
   scribe transfer 2`,
 		Args: cobra.MaximumNArgs(1),
@@ -162,12 +171,12 @@ func (tc *transferCmd) run(ctx context.Context, c *client.Client, args []string)
 func parseNodeID(text string) (uint64, error) {
 	id, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || id == 0 {
-		return 0, &usageError{"a node id is a whole number, 1 or more, not " + strconv.Quote(text)}
+		return 0, &usageError{"a node ID must be an integer of at least 1, not " + strconv.Quote(text)}
 	}
 	return id, nil
 }
 
-// changed prints what a change of the membership came to.
+// printMembershipChange prints the result of a membership change, or returns err if it is not nil.
 func (pr *printer) printMembershipChange(done string, m client.Membership, err error) error {
 	switch {
 	case err != nil:
@@ -187,35 +196,35 @@ func (pr *printer) printMembers(members []client.Member) error {
 	fmt.Fprintln(w, "NODE\t"+regionCell(members, "REGION")+"ROLE\tVOTES\tHTTP\tRAFT\tHEARD")
 	for _, m := range members {
 		fmt.Fprintf(w, "%d\t%s%s\t%s\t%s\t%s\t%s\n", m.NodeID, regionCell(members, m.Region),
-			humanize.Key(m.Role), yesNo(m.Voter), humanize.Address(m.HTTPAddr), humanize.Address(m.RaftAddr), heard(m))
+			humanize.Key(m.Role), yesNo(m.Voter), humanize.Address(m.HTTPAddr), humanize.Address(m.RaftAddr), lastContact(m))
 	}
-	return w.Flush() // no notes follow: scripts take each line for a member
+	return w.Flush() // print no notes, because scripts treat every line as a member
 }
 
-// heard says when any member has last heard this one.
-func heard(m client.Member) string {
+// lastContact formats the time since any member last had contact with m.
+func lastContact(m client.Member) string {
 	switch {
 	case m.Liveness == "alive":
 		return "now"
 	case m.Liveness != "silent":
 		return "-"
 	case m.LastHeard.IsZero():
-		return "not for " + silenceOf(m)
+		return "not for " + formatSilence(m)
 	}
-	return silenceOf(m) + " ago"
+	return formatSilence(m) + " ago"
 }
 
-func silenceOf(m client.Member) string {
+func formatSilence(m client.Member) string {
 	return (time.Duration(m.SilentSeconds) * time.Second).String()
 }
 
-// memberNotes prints below a table who is silent, and who stands by.
+// printMemberNotes prints notes about unreachable and standby members below a table.
 func (pr *printer) printMemberNotes(members []client.Member) {
 	var notes []string
 	for _, m := range members {
 		switch {
 		case m.Liveness == "silent":
-			note := fmt.Sprintf("No member within reach has heard node %d for %s", m.NodeID, silenceOf(m))
+			note := fmt.Sprintf("No member within reach has heard node %d for %s", m.NodeID, formatSilence(m))
 			if m.LastHeard.IsZero() {
 				note += " or more"
 			}

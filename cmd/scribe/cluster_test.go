@@ -16,31 +16,31 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// member is a node that answers for itself; its view of the cluster is shared.
-type member struct {
-	cluster *cluster
-	id      uint64
-	claims  uint64 // the id that it gives as its own
-	hidden  bool   // the others do not know its HTTP address
-	addr    string
-	state   string
-	applied uint64
+// fakeMember is a node that reports its own status. All members share one view of the cluster.
+type fakeMember struct {
+	fakeCluster *fakeCluster
+	id          uint64
+	claims      uint64 // the node ID that it reports
+	hidden      bool   // the other members do not know its HTTP address
+	addr        string
+	state       string
+	applied     uint64
 }
 
-// cluster is three members, of which the second leads and the third does not answer.
-type cluster struct {
+// fakeCluster has three members. The second is the leader, and the third does not respond.
+type fakeCluster struct {
 	t       *testing.T
 	id      string
-	members []*member
+	members []*fakeMember
 
-	mu    sync.Mutex
-	asked []string // method, path and body of what came; guarded by mu
+	mu       sync.Mutex
+	requests []string // method, path and body of each request; guarded by mu
 }
 
-func newCluster(t *testing.T) (*cluster, *command) {
-	cl := &cluster{t: t, id: "c0ffee"}
+func newFakeCluster(t *testing.T) (*fakeCluster, *testCLI) {
+	cl := &fakeCluster{t: t, id: "c0ffee"}
 	for id := uint64(1); id <= 3; id++ {
-		m := &member{cluster: cl, id: id, claims: id, state: "ok", applied: 10 * id}
+		m := &fakeMember{fakeCluster: cl, id: id, claims: id, state: "ok", applied: 10 * id}
 		server := httptest.NewServer(m)
 		t.Cleanup(server.Close)
 		if m.addr = strings.TrimPrefix(server.URL, "http://"); id == 3 {
@@ -48,16 +48,16 @@ func newCluster(t *testing.T) (*cluster, *command) {
 		}
 		cl.members = append(cl.members, m)
 	}
-	return cl, &command{t: t, env: map[string]string{endpointEnv: "http://" + cl.members[0].addr}}
+	return cl, &testCLI{t: t, env: map[string]string{endpointEnv: "http://" + cl.members[0].addr}}
 }
 
-func (m *member) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (m *fakeMember) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
-	m.cluster.mu.Lock()
-	m.cluster.asked = append(m.cluster.asked, strings.TrimSpace(fmt.Sprint(r.Method, " ", r.URL.Path, " ", string(body))))
-	m.cluster.mu.Unlock()
+	m.fakeCluster.mu.Lock()
+	m.fakeCluster.requests = append(m.fakeCluster.requests, strings.TrimSpace(fmt.Sprint(r.Method, " ", r.URL.Path, " ", string(body))))
+	m.fakeCluster.mu.Unlock()
 	var list []map[string]any
-	for _, other := range m.cluster.members {
+	for _, other := range m.fakeCluster.members {
 		one := map[string]any{"node_id": other.id, "raft_addr": fmt.Sprint("r", other.id, ":1"), "http_addr": other.addr,
 			"role": "follower", "voter": true, "healthy": false, "match_index": 0, "lag": 99}
 		if other.id == 2 {
@@ -66,12 +66,12 @@ func (m *member) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if other.hidden {
 			one["http_addr"] = ""
 		}
-		if m.id == 2 { // only the leader knows
+		if m.id == 2 { // only the leader knows these values
 			one["healthy"], one["match_index"], one["lag"] = other.id != 3, 40+other.id, 3-other.id
 		}
 		list = append(list, one)
 	}
-	doc := map[string]any{"cluster_id": m.cluster.id, "members": list}
+	doc := map[string]any{"cluster_id": m.fakeCluster.id, "members": list}
 	switch {
 	case r.URL.Path == "/cluster/status":
 		doc["node_id"], doc["leader"], doc["term"], doc["status"] = m.claims, 2, 7, m.state
@@ -85,12 +85,12 @@ func (m *member) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		doc = map[string]any{"code": "conflict", "detail": "it is the last voter"}
 	}
 	if err := json.NewEncoder(w).Encode(doc); err != nil {
-		m.cluster.t.Error(err)
+		m.fakeCluster.t.Error(err)
 	}
 }
 
-// row is the line of a table that begins with a node's id, its columns split.
-func row(t *testing.T, table string, id int) []string {
+// tableRow returns the columns of the table row that starts with a node ID.
+func tableRow(t *testing.T, table string, id int) []string {
 	t.Helper()
 	for line := range strings.Lines(table) {
 		if f := strings.Fields(line); len(f) > 0 && f[0] == fmt.Sprint(id) {
@@ -101,10 +101,10 @@ func row(t *testing.T, table string, id int) []string {
 	return nil
 }
 
-func TestStatusAsksEveryMember(t *testing.T) {
-	cl, c := newCluster(t)
+func TestStatusQueriesEveryMember(t *testing.T) {
+	cl, c := newFakeCluster(t)
 	cl.members[0].state = "degraded"
-	out := c.ok("status")
+	out := c.mustRun("status")
 	if !strings.Contains(out, "cluster c0ffee  leader 2, term 7\n") || !strings.Contains(out, "5 entries") {
 		t.Error(out)
 	}
@@ -114,7 +114,7 @@ func TestStatusAsksEveryMember(t *testing.T) {
 		2: "2 leader yes 42 1 20 " + addr(1) + " r2:1 ok",
 		3: "3 follower no 43 0 - " + addr(2) + " r3:1 no answer",
 	} {
-		if got := strings.Join(row(t, out, id), " "); got != want {
+		if got := strings.Join(tableRow(t, out, id), " "); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -131,7 +131,7 @@ func TestStatusAsksEveryMember(t *testing.T) {
 			Detail  string
 		}
 	}
-	if err := json.Unmarshal([]byte(c.ok("status", "--json")), &doc); err != nil {
+	if err := json.Unmarshal([]byte(c.mustRun("status", "--json")), &doc); err != nil {
 		t.Fatal(err)
 	}
 	if fmt.Sprint(doc.Members) != "[{1 41 10 true true degraded because} {2 42 20 true true ok } {3 43 0 false false  }]" ||
@@ -140,28 +140,30 @@ func TestStatusAsksEveryMember(t *testing.T) {
 	}
 }
 
-// What answers at a member's address counts for the node that it says it is, in this cluster.
-func TestStatusTakesNoStrangersWord(t *testing.T) {
-	cl, c := newCluster(t)
+// A response from a member's address is attributed to the node ID that it reports, and only if it
+// belongs to this cluster.
+func TestStatusIgnoresForeignNodes(t *testing.T) {
+	cl, c := newFakeCluster(t)
 	stranger := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"node_id":3,"cluster_id":"other","applied_index":77,"root":%q}`, merkle.Hash{})
 	}))
 	defer stranger.Close()
 	c.env[endpointEnv] += "," + stranger.URL
 	cl.members[1].claims = 3
-	out := c.ok("status")
-	if row(t, out, 2)[5] != "-" || row(t, out, 3)[5] != "20" ||
+	out := c.mustRun("status")
+	if tableRow(t, out, 2)[5] != "-" || tableRow(t, out, 3)[5] != "20" ||
 		!strings.Contains(out, "The leader did not answer: this is what node 1 knows.") {
 		t.Error(out)
 	}
-	if got := row(t, out, 1); got[2] != "no" {
+	if got := tableRow(t, out, 1); got[2] != "no" {
 		t.Errorf("%v", got)
 	}
 }
 
-// A node that belongs to no cluster yet says why; where others do, it is asked about as one of theirs.
-func TestStatusTellsWhyThereIsNoCluster(t *testing.T) {
-	cl, c := newCluster(t)
+// A node that is not in a cluster yet reports why. If other nodes are in one, it is shown as a
+// member of theirs.
+func TestStatusExplainsMissingCluster(t *testing.T) {
+	cl, c := newFakeCluster(t)
 	loner := func(id int) string {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, `{"node_id":%d,"cluster_id":"","role":"none","status":"not_ready","detail":"missing: node 2","root":%q}`, id,
@@ -172,25 +174,25 @@ func TestStatusTellsWhyThereIsNoCluster(t *testing.T) {
 	}
 	of := c.env[endpointEnv]
 	c.env[endpointEnv] = loner(3) + "," + loner(1)
-	out := c.ok("status")
+	out := c.mustRun("status")
 	for id := 1; id <= 3; id += 2 {
-		if got := strings.Join(row(t, out, id), " "); got != fmt.Sprint(id, " none not_ready: missing: node 2") {
+		if got := strings.Join(tableRow(t, out, id), " "); got != fmt.Sprint(id, " none not_ready: missing: node 2") {
 			t.Error(got)
 		}
 	}
 	c.env[endpointEnv] = loner(3) + "," + of
-	out = c.ok("status")
-	if got := strings.Join(row(t, out, 3), " "); got != "3 follower no 43 0 0 "+cl.members[2].addr+" r3:1 not_ready: missing: node 2" {
+	out = c.mustRun("status")
+	if got := strings.Join(tableRow(t, out, 3), " "); got != "3 follower no 43 0 0 "+cl.members[2].addr+" r3:1 not_ready: missing: node 2" {
 		t.Error(got)
 	}
-	if got := row(t, out, 2); got[5] != "20" {
+	if got := tableRow(t, out, 2); got[5] != "20" {
 		t.Error(got)
 	}
 }
 
-// A node that takes the question and never answers holds nobody up for long.
-func TestStatusPassesOverTheSilent(t *testing.T) {
-	_, c := newCluster(t)
+// A node that accepts the request and never responds does not delay the command for long.
+func TestStatusSkipsUnresponsiveNode(t *testing.T) {
+	_, c := newFakeCluster(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -198,44 +200,45 @@ func TestStatusPassesOverTheSilent(t *testing.T) {
 	defer silent.Close()
 	c.env[endpointEnv] = "http://" + silent.Addr().String() + "," + c.env[endpointEnv]
 	began := time.Now()
-	if out := c.ok("status"); !strings.Contains(out, "leader 2") || time.Since(began) > 4*memberTimeout {
+	if out := c.mustRun("status"); !strings.Contains(out, "leader 2") || time.Since(began) > 4*memberTimeout {
 		t.Errorf("after %v:\n%s", time.Since(began), out)
 	}
 }
 
-// A member whose address the cluster does not know yet may be among the endpoints.
-func TestStatusAsksTheEndpoints(t *testing.T) {
-	cl, c := newCluster(t)
+// A member whose address the cluster does not know yet can be found among the endpoints.
+func TestStatusQueriesEndpoints(t *testing.T) {
+	cl, c := newFakeCluster(t)
 	c.env[endpointEnv] += ", http://" + cl.members[1].addr
 	cl.members[1].hidden = true
-	if got := row(t, c.ok("status"), 2); got[5] != "20" || got[6] != "-" {
+	if got := tableRow(t, c.mustRun("status"), 2); got[5] != "20" || got[6] != "-" {
 		t.Errorf("%v", got)
 	}
 }
 
-// TestStatusKeepsTheKey: a member is not asked where the key would go over a network in clear, and the table says so. The address is that
-// of a server of this test, under a name that does not say that it is on this machine.
-func TestStatusKeepsTheKey(t *testing.T) {
-	cl, c := newCluster(t)
+// TestStatusDoesNotLeakKey checks that a member is not queried if the access key would cross the
+// network unencrypted, and that the table says so. The address is that of a local test server,
+// under a name that does not look local.
+func TestStatusDoesNotLeakKey(t *testing.T) {
+	cl, c := newFakeCluster(t)
 	c.env[keyEnv] = client.DrawSecret()
 	cl.members[1].addr = strings.Replace(cl.members[1].addr, "127.0.0.1", "0.0.0.0", 1)
-	if out := c.ok("status"); !strings.Contains(out, "not asked: the key would cross the network without TLS") {
+	if out := c.mustRun("status"); !strings.Contains(out, "not asked: the key would cross the network without TLS") {
 		t.Error(out)
 	}
-	if len(cl.asked) != 2 { // the first member, twice
-		t.Errorf("asked: %q", cl.asked)
+	if len(cl.requests) != 2 { // the first member, twice
+		t.Errorf("requests: %q", cl.requests)
 	}
-	if out := c.ok("status", "--key-in-clear"); strings.Contains(out, "not asked") {
+	if out := c.mustRun("status", "--key-in-clear"); strings.Contains(out, "not asked") {
 		t.Error(out)
 	}
 }
 
 func TestMemberCommands(t *testing.T) {
-	cl, c := newCluster(t)
-	if out := c.ok("members"); strings.Join(row(t, out, 3), " ") != "3 follower yes "+cl.members[2].addr+" r3:1 -" {
+	cl, c := newFakeCluster(t)
+	if out := c.mustRun("members"); strings.Join(tableRow(t, out, 3), " ") != "3 follower yes "+cl.members[2].addr+" r3:1 -" {
 		t.Error(out)
 	}
-	for _, tc := range []struct{ args, asked, says string }{
+	for _, tc := range []struct{ args, requests, says string }{
 		{"join 4 --raft-addr h:1 --http-addr h:2",
 			`POST /cluster/join {"node_id":4,"raft_addr":"h:1","http_addr":"h:2","learner":false}`, "node 4 is a member\n"},
 		{"join 4 --raft-addr h:1 --learner",
@@ -245,12 +248,12 @@ func TestMemberCommands(t *testing.T) {
 		{"transfer 2", `POST /cluster/transfer {"node_id":2}`, "node 2 leads\n"},
 		{"transfer", `POST /cluster/transfer {"node_id":0}`, "the leadership has moved\n"},
 	} {
-		out := c.ok(strings.Fields(tc.args)...)
-		if got := cl.asked[len(cl.asked)-1]; got != tc.asked || !strings.HasPrefix(out, tc.says) || row(t, out, 2)[1] != "leader" {
-			t.Errorf("%s asks %s and says\n%s", tc.args, got, out)
+		out := c.mustRun(strings.Fields(tc.args)...)
+		if got := cl.requests[len(cl.requests)-1]; got != tc.requests || !strings.HasPrefix(out, tc.says) || tableRow(t, out, 2)[1] != "leader" {
+			t.Errorf("%s sent %s and printed\n%s", tc.args, got, out)
 		}
 	}
-	if out := c.ok("leave", "3", "--json"); !json.Valid([]byte(out)) || !strings.Contains(out, `"members":[{"node_id":1`) {
+	if out := c.mustRun("leave", "3", "--json"); !json.Valid([]byte(out)) || !strings.Contains(out, `"members":[{"node_id":1`) {
 		t.Error(out)
 	}
 	for _, tc := range []struct {
@@ -260,10 +263,10 @@ func TestMemberCommands(t *testing.T) {
 	}{
 		{"leave 9", exitFailure, "409 conflict: it is the last voter"},
 		{"leave", exitUsage, "see scribe leave --help"},
-		{"leave x", exitUsage, `a node id is a whole number, 1 or more, not "x"`},
-		{"promote 0", exitUsage, "a node id is"},
+		{"leave x", exitUsage, `a node ID must be an integer of at least 1, not "x"`},
+		{"promote 0", exitUsage, "a node ID must be"},
 		{"transfer 1 2", exitUsage, "see scribe transfer --help"},
-		{"join 4", exitUsage, "join needs --raft-addr"},
+		{"join 4", exitUsage, "join requires --raft-addr"},
 		{"members 4", exitUsage, "see scribe members --help"},
 	} {
 		code, out, stderr := c.run(strings.Fields(tc.args)...)
@@ -273,17 +276,17 @@ func TestMemberCommands(t *testing.T) {
 	}
 }
 
-// Only who meant to write is told that nothing was written.
-func TestAdviceWithoutALeader(t *testing.T) {
+// Only commands that write report that nothing was written.
+func TestHintWithoutLeader(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusServiceUnavailable)
 		fmt.Fprint(w, `{"code":"no_leader"}`)
 	}))
 	defer server.Close()
-	c := &command{t: t, env: map[string]string{endpointEnv: server.URL}}
+	c := &testCLI{t: t, env: map[string]string{endpointEnv: server.URL}}
 	for args, says := range map[string]string{
-		"put a b": "; nothing was written, try again\n",
+		"put a b": "; nothing was written, so it is safe to try again\n",
 		"get a":   "; try again, or see scribe status\n",
 		"leave 3": "; try again, or see scribe status\n",
 	} {

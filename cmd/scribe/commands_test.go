@@ -17,7 +17,7 @@ import (
 )
 
 func TestContexts(t *testing.T) {
-	other, c := newCommand(t)
+	other, c := newTestCLI(t)
 	var shown string
 	prod := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		shown = r.Header.Get("Authorization")
@@ -26,13 +26,13 @@ func TestContexts(t *testing.T) {
 	defer prod.Close()
 	dir, otherURL, key := t.TempDir(), c.env[endpointEnv], client.DrawSecret()
 	c.login, c.stdin = filepath.Join(dir, "login.json"), key
-	c.ok("context", "add", "prod", prod.Listener.Addr().String(), "--key-from", "-")
+	c.mustRun("context", "add", "prod", prod.Listener.Addr().String(), "--key-from", "-")
 	if info, err := os.Stat(filepath.Join(dir, "contexts", "prod.json")); err != nil || info.Mode().Perm() != 0o600 {
 		t.Fatal(info, err)
 	}
 	shown, c.env[keyEnv] = "", client.DrawSecret()
-	if c.ok("ls", "--context", "prod"); shown != "Bearer "+key || other.last != nil {
-		t.Error("variables come before --context")
+	if c.mustRun("ls", "--context", "prod"); shown != "Bearer "+key || other.last != nil {
+		t.Error("environment variables override --context")
 	}
 	for args, want := range map[string]int{"--context=": exitUsage, "--context ../login": exitUsage, "--context prdo": exitFailure,
 		"--context prod --endpoint " + otherURL: exitUsage} {
@@ -41,33 +41,34 @@ func TestContexts(t *testing.T) {
 		}
 	}
 	clear(c.env)
-	c.ok("context", "use", "prod")
-	if list := c.ok("context", "list"); list != "* prod  "+prod.URL+"\n" {
+	c.mustRun("context", "use", "prod")
+	if list := c.mustRun("context", "list"); list != "* prod  "+prod.URL+"\n" {
 		t.Fatal(list)
 	}
-	if c.ok("ls", "--endpoint", otherURL); other.last.Header.Get("Authorization") != "" {
-		t.Error("the key goes to another ledger")
+	if c.mustRun("ls", "--endpoint", otherURL); other.last.Header.Get("Authorization") != "" {
+		t.Error("the access key was sent to another ledger")
 	}
 	c.stdin = client.DrawSecret()
-	c.ok("context", "add", "prod", prod.URL, "--key-from", "-")
-	if c.ok("ls", "--endpoint", prod.URL); shown != "Bearer "+c.stdin {
-		t.Error("the context in use has kept its old key")
+	c.mustRun("context", "add", "prod", prod.URL, "--key-from", "-")
+	if c.mustRun("ls", "--endpoint", prod.URL); shown != "Bearer "+c.stdin {
+		t.Error("the context in use kept its old access key")
 	}
-	c.ok("context", "remove", "prod")
-	if _, err := os.Stat(c.login); err == nil || c.ok("context", "list") != "" {
-		t.Error("something is left of the context")
+	c.mustRun("context", "remove", "prod")
+	if _, err := os.Stat(c.login); err == nil || c.mustRun("context", "list") != "" {
+		t.Error("the context was not fully removed")
 	}
 }
 
 func TestHostAndPort(t *testing.T) {
-	r := reach{endpoints: []string{"a:1", " [::1]:2/", ":3", "b:443", "Kept:1", "http://a", "https://a:1"}}
-	r.addSchemes(login{Endpoints: []string{"https://kept:1"}})
+	r := target{endpoints: []string{"a:1", " [::1]:2/", ":3", "b:443", "Kept:1", "http://a", "https://a:1"}}
+	r.addSchemes(savedLogin{Endpoints: []string{"https://kept:1"}})
 	if got := strings.Join(r.endpoints, " "); got != "http://a:1 http://[::1]:2 http://127.0.0.1:3 https://b:443 https://Kept:1 http://a https://a:1" {
 		t.Error(got)
 	}
 }
 
-// Of three keys that are counted, b is written again during the question, and a just before its delete.
+// Three keys are counted. b is rewritten during the confirmation prompt, and a just before its
+// delete.
 func TestPrefixDeleteSparesLaterWrites(t *testing.T) {
 	var scans uint64
 	var batches []string
@@ -89,12 +90,12 @@ func TestPrefixDeleteSparesLaterWrites(t *testing.T) {
 		fmt.Fprintf(w, `{"first_seq":9,"count":%d,"time":%q}`, len(body.Ops), moment)
 	}))
 	defer server.Close()
-	c := &command{t: t, env: map[string]string{endpointEnv: server.URL}, terminal: true, stdin: "\n"}
+	c := &testCLI{t: t, env: map[string]string{endpointEnv: server.URL}, terminal: true, stdin: "\n"}
 	if code, out, _ := c.run("del", "--prefix", "p/"); code != exitFailure || !strings.Contains(out, "deletes 3 keys") || batches != nil {
 		t.Fatal(code, out, batches)
 	}
 	c.stdin = "y\n"
-	if out := c.ok("del", "--prefix", "p/"); !strings.Contains(out, "1 of 3 keys deleted") || batches[1] != "[map[if_match:1 key:p/c op:delete]]" {
+	if out := c.mustRun("del", "--prefix", "p/"); !strings.Contains(out, "1 of 3 keys deleted") || batches[1] != "[map[if_match:1 key:p/c op:delete]]" {
 		t.Error(out, batches)
 	}
 }
@@ -111,7 +112,7 @@ func TestParseBatch(t *testing.T) {
 	for _, text := range []string{"", "[]", "[" + put, "[" + put + "]" + del, put + "}", put + del[:9], `{"op":"put","key":"k"}`,
 		`{"op":"delete","key":"k","ifmatch":1}`, `{"op":"put","key":"k","value":{}}`, "{\"op\":\"delete\",\"key\":\"\xff\"}"} {
 		if got, err := parseBatch(text); err == nil {
-			t.Errorf("%q is taken for %v", text, got)
+			t.Errorf("%q was accepted as %v", text, got)
 		}
 	}
 }
@@ -129,7 +130,7 @@ func TestBenchReport(t *testing.T) {
 
 func TestUnknownOutcomeIsNotUnavailable(t *testing.T) {
 	busy := &client.Error{Status: http.StatusServiceUnavailable, Code: client.CodeNoLeader}
-	if detailedExit(busy) != exitUnavailable || detailedExit(&client.OutcomeUnknownError{Err: busy}) != exitOutcomeUnknown {
+	if detailedExitCode(busy) != exitUnavailable || detailedExitCode(&client.OutcomeUnknownError{Err: busy}) != exitOutcomeUnknown {
 		t.Error("a script cannot tell whether its write may have been applied")
 	}
 }

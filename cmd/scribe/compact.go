@@ -19,9 +19,10 @@ type sealCmd struct {
 func newSealCommand(run *runner, out *printer) *cobra.Command {
 	sc := &sealCmd{out: out}
 	cmd := &cobra.Command{
-		Use:     "seal",
-		Short:   "Put all that is committed into segments",
-		Long:    `Seal waits until everything that was committed before is in durable, recorded segments. The cluster also seals by itself.`,
+		Use:   "seal",
+		Short: "Write all committed entries to segments",
+		Long: `Seal waits until everything that was committed before the command started is in
+durable, recorded segments. The cluster also seals automatically.`,
 		Example: `  scribe seal && scribe tier`,
 		Args:    cobra.NoArgs,
 	}
@@ -47,15 +48,17 @@ func newCompactCommand(run *runner, out *printer) *cobra.Command {
 	cc := &compactCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "compact",
-		Short: "Merge segments",
-		Long: `Compact merges neighbouring segments, as the cluster also does by itself, and waits until nothing more is due. Nothing is
-dropped: reads have fewer places to look in. With --full as few segments are left as storage.compact_max_bytes allows.`,
+		Short: "Compact segments",
+		Long: `Compact merges adjacent segments and waits until no compaction is pending. The
+cluster also compacts automatically. No data is dropped; reads just have fewer
+segments to search. With --full, it leaves as few segments as
+storage.compact_max_bytes allows.`,
 		Example: `  scribe compact
   scribe compact --full`,
 		Args: cobra.NoArgs,
 	}
 	cmd.Flags().BoolVar(&cc.full, "full", false, "leave as few segments as the limits allow")
-	return run.withClientOptions(cmd, client.Options{AttemptTimeout: patient().AttemptTimeout}, cc.run)
+	return run.withClientOptions(cmd, client.Options{AttemptTimeout: longRunningOptions().AttemptTimeout}, cc.run)
 }
 
 func (cc *compactCmd) run(ctx context.Context, c *client.Client, _ []string) error {

@@ -16,7 +16,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
-// Variables for a key of the ledger: itself, or the file that holds it. SCRIBE_KEY_FILE is the private key of a certificate.
+// Environment variables for the access key and for the file that holds it. SCRIBE_KEY_FILE is
+// unrelated: it names the private key of a client certificate.
 const (
 	keyEnv     = "SCRIBE_KEY"
 	keyFromEnv = "SCRIBE_KEY_FROM"
@@ -34,20 +35,21 @@ type connector struct {
 	keyFrom       string
 	keyInClear    bool
 
-	resolved *reach // cached by resolveTarget
+	resolved *target // cached by resolveTarget
 }
 
-// reach is how this run gets to the ledger: by what flags say, then variables, then scribe login.
-type reach struct {
-	endpoints []string // none is the client's default
+// target holds the resolved connection settings. Flags take precedence over environment variables,
+// which take precedence over the saved login.
+type target struct {
+	endpoints []string // empty means the client's default
 	files     certs.Files
 	key       string
-	inClear   bool  // the key may cross a network without TLS
-	kept      login // what the login adds; the zero one for endpoints that it is not for
+	inClear   bool       // allow sending the access key without TLS
+	saved     savedLogin // the saved login, or the zero value if it does not cover the endpoints
 }
 
-// reach finds out once how the ledger is reached.
-func (cn *connector) resolveTarget() (*reach, error) {
+// resolveTarget returns the connection settings, and caches them after the first call.
+func (cn *connector) resolveTarget() (*target, error) {
 	if cn.resolved != nil {
 		return cn.resolved, nil
 	}
@@ -55,17 +57,17 @@ func (cn *connector) resolveTarget() (*reach, error) {
 	if err != nil {
 		return nil, err
 	}
-	kept, err := cn.selectLogin(r)
+	saved, err := cn.selectLogin(r)
 	if err != nil {
 		return nil, err
 	}
-	// What is kept of one ledger is shown to no other.
-	if len(r.endpoints) == 0 || kept.isFor(r.endpoints) {
-		r.kept = kept
-		r.inClear = r.inClear || kept.KeyInClear
-		r.key = cmp.Or(r.key, kept.Key)
+	// Never send one ledger's saved credentials to another.
+	if len(r.endpoints) == 0 || saved.coversEndpoints(r.endpoints) {
+		r.saved = saved
+		r.inClear = r.inClear || saved.KeyInClear
+		r.key = cmp.Or(r.key, saved.Key)
 		if len(r.endpoints) == 0 {
-			r.endpoints = kept.Endpoints
+			r.endpoints = saved.Endpoints
 		}
 	}
 	if len(r.endpoints) == 0 && r.files != (certs.Files{}) {
@@ -75,23 +77,25 @@ func (cn *connector) resolveTarget() (*reach, error) {
 	return r, nil
 }
 
-// addSchemes makes a URL of each HOST:PORT: https where certificates are given or the login has it so, else http.
-func (r *reach) addSchemes(kept login) {
+// addSchemes converts each HOST:PORT to a URL. The scheme is https if certificates are given, the
+// port is 443 or the saved login uses https, and http otherwise.
+func (r *target) addSchemes(saved savedLogin) {
 	for i, e := range r.endpoints {
 		e = strings.TrimRight(strings.TrimSpace(e), "/")
 		host, port, _ := net.SplitHostPort(e)
 		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-			continue // a URL, or something that the client refuses
+			continue // already a URL, or something that the client rejects
 		}
 		e = net.JoinHostPort(cmp.Or(host, "127.0.0.1"), port)
 		r.endpoints[i] = "http://" + e
-		if r.files != (certs.Files{}) || port == "443" || kept.isFor([]string{"https://" + e}) {
+		if r.files != (certs.Files{}) || port == "443" || saved.coversEndpoints([]string{"https://" + e}) {
 			r.endpoints[i] = "https://" + e
 		}
 	}
 }
 
-// reachEnv reads a variable that says how a ledger is reached. --context comes before all of them: they may be another ledger's.
+// connectionEnv reads an environment variable that holds a connection setting. --context overrides
+// all of them, because they may refer to another ledger.
 func (cn *connector) connectionEnv(name string) string {
 	if cn.contexts.contextName != "" {
 		return ""
@@ -99,9 +103,9 @@ func (cn *connector) connectionEnv(name string) string {
 	return cn.env.getenv(name)
 }
 
-// named is what flags and variables say.
-func (cn *connector) explicitTarget() (*reach, error) {
-	r := &reach{inClear: cn.keyInClear, files: certs.Files{CA: cmp.Or(cn.tls.CA, cn.connectionEnv(caFileEnv)),
+// explicitTarget returns the settings from flags and environment variables only.
+func (cn *connector) explicitTarget() (*target, error) {
+	r := &target{inClear: cn.keyInClear, files: certs.Files{CA: cmp.Or(cn.tls.CA, cn.connectionEnv(caFileEnv)),
 		Cert: cmp.Or(cn.tls.Cert, cn.connectionEnv(certFileEnv)), Key: cmp.Or(cn.tls.Key, cn.connectionEnv(keyFileEnv))}}
 	if text := cmp.Or(cn.endpoint, cn.connectionEnv(endpointEnv)); text != "" {
 		r.endpoints = strings.Split(text, ",")
@@ -111,81 +115,84 @@ func (cn *connector) explicitTarget() (*reach, error) {
 	return r, err
 }
 
-// namedKey is the key that a flag or a variable gives.
+// explicitKey returns the access key from a flag or an environment variable.
 func (cn *connector) explicitKey() (string, error) {
 	from, key := cn.keyFrom, cn.connectionEnv(keyEnv)
 	if from == "" {
 		from = cn.connectionEnv(keyFromEnv)
 		if from != "" && key != "" {
-			return "", &usageError{keyEnv + " and " + keyFromEnv + " are both set: set only one of them"}
+			return "", &usageError{keyEnv + " and " + keyFromEnv + " are both set; set only one of them"}
 		}
 	}
 	switch from {
 	case "":
 		if words := strings.Fields(key); key != "" && (len(words) != 1 || !strings.HasPrefix(strings.ToLower(words[0]), "scribe_")) {
-			return "", &usageError{keyEnv + " is the key itself, a single word that begins with scribe_; the file that holds it goes into " + keyFromEnv}
+			return "", &usageError{keyEnv + " must be the access key itself, a single word that starts with scribe_; to name a key file, use " + keyFromEnv}
 		}
 		return key, nil
 	case "-":
-		b, err := await(cn.env.interrupted, func() ([]byte, error) { return io.ReadAll(io.LimitReader(cn.env.stdin, 4096)) })
+		b, err := readInterruptibly(cn.env.interrupted, func() ([]byte, error) { return io.ReadAll(io.LimitReader(cn.env.stdin, 4096)) })
 		if err == nil && !cn.env.isTerminal(cn.env.stdin) {
-			cn.env.stdin = spentInput{}
+			cn.env.stdin = consumedStdin{}
 		}
 		if err == nil && strings.TrimSpace(string(b)) == "" {
-			err = errors.New("there is no key on standard input")
+			err = errors.New("no access key on standard input")
 		}
 		return string(b), err
 	}
-	return await(cn.env.interrupted, func() (string, error) { return client.ReadKey(from) })
+	return readInterruptibly(cn.env.interrupted, func() (string, error) { return client.ReadKey(from) })
 }
 
-// spentInput is standard input once the key has been read from it. Its end would pass for an empty value.
-type spentInput struct{}
+// consumedStdin replaces standard input after the access key has been read from it. Otherwise its
+// EOF would be mistaken for an empty value.
+type consumedStdin struct{}
 
-func (spentInput) Read([]byte) (int, error) {
-	return 0, &usageError{"it has held the key, and cannot hold data too; use --key-from FILE or " + keyEnv}
+func (consumedStdin) Read([]byte) (int, error) {
+	return 0, &usageError{"already used for the access key, so it cannot also supply data; use --key-from FILE or " + keyEnv}
 }
 
-// options adds to a client's options what it takes to get there.
-func (r *reach) options(o client.Options) (client.Options, error) {
+// clientOptions adds the access key and TLS settings to o.
+func (r *target) clientOptions(o client.Options) (client.Options, error) {
 	o.Key, o.KeyInClear = r.key, r.inClear
 	if (r.files.Cert == "") != (r.files.Key == "") {
-		return o, &usageError{"--cert-file and --key-file (" + certFileEnv + ", " + keyFileEnv + ") go together: give both or none; " +
-			"a key of the ledger is given by --key-from"}
+		return o, &usageError{"--cert-file and --key-file (" + certFileEnv + ", " + keyFileEnv + ") must be given together; " +
+			"to give an access key, use --key-from"}
 	}
-	if r.files == (certs.Files{}) && !r.kept.secure() {
+	if r.files == (certs.Files{}) && !r.saved.hasTLS() {
 		return o, nil
 	}
-	if slices.ContainsFunc(r.endpoints, isPlain) {
-		return o, &usageError{"--ca-file, --cert-file and their variables are for TLS, and an endpoint begins with http://; " +
-			"use https://, or leave them away"}
+	if slices.ContainsFunc(r.endpoints, isPlainHTTP) {
+		return o, &usageError{"--ca-file, --cert-file and their variables require TLS, but an endpoint starts with " +
+			"http://; use https://, or omit them"}
 	}
 	var err error
 	if o.TLS, err = certs.ClientConfig(r.files); err != nil {
 		return o, err
 	}
-	kept, err := r.kept.config()
+	saved, err := r.saved.tlsConfig()
 	if err != nil {
 		return o, err
 	}
 	if r.files.CA == "" {
-		o.TLS.RootCAs = kept.RootCAs
+		o.TLS.RootCAs = saved.RootCAs
 	}
 	if r.files.Cert == "" {
-		o.TLS.Certificates = kept.Certificates
+		o.TLS.Certificates = saved.Certificates
 	}
 	return o, nil
 }
 
-func isPlain(endpoint string) bool { return strings.HasPrefix(strings.TrimSpace(endpoint), "http://") }
+func isPlainHTTP(endpoint string) bool {
+	return strings.HasPrefix(strings.TrimSpace(endpoint), "http://")
+}
 
-// client makes a client of the ledger.
+// newClient returns a client for the ledger.
 func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 	r, err := cn.resolveTarget()
 	if err != nil {
 		return nil, err
 	}
-	if o, err = r.options(o); err != nil {
+	if o, err = r.clientOptions(o); err != nil {
 		return nil, err
 	}
 	o.Measure = true
@@ -193,7 +200,7 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 	var warned sync.Once
 	o.Ignored = func(names string) {
 		warned.Do(func() {
-			fmt.Fprintf(cn.env.stderr, "scribe: warning: the server does not know %s, and has ignored it\n", humanize.Line(names))
+			fmt.Fprintf(cn.env.stderr, "scribe: warning: the server does not support %s and ignored it\n", humanize.Line(names))
 		})
 	}
 	c, err := client.New(r.endpoints, o)
@@ -206,9 +213,10 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 	return c, nil
 }
 
-// chosenLogin is the context that a flag or the variable names, else the login. Endpoints of another ledger contradict a context,
-// unless a flag names them and only the variable names the context.
-func (cn *connector) selectLogin(r *reach) (login, error) {
+// selectLogin returns the context named by --context or its variable, or otherwise the saved login.
+// Endpoints that are not in the context are an error, unless they come from the flag and the
+// context comes from the variable.
+func (cn *connector) selectLogin(r *target) (savedLogin, error) {
 	name := cmp.Or(cn.contexts.contextName, cn.env.getenv(contextEnv))
 	if name == "" {
 		l, err := cn.contexts.readLogin()
@@ -217,8 +225,8 @@ func (cn *connector) selectLogin(r *reach) (login, error) {
 	}
 	l, err := cn.contexts.readContext(name)
 	r.addSchemes(l)
-	if err == nil && !l.isFor(r.endpoints) && (cn.contexts.contextName != "" || cn.endpoint == "") {
-		err = &usageError{"--endpoint or " + endpointEnv + " names a node that the context " + name + " does not have: give one of the two"}
+	if err == nil && !l.coversEndpoints(r.endpoints) && (cn.contexts.contextName != "" || cn.endpoint == "") {
+		err = &usageError{"--endpoint or " + endpointEnv + " names a node that the context " + name + " does not include; use only one of the two"}
 	}
 	return l, err
 }

@@ -16,7 +16,7 @@ import (
 
 const contextEnv = "SCRIBE_CONTEXT"
 
-var errNoHome = errors.New("there is no configuration directory to keep it in: set HOME")
+var errNoHome = errors.New("there is no configuration directory to save the login in; set HOME")
 
 // contextCmd implements scribe context and its subcommands.
 type contextCmd struct {
@@ -25,14 +25,18 @@ type contextCmd struct {
 	out      *printer
 }
 
-// contexts are logins with names, a file each. The one in use is copied to the file of scribe login.
+// newContextCommand returns scribe context. A context is a named login in its own file. The context
+// in use is copied to the login file.
 func newContextCommand(run *runner, env *environment, contexts *contextStore, out *printer, flow *loginFlow) *cobra.Command {
 	cc := &contextCmd{env: env, contexts: contexts, out: out}
 	cmd := run.withoutClient(&cobra.Command{
 		Use:   "context",
-		Short: "Keep several ledgers under names",
-		Long: `A context is a login with a name: a ledger's URLs, certificates and key, in a file with mode 0600. --context NAME or
-$` + contextEnv + ` chooses one for a command, and context use for all that follow. Without a command the contexts are listed.`,
+		Short: "Manage named connections to ledgers",
+		Long: `A context is a named login: a ledger's URLs, certificates and access key, saved
+in a file with mode 0600. To select one for a single command, use --context NAME
+or $` + contextEnv + `. To select one for all later commands, run scribe context use.
+
+Without a subcommand, this lists the contexts.`,
 		Example: `  scribe context add local 127.0.0.1:8001
   scribe --context local status
   scribe context use local`,
@@ -40,8 +44,9 @@ $` + contextEnv + ` chooses one for a command, and context use for all that foll
 	}, cc.listContexts)
 	cmd.AddCommand(&cobra.Command{
 		Use:   "add NAME [URL[,URL...]]",
-		Short: "Keep a ledger's address, certificates and key under a name",
-		Long:  `Add looks whether a ledger can be reached, and keeps what scribe login would under NAME, in place of what has that name.`,
+		Short: "Save a ledger's address, certificates and access key under a name",
+		Long: `Add checks that the ledger is reachable and saves the same settings as scribe
+login under NAME, replacing any context with that name.`,
 		Example: `  scribe context add local 127.0.0.1:8001
   scribe context add prod https://10.0.0.1:8001,https://10.0.0.2:8001 --ca-file certs/ca.pem --key-from alice.key`,
 		Args: cobra.RangeArgs(1, 2),
@@ -50,12 +55,13 @@ $` + contextEnv + ` chooses one for a command, and context use for all that foll
 			if err != nil {
 				return err
 			}
-			return flow.askAndLogIn(cmd.Context(), login{Name: args[0], file: file}, args[1:])
+			return flow.promptAndLogIn(cmd.Context(), savedLogin{Name: args[0], file: file}, args[1:])
 		},
 	}, run.withoutClient(&cobra.Command{
-		Use:               "use NAME",
-		Short:             "Make a context the login of later commands",
-		Long:              `Use puts the context in the place of what scribe login has kept, until the next use, login or logout.`,
+		Use:   "use NAME",
+		Short: "Use a context for later commands",
+		Long: `Use replaces the saved login with the context, until the next use, login or
+logout.`,
 		Example:           `  scribe context use local`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: contexts.completeName,
@@ -63,14 +69,16 @@ $` + contextEnv + ` chooses one for a command, and context use for all that foll
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List the contexts",
-		Long:    `List shows the contexts without their keys. A star marks the one that context use has chosen.`,
+		Long: `List shows the contexts without their access keys. An asterisk marks the one
+selected by scribe context use.`,
 		Example: `  scribe context list`,
 		Args:    cobra.NoArgs,
 	}, cc.listContexts), run.withoutClient(&cobra.Command{
-		Use:               "remove NAME",
-		Aliases:           []string{"rm", "delete"},
-		Short:             "Forget a context",
-		Long:              `Remove forgets a context, and logs out if it is in use. Its key goes on to open the ledger: scribe key revoke ends it.`,
+		Use:     "remove NAME",
+		Aliases: []string{"rm", "delete"},
+		Short:   "Remove a context",
+		Long: `Remove deletes a context, and logs out if the context is in use. Its access key
+stays valid; use scribe key revoke to revoke it.`,
 		Example:           `  scribe context remove local`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: contexts.completeName,
@@ -91,7 +99,7 @@ func (cs *contextStore) contextDir() string {
 
 func (cs *contextStore) contextFile(name string) (string, error) {
 	if !regexp.MustCompile(`^\w[\w.-]{0,63}$`).MatchString(name) {
-		return "", &usageError{"the name of a context is a word such as prod or eu-1, of at most 64 characters"}
+		return "", &usageError{"a context name must be a word of at most 64 characters, such as prod or eu-1"}
 	}
 	if cs.loginFile == "" {
 		return "", errNoHome
@@ -99,24 +107,24 @@ func (cs *contextStore) contextFile(name string) (string, error) {
 	return filepath.Join(cs.contextDir(), name+".json"), nil
 }
 
-func noContext(name string) error {
-	return fmt.Errorf("there is no context %s; scribe context list shows those that there are", name)
+func unknownContextError(name string) error {
+	return fmt.Errorf("context %s does not exist; run scribe context list to see the available contexts", name)
 }
 
-func (cs *contextStore) readContext(name string) (login, error) {
+func (cs *contextStore) readContext(name string) (savedLogin, error) {
 	file, err := cs.contextFile(name)
 	if err != nil {
-		return login{}, err
+		return savedLogin{}, err
 	}
 	l, err := readLoginFile(file, "scribe context add or remove "+name)
 	if err == nil && len(l.Endpoints) == 0 {
-		err = noContext(name)
+		err = unknownContextError(name)
 	}
 	l.Name = name
 	return l, err
 }
 
-// contextInUse says that the login is a copy of this context.
+// isInUse reports whether the saved login is a copy of the named context.
 func (cs *contextStore) isInUse(name string) bool {
 	l, err := cs.readLogin()
 	return err == nil && name != "" && l.Name == name
@@ -133,15 +141,16 @@ func (cc *contextCmd) useContext(args []string) error {
 	if err != nil {
 		return err
 	}
-	if old, _ := cc.contexts.readLogin(); old.Name == "" && old.Key != "" && old.Key != l.Key { // perhaps the only copy of that key
-		return fmt.Errorf("the login in %s has another key, which would be lost; scribe logout first", cc.contexts.loginFile)
+	// it may be the only copy of that access key
+	if old, _ := cc.contexts.readLogin(); old.Name == "" && old.Key != "" && old.Key != l.Key {
+		return fmt.Errorf("the login in %s has a different access key, which would be lost; run scribe logout first", cc.contexts.loginFile)
 	}
 	if err := cc.contexts.writeLogin(l, cc.contexts.loginFile); err != nil {
 		return err
 	}
 	for _, name := range []string{contextEnv, endpointEnv} {
 		if cc.env.getenv(name) != "" {
-			fmt.Fprintf(cc.env.stderr, "scribe: %s is set, and comes before the context in use\n", name)
+			fmt.Fprintf(cc.env.stderr, "scribe: %s is set and overrides the context in use\n", name)
 		}
 	}
 	return cc.out.printResult(contextJSON{l.Name, l.Endpoints, true}, "%s is in use: %s", l.Name, strings.Join(l.Endpoints, ", "))
@@ -156,7 +165,7 @@ func (cc *contextCmd) removeContext(args []string) error {
 		return err
 	}
 	if err := cc.env.fs.Remove(file); errors.Is(err, fs.ErrNotExist) {
-		return noContext(args[0])
+		return unknownContextError(args[0])
 	} else if err != nil {
 		return err
 	}
@@ -202,6 +211,6 @@ func (cc *contextCmd) listContexts([]string) error {
 }
 
 func (cs *contextStore) completeName(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	names, _ := cs.listNames() // a completion has no place for an error
+	names, _ := cs.listNames() // shell completion cannot report an error
 	return names, cobra.ShellCompDirectiveNoFileComp
 }

@@ -14,22 +14,23 @@ import (
 
 var errNoKeys = errors.New("no live key has this prefix")
 
-// prefixDelete deletes the versions that were counted, and none that was written since. It holds one batch in memory.
+// prefixDelete deletes the versions that were counted, and none that were written afterwards. It
+// holds one batch in memory.
 type prefixDelete struct {
-	c       *client.Client
-	scan    client.RangeOptions
-	newest  uint64 // the highest seq that was counted; every later write has a higher one
-	batch   int    // operations a request
-	Counted int    `json:"counted"`
-	Deleted int    `json:"deleted"`
+	c         *client.Client
+	scan      client.RangeOptions
+	newest    uint64 // highest seq that was counted; all later writes have higher ones
+	batchSize int    // operations per request
+	Counted   int    `json:"counted"`
+	Deleted   int    `json:"deleted"`
 }
 
 func (dc *deleteCmd) deletePrefix(ctx context.Context, c *client.Client) error {
 	prefix := dc.prefix
 	if prefix == "" {
-		return &usageError{"--prefix is empty, which would delete every key"}
+		return &usageError{"--prefix must not be empty, because that would delete every key"}
 	}
-	d := prefixDelete{c: c, scan: client.RangeOptions{Prefix: prefix, KeysOnly: true}, batch: 1000}
+	d := prefixDelete{c: c, scan: client.RangeOptions{Prefix: prefix, KeysOnly: true}, batchSize: 1000}
 	for e, err := range c.Range(ctx, d.scan) {
 		if err != nil {
 			return err
@@ -55,7 +56,8 @@ func (dc *deleteCmd) deletePrefix(ctx context.Context, c *client.Client) error {
 	return dc.out.printResult(d, "%s deleted", keys)
 }
 
-// withoutRetryKey takes the idempotency key out of the error of a command that has no flag to give it back.
+// withoutRetryKey removes the idempotency key from err, for commands that have no flag to retry
+// with it.
 func withoutRetryKey(err error) error {
 	if unknown, ok := errors.AsType[*client.OutcomeUnknownError](err); ok {
 		return &client.OutcomeUnknownError{Err: unknown.Err}
@@ -72,30 +74,31 @@ func (d *prefixDelete) run(ctx context.Context, move func(done, total int64)) er
 		if e.Seq <= d.newest {
 			ops = append(ops, client.BatchOp{Op: client.OpDelete, Key: e.Key, If: client.IfSeq(e.Seq)})
 		}
-		if len(ops) < d.batch {
+		if len(ops) < d.batchSize {
 			continue
 		}
-		if err := d.send(ctx, ops); err != nil {
+		if err := d.sendBatches(ctx, ops); err != nil {
 			return err
 		}
 		if ops = ops[:0]; move != nil {
 			move(int64(d.Deleted), int64(d.Counted))
 		}
 	}
-	return d.send(ctx, ops)
+	return d.sendBatches(ctx, ops)
 }
 
-// send leaves out keys that have changed, and makes batches smaller until the ledger takes them.
-func (d *prefixDelete) send(ctx context.Context, ops []client.BatchOp) error {
+// sendBatches deletes ops, skipping keys that have changed and halving the batch size until the
+// ledger accepts it.
+func (d *prefixDelete) sendBatches(ctx context.Context, ops []client.BatchOp) error {
 	for len(ops) > 0 {
-		n := min(len(ops), d.batch)
+		n := min(len(ops), d.batchSize)
 		_, err := d.c.Batch(ctx, ops[:n], "")
 		refusal, _ := errors.AsType[*client.Error](err)
 		switch {
 		case err == nil:
 			d.Deleted, ops = d.Deleted+n, ops[n:]
 		case client.IsCode(err, "batch_too_large") && n > 1:
-			d.batch = n / 2
+			d.batchSize = n / 2
 		case client.IsCode(err, client.CodePreconditionFailed, client.CodeKeyNotFound) && refusal.HasOpIndex && uint(refusal.OpIndex) < uint(n):
 			ops = slices.Delete(ops, refusal.OpIndex, refusal.OpIndex+1)
 		default:

@@ -20,29 +20,30 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// The configuration and the user of a node that the package has installed.
+// The configuration file and user of a node that was installed from a package.
 const (
 	packagedConfig = "/etc/scribe/scribe.toml"
 	packagedUser   = "scribe"
 )
 
-// examination is what doctor and debug are told to look at.
-type examination struct {
+// factCollector gathers the facts that scribe doctor and scribe debug report on.
+type factCollector struct {
 	env     *environment
 	conn    *connector
 	where   doctor.Where
 	options doctor.Options
 }
 
-func newExamination(cmd *cobra.Command, env *environment, conn *connector) *examination {
-	e := &examination{env: env, conn: conn, options: doctor.Options{TLSAdvice: tlsAdvice}}
-	cmd.Flags().StringVar(&e.where.ConfigFile, "config", "", "configuration `FILE` of the node on this machine (default $SCRIBE_CONFIG, else "+packagedConfig+")")
-	cmd.Flags().StringVar(&e.where.Dir, "data-dir", "", "its data directory `DIR` (default: that of its configuration)")
-	cmd.Flags().DurationVar(&e.options.Timeout, "timeout", 5*time.Second, "longest wait for the members, and longest search for damage")
+func newFactCollector(cmd *cobra.Command, env *environment, conn *connector) *factCollector {
+	e := &factCollector{env: env, conn: conn, options: doctor.Options{TLSAdvice: tlsHint}}
+	cmd.Flags().StringVar(&e.where.ConfigFile, "config", "", "configuration `FILE` of the local node (default $SCRIBE_CONFIG, or "+packagedConfig+")")
+	cmd.Flags().StringVar(&e.where.Dir, "data-dir", "", "data directory `DIR` of the local node (default from its configuration)")
+	cmd.Flags().DurationVar(&e.options.Timeout, "timeout", 5*time.Second, "time limit for querying the members, and for the corruption scan")
 	return e
 }
 
-// findNode completes where this machine's node is, and says whether there is one.
+// findLocalNode fills in the location of the node on this machine, and reports whether there is
+// one.
 func (env *environment) findLocalNode(w *doctor.Where) bool {
 	exists := func(name string) bool {
 		_, err := os.Stat(name)
@@ -59,16 +60,16 @@ func (env *environment) findLocalNode(w *doctor.Where) bool {
 	return found
 }
 
-// examine reads what is local, and asks the members.
-func (e *examination) collectFacts(ctx context.Context) (f doctor.Facts, err error) {
+// collectFacts reads the local node's files and queries the members.
+func (e *factCollector) collectFacts(ctx context.Context) (f doctor.Facts, err error) {
 	if e.options.Timeout <= 0 {
-		return f, &usageError{"--timeout must be more than 0"}
+		return f, &usageError{"--timeout must be greater than 0"}
 	}
 	r, err := e.conn.resolveTarget()
 	if err != nil {
 		return f, err
 	}
-	if e.options.Client, err = r.options(client.Options{}); err != nil {
+	if e.options.Client, err = r.clientOptions(client.Options{}); err != nil {
 		return f, err
 	}
 	localNamed := e.where.ConfigFile != "" || e.where.Dir != ""
@@ -77,8 +78,9 @@ func (e *examination) collectFacts(ctx context.Context) (f doctor.Facts, err err
 		defer cancel()
 		f.Local = doctor.ReadLocal(ctx, e.where)
 	}
-	// Addresses in local files never get the key of a ledger that was named, or logged in to.
-	ledgerNamed := cmp.Or(e.conn.endpoint, e.conn.connectionEnv(endpointEnv), r.kept.Key) != "" || len(r.kept.Endpoints) > 0
+	// Never send the access key of an explicit or logged-in ledger to addresses found in local
+	// files.
+	ledgerNamed := cmp.Or(e.conn.endpoint, e.conn.connectionEnv(endpointEnv), r.saved.Key) != "" || len(r.saved.Endpoints) > 0
 	endpoints := r.endpoints
 	if f.Local != nil && !ledgerNamed {
 		endpoints = nil
@@ -103,31 +105,33 @@ type doctorCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	exam *examination
+	collector *factCollector
 }
 
 func newDoctorCommand(run *runner, env *environment, conn *connector, out *printer, exit *exitPolicy) *cobra.Command {
 	dc := &doctorCmd{out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Say what is wrong, and which command mends it",
-		Long: `Doctor asks all members how they are, and reads the configuration, certificates and data directory of the node on
-this machine, also when that is down. It prints the causes that it finds, the most urgent first, each with what to do
-and its heading in docs/runbook.md. It changes nothing. A protected ledger asks for an operator's key.
+		Short: "Diagnose problems and suggest fixes",
+		Long: `Doctor queries the health of all members, and reads the configuration,
+certificates and data directory of the local node, even if that node is down. It
+prints the problems that it finds, most urgent first, each with a remedy and its
+section in docs/runbook.md. It changes nothing. A protected ledger requires an
+access key with the operator role.
 
-Exit status: 0 when there are notices at most, 1 for a warning or a critical finding, 2 for a mistake on the command
-line. With --detailed-exit-codes a critical finding is 6.`,
+Exit status: 0 if there are only notices, 1 for a warning or a critical finding,
+2 for a usage error. With --detailed-exit-codes, a critical finding is 6.`,
 		Example: `  scribe doctor
   scribe doctor --config /etc/scribe/scribe.toml
   scribe doctor --endpoint http://10.0.0.1:8001,http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	dc.exam = newExamination(cmd, env, conn)
+	dc.collector = newFactCollector(cmd, env, conn)
 	return run.withClient(cmd, dc.run)
 }
 
 func (dc *doctorCmd) run(ctx context.Context, _ *client.Client, _ []string) error {
-	facts, err := dc.exam.collectFacts(ctx)
+	facts, err := dc.collector.collectFacts(ctx)
 	if err != nil {
 		return err
 	}
@@ -152,62 +156,67 @@ type debugCmd struct {
 	env *environment
 	out *printer
 
-	exam *examination
+	collector *factCollector
 }
 
 func newDebugCommand(run *runner, env *environment, conn *connector, out *printer) *cobra.Command {
 	dc := &debugCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "debug [FILE]",
-		Short: "Pack logs, metrics, profiles and settings of all members into one file",
-		Long: `Debug writes a tar.gz for a bug report: what scribe doctor finds, and of every member its recent log lines, metrics,
-status, profiles and settings. The file has no secrets and no values of the ledger; it does have addresses, paths and
-names. What could not be had is listed, and is no failure while anything could. FILE must not exist yet; the default
-is scribe-debug-TIME.tar.gz, and - is standard output. A protected ledger asks for an operator's key.`,
+		Short: "Collect logs, metrics, profiles and settings from all members",
+		Long: `Debug writes a tar.gz file for a bug report. It contains the findings of scribe
+doctor, and the recent log lines, metrics, status, profiles and settings of
+every member. It contains no secrets or ledger values, but does contain
+addresses, paths and names. Anything that could not be collected is listed, and
+the command fails only if nothing could be.
+
+FILE must not exist. The default is scribe-debug-TIME.tar.gz, and - means
+standard output. A protected ledger requires an access key with the operator
+role.`,
 		Example: `  scribe debug --cpu-seconds 1
   scribe debug report.tar.gz --config /etc/scribe/scribe.toml`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	dc.exam = newExamination(cmd, env, conn)
-	cmd.Flags().IntVar(&dc.exam.options.CPUSeconds, "cpu-seconds", 5, "length of the CPU profiles; 0 for none")
+	dc.collector = newFactCollector(cmd, env, conn)
+	cmd.Flags().IntVar(&dc.collector.options.CPUSeconds, "cpu-seconds", 5, "duration of the CPU profiles in seconds; 0 skips them")
 	return run.withClient(cmd, dc.run)
 }
 
 func (dc *debugCmd) run(ctx context.Context, _ *client.Client, args []string) error {
 	name := append(args, time.Now().UTC().Format("scribe-debug-20060102-150405.tar.gz"))[0]
-	told := dc.out.stdout
+	report := dc.out.stdout
 	switch {
-	case dc.exam.options.CPUSeconds < 0 || dc.exam.options.CPUSeconds > diag.MaxCPUSeconds:
-		return &usageError{fmt.Sprintf("--cpu-seconds takes 0 to %d", diag.MaxCPUSeconds)}
+	case dc.collector.options.CPUSeconds < 0 || dc.collector.options.CPUSeconds > diag.MaxCPUSeconds:
+		return &usageError{fmt.Sprintf("--cpu-seconds must be from 0 to %d", diag.MaxCPUSeconds)}
 	case name == "-" && (dc.out.json || dc.env.isTerminal(dc.out.stdout)):
-		return &usageError{"- writes an archive, which is nothing for --json or a terminal; name a file"}
+		return &usageError{"cannot write the archive to standard output with --json or on a terminal; specify a file"}
 	case name == "-":
-		told = dc.env.stderr
+		report = dc.env.stderr
 	}
 	contents, err := dc.writeBundle(ctx, name)
 	if err != nil {
 		return err
 	}
 	if dc.out.json {
-		return json.NewEncoder(told).Encode(struct {
+		return json.NewEncoder(report).Encode(struct {
 			File string `json:"file"`
 			doctor.Contents
 		}{name, contents})
 	}
 	for _, line := range contents.Missing {
-		fmt.Fprintln(told, "missing:", line)
+		fmt.Fprintln(report, "missing:", line)
 	}
-	_, err = fmt.Fprintf(told, "wrote %d files into %s; nodes that answered: %d\n", contents.Files, humanize.Key(name), contents.Nodes)
+	_, err = fmt.Fprintf(report, "wrote %d files into %s; nodes that answered: %d\n", contents.Files, humanize.Key(name), contents.Nodes)
 	return err
 }
 
-// pack leaves no file behind when it fails.
+// writeBundle writes the debug archive to name. It removes the file on failure.
 func (dc *debugCmd) writeBundle(ctx context.Context, name string) (contents doctor.Contents, err error) {
 	out := dc.out.stdout
 	if name != "-" {
 		var file *os.File
 		if file, err = os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
-			return contents, fmt.Errorf("%w; name another file", err)
+			return contents, fmt.Errorf("%w; specify another file", err)
 		}
 		defer func() {
 			if err = cmp.Or(err, file.Close()); err != nil {
@@ -216,12 +225,12 @@ func (dc *debugCmd) writeBundle(ctx context.Context, name string) (contents doct
 		}()
 		out = file
 	}
-	facts, err := dc.exam.collectFacts(ctx)
+	facts, err := dc.collector.collectFacts(ctx)
 	if err != nil {
 		return contents, err
 	}
-	if contents, err = doctor.Pack(ctx, out, facts, dc.exam.options); err == nil && contents.Nodes == 0 && facts.Local == nil {
-		err = fmt.Errorf("no node answers (%s); name one with --endpoint, or its files with --config or --data-dir", strings.Join(contents.Missing, "; "))
+	if contents, err = doctor.Pack(ctx, out, facts, dc.collector.options); err == nil && contents.Nodes == 0 && facts.Local == nil {
+		err = fmt.Errorf("no node responded (%s); specify one with --endpoint, or its files with --config or --data-dir", strings.Join(contents.Missing, "; "))
 	}
 	return contents, err
 }

@@ -28,31 +28,32 @@ type environment struct {
 	interrupted <-chan struct{}                      // closed when a signal arrives
 }
 
-// readHidden reads a line from the terminal without an echo. The echo is back after an interrupt, too.
+// readHidden reads a line from the terminal without echo. It restores echo even after an interrupt.
 func (env *environment) readHidden() ([]byte, error) {
 	fd := int(os.Stdin.Fd())
 	before, err := term.GetState(fd)
 	if err != nil {
 		return nil, err
 	}
-	line, err := await(env.interrupted, func() ([]byte, error) { return term.ReadPassword(fd) })
+	line, err := readInterruptibly(env.interrupted, func() ([]byte, error) { return term.ReadPassword(fd) })
 	return line, errors.Join(err, term.Restore(fd, before))
 }
 
-// awaitText is readText for a name that may be a pipe's.
+// awaitText is an interruptible readText, for files that may be pipes.
 func (env *environment) awaitText(name string, limit int) (string, error) {
-	return await(env.interrupted, func() (string, error) { return readText(name, limit) })
+	return readInterruptibly(env.interrupted, func() (string, error) { return readText(name, limit) })
 }
 
-// value is the value that the arguments after the key stand for.
+// awaitValue returns the value that args specify: a literal, a file or standard input. It can be
+// interrupted.
 func (env *environment) awaitValue(args []string) ([]byte, error) {
-	return await(env.interrupted, func() ([]byte, error) { return env.readValue(args) })
+	return readInterruptibly(env.interrupted, func() ([]byte, error) { return env.readValue(args) })
 }
 
 func (env *environment) readValue(args []string) ([]byte, error) {
 	switch {
 	case len(args) == 0 && env.isTerminal(env.stdin):
-		return nil, &usageError{"put needs a value: VALUE, @FILE, or - for standard input"}
+		return nil, &usageError{"put requires a value: VALUE, @FILE, or - for standard input"}
 	case len(args) == 0 || args[0] == "-":
 		return readAll(env.stdin, "standard input")
 	case strings.HasPrefix(args[0], "@"):
@@ -72,12 +73,12 @@ func readAll(r io.Reader, name string) ([]byte, error) {
 		return nil, fmt.Errorf("reading %s: %w", name, err)
 	}
 	if len(value) > maxValueBytes {
-		return nil, errors.New(name + " has more than 64 MiB, the most that a value or a batch can have")
+		return nil, errors.New(name + " exceeds 64 MiB, the maximum size of a value or batch")
 	}
 	return value, nil
 }
 
-// openBucket opens the store that a URL names. What the URL does not say is as in a node's configuration.
+// openBucket opens the existing object store at url. Other settings are loaded as for a node.
 func (env *environment) openBucket(url string) (objstore.Store, error) {
 	c, err := config.Load([]string{"--read-only", "--bucket", url}, env.environ, os.ReadFile)
 	if err != nil {
@@ -86,7 +87,7 @@ func (env *environment) openBucket(url string) (objstore.Store, error) {
 	return objopen.Store(c.Tier, objopen.Options{Existing: true})
 }
 
-// openCopy opens a store that may have to be made.
+// openOrCreateBucket is like openBucket, but the store does not have to exist yet.
 func (env *environment) openOrCreateBucket(url string) (objstore.Store, error) {
 	c, err := config.Load([]string{"--read-only", "--bucket", url}, env.environ, os.ReadFile)
 	if err != nil {

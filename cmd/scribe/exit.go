@@ -16,7 +16,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// Exit codes that take the place of exitFailure with --detailed-exit-codes. Scripts rely on 1 for all of them without it.
+// Exit codes that replace exitFailure with --detailed-exit-codes. Without that flag, scripts rely
+// on all of these being 1.
 const (
 	exitNotFound       = 3
 	exitConflict       = 4
@@ -26,7 +27,8 @@ const (
 
 const detailedExitEnv = "SCRIBE_DETAILED_EXIT_CODES"
 
-// exitPolicy maps a command's error to an exit status and a hint. Commands set its fields as they run.
+// exitPolicy maps a command's error to an exit status and a hint. Commands set its fields as they
+// run.
 type exitPolicy struct {
 	started       bool // the command line was accepted, so errors are no longer usage errors
 	offline       bool // the command reads an archive and contacts no server
@@ -39,7 +41,7 @@ type exitPolicy struct {
 func (ep *exitPolicy) reportError(ctx context.Context, stderr io.Writer, cmd *cobra.Command, err error) int {
 	var usage *usageError
 	text := oneLine(err.Error())
-	if ctx.Err() != nil { // only a signal ends it
+	if ctx.Err() != nil { // only a signal cancels ctx
 		text, ep.started = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted"), true
 	}
 	if !ep.started || errors.As(err, &usage) {
@@ -52,31 +54,31 @@ func (ep *exitPolicy) reportError(ctx context.Context, stderr io.Writer, cmd *co
 		return status.code
 	}
 	if ep.hasTrustedKey && client.Refused(err) {
-		return exitDamage
+		return exitCorrupt
 	}
 	if ep.detailed {
-		return detailedExit(err)
+		return detailedExitCode(err)
 	}
 	return exitFailure
 }
 
-// readDetailedExit takes --detailed-exit-codes from its variable.
+// readEnv sets --detailed-exit-codes from its environment variable.
 func (ep *exitPolicy) readEnv(getenv func(string) string) (err error) {
 	if text := getenv(detailedExitEnv); text != "" {
 		if ep.detailed, err = strconv.ParseBool(text); err != nil {
-			return &usageError{detailedExitEnv + " takes 1 or 0, not " + strconv.Quote(text)}
+			return &usageError{detailedExitEnv + " must be 1 or 0, not " + strconv.Quote(text)}
 		}
 	}
 	return nil
 }
 
-// detailedExit tells failures apart by what a script can do about them.
-func detailedExit(err error) int {
-	var answer *client.Error
+// detailedExitCode classifies err by how a script can react to it.
+func detailedExitCode(err error) int {
+	var response *client.Error
 	switch {
 	case errors.As(err, new(*client.OutcomeUnknownError)):
 		return exitOutcomeUnknown
-	case client.Refused(err), tlsAdvice(err) != "", errors.Is(err, context.Canceled):
+	case client.Refused(err), tlsHint(err) != "", errors.Is(err, context.Canceled):
 		return exitFailure
 	case errors.Is(err, errNoKeys),
 		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, "member_not_found"):
@@ -84,8 +86,8 @@ func detailedExit(err error) int {
 	case client.IsCode(err, client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAccessKeyConflict,
 		client.CodeSigningKeyConflict, "membership_conflict"):
 		return exitConflict
-	case errors.As(err, &answer):
-		switch answer.Status {
+	case errors.As(err, &response):
+		switch response.Status {
 		case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 			return exitUnavailable
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-// exportFlags are the flags of export.
+// exportFlags holds the flags of scribe export.
 type exportFlags struct {
 	bulk.ExportOptions
 	output, dir, asOf string
@@ -32,36 +32,38 @@ func newExportCommand(run *runner, env *environment, out *printer) *cobra.Comman
 	ec := &exportCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "export [PREFIX]",
-		Short: "Write live keys as NDJSON, JSON, CSV, TSV or a folder",
-		Long: `Export writes the newest live versions of the keys that have PREFIX, as of one moment and in the order of their writes.
-NDJSON and JSON hold keys and values. A table has a column for each field if all values are JSON objects.
+		Short: "Export live keys as NDJSON, JSON, CSV, TSV or a directory",
+		Long: `Export writes the newest live versions of the keys that start with PREFIX, from
+a consistent snapshot and in the order in which they were written. NDJSON and
+JSON contain keys and values. If all values are JSON objects, a table has one
+column per field.
 
-Cells that a spreadsheet would run as formulas get a ' in front. With --exact they do not, and export is the inverse
-of import.`,
+Cells that a spreadsheet would run as formulas are prefixed with '. With --exact
+they are not, and export is the inverse of import.`,
 		Example: `  scribe export > all.ndjson
   scribe export orders/ --csv --exact
   scribe export orders/ --output orders.csv --separator ';' --bom`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	f := cmd.Flags()
-	f.StringVar(&ec.flags.Range.Prefix, "prefix", "", "only keys that begin with this")
-	f.StringVar(&ec.flags.asOf, "as-of-seq", "", "as it was after the entry with this seq")
-	ec.flags.conditions.addAll(cmd)
-	f.StringVarP(&ec.flags.output, "output", "o", "-", "write to this `FILE`; - is standard output")
-	f.StringVar(&ec.flags.dir, "dir", "", "write a file for each key into this new or empty `FOLDER`")
-	formatFlags(cmd, &ec.flags.File.Format, &ec.flags.File.Separator)
-	f.BoolVar(&ec.flags.rows, "rows", false, "write the values alone, which must be JSON objects")
-	f.BoolVar(&ec.flags.entries, "entries", false, "write key, value and content type, also in a table")
-	f.StringVar(&ec.flags.File.KeyColumn, "key-column", "", "give a table of rows a first column of this `NAME` with their keys")
-	f.BoolVar(&ec.flags.ByKey, "by-key", false, "in the order of the keys")
-	f.BoolVar(&ec.flags.File.Exact, "exact", false, "leave cells as they are that a spreadsheet would run as formulas")
-	f.BoolVar(&ec.flags.File.CRLF, "crlf", false, "end lines as Windows does")
-	f.BoolVar(&ec.flags.File.BOM, "bom", false, "begin with a byte-order mark, by which Excel knows UTF-8")
+	f.StringVar(&ec.flags.Range.Prefix, "prefix", "", "include only keys with this prefix")
+	f.StringVar(&ec.flags.asOf, "as-of-seq", "", "read the ledger as of this seq")
+	ec.flags.conditions.addAllFlags(cmd)
+	f.StringVarP(&ec.flags.output, "output", "o", "-", "write to `FILE`, or - for standard output")
+	f.StringVar(&ec.flags.dir, "dir", "", "write one file per key into `DIR`, which must be new or empty")
+	addFormatFlags(cmd, &ec.flags.File.Format, &ec.flags.File.Separator)
+	f.BoolVar(&ec.flags.rows, "rows", false, "write only the values, which must be JSON objects")
+	f.BoolVar(&ec.flags.entries, "entries", false, "write the key, value and content type, even in a table")
+	f.StringVar(&ec.flags.File.KeyColumn, "key-column", "", "add a first column with this `NAME` that holds each row's key")
+	f.BoolVar(&ec.flags.ByKey, "by-key", false, "sort by key")
+	f.BoolVar(&ec.flags.File.Exact, "exact", false, "do not escape cells that a spreadsheet would run as formulas")
+	f.BoolVar(&ec.flags.File.CRLF, "crlf", false, "use Windows line endings")
+	f.BoolVar(&ec.flags.File.BOM, "bom", false, "start with a byte-order mark, so that Excel detects UTF-8")
 	return run.withClientOrArchive(cmd, ec.run)
 }
 
 func (ec *exportCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
-	if ec.flags.Range.Prefix, err = prefixOf(ec.flags.Range.Prefix, args); err != nil {
+	if ec.flags.Range.Prefix, err = resolvePrefix(ec.flags.Range.Prefix, args); err != nil {
 		return err
 	}
 	if ec.flags.Range.Filter, err = ec.env.parseFilter(&ec.flags.conditions); err != nil {
@@ -70,28 +72,28 @@ func (ec *exportCmd) run(ctx context.Context, c *client.Client, args []string) (
 	if ec.flags.Range.AsOfSeq, err = optionalSeq("--as-of-seq", ec.flags.asOf); err != nil {
 		return err
 	}
-	if err := ec.flags.chooseFile(ec.out.json); err != nil {
+	if err := ec.flags.resolveFormat(ec.out.json); err != nil {
 		return err
 	}
 	return ec.writeExport(ctx, c)
 }
 
-// chooseFile sets format and shape, and refuses flags that would have no effect.
-func (o *exportFlags) chooseFile(json bool) error {
-	if o.output == "/dev/stdout" { // the file that it is redirected to must not be replaced
+// resolveFormat sets the output format and shape, and rejects flags that would have no effect.
+func (o *exportFlags) resolveFormat(json bool) error {
+	if o.output == "/dev/stdout" { // do not replace the file that stdout is redirected to
 		o.output = "-"
 	}
 	file := &o.File
 	file.Format = cmp.Or(file.Format, bulk.FormatOf(o.output))
 	switch {
 	case o.dir != "" && (o.output != "-" || file.Format != "" || o.rows || o.entries || file.CRLF || file.BOM):
-		return &usageError{"--dir writes each value as it is, and takes no flags of a file"}
+		return &usageError{"--dir writes values unchanged and cannot be combined with file format flags"}
 	case o.entries && (o.rows || file.KeyColumn != ""):
-		return &usageError{"--entries goes with neither --rows nor --key-column"}
+		return &usageError{"--entries cannot be combined with --rows or --key-column"}
 	case !file.Format.Table() && (file.Separator != 0 || file.KeyColumn != ""):
-		return &usageError{"--separator and --key-column need --csv or --tsv"}
+		return &usageError{"--separator and --key-column require --csv or --tsv"}
 	case file.Format.Table() && json && o.output == "-":
-		return &usageError{"--json and a table cannot both go to standard output"}
+		return &usageError{"--json cannot be combined with a table on standard output"}
 	case o.rows:
 		file.Shape = bulk.ShapeRows
 	case o.entries:
@@ -111,7 +113,7 @@ func (ec *exportCmd) writeExport(ctx context.Context, c *client.Client) (err err
 		n, err = bulk.ExportFile(ctx, c, ec.flags.output, ec.flags.ExportOptions)
 	default:
 		if ec.env.isTerminal(ec.out.stdout) {
-			ec.flags.Progress = nil // a bar would be drawn among the records
+			ec.flags.Progress = nil // a progress bar would be mixed with the records
 		}
 		_, err = bulk.Export(ctx, c, ec.out.stdout, ec.flags.ExportOptions)
 		return err

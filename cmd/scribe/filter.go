@@ -10,22 +10,22 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// filterFlags are the conditions of a list or a watch.
+// filterFlags holds the filter conditions of a list or a watch.
 type filterFlags struct {
 	from, to, op string
 	where        []string
 }
 
-// add adds the flags but for --to-time, which a watch does not have.
-func (f *filterFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.from, "from-time", "", "only what was written at or after this `TIME`: "+timeForms)
-	cmd.Flags().StringVar(&f.op, "op", "", "only entries of this `KIND`: put, delete or segment")
-	cmd.Flags().StringArrayVar(&f.where, "where", nil, "only JSON values with this `PATH:VALUE`, such as user.id:42; can be repeated")
+// addFlags adds the filter flags except for --to-time, which a watch does not support.
+func (f *filterFlags) addFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.from, "from-time", "", "include only entries written at or after `TIME`, such as "+timeForms)
+	cmd.Flags().StringVar(&f.op, "op", "", "include only entries of this `KIND`: put, delete or segment")
+	cmd.Flags().StringArrayVar(&f.where, "where", nil, "include only JSON values that match `PATH:VALUE`, such as user.id:42 (repeatable)")
 }
 
-func (f *filterFlags) addAll(cmd *cobra.Command) {
-	f.add(cmd)
-	cmd.Flags().StringVar(&f.to, "to-time", "", "only what was written before this `TIME`")
+func (f *filterFlags) addAllFlags(cmd *cobra.Command) {
+	f.addFlags(cmd)
+	cmd.Flags().StringVar(&f.to, "to-time", "", "include only entries written before `TIME`")
 }
 
 func (env *environment) parseFilter(f *filterFlags) (out *client.Filter, err error) {
@@ -39,23 +39,24 @@ func (env *environment) parseFilter(f *filterFlags) (out *client.Filter, err err
 
 const timeForms = "2026-11-22, '2026-11-22 10:00' or 2026-11-22T10:00:00Z"
 
-// moment reads the time of a flag; the zero one for none. One without a zone is this machine's, and the user is told so.
+// parseTimeFlag parses the value of a time flag, and returns the zero time if it is empty. A time
+// without a zone is local, and the user is notified of that.
 func (env *environment) parseTimeFlag(flag, text string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	t, local, ok := parseMoment(text, time.Local)
+	t, local, ok := parseTime(text, time.Local)
 	if !ok {
-		return t, &usageError{fmt.Sprintf("%s takes a time such as %s, not %q", flag, timeForms, text)}
+		return t, &usageError{fmt.Sprintf("%s must be a time such as %s, not %q", flag, timeForms, text)}
 	}
 	if local {
-		fmt.Fprintf(env.stderr, "scribe: %s is taken as %s, in this machine's time zone (%s)\n", flag, t.Format(time.RFC3339Nano), t.Format("MST"))
+		fmt.Fprintf(env.stderr, "scribe: %s is interpreted as %s, in the local time zone (%s)\n", flag, t.Format(time.RFC3339Nano), t.Format("MST"))
 	}
 	return t, nil
 }
 
-// parseMoment reads a date, which stands for its midnight, or a date with a time, with or without seconds and a zone.
-func parseMoment(text string, zone *time.Location) (t time.Time, local, ok bool) {
+// parseTime parses a date, meaning midnight, or a date and time with optional seconds and zone.
+func parseTime(text string, zone *time.Location) (t time.Time, local, ok bool) {
 	text = strings.ToUpper(strings.TrimSpace(text))
 	if date := len(time.DateOnly); len(text) > date && text[date] == ' ' {
 		text = text[:date] + "T" + text[date+1:]
@@ -72,13 +73,13 @@ func parseMoment(text string, zone *time.Location) (t time.Time, local, ok bool)
 	return t, true, err == nil
 }
 
-// prefixOf returns the prefix that is given as an argument or by --prefix.
-func prefixOf(flag string, args []string) (string, error) {
+// resolvePrefix returns the prefix given either as an argument or with --prefix.
+func resolvePrefix(flag string, args []string) (string, error) {
 	switch {
 	case len(args) == 0:
 		return flag, nil
 	case flag != "":
-		return "", &usageError{"the prefix is given twice, as an argument and by --prefix"}
+		return "", &usageError{"the prefix is given both as an argument and with --prefix"}
 	}
 	return args[0], nil
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestParseMoment(t *testing.T) {
+func TestParseTime(t *testing.T) {
 	for text, want := range map[string]string{
 		"2026-12-18":                  "2026-12-17T23:00:00Z local",
 		" 2026-12-18 10:30 ":          "2026-12-18T09:30:00Z local",
@@ -20,7 +20,7 @@ func TestParseMoment(t *testing.T) {
 		"2026-02-30":                  "",
 	} {
 		got := ""
-		if at, local, ok := parseMoment(text, time.FixedZone("CET", 3600)); ok {
+		if at, local, ok := parseTime(text, time.FixedZone("CET", 3600)); ok {
 			if got = at.UTC().Format(time.RFC3339Nano); local {
 				got += " local"
 			}

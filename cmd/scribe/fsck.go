@@ -21,7 +21,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// statusError ends the command with a status of its own.
+// statusError is an error with a specific exit status.
 type statusError struct {
 	code int
 	text string
@@ -42,23 +42,32 @@ func newFsckCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Com
 	fc := &fsckCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "fsck DATA_DIR | --bucket URL",
-		Short: "Check a data directory or an archive for damage, offline",
-		Long: `Fsck reads a whole data directory and reports what is damaged: every checksum of segments, log and manifest, the
-order of keys and seqs, indexes and filters, every leaf hash and root computed again, the ledger's records of its segments,
-and whether log, manifest and segments belong together. Per finding it tells the file, the offset, what is lost and what
-to do. It changes nothing, and needs no more memory for more data.
+		Short: "Check a data directory or archive for corruption, offline",
+		Long: `Fsck reads a whole data directory and reports corruption. It verifies every
+checksum in the segments, log and manifest; the order of keys and seqs; indexes
+and filters; every leaf hash and root; the ledger's records of its segments; and
+that the log, manifest and segments are consistent with each other. For each
+finding it reports the file, the offset, what is lost and what to do. It changes
+nothing, and its memory use does not grow with the data.
 
-No node may use the directory; to check one that runs, check a snapshot that the file system makes of its directory. A torn
-end of the log and files that a crash left are no damage.
+No node may be using the directory. To check a running node, check a file system
+snapshot of its directory. A torn write at the end of the log and files left by
+a crash are not corruption.
 
-With --bucket URL it checks the ledger's archive in an object store, s3://bucket/prefix, dir:/path or a folder, and needs no
-server: every object that the newest manifest names, by size and SHA-256; in it every checksum, the order of entries, and
-the root; the tiles, the checkpoints and the root of the whole ledger, computed again from all entries; that what names the
-newest publication does; and what is there and belongs to nobody. A cluster may go on publishing meanwhile. Endpoint and
-credentials are as for a node: SCRIBE_TIER_S3_ENDPOINT and so on, or the file that SCRIBE_CONFIG names; else the AWS SDK's
-usual chain. Objects that were merged away, and not swept yet, are no damage.
+With --bucket URL, it checks the ledger's archive at s3://bucket/prefix,
+dir:/path or a directory, and needs no server. It verifies the size and SHA-256
+of every object in the latest manifest; the checksums, entry order and root
+within each; the tiles, checkpoints and ledger root, recomputed from all
+entries; and the pointer to the latest publication. It also reports unreferenced
+objects. A cluster can keep publishing during the check. Objects that were
+compacted but not yet deleted are not corruption.
 
-Exit status: 0 clean, 5 damage, 1 something could not be read, 2 a mistake on the command line.`,
+The endpoint and credentials of the object store are configured as for a node:
+by SCRIBE_TIER_S3_ENDPOINT and related variables, by the file named in
+SCRIBE_CONFIG, or by the AWS SDK's default chain.
+
+Exit status: 0 if clean, 5 for corruption, 1 if something could not be read, 2
+for a usage error.`,
 		Example: `  scribe fsck ./scribe-data
   scribe fsck /var/lib/scribe --json | jq '.findings[] | .file, .lost'
   scribe fsck /snapshots/scribe-2026-11-22
@@ -69,14 +78,14 @@ Exit status: 0 clean, 5 damage, 1 something could not be read, 2 a mistake on th
 			return nil, cobra.ShellCompDirectiveFilterDirs
 		},
 	}
-	cmd.Flags().StringVar(&fc.bucket, "bucket", "", "check the archive at this `URL`: s3://bucket/prefix, dir:/path or a folder")
+	cmd.Flags().StringVar(&fc.bucket, "bucket", "", "check the archive at `URL`: s3://bucket/prefix, dir:/path or a directory")
 	cmd.RunE = fc.run
 	return cmd
 }
 
 func (fc *fsckCmd) run(cmd *cobra.Command, args []string) error {
 	if (fc.bucket == "") != (len(args) == 1) {
-		return &usageError{"give a data directory, or --bucket with the URL of an archive"}
+		return &usageError{"specify either a data directory or --bucket with the URL of an archive"}
 	}
 	if fc.bucket != "" {
 		return fc.checkBucket(cmd.Context(), fc.bucket)
@@ -89,9 +98,9 @@ func (fc *fsckCmd) checkDirectory(ctx context.Context, dir string) error {
 	held, err := fc.env.lock(path.Join(dir, identity.LockName))
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
-		return fmt.Errorf("%w: a node uses this directory; stop it, or check a snapshot of the directory", err)
+		return fmt.Errorf("%w: a node is using this directory; stop it, or check a snapshot of the directory", err)
 	case err == nil:
-		defer held.Close() // no node starts on it meanwhile
+		defer held.Close() // keep nodes from starting during the check
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
@@ -107,7 +116,7 @@ func (fc *fsckCmd) checkDirectory(ctx context.Context, dir string) error {
 	return fc.reportResult(report, dir)
 }
 
-// fsckBucket checks the archive that a URL names.
+// checkBucket checks the archive at url.
 func (fc *fsckCmd) checkBucket(ctx context.Context, url string) error {
 	fc.exit.started, fc.exit.offline = true, true
 	store, err := fc.env.openBucket(url)
@@ -118,7 +127,7 @@ func (fc *fsckCmd) checkBucket(ctx context.Context, url string) error {
 	report, err := fsck.CheckBucket(ctx, fsck.BucketOptions{Store: store, Progress: progress})
 	done()
 	if err = errors.Join(err, objopen.Close(store)); errors.Is(err, fsck.ErrNoArchive) {
-		return fmt.Errorf("%s holds no ledger's archive; name another bucket, or a data directory without --bucket", store.Name())
+		return fmt.Errorf("%s does not contain a ledger archive; specify another bucket, or a data directory without --bucket", store.Name())
 	}
 	if err != nil {
 		return err
@@ -126,7 +135,7 @@ func (fc *fsckCmd) checkBucket(ctx context.Context, url string) error {
 	return fc.reportResult(report, store.Name())
 }
 
-// reportFsck prints what a check came to. Its error is the command's status.
+// reportResult prints the report and returns the error that determines the exit status.
 func (fc *fsckCmd) reportResult(report *fsck.Report, what string) (err error) {
 	if fc.out.json {
 		encode := json.NewEncoder(fc.out.stdout)
@@ -139,14 +148,14 @@ func (fc *fsckCmd) reportResult(report *fsck.Report, what string) (err error) {
 	case err != nil:
 		return err
 	case report.Damaged > 0:
-		return &statusError{exitDamage, fmt.Sprintf("%s in %s", humanize.Count(report.Damaged, "damage", "damages"), what)}
+		return &statusError{exitCorrupt, fmt.Sprintf("%s in %s", humanize.Count(report.Damaged, "damage", "damages"), what)}
 	case report.Unread > 0:
 		return fmt.Errorf("%s in %s could not be read", humanize.Count(report.Unread, "thing", "things"), what)
 	}
 	return nil
 }
 
-// printArchive prints what a bucket holds.
+// printArchive prints a summary of an archive.
 func printArchive(out *humanize.Printer, r *fsck.Report) {
 	out.Printf("archive    %s, ledger %s, %s\n", humanize.Key(r.Dir), humanize.OrDash(r.ClusterID), humanize.Count(r.Archive.Objects, "object", "objects"))
 	out.Printf("published  version %d, %s\n", r.Archive.Version, humanize.OrDash(r.Archive.Manifest))

@@ -21,25 +21,27 @@ type getCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	cmd      *cobra.Command
-	output   string
-	seq      string
-	asOfSeq  string
-	asOfTime string
-	fresh    client.Consistency
-	trust    verifying
+	cmd         *cobra.Command
+	output      string
+	seq         string
+	asOfSeq     string
+	asOfTime    string
+	consistency client.Consistency
+	trust       verifyFlags
 }
 
 func newGetCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	gc := &getCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "get KEY",
-		Short: "Write a key's value to standard output",
-		Long: `Get writes the bytes of the newest version of KEY, or of an earlier one, to standard output or to a file. With --json it
-prints an object with seq, time, key, size, content type and, unless that goes to a file, the value.
+		Short: "Print the value of a key",
+		Long: `Get writes the value of the newest version of KEY, or of an earlier version, to
+standard output or a file. With --json, it prints an object with the seq, time,
+key, size, content type and, unless --output is given, the value.
 
-With --key the value is proven, and so is that there is none. With --max-staleness as well, a time that the ledger has signed proves that
-no newer version was written longer ago than that. Only a ledger with regions signs times.`,
+With --key, the value or its absence is verified by a proof. If --max-staleness
+is also given, a signed time proves that the result is at most that stale. Only
+a ledger with regions signs times.`,
 		Example: `  scribe get greeting
   scribe get docs/plan.pdf --output plan.pdf
   scribe get greeting --seq 12
@@ -49,13 +51,13 @@ no newer version was written longer ago than that. Only a ledger with regions si
 		Args: cobra.ExactArgs(1),
 	}
 	gc.cmd = cmd
-	cmd.Flags().StringVarP(&gc.output, "output", "o", "", "write to `FILE`")
-	cmd.Flags().StringVar(&gc.seq, "seq", "", "exactly the version with this seq")
-	cmd.Flags().StringVar(&gc.asOfSeq, "as-of-seq", "", "the newest version at or before this seq")
-	cmd.Flags().StringVar(&gc.asOfTime, "as-of-time", "", "the newest version at or before this `TIME`: "+timeForms)
-	cmd.Flags().BoolVar(&gc.fresh.Stale, "stale", false, "read the answering node's state, even if it lags behind")
-	cmd.Flags().DurationVar(&gc.fresh.MaxStaleness, "max-staleness", 0, "like --stale, but the state may be at most so old")
-	cmd.Flags().StringArrayVar(&gc.trust.keys, "key", nil, "check the answer by the ledger's `VERIFIER_OR_FILE`, as scribe verify does")
+	cmd.Flags().StringVarP(&gc.output, "output", "o", "", "write the value to `FILE`")
+	cmd.Flags().StringVar(&gc.seq, "seq", "", "read the version with exactly this seq")
+	cmd.Flags().StringVar(&gc.asOfSeq, "as-of-seq", "", "read the newest version at or before this seq")
+	cmd.Flags().StringVar(&gc.asOfTime, "as-of-time", "", "read the newest version at or before `TIME`, such as "+timeForms)
+	cmd.Flags().BoolVar(&gc.consistency.Stale, "stale", false, "read the queried node's local state, even if it lags")
+	cmd.Flags().DurationVar(&gc.consistency.MaxStaleness, "max-staleness", 0, "like --stale, but limit how old the state can be")
+	cmd.Flags().StringArrayVar(&gc.trust.keys, "key", nil, "verify the response with this `VERIFIER_OR_FILE`, as scribe verify does")
 	cmd.MarkFlagsMutuallyExclusive("seq", "as-of-seq", "as-of-time")
 	return run.withClientOrArchive(cmd, gc.run)
 }
@@ -66,16 +68,16 @@ func (gc *getCmd) run(ctx context.Context, c *client.Client, args []string) erro
 		return err
 	}
 	if gc.cmd.Flags().Changed("max-staleness") {
-		if gc.fresh.MaxStaleness <= 0 {
-			return &usageError{"--max-staleness takes a duration above 0, such as 5s; without it the read is linearizable"}
+		if gc.consistency.MaxStaleness <= 0 {
+			return &usageError{"--max-staleness must be a positive duration such as 5s; omit it for a linearizable read"}
 		}
-		gc.fresh.Stale = true
+		gc.consistency.Stale = true
 		c.RequireSignedTime()
 	}
 	if _, err := configureTrust(gc.env, gc.exit, c, &gc.trust); err != nil {
 		return err
 	}
-	v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: gc.fresh})
+	v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: gc.consistency})
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 	}
@@ -89,7 +91,8 @@ func (gc *getCmd) run(ctx context.Context, c *client.Client, args []string) erro
 	return writeOutput(gc.output, v.Data)
 }
 
-// printVersion prints a version as JSON. Its value goes to the file output instead, if one is named.
+// printVersion prints a version as JSON. If output is set, the value is written to that file
+// instead.
 func (gc *getCmd) printVersion(key string, v *client.Value, output string) error {
 	doc := struct {
 		Seq  uint64 `json:"seq"`
@@ -133,12 +136,12 @@ func (env *environment) parseSelector(seq, asOfSeq, asOfTime string) (client.Sel
 func parseSeq(flag, text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0, &usageError{flag + " takes a whole number, not " + strconv.Quote(text)}
+		return 0, &usageError{flag + " must be a non-negative integer, not " + strconv.Quote(text)}
 	}
 	return n, nil
 }
 
-// optionalSeq is nil for the empty text.
+// optionalSeq parses a seq flag, and returns nil if it is empty.
 func optionalSeq(flag, text string) (*uint64, error) {
 	if text == "" {
 		return nil, nil
@@ -147,7 +150,7 @@ func optionalSeq(flag, text string) (*uint64, error) {
 	return &n, err
 }
 
-// writeOutput writes to a file in place, not beside it and over it by a rename, as it may be a device or a pipe.
+// writeOutput writes a file in place rather than by renaming, because it may be a device or a pipe.
 func writeOutput(name string, data []byte) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o666)
 	if err != nil {

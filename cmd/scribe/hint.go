@@ -11,55 +11,57 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-const storeAdvice = "; is the object store there, and SCRIBE_TIER_S3_ENDPOINT right?"
+const storeHint = "; check that the object store is reachable and SCRIBE_TIER_S3_ENDPOINT is correct"
 
-// advice is what to do about a failure, as far as that is known.
+// hintFor returns a remedy to append to the message for err, or "" if none is known.
 func (ep *exitPolicy) hintFor(err error) string {
 	var unknown *client.OutcomeUnknownError
-	var answer *client.Error
+	var response *client.Error
 	var dial *net.OpError
-	secure := tlsAdvice(err)
+	tls := tlsHint(err)
 	switch {
 	case errors.As(err, &unknown) && unknown.IdempotencyKey == "":
-		return secure
+		return tls
 	case errors.As(err, &unknown):
-		return secure + "; repeat it with --idempotency-key " + unknown.IdempotencyKey
-	case errors.As(err, new(*objstore.Error)) && (secure != "" || errors.As(err, &dial)), // the flags for nodes do not apply to it
+		return tls + "; retry with --idempotency-key " + unknown.IdempotencyKey
+	// the TLS flags apply to nodes, not to the object store
+	case errors.As(err, new(*objstore.Error)) && (tls != "" || errors.As(err, &dial)),
 		ep.offline && client.IsCode(err, client.CodeColdUnavailable):
-		return storeAdvice
-	case secure != "":
-		return secure
+		return storeHint
+	case tls != "":
+		return tls
 	case errors.As(err, new(*client.LostTailError)):
-		return ": move the file of --state aside"
+		return ": move the --state file aside"
 	case errors.Is(err, archive.ErrNothingPublished):
-		return "; name another bucket, or have scribe tier publish what is sealed"
+		return "; specify another bucket, or run scribe tier to publish the sealed segments"
 	case errors.Is(err, objstore.ErrNoBucket):
-		return "; name another bucket"
+		return "; specify another bucket"
 	case errors.As(err, new(*vfs.CorruptError)), ep.offline && client.IsCode(err, client.CodeCorrupt):
-		return "; scribe fsck says what is damaged, and what to do"
+		return "; run scribe fsck to see what is corrupt and how to repair it"
 	case errors.As(err, new(*net.DNSError)):
-		return "; is the host's name right? name another with --endpoint or " + endpointEnv
-	case errors.As(err, &answer) && answer.Code == "" && answer.Status == http.StatusRequestEntityTooLarge:
-		return "; this is no answer of a node: raise the limit of the proxy in between, in nginx client_max_body_size"
+		return "; check the host name, or specify another node with --endpoint or " + endpointEnv
+	case errors.As(err, &response) && response.Code == "" && response.Status == http.StatusRequestEntityTooLarge:
+		return "; this response came from a proxy, not a node: raise the proxy's body size limit " +
+			"(client_max_body_size in nginx)"
 	case errors.As(err, &dial) && dial.Op == "dial":
-		return "; is the node running? name another with --endpoint or " + endpointEnv
+		return "; is the node running? Specify another with --endpoint or " + endpointEnv
 	case client.IsCode(err, client.CodeUnauthenticated):
-		return "; give a key that is valid with --key-from, " + keyEnv + " or scribe login"
+		return "; provide a valid access key with --key-from, " + keyEnv + " or scribe login"
 	case client.IsCode(err, client.CodePreconditionFailed):
-		return "; read the newest version and decide again"
+		return "; read the newest version before retrying"
 	case client.IsCode(err, client.CodeVersionNotFound):
 		return "; scribe history lists the versions"
 	case client.IsCode(err, client.CodeOverloaded, client.CodeNoLeader, client.CodeNotReady, client.CodeRateLimited):
 		if ep.writes {
-			return "; nothing was written, try again"
+			return "; nothing was written, so it is safe to try again"
 		}
 		return "; try again, or see scribe status"
 	case client.IsCode(err, client.CodeColdUnavailable):
-		return "; scribe tier status says how the object store is"
+		return "; run scribe tier status to check the object store"
 	case client.IsCode(err, client.CodeNoColdTier):
-		return "; set tier.backend and start the node again"
+		return "; set tier.backend and restart the node"
 	case client.IsCode(err, client.CodeCorrupt):
-		return "; the node has read damaged data, see its log"
+		return "; the node read corrupt data, see its log"
 	}
 	return ""
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-func TestAdviceFitsTheCause(t *testing.T) {
+func TestHintMatchesCause(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	alert := func(n tls.AlertError) error { return &net.OpError{Op: "remote error", Err: n} }
 	for _, tc := range []struct {
@@ -23,7 +23,7 @@ func TestAdviceFitsTheCause(t *testing.T) {
 		{refused, false, "is the node running"},
 		{&objstore.Error{Err: refused}, false, "SCRIBE_TIER_S3_ENDPOINT"},
 		{&objstore.Error{Err: x509.UnknownAuthorityError{}}, false, "SCRIBE_TIER_S3_ENDPOINT"},
-		{&net.OpError{Op: "dial", Err: &net.DNSError{}}, false, "host's name"},
+		{&net.OpError{Op: "dial", Err: &net.DNSError{}}, false, "host name"},
 		{&client.Error{Code: client.CodeCorrupt}, true, "scribe fsck"},
 		{&client.Error{Code: client.CodeColdUnavailable}, true, "SCRIBE_TIER_S3_ENDPOINT"},
 		{&client.Error{Status: 413}, false, "proxy"},
@@ -37,9 +37,10 @@ func TestAdviceFitsTheCause(t *testing.T) {
 	}
 }
 
-// TestKeyAndValueShareNoInput: what the key leaves of standard input is not taken for an empty value.
-func TestKeyAndValueShareNoInput(t *testing.T) {
-	l, c := newCommand(t)
+// TestKeyAndValueCannotShareStdin checks that, after the access key is read from standard input,
+// its EOF is not mistaken for an empty value.
+func TestKeyAndValueCannotShareStdin(t *testing.T) {
+	l, c := newTestCLI(t)
 	c.stdin = client.DrawSecret()
 	for _, line := range []string{"put a", "put a -", "batch", "import -"} {
 		code, _, stderr := c.run(strings.Fields(line + " --key-from -")...)
@@ -47,5 +48,5 @@ func TestKeyAndValueShareNoInput(t *testing.T) {
 			t.Errorf("%s: exit %d, %s", line, code, stderr)
 		}
 	}
-	c.ok("put", "a", "b", "--key-from", "-")
+	c.mustRun("put", "a", "b", "--key-from", "-")
 }

@@ -29,45 +29,48 @@ func newImportCommand(run *runner, env *environment, out *printer) *cobra.Comman
 	ic := &importCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "import FILE...",
-		Short: "Bring in CSV, TSV, NDJSON, JSON or folders",
-		Long: `Import reads files, folders, or - for standard input. With --key each row becomes a JSON value. Without it a file
-holds keys and values, as export and range --json print them. Each file of a folder becomes a value, with its path as the key.
+		Short: "Import CSV, TSV, NDJSON, JSON or directories",
+		Long: `Import reads files, directories, or - for standard input. With --key, each row
+becomes a JSON value. Without it, a file must contain keys and values, as
+printed by export and range --json. Each file in a directory becomes a value,
+with its path as the key.
 
-All input is checked before the first write, and only what the ledger lacks is written. So the same command goes on
-after an interruption, and doubles nothing.`,
+All input is validated before the first write, and only data that the ledger
+does not already have is written. After an interruption, the same command
+therefore resumes without creating duplicates.`,
 		Example: `  printf 'id,item\n1,book\n2,pen\n' | scribe import - --key 'orders/{id}'
   scribe export orders/ | scribe import - --prefix copy/ --dry-run`,
 		Args: cobra.MinimumNArgs(1),
 	}
 	f := cmd.Flags()
-	f.Func("key", "`TEMPLATE` of the keys: {id} is a column or field, {#} the row's number, {#file} the file's name", func(text string) (err error) {
+	f.Func("key", "`TEMPLATE` for keys: {id} is a column or field, {#} the row number, {#file} the file name", func(text string) (err error) {
 		ic.opts.File.Key, err = bulk.ParseTemplate(text)
 		return err
 	})
-	f.StringVar(&ic.opts.Prefix, "prefix", "", "put this before every key")
-	f.StringVar((*string)(&ic.opts.Duplicates), "duplicates", "", "`WHICH` of several records with one key counts: first or last (default: stop)")
-	f.BoolVar(&ic.opts.KeepExisting, "keep-existing", false, "leave keys alone that have another value")
-	f.BoolVar(&ic.opts.DryRun, "dry-run", false, "check and count, and write nothing")
-	f.Func("encoding", "`NAME` of the encoding, such as windows-1252 (default: by the byte-order mark, else UTF-8)", func(name string) error {
+	f.StringVar(&ic.opts.Prefix, "prefix", "", "prepend this prefix to every key")
+	f.StringVar((*string)(&ic.opts.Duplicates), "duplicates", "", "`WHICH` record to keep if several have the same key: first or last (default fail)")
+	f.BoolVar(&ic.opts.KeepExisting, "keep-existing", false, "do not overwrite keys that have a different value")
+	f.BoolVar(&ic.opts.DryRun, "dry-run", false, "validate and count records without writing")
+	f.Func("encoding", "`NAME` of the text encoding, such as windows-1252 (default from the byte-order mark, or UTF-8)", func(name string) error {
 		ic.opts.File.Encoding = name
 		_, err := bulk.EncodingNamed(name)
 		return err
 	})
-	formatFlags(cmd, &ic.opts.File.Format, &ic.opts.File.Separator)
-	f.IntVar(&ic.opts.File.HeaderLine, "header-line", 0, "the `LINE` of a table's header (default: the first with the columns of --key)")
-	f.IntVar(&ic.opts.File.LastLine, "last-line", 0, "leave out a table's rows below this `LINE`")
-	f.StringSliceVar(&ic.opts.File.Columns, "columns", nil, "`NAMES` for a table without a header, or in place of those on --header-line")
-	f.BoolVar(&ic.opts.File.Pad, "pad", false, "fill short rows with empty cells")
-	f.BoolVar(&ic.opts.File.NoQuotes, "no-quotes", false, "take quotes in a table as plain text")
+	addFormatFlags(cmd, &ic.opts.File.Format, &ic.opts.File.Separator)
+	f.IntVar(&ic.opts.File.HeaderLine, "header-line", 0, "`LINE` number of a table's header (default the first line with the columns in --key)")
+	f.IntVar(&ic.opts.File.LastLine, "last-line", 0, "ignore a table's rows after this `LINE`")
+	f.StringSliceVar(&ic.opts.File.Columns, "columns", nil, "column `NAMES` for a table without a header, or to replace those on --header-line")
+	f.BoolVar(&ic.opts.File.Pad, "pad", false, "pad short rows with empty cells")
+	f.BoolVar(&ic.opts.File.NoQuotes, "no-quotes", false, "treat quotes in a table as ordinary characters")
 	return run.withClient(cmd, ic.run)
 }
 
 func (ic *importCmd) run(ctx context.Context, c *client.Client, args []string) error {
 	switch {
 	case ic.opts.Duplicates != "" && ic.opts.Duplicates != bulk.First && ic.opts.Duplicates != bulk.Last:
-		return &usageError{fmt.Sprintf("--duplicates is first or last, not %q", ic.opts.Duplicates)}
+		return &usageError{fmt.Sprintf("--duplicates must be first or last, not %q", ic.opts.Duplicates)}
 	case ic.opts.File.HeaderLine < 0 || ic.opts.File.LastLine < 0:
-		return &usageError{"lines count from 1"}
+		return &usageError{"line numbers start at 1"}
 	}
 	ic.opts.Stdin = ic.env.stdin
 	end := ic.out.observeBulk(&ic.opts.Observer)
@@ -103,38 +106,39 @@ func (ic *importCmd) printSummary(r bulk.Result, dry bool) error {
 	return p.Err
 }
 
-// formatFlags adds the flags that import and export share.
-func formatFlags(cmd *cobra.Command, format *bulk.Format, separator *byte) {
+// addFormatFlags adds the flags that import and export share.
+func addFormatFlags(cmd *cobra.Command, format *bulk.Format, separator *byte) {
 	set := func(name string) error {
 		named := bulk.FormatNamed(name)
 		if named == "" || *format != "" && *format != named {
-			return errors.New("the format is one of csv, tsv, ndjson and json")
+			return errors.New("the format must be exactly one of csv, tsv, ndjson and json")
 		}
 		*format = named
 		return nil
 	}
-	cmd.Flags().Func("format", "`FORMAT` of the file: csv, tsv, ndjson, or json for an array (default: by its name)", set)
+	cmd.Flags().Func("format", "file `FORMAT`: csv, tsv, ndjson, or json for an array (default from the file name)", set)
 	for _, name := range []string{"csv", "tsv"} {
-		cmd.Flags().BoolFunc(name, "short for --format "+name, func(text string) error {
+		cmd.Flags().BoolFunc(name, "shorthand for --format "+name, func(text string) error {
 			if on, err := strconv.ParseBool(text); !on {
 				return err
 			}
 			return set(name)
 		})
 	}
-	cmd.Flags().Func("separator", "the `CHARACTER` between a table's cells, or tab", func(text string) error {
+	cmd.Flags().Func("separator", "`CHARACTER` that separates a table's cells, or tab", func(text string) error {
 		if text == `\t` || strings.EqualFold(text, "tab") {
 			text = "\t"
 		}
 		if len(text) != 1 || text[0] > unicode.MaxASCII || strings.ContainsAny(text, "\"\r\n") {
-			return errors.New("a separator is one ASCII character, and no quote or line break")
+			return errors.New("the separator must be one ASCII character other than a quote or line break")
 		}
 		*separator = text[0]
 		return nil
 	})
 }
 
-// observe sends notes to standard error, with a bar for each stage on a terminal. It returns what takes the last bar away.
+// observeBulk prints o's notes to standard error and, on a terminal, shows a progress bar for each
+// stage. The returned function removes the last bar.
 func (pr *printer) observeBulk(o *bulk.Observer) (end func()) {
 	var move func(done, total int64)
 	current, finish := "", func() {}

@@ -20,9 +20,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// shelf is a folder in which a ledger of three segments was published, twice, and the command, which has no other file.
-type shelf struct {
-	*command
+// archiveFixture is a directory in which a ledger of three segments was published twice, with a CLI
+// that has no other files.
+type archiveFixture struct {
+	*testCLI
 	dir    string
 	url    string
 	store  objstore.Store
@@ -30,9 +31,9 @@ type shelf struct {
 	*archive.Published
 }
 
-func newShelf(t *testing.T) *shelf {
+func newArchiveFixture(t *testing.T) *archiveFixture {
 	t.Helper()
-	s := &shelf{command: &command{t: t, fs: vfs.NewMem()}, dir: t.TempDir()}
+	s := &archiveFixture{testCLI: &testCLI{t: t, fs: vfs.NewMem()}, dir: t.TempDir()}
 	s.url = "dir:" + s.dir
 	var err error
 	if s.store, err = objstore.NewDir(vfs.NewOS(), s.dir, objstore.DirOptions{}); err != nil {
@@ -53,10 +54,10 @@ func newShelf(t *testing.T) *shelf {
 	return s
 }
 
-// lines is the output of a command line by line, each one decoded.
-func (s *shelf) lines(args ...string) (kinds []string, docs []json.RawMessage) {
+// runJSON runs a command and decodes each line of its output.
+func (s *archiveFixture) runJSON(args ...string) (kinds []string, docs []json.RawMessage) {
 	s.t.Helper()
-	for _, line := range strings.Split(strings.TrimSpace(s.ok(append(args, "--json")...)), "\n") {
+	for _, line := range strings.Split(strings.TrimSpace(s.mustRun(append(args, "--json")...)), "\n") {
 		var doc struct{ Kind string }
 		if err := json.Unmarshal([]byte(line), &doc); err != nil {
 			s.t.Fatalf("%s: %v", line, err)
@@ -66,10 +67,10 @@ func (s *shelf) lines(args ...string) (kinds []string, docs []json.RawMessage) {
 	return kinds, docs
 }
 
-// TestInspectBucket: what is published is shown, with the figures of the ledger that published it and of the objects.
+// TestInspectBucket checks that the output matches the published ledger and its objects.
 func TestInspectBucket(t *testing.T) {
-	s := newShelf(t)
-	kinds, docs := s.lines("inspect", "--bucket", s.url)
+	s := newArchiveFixture(t)
+	kinds, docs := s.runJSON("inspect", "--bucket", s.url)
 	if !slices.Equal(kinds, []string{"archive", "manifest"}) {
 		t.Fatal(kinds)
 	}
@@ -98,17 +99,17 @@ func TestInspectBucket(t *testing.T) {
 		len(m.Members) != 1 || m.Members[0].RaftAddr != "127.0.0.1:9001" || len(m.Segments) != 3 {
 		t.Fatalf("%+v", m)
 	}
-	text := s.ok("inspect", "--bucket", s.url)
+	text := s.mustRun("inspect", "--bucket", s.url)
 	if !strings.Contains(text, "owner          nobody\n") {
 		t.Errorf("%s names an owner", text)
 	}
 	taken, err := archive.TakeOver(t.Context(), s.store, func(archive.Latest) string { return id })
 	must(t, err)
-	if owned := s.ok("inspect", "--bucket", s.url); taken.Version != 3 ||
+	if owned := s.mustRun("inspect", "--bucket", s.url); taken.Version != 3 ||
 		!strings.Contains(owned, fmt.Sprintf("owner          cluster %s, since version 3\n", id)) {
 		t.Errorf("%s lacks the owner", owned)
 	}
-	if _, docs := s.lines("inspect", "--bucket", s.url); !strings.Contains(string(docs[0]), `"cluster":"`+id+`","cluster_since":3`) {
+	if _, docs := s.runJSON("inspect", "--bucket", s.url); !strings.Contains(string(docs[0]), `"cluster":"`+id+`","cluster_since":3`) {
 		t.Errorf("%s lacks the owner", docs[0])
 	}
 	for _, want := range []string{
@@ -143,9 +144,10 @@ func TestInspectBucket(t *testing.T) {
 	}
 }
 
-// TestInspectBucketSegment: a segment in the store, by any of its names, shows what a file of the same bytes does.
+// TestInspectBucketSegment checks that a segment in the store, by any of its names, is shown like a
+// file with the same bytes.
 func TestInspectBucketSegment(t *testing.T) {
-	s := newShelf(t)
+	s := newArchiveFixture(t)
 	for i := range s.State.Segments {
 		g := &s.State.Segments[i]
 		id := tlog.SegmentID(g.FirstSeq, g.LastSeq)
@@ -160,15 +162,15 @@ func TestInspectBucketSegment(t *testing.T) {
 		f.Close()
 		object := fmt.Sprintf("object         %s, SHA-256 %s\n", g.Object.Name, g.Object.SHA256)
 		for _, flags := range [][]string{nil, {"--entries"}, {"--blocks"}, {"--entries", "--limit", "3"}, {"--key", "greeting"}} {
-			want := s.ok(append([]string{"inspect", file}, flags...)...)
-			_, wantDocs := s.lines(append([]string{"inspect", file}, flags...)...)
+			want := s.mustRun(append([]string{"inspect", file}, flags...)...)
+			_, wantDocs := s.runJSON(append([]string{"inspect", file}, flags...)...)
 			for _, name := range []string{id, g.Object.Name, path.Base(g.Object.Name), s.url + "/" + g.Object.Name} {
 				args := append([]string{"inspect", "--bucket", s.url, name}, flags...)
-				got := strings.Replace(s.ok(args...), object, "", 1)
+				got := strings.Replace(s.mustRun(args...), object, "", 1)
 				if got = strings.Replace(got, s.url+"/"+g.Object.Name, file, 1); got != want {
 					t.Errorf("%v:\n%s\nwant\n%s", args, got, want)
 				}
-				_, docs := s.lines(args...)
+				_, docs := s.runJSON(args...)
 				var doc inspect.SegmentJSON
 				if err := json.Unmarshal(docs[0], &doc); err != nil {
 					t.Fatal(err)
@@ -187,15 +189,15 @@ func TestInspectBucketSegment(t *testing.T) {
 			}
 		}
 	}
-	kinds, _ := s.lines("inspect", "--bucket", s.url, "--entries", "--limit", "2")
+	kinds, _ := s.runJSON("inspect", "--bucket", s.url, "--entries", "--limit", "2")
 	if got := strings.Join(kinds, " "); got != "archive manifest"+strings.Repeat(" segment entry entry", 3) {
 		t.Error(got)
 	}
 }
 
-// TestInspectBucketDamaged: damage is met where it is read, named, and passed over.
-func TestInspectBucketDamaged(t *testing.T) {
-	s := newShelf(t)
+// TestInspectBucketCorrupt checks that corruption is reported where it is read, and then skipped.
+func TestInspectBucketCorrupt(t *testing.T) {
+	s := newArchiveFixture(t)
 	g := s.State.Segments[0]
 	name := filepath.Join(s.dir, g.Object.Name)
 	good, err := os.ReadFile(name)
@@ -208,7 +210,7 @@ func TestInspectBucketDamaged(t *testing.T) {
 	flipped := slices.Clone(good)
 	flipped[100] ^= 4 // within the first block
 	change(name, flipped)
-	s.ok("inspect", "--bucket", s.url, g.Object.Name) // which needs no block
+	s.mustRun("inspect", "--bucket", s.url, g.Object.Name) // reads no data block
 	code, out, stderr := s.run("inspect", "--bucket", s.url, "--entries")
 	if code != exitFailure || strings.Count(out, "DAMAGE") != 1 || !strings.Contains(out, "DAMAGE  "+s.url+"/"+g.Object.Name) ||
 		!strings.Contains(out, "lost: the entries at ordinals 0 to ") || !strings.Contains(stderr, "1 damage;") ||
@@ -220,7 +222,7 @@ func TestInspectBucketDamaged(t *testing.T) {
 	if code != exitFailure || !strings.Contains(out, "missing") || !strings.Contains(stderr, "1 damage;") {
 		t.Errorf("without its object: exit %d, %s, %s", code, out, stderr)
 	}
-	// The segment of other entries in its place.
+	// Replace the object with a different segment.
 	other, err := os.ReadFile(filepath.Join(s.dir, s.State.Segments[1].Object.Name))
 	must(t, err)
 	must(t, os.WriteFile(name, other, 0o600))
@@ -233,8 +235,8 @@ func TestInspectBucketDamaged(t *testing.T) {
 	}
 }
 
-func TestInspectBucketRefuses(t *testing.T) {
-	s := newShelf(t)
+func TestInspectBucketRejects(t *testing.T) {
+	s := newArchiveFixture(t)
 	empty := t.TempDir()
 	for what, c := range map[string]struct {
 		args string
@@ -242,8 +244,8 @@ func TestInspectBucketRefuses(t *testing.T) {
 		says string
 	}{
 		"nothing":        {"", exitUsage, "--bucket"},
-		"no bucket":      {"--bucket dir:" + s.dir + "/nowhere", exitFailure, "no such bucket; name another"},
-		"not published":  {"--bucket dir:" + empty, exitFailure, "has no object latest; name another bucket, or have scribe tier"},
+		"no bucket":      {"--bucket dir:" + s.dir + "/nowhere", exitFailure, "no such bucket; specify another"},
+		"not published":  {"--bucket dir:" + empty, exitFailure, "has no object latest; specify another bucket, or run scribe tier"},
 		"no segment":     {"--bucket " + s.url + " 0000000000000000-0000000000000001", exitFailure, "0000000000000001: the archive " + s.url + " names no such segment"},
 		"not a bucket":   {"--bucket gs://b", exitUsage, "gs://b"},
 		"the log's part": {"--bucket " + s.url + " --records", exitUsage, "--records"},

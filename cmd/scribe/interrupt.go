@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// How long a command has to end by itself after a signal. It gets a moment after a second one too, as timeout(1) sends two at once.
+// How long a command has to exit after a signal. It also gets a short time after a second signal,
+// because timeout(1) sends two in quick succession.
 const (
 	firstSignalGrace  = 5 * time.Second
 	secondSignalGrace = 500 * time.Millisecond
@@ -17,9 +18,10 @@ const (
 
 var errInterrupted = errors.New("interrupted while waiting for input")
 
-// supervise returns the exit status of run, whose context a signal ends. It gives up on a run that is stuck where no context reaches,
-// such as in a write to a pipe that nobody reads.
-func supervise(signals <-chan os.Signal, stderr io.Writer, run func(context.Context) int) int {
+// superviseCommand calls run with a context that a signal cancels, and returns its exit status. It
+// abandons a run that is blocked where the context has no effect, such as in a write to a pipe that
+// is not being read.
+func superviseCommand(signals <-chan os.Signal, stderr io.Writer, run func(context.Context) int) int {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	ended := make(chan int, 1)
@@ -36,16 +38,18 @@ func supervise(signals <-chan os.Signal, stderr io.Writer, run func(context.Cont
 				overdue, signals = time.After(secondSignalGrace), nil
 			}
 		case <-overdue:
-			soon, end := context.WithTimeout(context.Background(), secondSignalGrace) // standard error may be that pipe
+			// standard error may be the blocked pipe
+			soon, end := context.WithTimeout(context.Background(), secondSignalGrace)
 			defer end()
-			_, _ = await(soon.Done(), func() (int, error) { return fmt.Fprintln(stderr, "scribe: interrupted before the command had ended") })
+			_, _ = readInterruptibly(soon.Done(), func() (int, error) { return fmt.Fprintln(stderr, "scribe: interrupted before the command finished") })
 			return exitFailure
 		}
 	}
 }
 
-// await returns what read does, or errInterrupted. A read of a terminal or a pipe cannot be called off, so it is left to end with the process.
-func await[T any](interrupted <-chan struct{}, read func() (T, error)) (T, error) {
+// readInterruptibly returns the result of read, or errInterrupted. A read from a terminal or pipe
+// cannot be canceled, so it is left to end with the process.
+func readInterruptibly[T any](interrupted <-chan struct{}, read func() (T, error)) (T, error) {
 	var value, none T
 	done := make(chan error, 1)
 	go func() {

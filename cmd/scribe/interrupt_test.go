@@ -14,11 +14,12 @@ import (
 	"time"
 )
 
-// TestWaitsForInputEnd: the signal comes once the command has opened a pipe that gives nothing.
-func TestWaitsForInputEnd(t *testing.T) {
+// TestInterruptEndsWaitForInput sends the signal after the command has opened a pipe that delivers
+// no data.
+func TestInterruptEndsWaitForInput(t *testing.T) {
 	for _, line := range []string{"put a -", "put a", "put a @PIPE", "batch", "batch PIPE", "import -", "import PIPE", "get a --key-from -",
 		"get a --key-from PIPE", "verify a --value -", "verify a --key PIPE", "verify a --policy PIPE"} {
-		l, c := newCommand(t)
+		l, c := newTestCLI(t)
 		pipe := filepath.Join(t.TempDir(), "pipe")
 		if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 			t.Fatal(err)
@@ -40,7 +41,7 @@ func TestWaitsForInputEnd(t *testing.T) {
 	}
 }
 
-// namedPipe is opened when it is read.
+// namedPipe is a reader that opens the pipe when it is read.
 type namedPipe string
 
 func (p namedPipe) Read(b []byte) (int, error) {
@@ -52,7 +53,7 @@ func (p namedPipe) Read(b []byte) (int, error) {
 	return f.Read(b)
 }
 
-func TestSignalsEndWhatIsStuck(t *testing.T) {
+func TestSignalsEndBlockedCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		signals := make(chan os.Signal, 2)
 		for n, grace := range map[int]time.Duration{1: firstSignalGrace, 2: secondSignalGrace} {
@@ -62,14 +63,14 @@ func TestSignalsEndWhatIsStuck(t *testing.T) {
 			unread, stderr := io.Pipe()
 			defer unread.Close()
 			began := time.Now()
-			code := supervise(signals, stderr, func(context.Context) int { <-t.Context().Done(); return exitOK })
+			code := superviseCommand(signals, stderr, func(context.Context) int { <-t.Context().Done(); return exitOK })
 			if code != exitFailure || time.Since(began) != grace+secondSignalGrace {
 				t.Errorf("%d signals: exit %d after %v", n, code, time.Since(began))
 			}
 		}
 		signals <- os.Interrupt
-		if code := supervise(signals, io.Discard, func(ctx context.Context) int { <-ctx.Done(); return exitDamage }); code != exitDamage {
-			t.Errorf("a command that ends by itself: exit %d", code)
+		if code := superviseCommand(signals, io.Discard, func(ctx context.Context) int { <-ctx.Done(); return exitCorrupt }); code != exitCorrupt {
+			t.Errorf("a command that exits on its own: exit %d", code)
 		}
 	})
 }

@@ -12,70 +12,72 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-// destination is where a new key goes.
-type destination struct {
+// keyDestination is where the secret of a new access key is written.
+type keyDestination struct {
 	file     string // empty for standard output
-	replaces bool   // the file may be there: it has the key before this one
+	replaces bool   // the file may already exist, holding the previous secret
 }
 
-func (d *destination) flag(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&d.file, "to", "", "write the key to `FILE`, which only you can read, and do not print it")
+func (d *keyDestination) addFlag(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&d.file, "to", "", "write the access key to `FILE`, readable only by you, instead of printing it")
 }
 
-// pending is where the key stands until the ledger has taken it.
-func (d *destination) pending() string { return d.file + ".new" }
+// pendingFile returns the file that holds the secret until the ledger has accepted it.
+func (d *keyDestination) pendingFile() string { return d.file + ".new" }
 
-// handOut draws a secret, has the ledger take it, and gives it to whoever runs the command. Nobody else has it, and the first key of a
-// ledger closes it for good: so it is written down before the ledger is asked, and given out unless the ledger has surely refused it.
-func issueKey(env *environment, out *printer, to destination, ask func(secret string) (key client.AccessKey, rights string, err error)) error {
+// issueKey generates a secret, registers it with the ledger by calling register, and delivers it to
+// the user. There is no other copy, and a ledger's first access key protects it permanently. The
+// secret is therefore saved before the request is sent, and is delivered unless the ledger
+// definitely rejected it.
+func issueKey(env *environment, out *printer, to keyDestination, register func(secret string) (key client.AccessKey, rights string, err error)) error {
 	secret := client.DrawSecret()
 	if to.file != "" {
-		if err := isFree(to.file); err != nil && !to.replaces {
+		if err := checkNotExists(to.file); err != nil && !to.replaces {
 			return err
 		}
-		if isFree(to.pending()) != nil { // it may hold the only key of the ledger
-			return fmt.Errorf("%s holds the key of an earlier attempt, which the ledger may have taken; if scribe key list works with it, "+
-				"rename the file and use it, else remove it", humanize.Key(to.pending()))
+		if checkNotExists(to.pendingFile()) != nil { // it may hold the ledger's only access key
+			return fmt.Errorf("%s holds the access key from an earlier attempt, which the ledger may have accepted; if "+
+				"scribe key list works with it, rename the file and use it, otherwise remove it", humanize.Key(to.pendingFile()))
 		}
-		if err := env.writeSecret(to.pending(), secret); err != nil {
+		if err := env.writeSecret(to.pendingFile(), secret); err != nil {
 			return err
 		}
 	}
-	k, rights, err := ask(secret)
+	k, rights, err := register(secret)
 	unknown := errors.As(err, new(*client.OutcomeUnknownError))
 	switch {
 	case err != nil && !unknown:
 		if to.file != "" {
-			err = errors.Join(err, env.fs.Remove(to.pending()))
+			err = errors.Join(err, env.fs.Remove(to.pendingFile()))
 		}
 		return err
 	case unknown && to.file != "":
-		return fmt.Errorf("%w; if scribe key list works with the key in %s, it was made", err, humanize.Key(to.pending()))
+		return fmt.Errorf("%w; if scribe key list works with the access key in %s, the key was created", err, humanize.Key(to.pendingFile()))
 	case unknown:
 		if _, printed := fmt.Fprintln(out.stdout, secret); printed != nil {
 			return errors.Join(err, printed)
 		}
-		return fmt.Errorf("%w; if scribe key list works with the key that was printed, it was made", err)
+		return fmt.Errorf("%w; if scribe key list works with the printed access key, the key was created", err)
 	case to.file != "":
-		if err := env.fs.Rename(to.pending(), to.file); err != nil {
-			return fmt.Errorf("%w: the key is in %s", err, humanize.Key(to.pending()))
+		if err := env.fs.Rename(to.pendingFile(), to.file); err != nil {
+			return fmt.Errorf("%w: the access key is in %s", err, humanize.Key(to.pendingFile()))
 		}
 		return out.printResult(struct {
 			client.AccessKey
 			File string `json:"key_file"`
 		}{k, to.file}, "%s: %s; the key is in %s", k.Name, rights, humanize.Key(to.file))
 	}
-	if err := out.printNewKey(k, rights, secret); err != nil { // a full disk, or a pipe that nobody reads
+	if err := out.printNewKey(k, rights, secret); err != nil { // for example, a full disk or a closed pipe
 		file := k.Name + ".key"
-		if isFree(file) == nil && env.writeSecret(file, secret) == nil {
-			return fmt.Errorf("%w; the key is in %s instead", err, humanize.Key(file))
+		if checkNotExists(file) == nil && env.writeSecret(file, secret) == nil {
+			return fmt.Errorf("%w; the access key was written to %s instead", err, humanize.Key(file))
 		}
-		return fmt.Errorf("%w: the key is there, and is lost: rotate it, or revoke it", err)
+		return fmt.Errorf("%w: the access key was created, but its secret is lost; rotate or revoke it", err)
 	}
 	return nil
 }
 
-// show prints a key: alone, for scripts, or with what it is for.
+// printNewKey prints a secret, on its own for scripts or with its permissions on a terminal.
 func (pr *printer) printNewKey(k client.AccessKey, rights, secret string) error {
 	switch {
 	case pr.json:
@@ -89,20 +91,20 @@ func (pr *printer) printNewKey(k client.AccessKey, rights, secret string) error 
 	return pr.printResult(nil, "%s", secret)
 }
 
-// isFree refuses a name that a file has: it may hold another key.
-func isFree(name string) error {
+// checkNotExists returns an error if the file exists, because it may hold another key.
+func checkNotExists(name string) error {
 	if _, err := os.Lstat(name); err == nil {
-		return fmt.Errorf("%s is there already: name another file, or remove it", humanize.Key(name))
+		return fmt.Errorf("%s already exists; specify another file, or remove it", humanize.Key(name))
 	}
 	return nil
 }
 
-// keep writes a secret to a new file.
+// writeSecret writes a secret to a new file.
 func (env *environment) writeSecret(name, secret string) error {
 	err := writeFile(env.fs, name, []byte(secret+"\n"))
 	var path *fs.PathError
 	if errors.As(err, &path) {
-		return fmt.Errorf("cannot keep the key in %s: %w", humanize.Key(name), path.Err)
+		return fmt.Errorf("cannot save the key to %s: %w", humanize.Key(name), path.Err)
 	}
 	return err
 }

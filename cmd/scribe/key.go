@@ -18,15 +18,22 @@ import (
 func newKeyCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "key",
-		Short: "Make, list, rotate and revoke the keys of the ledger",
-		Long: `Key changes who may use the ledger. A ledger is open to everyone who reaches it until its first key is made, one with the role
-admin. From then on every request takes a key, on all nodes, and for good. Keep two admin keys in different places: without one nobody makes
-keys any more.
+		Short: "Create, list, rotate and revoke access keys",
+		Long: `Key manages access to the ledger. A ledger is open to anyone who can reach it
+until its first access key is created, which must have the admin role. From then
+on, every request to any node requires an access key, permanently. Keep two
+admin keys in separate places: without one, no more keys can be created.
 
-Roles: a reader reads, a writer writes too, an auditor sees proofs and entries without their values; all three below their prefixes. An
-operator sees metrics and changes the members, and sees no data. An admin does all of that and makes keys.
+Roles:
+  reader    reads
+  writer    reads and writes
+  auditor   reads proofs and entries, but not values
+  operator  reads metrics and changes the membership, but cannot read data
+  admin     does all of the above, and manages access keys
+The first three roles can be restricted to key prefixes.
 
-A command shows its key by --key-from FILE, $` + keyFromEnv + `, $` + keyEnv + ` or scribe login.`,
+Commands get their access key from --key-from FILE, $` + keyFromEnv + `, $` + keyEnv + `
+or scribe login.`,
 		Example: `  scribe key add alice --role admin --to alice.key
   scribe key add orders --role writer --prefix orders/ --expires 90d
   scribe key list`,
@@ -48,9 +55,11 @@ func newKeyNewCommand(env *environment, out *printer, exit *exitPolicy) *cobra.C
 	kc := &keyNewCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "new FILE",
-		Short: "Write a key to a file, for nodes that protect their ledger with it",
-		Long: `New makes up a key and writes it to a file that only you can read. No ledger is asked, and none knows it yet: name the file in
-access.admin_key_file of the nodes, or --admin-key-file, and it becomes the first key of their ledger, with the name and the role admin.`,
+		Short: "Generate an admin key file for protecting a new ledger",
+		Long: `New generates an access key and writes it to a file that only you can read. It
+does not contact a ledger. Pass the file to the nodes in access.admin_key_file
+or --admin-key-file, and it becomes their ledger's first access key, with the
+name and role admin.`,
 		Example: `  scribe key new admin.key
   scribe-node --admin-key-file admin.key`,
 		Args: cobra.ExactArgs(1),
@@ -61,7 +70,7 @@ access.admin_key_file of the nodes, or --admin-key-file, and it becomes the firs
 
 func (kc *keyNewCmd) run(_ *cobra.Command, args []string) error {
 	kc.exit.started = true
-	if err := isFree(args[0]); err != nil {
+	if err := checkNotExists(args[0]); err != nil {
 		return err
 	}
 	if err := kc.env.writeSecret(args[0], client.DrawSecret()); err != nil {
@@ -79,39 +88,42 @@ type keyAddCmd struct {
 
 	key     client.NewAccessKey
 	expires string
-	to      destination
+	to      keyDestination
 }
 
 func newKeyAddCommand(run *runner, env *environment, out *printer) *cobra.Command {
 	kc := &keyAddCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "add NAME",
-		Short: "Make a key, and print it once",
-		Long: `Add makes a key and prints it, on standard output alone. It is shown this once: the ledger keeps only its hash. With --to it goes
-to a file of mode 0600 instead, before the ledger is asked, so that it cannot be lost.
+		Short: "Create an access key and print it once",
+		Long: `Add creates an access key and prints only its secret to standard output. The
+secret cannot be shown again, because the ledger stores only its hash. With
+--to, the secret is instead written to a file with mode 0600 before the request
+is sent, so that it cannot be lost.
 
-The first key of a ledger protects it, for good. It has the role admin, no prefix and no end.`,
+The first access key protects the ledger permanently. It must have the admin
+role, no prefix and no expiry.`,
 		Example: `  scribe key add alice --role admin --to alice.key
   scribe key add orders --role writer --prefix orders/ --prefix invoices/ --expires 90d
   scribe key add reports --role reader --certificate`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVar(&kc.key.Role, "role", "", "what it is for: reader, writer, auditor, operator or admin")
-	cmd.Flags().StringArrayVar(&kc.key.Prefixes, "prefix", nil, "only what lies below this `PREFIX`; may be repeated (default the whole ledger)")
-	cmd.Flags().StringVar(&kc.expires, "expires", "", "when it ends: after `TIME`, such as 90d or 12h, or on a day, such as 2027-01-31 (default never)")
-	cmd.Flags().BoolVar(&kc.key.Certificate, "certificate", false, "there is no key to show: a client certificate with the common name NAME stands for it")
+	cmd.Flags().StringVar(&kc.key.Role, "role", "", "role of the key: reader, writer, auditor, operator or admin")
+	cmd.Flags().StringArrayVar(&kc.key.Prefixes, "prefix", nil, "restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
+	cmd.Flags().StringVar(&kc.expires, "expires", "", "expiry `TIME`: a duration such as 90d or 12h, or a date such as 2027-01-31 (default never)")
+	cmd.Flags().BoolVar(&kc.key.Certificate, "certificate", false, "authenticate by a client certificate with the common name NAME instead of a secret")
 	cmd.Flags().StringVar(&kc.key.ReservedPrefix, "reserved-prefix", "",
-		"of the first key: the `PREFIX` below which only the ledger itself writes, its keys and audit trail (default "+access.DefaultPrefix+")")
-	kc.to.flag(cmd)
+		"for the first access key, the `PREFIX` reserved for the ledger's access keys and audit trail (default "+access.DefaultPrefix+")")
+	kc.to.addFlag(cmd)
 	return run.withClient(cmd, kc.run)
 }
 
 func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
 	kc.key.Name = args[0]
 	if kc.key.Role == "" {
-		return &usageError{"add needs --role: reader, writer, auditor, operator or admin"}
+		return &usageError{"add requires --role: reader, writer, auditor, operator or admin"}
 	}
-	if kc.key.Expires, err = endOf(kc.expires, time.Now()); err != nil {
+	if kc.key.Expires, err = parseExpiry(kc.expires, time.Now()); err != nil {
 		return err
 	}
 	if kc.key.Certificate {
@@ -119,12 +131,12 @@ func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (
 		if err != nil {
 			return err
 		}
-		return kc.out.printResult(made, "%s: certificates with this common name are let in as %s", made.Name, rights(made))
+		return kc.out.printResult(made, "%s: certificates with this common name are let in as %s", made.Name, describePermissions(made))
 	}
 	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		kc.key.Secret = secret
 		made, err := c.AddKey(ctx, kc.key)
-		return made, rights(made), err
+		return made, describePermissions(made), err
 	})
 }
 
@@ -134,7 +146,7 @@ type keyRotateCmd struct {
 	out *printer
 
 	overlap string
-	to      destination
+	to      keyDestination
 }
 
 func newKeyRotateCommand(run *runner, env *environment, out *printer) *cobra.Command {
@@ -142,15 +154,16 @@ func newKeyRotateCommand(run *runner, env *environment, out *printer) *cobra.Com
 	kc.to.replaces = true
 	cmd := &cobra.Command{
 		Use:   "rotate NAME",
-		Short: "Give a key a new secret, and print it once",
-		Long: `Rotate prints a new key of the same name, role and prefixes. The one before it goes on for the overlap, in which its users change to
-the new one.`,
+		Short: "Replace the secret of an access key and print it once",
+		Long: `Rotate prints a new secret for the access key, which keeps its name, role and
+prefixes. The previous secret stays valid for the overlap period, so that its
+users can switch.`,
 		Example: `  scribe key rotate orders
   scribe key rotate orders --overlap 0s --to orders.key`,
 		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&kc.overlap, "overlap", "24h", overlapUsage)
-	kc.to.flag(cmd)
+	kc.to.addFlag(cmd)
 	return run.withClient(cmd, kc.run)
 }
 
@@ -161,16 +174,16 @@ func (kc *keyRotateCmd) run(ctx context.Context, c *client.Client, args []string
 	}
 	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		r, err := c.RotateKey(ctx, args[0], secret, wait)
-		return r.AccessKey, rights(r.AccessKey) + "; the one before ends " + when(r.PreviousExpires, "now"), err
+		return r.AccessKey, describePermissions(r.AccessKey) + "; the one before ends " + formatTime(r.PreviousExpires, "now"), err
 	})
 }
 
-const overlapUsage = "how long the key before it goes on: a `TIME` such as 7d or 12h; 0s ends it at once"
+const overlapUsage = "`TIME` for which the previous key stays valid, such as 7d or 12h; 0s ends it immediately"
 
 func parseOverlap(text string) (time.Duration, error) {
 	overlap, ok := parseDays(text)
 	if !ok || overlap < 0 {
-		return 0, &usageError{"--overlap takes a time such as 7d, 12h or 0s, not " + strconv.Quote(text)}
+		return 0, &usageError{"--overlap must be a duration such as 7d, 12h or 0s, not " + strconv.Quote(text)}
 	}
 	return overlap, nil
 }
@@ -183,9 +196,10 @@ type keyRevokeCmd struct {
 func newKeyRevokeCommand(run *runner, out *printer) *cobra.Command {
 	kc := &keyRevokeCmd{out: out}
 	cmd := &cobra.Command{
-		Use:     "revoke NAME",
-		Short:   "End a key at once",
-		Long:    `Revoke ends a key, with all secrets that it has. Every node that hears the leader refuses it within a second.`,
+		Use:   "revoke NAME",
+		Short: "Revoke an access key immediately",
+		Long: `Revoke invalidates an access key and all of its secrets. Every node that is in
+contact with the leader rejects it within a second.`,
 		Example: `  scribe key revoke orders`,
 		Args:    cobra.ExactArgs(1),
 	}
@@ -210,8 +224,9 @@ func newKeyListCommand(run *runner, out *printer) *cobra.Command {
 	kc := &keyListCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the keys of the ledger",
-		Long:  `List shows the names of all keys and what they are for. What opens the ledger is not kept, and so not shown.`,
+		Short: "List the access keys",
+		Long: `List shows the name and permissions of every access key. Secrets are not stored,
+so they cannot be shown.`,
 		Example: `  scribe key list
   scribe key list --json`,
 		Args: cobra.NoArgs,
@@ -235,13 +250,13 @@ func (kc *keyListCmd) run(ctx context.Context, c *client.Client, _ []string) err
 	w := tabwriter.NewWriter(kc.out.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NAME\tROLE\tPREFIXES\tEXPIRES\tCERTIFICATE")
 	for _, k := range keys {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", humanize.Key(k.Name), humanize.Key(k.Role), prefixes(k), when(k.Expires, "never"), yesNo(k.Certificate))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", humanize.Key(k.Name), humanize.Key(k.Role), formatPrefixes(k), formatTime(k.Expires, "never"), yesNo(k.Certificate))
 	}
 	return w.Flush()
 }
 
-// prefixes are those of a key, on one line.
-func prefixes(k client.AccessKey) string {
+// formatPrefixes returns the prefixes of k on one line.
+func formatPrefixes(k client.AccessKey) string {
 	all := make([]string, len(k.Prefixes))
 	for i, p := range k.Prefixes {
 		all[i] = humanize.Key(p)
@@ -249,27 +264,27 @@ func prefixes(k client.AccessKey) string {
 	return humanize.OrDash(strings.Join(all, " "))
 }
 
-// rights says what a key is for.
-func rights(k client.AccessKey) string {
+// describePermissions returns the role, prefixes and expiry of k.
+func describePermissions(k client.AccessKey) string {
 	text := humanize.Key(k.Role) + " of the whole ledger"
 	if len(k.Prefixes) > 0 {
-		text = humanize.Key(k.Role) + " of " + prefixes(k)
+		text = humanize.Key(k.Role) + " of " + formatPrefixes(k)
 	}
 	if !k.Expires.IsZero() {
-		text += ", until " + when(k.Expires, "")
+		text += ", until " + formatTime(k.Expires, "")
 	}
 	return text
 }
 
-func when(t time.Time, zero string) string {
+func formatTime(t time.Time, zero string) string {
 	if t.IsZero() {
 		return zero
 	}
 	return t.UTC().Format(time.RFC3339)
 }
 
-// endOf is when a key ends: after a time, or on a day.
-func endOf(text string, now time.Time) (time.Time, error) {
+// parseExpiry parses an expiry, which is either a duration from now or a date.
+func parseExpiry(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
@@ -281,10 +296,10 @@ func endOf(text string, now time.Time) (time.Time, error) {
 			return t.UTC(), nil
 		}
 	}
-	return time.Time{}, &usageError{"--expires takes a time such as 90d or 12h, or a day such as 2027-01-31, not " + strconv.Quote(text)}
+	return time.Time{}, &usageError{"--expires must be a duration such as 90d or 12h, or a date such as 2027-01-31, not " + strconv.Quote(text)}
 }
 
-// parseDays reads a duration that may be in days.
+// parseDays parses a duration, and also accepts a number of days such as 7d.
 func parseDays(text string) (time.Duration, bool) {
 	if number, ok := strings.CutSuffix(text, "d"); ok {
 		days, err := strconv.Atoi(number)

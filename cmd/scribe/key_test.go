@@ -16,17 +16,18 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// guarded is a server that takes keys, by the rules of package access. Its first one is made with -role admin.
-type guarded struct {
-	t       *testing.T
-	table   *access.Table
-	seq     uint64
-	asked   int
-	refuses string // 409 with this detail for every change; empty to make it
-	cut     bool   // changes are made, and their answers lost
+// protectedServer requires access keys, using package access. Its first access key must have the
+// admin role.
+type protectedServer struct {
+	t             *testing.T
+	table         *access.Table
+	seq           uint64
+	asked         int
+	rejection     string // if set, every change fails with 409 and this detail
+	dropResponses bool   // apply changes, but drop their responses
 }
 
-func (g *guarded) apply(c access.Change, err error) error {
+func (g *protectedServer) apply(c access.Change, err error) error {
 	if err == nil {
 		g.seq++
 		g.table = g.table.With(c.Prefix, g.seq, c.Key, c.Value)
@@ -34,7 +35,7 @@ func (g *guarded) apply(c access.Change, err error) error {
 	return err
 }
 
-func (g *guarded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (g *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g.asked++
 	problem := func(status int, code, detail string) {
 		w.Header().Set("Content-Type", "application/problem+json")
@@ -59,8 +60,8 @@ func (g *guarded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var err error
 	answer := any(struct{}{})
 	switch {
-	case g.refuses != "":
-		problem(http.StatusConflict, "access_key_conflict", g.refuses)
+	case g.rejection != "":
+		problem(http.StatusConflict, "access_key_conflict", g.rejection)
 		return
 	case r.URL.Path == "/":
 	case r.Method == http.MethodGet:
@@ -86,28 +87,29 @@ func (g *guarded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		problem(http.StatusConflict, "access_key_conflict", err.Error())
 		return
 	}
-	if g.cut && r.Method != http.MethodGet {
+	if g.dropResponses && r.Method != http.MethodGet {
 		panic(http.ErrAbortHandler)
 	}
 	_ = json.NewEncoder(w).Encode(answer)
 }
 
-func newGuarded(t *testing.T) (*guarded, *command) {
-	g := &guarded{t: t}
+func newProtectedServer(t *testing.T) (*protectedServer, *testCLI) {
+	g := &protectedServer{t: t}
 	server := httptest.NewServer(g)
 	t.Cleanup(server.Close)
-	return g, &command{t: t, env: map[string]string{endpointEnv: server.URL}, fs: vfs.NewOS(),
+	return g, &testCLI{t: t, env: map[string]string{endpointEnv: server.URL}, fs: vfs.NewOS(),
 		login: filepath.Join(t.TempDir(), "config", "scribe", "login.json")}
 }
 
-// TestKeys goes through the life of keys: each is handed out once, and opens the ledger as long as it should.
+// TestKeys covers the lifecycle of access keys: each secret is printed once, and is valid for as
+// long as it should be.
 func TestKeys(t *testing.T) {
-	g, c := newGuarded(t)
-	if out := c.ok("key", "list"); !strings.Contains(out, "open to everyone") {
+	g, c := newProtectedServer(t)
+	if out := c.mustRun("key", "list"); !strings.Contains(out, "open to everyone") {
 		t.Errorf("%q", out)
 	}
 	admin := filepath.Join(t.TempDir(), "alice.key")
-	if out := c.ok("key", "add", "alice", "--role", "admin", "--to", admin); strings.Contains(out, "scribe_") || !strings.Contains(out, admin) {
+	if out := c.mustRun("key", "add", "alice", "--role", "admin", "--to", admin); strings.Contains(out, "scribe_") || !strings.Contains(out, admin) {
 		t.Errorf("%q", out)
 	}
 	if info, err := os.Stat(admin); err != nil || info.Mode().Perm() != 0o600 {
@@ -117,7 +119,7 @@ func TestKeys(t *testing.T) {
 		t.Errorf("without a key: %d, %s", code, errs)
 	}
 	c.env[keyFromEnv] = admin
-	orders := c.ok("key", "add", "orders", "--role", "writer", "--prefix", "orders/", "--expires", "90d")
+	orders := c.mustRun("key", "add", "orders", "--role", "writer", "--prefix", "orders/", "--expires", "90d")
 	if _, err := access.HashSecret(orders); err != nil || strings.Count(orders, "\n") != 1 {
 		t.Errorf("printed %q: %v", orders, err)
 	}
@@ -125,11 +127,11 @@ func TestKeys(t *testing.T) {
 	if left := time.Until(ends); left > 90*day || left < 90*day-time.Hour {
 		t.Errorf("expires %v", ends)
 	}
-	if out := c.ok("key", "list"); !strings.Contains(out, "orders  writer  orders/") || strings.Contains(out, "scribe_") {
+	if out := c.mustRun("key", "list"); !strings.Contains(out, "orders  writer  orders/") || strings.Contains(out, "scribe_") {
 		t.Errorf("%s", out)
 	}
 	c.terminal = true
-	next := c.ok("key", "rotate", "orders", "--overlap", "1h")
+	next := c.mustRun("key", "rotate", "orders", "--overlap", "1h")
 	if !strings.Contains(next, "the one before ends 20") || !strings.Contains(next, "\nscribe_") {
 		t.Errorf("%q", next)
 	}
@@ -139,24 +141,24 @@ func TestKeys(t *testing.T) {
 			t.Errorf("after a rotation: %v", err)
 		}
 	}
-	c.ok("key", "rotate", "alice", "--overlap", "0s", "--to", admin)
-	c.ok("key", "add", "reports", "--role", "reader", "--certificate")
-	if out := c.ok("key", "revoke", "orders", "--json"); out != `{"revoked":"orders"}`+"\n" {
+	c.mustRun("key", "rotate", "alice", "--overlap", "0s", "--to", admin)
+	c.mustRun("key", "add", "reports", "--role", "reader", "--certificate")
+	if out := c.mustRun("key", "revoke", "orders", "--json"); out != `{"revoked":"orders"}`+"\n" {
 		t.Errorf("%q", out)
 	}
 	if keys := g.table.Keys(); len(keys) != 2 || !keys[1].Certificate || len(keys[1].Secrets) > 0 {
 		t.Errorf("%+v", keys)
 	}
 	if _, err := g.table.Authenticate(orders, time.Now()); err == nil {
-		t.Error("a revoked key opens the ledger")
+		t.Error("a revoked access key is still accepted")
 	}
 }
 
-// TestNewKey: a key for a node is written without a server.
+// TestNewKey checks that an admin key file is generated without a server.
 func TestNewKey(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "admin.key")
-	c := &command{t: t, fs: vfs.NewOS()}
-	if out := c.ok("key", "new", file); strings.Contains(out, "scribe_") {
+	c := &testCLI{t: t, fs: vfs.NewOS()}
+	if out := c.mustRun("key", "new", file); strings.Contains(out, "scribe_") {
 		t.Errorf("%q", out)
 	}
 	if key, err := client.ReadKey(file); err != nil || !strings.HasPrefix(key, "scribe_") {
@@ -164,9 +166,9 @@ func TestNewKey(t *testing.T) {
 	}
 }
 
-// TestKeyMistakes: each is one line, and leaves no file behind.
-func TestKeyMistakes(t *testing.T) {
-	g, c := newGuarded(t)
+// TestKeyErrors checks that each error is one line and leaves no file behind.
+func TestKeyErrors(t *testing.T) {
+	g, c := newProtectedServer(t)
 	dir := t.TempDir()
 	taken, loose := filepath.Join(dir, "taken"), filepath.Join(dir, "loose")
 	for _, name := range []string{taken, loose} {
@@ -177,7 +179,7 @@ func TestKeyMistakes(t *testing.T) {
 	if err := os.Chmod(loose, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	g.refuses = "there is a key of this name already"
+	g.rejection = "there is a key of this name already"
 	for _, tc := range []struct {
 		args string
 		code int
@@ -186,12 +188,12 @@ func TestKeyMistakes(t *testing.T) {
 		{"add x", exitUsage, "--role"},
 		{"add x --role writer --expires soon", exitUsage, "2027-01-31"},
 		{"add x --role writer --expires -3h", exitUsage, "90d"},
-		{"add x --role writer --to " + taken, exitFailure, "there already"},
-		{"add x --role writer --to " + dir + "/none/x", exitFailure, "cannot keep the key"},
-		{"add x --role writer --to " + dir + "/new", exitFailure, g.refuses},
+		{"add x --role writer --to " + taken, exitFailure, "already exists"},
+		{"add x --role writer --to " + dir + "/none/x", exitFailure, "cannot save the key"},
+		{"add x --role writer --to " + dir + "/new", exitFailure, g.rejection},
 		{"rotate x --overlap 1w", exitUsage, "--overlap"},
 		{"revoke", exitUsage, "arg"},
-		{"new " + taken, exitFailure, "there already"},
+		{"new " + taken, exitFailure, "already exists"},
 		{"list --key-from " + loose, exitFailure, "chmod 600"},
 		{"list --key-from " + dir + "/none", exitFailure, "is not there"},
 		{"list --key-from -", exitFailure, "standard input"},
@@ -204,32 +206,32 @@ func TestKeyMistakes(t *testing.T) {
 	}
 	c.env[keyEnv] = taken
 	if code, _, errs := c.run("key", "list"); code != exitUsage || !strings.Contains(errs, keyFromEnv) || strings.Contains(errs, taken) {
-		t.Errorf("a file in place of its key: exit status %d, %s", code, errs)
+		t.Errorf("a file name given as the access key: exit status %d, %s", code, errs)
 	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) != 2 {
 		t.Errorf("left behind: %v, %v", files, err)
 	}
 }
 
-// TestKeyInClear: no client is made that would send a key over plain HTTP to another machine, unless it is asked for. Nothing is sent
-// here in either case.
+// TestKeyInClear checks that a client that would send an access key to another machine over plain
+// HTTP is created only with --key-in-clear. The test sends nothing in either case.
 func TestKeyInClear(t *testing.T) {
 	for _, asked := range []bool{false, true} {
 		env := &environment{getenv: func(name string) string { return map[string]string{keyEnv: client.DrawSecret()}[name] }}
 		conn := &connector{env: env, contexts: &contextStore{env: env}, endpoint: "http://ledger.example.com", keyInClear: asked}
 		_, err := conn.newClient(client.Options{})
 		if asked != (err == nil) || err != nil && !strings.Contains(err.Error(), "--key-in-clear") {
-			t.Errorf("asked for: %v: %v", asked, err)
+			t.Errorf("--key-in-clear=%v: %v", asked, err)
 		}
 	}
 }
 
-// TestLostAnswer: the first key closes the ledger though its answer is lost, and whoever made it has it all the same, also after
-// asking again.
-func TestLostAnswer(t *testing.T) {
+// TestLostResponse checks that the user keeps the first access key if the response is lost, even
+// after retrying, since that key protects the ledger.
+func TestLostResponse(t *testing.T) {
 	for _, file := range []string{"", filepath.Join(t.TempDir(), "alice.key")} {
-		g, c := newGuarded(t)
-		g.cut = true
+		g, c := newProtectedServer(t)
+		g.dropResponses = true
 		args := []string{"key", "add", "alice", "--role", "admin"}
 		if file != "" {
 			args = append(args, "--to", file)
@@ -237,7 +239,7 @@ func TestLostAnswer(t *testing.T) {
 		code, secret, errs := c.run(args...)
 		if file != "" {
 			if again, _, says := c.run(args...); again != exitFailure || !strings.Contains(says, "earlier attempt") {
-				t.Errorf("the same again: exit status %d, %s", again, says)
+				t.Errorf("retry: exit status %d, %s", again, says)
 			}
 			b, err := os.ReadFile(file + ".new")
 			if err != nil {
@@ -251,14 +253,15 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-// TestKeyThatCannotBePrinted: it goes to a file, as the ledger has taken it.
+// TestKeyThatCannotBePrinted checks that the secret is written to a file, because the ledger has
+// accepted it.
 func TestKeyThatCannotBePrinted(t *testing.T) {
-	g, c := newGuarded(t)
+	g, c := newProtectedServer(t)
 	t.Chdir(t.TempDir())
 	c.full = true
 	code, _, errs := c.run("key", "add", "alice", "--role", "admin")
 	secret, err := client.ReadKey("alice.key")
-	if err != nil || code != exitFailure || !strings.Contains(errs, "the key is in alice.key") {
+	if err != nil || code != exitFailure || !strings.Contains(errs, "the access key was written to alice.key") {
 		t.Fatalf("exit status %d, %s: %v", code, errs, err)
 	}
 	if _, err := g.table.Authenticate(secret, time.Now()); err != nil {

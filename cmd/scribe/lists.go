@@ -28,16 +28,16 @@ func newHistoryCommand(run *runner, out *printer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history KEY",
 		Short: "List the versions of a key, newest first",
-		Long:  `History lists all versions of KEY, newest first, tombstones included.`,
+		Long:  `History lists all versions of KEY, newest first, including tombstones.`,
 		Example: `  scribe history greeting
   scribe history greeting --limit 10 --before 100
   scribe history greeting --json --values
   scribe history greeting --bucket s3://archive/ledger`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().Uint64Var(&hc.opts.Limit, "limit", 0, "list this many at most; 0 is all")
-	cmd.Flags().StringVar(&hc.before, "before", "", "only versions with a seq below this")
-	cmd.Flags().BoolVar(&hc.opts.Values, "values", false, "with --json: with their values")
+	cmd.Flags().Uint64Var(&hc.opts.Limit, "limit", 0, "maximum number of versions to list; 0 lists all")
+	cmd.Flags().StringVar(&hc.before, "before", "", "list only versions with a seq below this one")
+	cmd.Flags().BoolVar(&hc.opts.Values, "values", false, "with --json, include the values")
 	return run.withClientOrArchive(cmd, hc.run)
 }
 
@@ -68,8 +68,9 @@ func newRangeCommand(run *runner, env *environment, out *printer) *cobra.Command
 		Use:     "range [PREFIX]",
 		Aliases: []string{"ls"},
 		Short:   "List live keys in order",
-		Long: `Range lists the newest live versions of the keys that have PREFIX and stand from START up to, not including,
-END. All of it is as of one moment, however long it takes.`,
+		Long: `Range lists the newest live versions of the keys that start with PREFIX and are
+in the range from --start up to, but not including, --end. All results come from
+one consistent snapshot, however long the scan takes.`,
 		Example: `  scribe range logs/
   scribe range orders/ --where status:open
   scribe range --start a --end m --reverse --limit 20
@@ -77,19 +78,19 @@ END. All of it is as of one moment, however long it takes.`,
   scribe range --prefix logs/ --bucket ./scribe-data/cold`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	cmd.Flags().StringVar(&rc.opts.Prefix, "prefix", "", "only keys that begin with this")
-	cmd.Flags().StringVar(&rc.opts.Start, "start", "", "first key")
-	cmd.Flags().StringVar(&rc.opts.End, "end", "", "end before this key")
-	cmd.Flags().Uint64Var(&rc.opts.Limit, "limit", 0, "list this many at most; 0 is all")
-	cmd.Flags().BoolVar(&rc.opts.Reverse, "reverse", false, "from the last key to the first")
-	cmd.Flags().BoolVar(&rc.opts.KeysOnly, "keys-only", false, "with --json: leave the values out")
-	cmd.Flags().StringVar(&rc.asOf, "as-of-seq", "", "as it was after the entry with this seq")
-	rc.conditions.addAll(cmd)
+	cmd.Flags().StringVar(&rc.opts.Prefix, "prefix", "", "include only keys with this prefix")
+	cmd.Flags().StringVar(&rc.opts.Start, "start", "", "start at this key")
+	cmd.Flags().StringVar(&rc.opts.End, "end", "", "stop before this key")
+	cmd.Flags().Uint64Var(&rc.opts.Limit, "limit", 0, "maximum number of keys to list; 0 lists all")
+	cmd.Flags().BoolVar(&rc.opts.Reverse, "reverse", false, "list in descending key order")
+	cmd.Flags().BoolVar(&rc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
+	cmd.Flags().StringVar(&rc.asOf, "as-of-seq", "", "read the ledger as of this seq")
+	rc.conditions.addAllFlags(cmd)
 	return run.withClientOrArchive(cmd, rc.run)
 }
 
 func (rc *rangeCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
-	if rc.opts.Prefix, err = prefixOf(rc.opts.Prefix, args); err != nil {
+	if rc.opts.Prefix, err = resolvePrefix(rc.opts.Prefix, args); err != nil {
 		return err
 	}
 	if rc.opts.Filter, err = rc.env.parseFilter(&rc.conditions); err != nil {
@@ -115,19 +116,20 @@ func newEntriesCommand(run *runner, env *environment, out *printer) *cobra.Comma
 	ec := &entriesCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "entries",
-		Short: "List the ledger in seq order",
-		Long:  `Entries lists the ledger's entries in seq order, the ledger's own segment entries included.`,
+		Short: "List entries in seq order",
+		Long: `Entries lists the ledger's entries in seq order, including the entries that
+record segments.`,
 		Example: `  scribe entries --limit 20
   scribe entries --from-time 2026-03-01 --to-time 2026-04-01 --where user.id:42
   scribe entries --from 1000 --json > ledger.ndjson
   scribe entries --bucket s3://archive/ledger --keys-only --json`,
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().Uint64Var(&ec.opts.From, "from", 0, "first seq")
-	cmd.Flags().Uint64Var(&ec.opts.Limit, "limit", 0, "list this many at most; 0 is all")
-	cmd.Flags().BoolVar(&ec.opts.KeysOnly, "keys-only", false, "with --json: leave the values out")
-	cmd.Flags().StringVar(&ec.opts.Prefix, "prefix", "", "only keys that begin with this")
-	ec.conditions.addAll(cmd)
+	cmd.Flags().Uint64Var(&ec.opts.From, "from", 0, "start at this seq")
+	cmd.Flags().Uint64Var(&ec.opts.Limit, "limit", 0, "maximum number of entries to list; 0 lists all")
+	cmd.Flags().BoolVar(&ec.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
+	cmd.Flags().StringVar(&ec.opts.Prefix, "prefix", "", "include only keys with this prefix")
+	ec.conditions.addAllFlags(cmd)
 	return run.withClientOrArchive(cmd, ec.run)
 }
 
@@ -139,13 +141,15 @@ func (ec *entriesCmd) run(ctx context.Context, c *client.Client, _ []string) (er
 	return ec.out.printEntries(c.Entries(ctx, ec.opts))
 }
 
-// list prints entries as they come, as a table or as one JSON object a line. The table has a header on a terminal only.
+// printEntries prints entries as they arrive, as a table or as one JSON object per line. The table
+// has a header only on a terminal.
 func (pr *printer) printEntries(entries iter.Seq2[*client.Entry, error]) error {
 	out := bufio.NewWriter(pr.stdout)
 	return cmp.Or(pr.printEntriesTo(out, entries, 0), out.Flush())
 }
 
-// listTo is list without a buffer, of at most so many entries; 0 is all.
+// printEntriesTo is like printEntries, but writes to out without buffering and stops after limit
+// entries. A limit of 0 means all.
 func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry, error], limit uint64) error {
 	header := !pr.json && pr.isTerminal(pr.stdout)
 	encode := json.NewEncoder(out)

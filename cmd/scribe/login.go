@@ -20,11 +20,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
-// login is what scribe login keeps, as JSON in a file that its owner alone can read: how to reach one ledger, and who is there.
-type login struct {
-	Name       string   `json:"name,omitempty"` // of a context
+// savedLogin holds the address of a ledger and the credentials for it. It is stored as JSON in a
+// file that only its owner can read.
+type savedLogin struct {
+	Name       string   `json:"name,omitempty"` // set for a context
 	Endpoints  []string `json:"endpoints"`
-	CA         string   `json:"ca,omitempty"` // this and the next two are PEM
+	CA         string   `json:"ca,omitempty"` // CA, Cert and CertKey are PEM-encoded
 	Cert       string   `json:"cert,omitempty"`
 	CertKey    string   `json:"cert_key,omitempty"`
 	Key        string   `json:"key,omitempty"`
@@ -35,13 +36,13 @@ type login struct {
 
 const maxLoginBytes = 8 << 20
 
-// isFor says whether all of these are endpoints of the login.
-func (l *login) isFor(endpoints []string) bool {
-	return len(l.Endpoints) > 0 && !slices.ContainsFunc(endpoints, func(e string) bool { return !slices.Contains(l.Endpoints, plainURL(e)) })
+// coversEndpoints reports whether all of the given endpoints belong to the login.
+func (l *savedLogin) coversEndpoints(endpoints []string) bool {
+	return len(l.Endpoints) > 0 && !slices.ContainsFunc(endpoints, func(e string) bool { return !slices.Contains(l.Endpoints, normalizeURL(e)) })
 }
 
-// plainURL is a URL as a login has it.
-func plainURL(endpoint string) string {
+// normalizeURL returns endpoint in the form that a login stores.
+func normalizeURL(endpoint string) string {
 	endpoint = strings.TrimRight(strings.TrimSpace(endpoint), "/")
 	if u, err := url.Parse(endpoint); err == nil {
 		u.Host = strings.ToLower(u.Host)
@@ -50,24 +51,24 @@ func plainURL(endpoint string) string {
 	return endpoint
 }
 
-// secure says whether the login has something for TLS.
-func (l *login) secure() bool { return l.CA != "" || l.Cert != "" }
+// hasTLS reports whether the login has a CA or a client certificate.
+func (l *savedLogin) hasTLS() bool { return l.CA != "" || l.Cert != "" }
 
-func (l *login) config() (*tls.Config, error) {
+func (l *savedLogin) tlsConfig() (*tls.Config, error) {
 	config, err := certs.Kept{Name: l.file, CA: []byte(l.CA), Cert: []byte(l.Cert), Key: []byte(l.CertKey)}.Config()
 	if err != nil {
-		err = fmt.Errorf("%w; scribe login again", err)
+		err = fmt.Errorf("%w; run scribe login again", err)
 	}
 	return config, err
 }
 
-// readLogin gives the zero login when there is none.
-func (cs *contextStore) readLogin() (login, error) {
-	return readLoginFile(cs.loginFile, "scribe login again, or scribe logout")
+// readLogin returns the saved login, or the zero value if there is none.
+func (cs *contextStore) readLogin() (savedLogin, error) {
+	return readLoginFile(cs.loginFile, "run scribe login again, or scribe logout")
 }
 
-func readLoginFile(name, remedy string) (login, error) {
-	l := login{file: name}
+func readLoginFile(name, remedy string) (savedLogin, error) {
+	l := savedLogin{file: name}
 	if l.file == "" {
 		return l, nil
 	}
@@ -75,14 +76,14 @@ func readLoginFile(name, remedy string) (login, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return l, nil
 	}
-	wrong := func(problem string) (login, error) {
-		return login{}, fmt.Errorf("the login in %s %s; %s", l.file, problem, remedy)
+	wrong := func(problem string) (savedLogin, error) {
+		return savedLogin{}, fmt.Errorf("the login in %s %s; %s", l.file, problem, remedy)
 	}
 	switch {
 	case err != nil:
 		return wrong("cannot be read: " + err.Error())
-	case !ownerOnly(info):
-		return wrong(fmt.Sprintf("can be read or changed by others (mode %04o)", info.Mode().Perm()))
+	case !isOwnerOnly(info):
+		return wrong(fmt.Sprintf("is accessible to other users (mode %04o)", info.Mode().Perm()))
 	case info.Size() > maxLoginBytes:
 		return wrong("is too large")
 	}
@@ -90,8 +91,8 @@ func readLoginFile(name, remedy string) (login, error) {
 	if err != nil {
 		return wrong("cannot be read: " + err.Error())
 	}
-	if json.Unmarshal(b, &l) != nil || len(l.Endpoints) == 0 { // the error would show a part of it
-		return wrong("is damaged")
+	if json.Unmarshal(b, &l) != nil || len(l.Endpoints) == 0 { // the JSON error could reveal part of a secret
+		return wrong("is corrupt")
 	}
 	return l, nil
 }
@@ -99,13 +100,15 @@ func readLoginFile(name, remedy string) (login, error) {
 func newLoginCommand(contexts *contextStore, flow *loginFlow) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "login [URL[,URL...]]",
-		Short: "Keep a ledger's address, certificates and key for later commands",
-		Long: `Login looks whether a ledger can be reached, and keeps for later commands how: its URLs, the CA, the client certificate and the
-key, as they are given by flags and variables. On a terminal it asks for a key that is not given; an open ledger needs none. All of it goes
-to one file in your configuration directory, with mode 0600.
+		Short: "Save a ledger's address, certificates and access key",
+		Long: `Login checks that a ledger is reachable and saves the connection settings for
+later commands: the URLs, CA, client certificate and access key given by flags
+and environment variables. On a terminal, it prompts for the access key if none
+is given; an unprotected ledger needs none. The settings are saved in one file
+in your configuration directory, with mode 0600.
 
-Flags and variables of later commands come before what is kept, and what is kept is shown to the URLs of the login alone: name all
-nodes that you use.`,
+Flags and environment variables override the saved settings. The saved
+credentials are sent only to the saved URLs, so list every node that you use.`,
 		Example: `  scribe login 127.0.0.1:8001
   scribe login https://10.0.0.1:8001,https://10.0.0.2:8001 --ca-file certs/ca.pem
   scribe login https://ledger.example.com --key-from alice.key
@@ -113,7 +116,7 @@ nodes that you use.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return flow.askAndLogIn(cmd.Context(), login{file: contexts.loginFile}, args)
+		return flow.promptAndLogIn(cmd.Context(), savedLogin{file: contexts.loginFile}, args)
 	}
 	return cmd
 }
@@ -127,14 +130,15 @@ type loginFlow struct {
 	exit     *exitPolicy
 }
 
-// askAndLogIn fills l from flags, variables, the URLs in args and the terminal, and keeps it in its file.
-func (lf *loginFlow) askAndLogIn(ctx context.Context, l login, args []string) error {
+// promptAndLogIn completes l from flags, environment variables, the URLs in args and the terminal,
+// and saves it.
+func (lf *loginFlow) promptAndLogIn(ctx context.Context, l savedLogin, args []string) error {
 	if lf.contexts.contextName != "" {
-		return &usageError{"--context names a ledger that is kept already; scribe context use makes it the login"}
+		return &usageError{"--context refers to a ledger that is already saved; run scribe context use to make it the login"}
 	}
 	if len(args) > 0 {
 		if lf.conn.endpoint != "" {
-			return &usageError{"the URL stands there twice, as argument and as --endpoint"}
+			return &usageError{"the URL is given both as an argument and with --endpoint"}
 		}
 		lf.conn.endpoint = args[0]
 	}
@@ -143,27 +147,27 @@ func (lf *loginFlow) askAndLogIn(ctx context.Context, l login, args []string) er
 		return err
 	}
 	lf.exit.started = true
-	r.addSchemes(login{})
+	r.addSchemes(savedLogin{})
 	if len(r.endpoints) == 0 {
 		r.endpoints = []string{client.DefaultEndpoint}
 	}
 	if r.key == "" {
-		if r.key, err = lf.prompt.promptSecret("Key, or nothing for an open ledger: "); err != nil {
+		if r.key, err = lf.prompt.promptSecret("Access key (leave empty for an unprotected ledger): "); err != nil {
 			return err
 		}
 	}
 	return lf.logIn(ctx, l, r)
 }
 
-func (lf *loginFlow) logIn(ctx context.Context, l login, r *reach) error {
+func (lf *loginFlow) logIn(ctx context.Context, l savedLogin, r *target) error {
 	if lf.contexts.loginFile == "" {
 		return errNoHome
 	}
-	o, err := r.options(impatient())
+	o, err := r.clientOptions(quickOptions())
 	if err != nil {
 		return err
 	}
-	for _, e := range r.endpoints { // each of them, as one may be of another ledger
+	for _, e := range r.endpoints { // check each one, because it could belong to another ledger
 		c, err := client.New([]string{e}, o)
 		if err != nil {
 			return err
@@ -176,7 +180,7 @@ func (lf *loginFlow) logIn(ctx context.Context, l login, r *reach) error {
 	}
 	l.Key, l.KeyInClear = strings.TrimSpace(r.key), r.inClear
 	for _, e := range r.endpoints {
-		l.Endpoints = append(l.Endpoints, plainURL(e))
+		l.Endpoints = append(l.Endpoints, normalizeURL(e))
 	}
 	for _, f := range []struct {
 		name string
@@ -203,7 +207,7 @@ func (lf *loginFlow) logIn(ctx context.Context, l login, r *reach) error {
 	}{l.Endpoints, l.file}, "%s: kept in %s", strings.Join(l.Endpoints, ", "), l.file)
 }
 
-func (cs *contextStore) writeLogin(l login, file string) error {
+func (cs *contextStore) writeLogin(l savedLogin, file string) error {
 	text, err := json.MarshalIndent(l, "", "  ")
 	if err != nil {
 		return err
@@ -225,9 +229,10 @@ type logoutCmd struct {
 func newLogoutCommand(env *environment, contexts *contextStore, out *printer, exit *exitPolicy) *cobra.Command {
 	lc := &logoutCmd{env: env, contexts: contexts, out: out, exit: exit}
 	cmd := &cobra.Command{
-		Use:     "logout",
-		Short:   "Forget what scribe login has kept",
-		Long:    `Logout removes what scribe login has kept on this machine. The key goes on to open the ledger: scribe key revoke ends it.`,
+		Use:   "logout",
+		Short: "Remove the saved login",
+		Long: `Logout removes the settings that scribe login saved on this machine. The access
+key stays valid; use scribe key revoke to revoke it.`,
 		Example: `  scribe logout`,
 		Args:    cobra.NoArgs,
 	}
@@ -251,7 +256,7 @@ func (lc *logoutCmd) run(*cobra.Command, []string) error {
 	}{done}, "%s", done)
 }
 
-// ownerOnly says that nobody but its owner can read or change a file.
-func ownerOnly(info fs.FileInfo) bool {
+// isOwnerOnly reports whether only the file's owner can access it.
+func isOwnerOnly(info fs.FileInfo) bool {
 	return runtime.GOOS == "windows" || info.Mode().Perm()&0o077 == 0
 }

@@ -8,45 +8,46 @@ import (
 	"testing"
 )
 
-// TestLogin: what is kept serves later commands, comes behind flags and variables, and is shown to no other ledger.
+// TestLogin checks that later commands use the saved login, that flags and variables override it,
+// and that it is never sent to another ledger.
 func TestLogin(t *testing.T) {
-	g, c := newGuarded(t)
+	g, c := newProtectedServer(t)
 	url := c.env[endpointEnv]
-	secret := strings.TrimSpace(c.ok("key", "add", "alice", "--role", "admin"))
+	secret := strings.TrimSpace(c.mustRun("key", "add", "alice", "--role", "admin"))
 	delete(c.env, endpointEnv)
 	if code, _, errs := c.run("login", url); code != exitFailure || !strings.Contains(errs, "unauthenticated") {
 		t.Errorf("without a key: %d, %s", code, errs)
 	}
 	if _, err := os.Stat(c.login); err == nil {
-		t.Error("a login that failed is kept")
+		t.Error("a failed login was saved")
 	}
 	c.stdin = secret + "\n"
-	if out := c.ok("login", url+"/", "--key-from", "-"); strings.Contains(out, secret) || !strings.Contains(out, c.login) {
+	if out := c.mustRun("login", url+"/", "--key-from", "-"); strings.Contains(out, secret) || !strings.Contains(out, c.login) {
 		t.Errorf("%q", out)
 	}
 	if info, err := os.Stat(c.login); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v, %v", info, err)
 	}
 	c.stdin = ""
-	c.ok("key", "list")
-	c.ok("key", "list", "--endpoint", url)
+	c.mustRun("key", "list")
+	c.mustRun("key", "list", "--endpoint", url)
 	c.env[keyEnv] = "scribe_another"
 	if code, _, _ := c.run("key", "list"); code != exitFailure {
-		t.Error("the variable does not come before the login")
+		t.Error("the environment variable does not override the login")
 	}
 	delete(c.env, keyEnv)
 
-	other := &guarded{t: t, table: g.table}
+	other := &protectedServer{t: t, table: g.table}
 	server := httptest.NewServer(other)
 	defer server.Close()
 	if code, _, errs := c.run("key", "list", "--endpoint", server.URL); code != exitFailure || !strings.Contains(errs, "unauthenticated") || other.asked != 1 {
-		t.Errorf("another ledger was shown the key: %d, %s", code, errs)
+		t.Errorf("the access key was sent to another ledger: %d, %s", code, errs)
 	}
 
 	if err := os.Chmod(c.login, 0o640); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, errs := c.run("key", "list"); code != exitFailure || !strings.Contains(errs, "by others") {
+	if code, _, errs := c.run("key", "list"); code != exitFailure || !strings.Contains(errs, "accessible to other users") {
 		t.Errorf("a login that others can read: %d, %s", code, errs)
 	}
 	if err := os.WriteFile(c.login, []byte(`{"key": "`+secret+`",`), 0o600); err != nil {
@@ -55,23 +56,23 @@ func TestLogin(t *testing.T) {
 	if err := os.Chmod(c.login, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, errs := c.run("key", "list"); code != exitFailure || !strings.Contains(errs, "is damaged") || strings.Contains(errs, secret) {
-		t.Errorf("a damaged login: %d, %s", code, errs)
+	if code, _, errs := c.run("key", "list"); code != exitFailure || !strings.Contains(errs, "is corrupt") || strings.Contains(errs, secret) {
+		t.Errorf("corrupt login: %d, %s", code, errs)
 	}
-	c.ok("logout")
-	c.ok("logout")
+	c.mustRun("logout")
+	c.mustRun("logout")
 	if files, err := os.ReadDir(filepath.Dir(c.login)); err != nil || len(files) > 0 {
 		t.Errorf("left behind: %v, %v", files, err)
 	}
 }
 
-// TestLoginAsks: on a terminal a key that is not given is asked for.
-func TestLoginAsks(t *testing.T) {
-	_, c := newGuarded(t)
-	secret := strings.TrimSpace(c.ok("key", "add", "alice", "--role", "admin"))
+// TestLoginPrompts checks that login prompts for a missing access key on a terminal.
+func TestLoginPrompts(t *testing.T) {
+	_, c := newProtectedServer(t)
+	secret := strings.TrimSpace(c.mustRun("key", "add", "alice", "--role", "admin"))
 	c.terminal, c.typed = true, secret
-	if out := c.ok("login"); strings.Contains(out, secret) || !strings.Contains(out, "Key, or nothing") {
+	if out := c.mustRun("login"); strings.Contains(out, secret) || !strings.Contains(out, "Access key (leave empty") {
 		t.Errorf("%q", out)
 	}
-	c.ok("key", "list")
+	c.mustRun("key", "list")
 }

@@ -1,9 +1,14 @@
-// Scribe is the command-line client of a Scribe Ledger; scribe --help lists its commands. Most of them ask a node. What reads can also
-// read the ledger's archive in an object store, with no server, and inspect, fsck and recover work on the files of a node.
+// Scribe is the command-line client for a Scribe Ledger; scribe --help lists its commands. Most
+// commands send requests to a node. Read commands can also use the ledger's archive in an object
+// store without a server, and inspect, fsck and recover work directly on a node's files.
 //
-// It exits with 0 when all went well, 1 when something failed, was not found or did not verify, 2 for a mistake on the
-// command line, and 5 when fsck found damage, or something does not hold against a key that was given. An error is one line
-// on standard error: what, where, and what to do.
+// The exit status is 0 on success, 1 on failure (including not found and failed verification), 2
+// for a usage error, and 5 if fsck found corruption or verification against a given key failed. An
+// error is printed as one line on standard error, which states what failed, where, and what to do.
+//
+// Each command is a struct that holds its flags and has a run method. app builds the command tree
+// and gives each command the parts that it uses: environment, connector, contextStore, prompter,
+// printer and exitPolicy.
 package main
 
 import (
@@ -36,5 +41,5 @@ func main() {
 		loginFile = filepath.Join(dir, "scribe", "login.json")
 	}
 	a := newApp(env, os.Stdout, loginFile)
-	os.Exit(supervise(signals, os.Stderr, func(ctx context.Context) int { return a.run(ctx, os.Args[1:]) }))
+	os.Exit(superviseCommand(signals, os.Stderr, func(ctx context.Context) int { return a.run(ctx, os.Args[1:]) }))
 }

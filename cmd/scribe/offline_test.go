@@ -26,8 +26,9 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// offline is a data directory in memory, made step by step by a real node, always the same, and the command over it.
-func offline(t *testing.T) (*vfs.Mem, *command) {
+// newOfflineCLI returns an in-memory data directory, built deterministically by a real node, and a
+// CLI that uses it.
+func newOfflineCLI(t *testing.T) (*vfs.Mem, *testCLI) {
 	t.Helper()
 	mem := vfs.NewMem()
 	now := time.UnixMicro(1_790_000_000_000_000)
@@ -78,10 +79,10 @@ func offline(t *testing.T) (*vfs.Mem, *command) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	return mem, &command{t: t, fs: mem}
+	return mem, &testCLI{t: t, fs: mem}
 }
 
-// flipBit damages a file.
+// flipBit corrupts a file.
 func flipBit(t *testing.T, mem *vfs.Mem, name string, off int64) {
 	t.Helper()
 	f, err := mem.OpenRW(name)
@@ -99,7 +100,7 @@ func flipBit(t *testing.T, mem *vfs.Mem, name string, off int64) {
 	}
 }
 
-func names(t *testing.T, mem *vfs.Mem, dir, suffix string) (out []string) {
+func listFiles(t *testing.T, mem *vfs.Mem, dir, suffix string) (out []string) {
 	t.Helper()
 	all, err := mem.List(dir)
 	if err != nil {
@@ -113,7 +114,7 @@ func names(t *testing.T, mem *vfs.Mem, dir, suffix string) (out []string) {
 	return out
 }
 
-// masks hide what another seed, block format or log layout makes of the same entries.
+// masks hide output that depends on the seed, block format or log layout.
 var masks = []struct {
 	what *regexp.Regexp
 	by   string
@@ -128,9 +129,9 @@ var masks = []struct {
 	{regexp.MustCompile(`"used":[0-9]+`), `"used":0`},
 }
 
-// golden compares an output with the file of that name. Where the file is missing it is written, and the test fails for
-// once.
-func golden(t *testing.T, name, got string) {
+// checkGolden compares got with the named golden file. If the file is missing, it is created and
+// the test fails once.
+func checkGolden(t *testing.T, name, got string) {
 	t.Helper()
 	for _, m := range masks {
 		got = m.what.ReplaceAllString(got, m.by)
@@ -141,7 +142,7 @@ func golden(t *testing.T, name, got string) {
 		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		t.Fatalf("%s was written; look at it and commit it", file)
+		t.Fatalf("%s was created; review and commit it", file)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -152,8 +153,8 @@ func golden(t *testing.T, name, got string) {
 }
 
 func TestInspectGolden(t *testing.T) {
-	mem, c := offline(t)
-	segment := names(t, mem, "data/segments", ".seg")[1]
+	mem, c := newOfflineCLI(t)
+	segment := listFiles(t, mem, "data/segments", ".seg")[1]
 	for name, args := range map[string][]string{
 		"directory":      {"data"},
 		"directory.json": {"data", "--json"},
@@ -166,12 +167,12 @@ func TestInspectGolden(t *testing.T) {
 		"key":            {segment, "--key", "key-2"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			golden(t, "inspect-"+name, c.ok(append([]string{"inspect"}, args...)...))
+			checkGolden(t, "inspect-"+name, c.mustRun(append([]string{"inspect"}, args...)...))
 		})
 	}
 }
 
-// TestInspectRecords shows a log of known records, one of them torn.
+// TestInspectRecords inspects a log of known records, one of which is torn.
 func TestInspectRecords(t *testing.T) {
 	mem := vfs.NewMem()
 	l, err := wal.Open(wal.Options{FS: mem, Dir: "wal", FileBytes: 4096, SpareFiles: -1,
@@ -207,20 +208,20 @@ func TestInspectRecords(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	c := &command{t: t, fs: mem}
-	golden(t, "inspect-records", c.ok("inspect", "wal", "--records"))
-	golden(t, "inspect-records.json", c.ok("inspect", "wal", "--records", "--json"))
-	file := names(t, mem, "wal", ".log")[0]
-	if out := c.ok("inspect", file, "--key", "a"); !strings.Contains(out, `put "a" of 5 bytes`) || strings.Contains(out, "delete") {
+	c := &testCLI{t: t, fs: mem}
+	checkGolden(t, "inspect-records", c.mustRun("inspect", "wal", "--records"))
+	checkGolden(t, "inspect-records.json", c.mustRun("inspect", "wal", "--records", "--json"))
+	file := listFiles(t, mem, "wal", ".log")[0]
+	if out := c.mustRun("inspect", file, "--key", "a"); !strings.Contains(out, `put "a" of 5 bytes`) || strings.Contains(out, "delete") {
 		t.Error(out)
 	}
-	if out := c.ok("inspect", file, "--records", "--limit", "2"); strings.Count(out, "\n") != strings.Count(c.ok("inspect", file), "\n")+4 {
+	if out := c.mustRun("inspect", file, "--records", "--limit", "2"); strings.Count(out, "\n") != strings.Count(c.mustRun("inspect", file), "\n")+4 {
 		t.Error(out)
 	}
 
 	// The payload of entry 3.
 	var at int64
-	for _, line := range strings.Split(c.ok("inspect", file, "--records", "--json"), "\n") {
+	for _, line := range strings.Split(c.mustRun("inspect", file, "--records", "--json"), "\n") {
 		var r inspect.RecordJSON
 		if json.Unmarshal([]byte(line), &r) == nil && r.Index == 3 && r.Type == "entry" {
 			at = r.Offset + 40
@@ -234,18 +235,18 @@ func TestInspectRecords(t *testing.T) {
 	}
 }
 
-func TestInspectDamaged(t *testing.T) {
-	mem, c := offline(t)
-	segments := names(t, mem, "data/segments", ".seg")
+func TestInspectCorrupt(t *testing.T) {
+	mem, c := newOfflineCLI(t)
+	segments := listFiles(t, mem, "data/segments", ".seg")
 	flipBit(t, mem, segments[1], 100)
 	flipBit(t, mem, "data/MANIFEST", 50)
-	flipBit(t, mem, names(t, mem, "data/wal", ".log")[0], 500)
+	flipBit(t, mem, listFiles(t, mem, "data/wal", ".log")[0], 500)
 	code, out, stderr := c.run("inspect", "data", "--entries")
 	if code != exitFailure || strings.Count(out, "DAMAGE") < 3 || !strings.Contains(stderr, "damages") {
 		t.Errorf("exit %d, %s, %s", code, out, stderr)
 	}
 	if last := strings.TrimSuffix(path.Base(segments[len(segments)-1]), ".seg"); !strings.Contains(out, "segment        "+last) {
-		t.Errorf("what follows damage is not shown: %s", out)
+		t.Errorf("data after the corruption is not shown: %s", out)
 	}
 	code, out, _ = c.run("inspect", segments[1], "--entries", "--json")
 	if code != exitFailure || !strings.Contains(out, `{"kind":"damage","file":"`+segments[1]+`"`) {
@@ -258,32 +259,34 @@ func TestInspectDamaged(t *testing.T) {
 	}
 }
 
-// TestInspectMetaTail: what a node keeps of an evicted segment is no damaged segment.
+// TestInspectMetaTail checks that the metadata kept for an evicted segment is not reported as a
+// corrupt segment.
 func TestInspectMetaTail(t *testing.T) {
-	mem, c := offline(t)
-	name := names(t, mem, "data/segments", ".seg")[0]
+	mem, c := newOfflineCLI(t)
+	name := listFiles(t, mem, "data/segments", ".seg")[0]
 	whole, err := vfs.ReadFile(mem, name, 1<<30)
 	if err != nil {
 		t.Fatal(err)
 	}
-	tail := whole[binary.LittleEndian.Uint64(whole[len(whole)-40:]):] // from the meta offset on, which the footer has
+	// starting at the meta offset, which is in the footer
+	tail := whole[binary.LittleEndian.Uint64(whole[len(whole)-40:]):]
 	meta := strings.TrimSuffix(path.Base(name), ".seg") + ".meta"
 	if err := vfs.WriteFileAtomic(mem, "data/segments", meta, tail); err != nil {
 		t.Fatal(err)
 	}
 	meta = path.Join("data/segments", meta)
-	_, summary, _ := strings.Cut(c.ok("inspect", name), "\nseqs ")
-	if out := c.ok("inspect", meta, "--entries", "--blocks"); !strings.Contains(out, summary+"here ") {
+	_, summary, _ := strings.Cut(c.mustRun("inspect", name), "\nseqs ")
+	if out := c.mustRun("inspect", meta, "--entries", "--blocks"); !strings.Contains(out, summary+"here ") {
 		t.Errorf("%s", out)
 	}
 	flipBit(t, mem, meta, int64(len(tail)-10))
 	if code, out, _ := c.run("inspect", meta); code != exitFailure || !strings.Contains(out, "DAMAGE") {
-		t.Errorf("damaged: exit %d, %s", code, out)
+		t.Errorf("corrupt: exit %d, %s", code, out)
 	}
 }
 
-func TestInspectRefuses(t *testing.T) {
-	mem, c := offline(t)
+func TestInspectRejects(t *testing.T) {
+	mem, c := newOfflineCLI(t)
 	f, err := mem.Create("stray")
 	if err != nil {
 		t.Fatal(err)
@@ -306,16 +309,16 @@ func TestInspectRefuses(t *testing.T) {
 }
 
 func TestFsck(t *testing.T) {
-	mem, c := offline(t)
-	golden(t, "fsck", c.ok("fsck", "data"))
+	mem, c := newOfflineCLI(t)
+	checkGolden(t, "fsck", c.mustRun("fsck", "data"))
 	var r fsck.Report
-	if err := json.Unmarshal([]byte(c.ok("fsck", "data/", "--json")), &r); err != nil || !r.Clean || r.Dir != "data" {
+	if err := json.Unmarshal([]byte(c.mustRun("fsck", "data/", "--json")), &r); err != nil || !r.Clean || r.Dir != "data" {
 		t.Errorf("%+v, %v", r, err)
 	}
-	segment := names(t, mem, "data/segments", ".seg")[1]
+	segment := listFiles(t, mem, "data/segments", ".seg")[1]
 	flipBit(t, mem, segment, 100)
 	code, out, stderr := c.run("fsck", "data")
-	if code != exitDamage || !strings.Contains(stderr, "1 damage in data") {
+	if code != exitCorrupt || !strings.Contains(stderr, "1 damage in data") {
 		t.Errorf("exit %d, %s", code, stderr)
 	}
 	for _, want := range []string{"DAMAGE      " + strings.TrimPrefix(segment, "data/") + " at ", "      lost  ", "        do  start the node",
@@ -325,7 +328,7 @@ func TestFsck(t *testing.T) {
 		}
 	}
 	code, out, _ = c.run("fsck", "data", "--json")
-	if err := json.Unmarshal([]byte(out), &r); err != nil || code != exitDamage || r.Clean || r.Damaged != 1 ||
+	if err := json.Unmarshal([]byte(out), &r); err != nil || code != exitCorrupt || r.Clean || r.Damaged != 1 ||
 		r.Findings[0].File != strings.TrimPrefix(segment, "data/") || r.Findings[0].Kind != fsck.KindSegmentDamaged {
 		t.Errorf("exit %d, %+v, %v", code, r, err)
 	}
@@ -350,16 +353,17 @@ func TestFsck(t *testing.T) {
 	}
 }
 
-// TestFsckLock: a directory that a node uses is refused, and none starts on one that is being checked.
+// TestFsckLock checks that fsck rejects a directory that a node is using, and that no node can
+// start during the check.
 func TestFsckLock(t *testing.T) {
 	dir := t.TempDir()
 	held, err := vfs.NewOS().Lock(filepath.Join(dir, identity.LockName))
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &command{t: t, fs: vfs.NewOS()}
+	c := &testCLI{t: t, fs: vfs.NewOS()}
 	code, _, stderr := c.run("fsck", dir)
-	if code != exitFailure || !strings.Contains(stderr, "a node uses this directory") {
+	if code != exitFailure || !strings.Contains(stderr, "a node is using this directory") {
 		t.Errorf("exit %d, %s", code, stderr)
 	}
 	if err := held.Close(); err != nil {
@@ -375,9 +379,9 @@ func TestFsckLock(t *testing.T) {
 	c.run("fsck", dir)
 }
 
-// TestProgressBar: it is drawn for a person only, and leaves the report alone.
+// TestProgressBar checks that the bar is drawn only on a terminal and does not affect the report.
 func TestProgressBar(t *testing.T) {
-	mem, _ := offline(t)
+	mem, _ := newOfflineCLI(t)
 	for _, terminal := range []bool{false, true} {
 		var out, errs bytes.Buffer
 		a := newApp(&environment{stdin: strings.NewReader(""), stderr: &errs, fs: mem, lock: vfs.NewOS().LockShared,
@@ -391,11 +395,11 @@ func TestProgressBar(t *testing.T) {
 	}
 }
 
-// TestOfflineHelp: help has examples, and completion offers the commands.
+// TestOfflineHelp checks that the help has examples and that completion offers the commands.
 func TestOfflineHelp(t *testing.T) {
-	c := &command{t: t, fs: vfs.NewMem()}
+	c := &testCLI{t: t, fs: vfs.NewMem()}
 	for _, name := range []string{"inspect", "fsck"} {
-		if out := c.ok(name, "--help"); !strings.Contains(out, "Examples:") || !strings.Contains(out, "scribe "+name) {
+		if out := c.mustRun(name, "--help"); !strings.Contains(out, "Examples:") || !strings.Contains(out, "scribe "+name) {
 			t.Error(out)
 		}
 	}

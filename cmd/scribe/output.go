@@ -16,7 +16,7 @@ type printer struct {
 	json           bool // set by --json
 }
 
-// told prints what a command has done: as JSON, or as a line for people.
+// printResult prints doc as JSON if --json is set, and otherwise prints the formatted line.
 func (pr *printer) printResult(doc any, format string, args ...any) error {
 	if pr.json {
 		return json.NewEncoder(pr.stdout).Encode(doc)
@@ -25,12 +25,13 @@ func (pr *printer) printResult(doc any, format string, args ...any) error {
 	return err
 }
 
-// progress returns what moves a progress bar and what takes it away. Both do nothing unless a person watches.
+// startProgress returns functions that update and remove a progress bar measured in bytes. With
+// --json, or if standard error is not a terminal, move is nil and end does nothing.
 func (pr *printer) startProgress(what string) (move func(done, total int64), end func()) {
 	return pr.startProgressWith(what, progressbar.OptionShowBytes(true))
 }
 
-// progressWith is progress that counts in another way.
+// startProgressWith is like startProgress, with custom display options.
 func (pr *printer) startProgressWith(what string, count ...progressbar.Option) (move func(done, total int64), end func()) {
 	if pr.json || !pr.isTerminal(pr.stderr) {
 		return nil, func() {}
@@ -42,7 +43,7 @@ func (pr *printer) startProgressWith(what string, count ...progressbar.Option) (
 				progressbar.OptionSetDescription(what), progressbar.OptionThrottle(100*time.Millisecond),
 				progressbar.OptionClearOnFinish(), progressbar.OptionSetPredictTime(true))...)
 		}
-		_ = bar.Set64(done) // a bar that cannot be drawn is no reason to stop
+		_ = bar.Set64(done) // a failure to draw the bar must not stop the command
 	}
 	return move, func() {
 		if bar != nil {

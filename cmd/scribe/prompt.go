@@ -9,7 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-var errNotAsked = errors.New("nothing was changed: there is no terminal to ask on, or --json is given; look at the above, and repeat it with --yes")
+var errCannotPrompt = errors.New("nothing was changed: cannot ask for confirmation without a terminal or with --json; " +
+	"review the output above and rerun with --yes")
 
 // prompter asks for confirmations and secrets on the terminal.
 type prompter struct {
@@ -18,22 +19,24 @@ type prompter struct {
 	out  *printer
 }
 
-// confirm asks for a yes on the terminal. Everything else is a no, and so is an interrupt.
-func (pt *prompter) confirm(question string) error {
+// askConfirmation asks a yes/no question on the terminal. Any other answer, or an interrupt, means
+// no.
+func (pt *prompter) askConfirmation(question string) error {
 	if pt.out.json || !pt.env.isTerminal(pt.env.stdin) || !pt.env.isTerminal(pt.out.stdout) {
-		return errNotAsked
+		return errCannotPrompt
 	}
 	fmt.Fprintf(pt.out.stdout, "\n%s [y/N] ", question)
-	// What cannot be read is no yes.
-	answer, _ := await(pt.env.interrupted, func() (string, error) { return bufio.NewReader(pt.env.stdin).ReadString('\n') })
+	// A read error means no.
+	answer, _ := readInterruptibly(pt.env.interrupted, func() (string, error) { return bufio.NewReader(pt.env.stdin).ReadString('\n') })
 	if answer = strings.ToLower(strings.TrimSpace(answer)); answer == "y" || answer == "yes" {
 		return nil
 	}
 	return errors.New("nothing was changed")
 }
 
-// agree says what a command does to which ledger, and asks, unless --yes was given.
-func (pt *prompter) confirmChange(yes bool, does string) error {
+// confirmChange describes what the command will do and to which ledger, and asks for confirmation
+// unless yes is set.
+func (pt *prompter) confirmChange(yes bool, action string) error {
 	if yes {
 		return nil
 	}
@@ -41,14 +44,14 @@ func (pt *prompter) confirmChange(yes bool, does string) error {
 	if len(pt.conn.resolved.endpoints) > 0 {
 		where = pt.conn.resolved.endpoints[0]
 	}
-	err := pt.confirm(fmt.Sprintf("At %s this %s. Go on?", where, does))
-	if errors.Is(err, errNotAsked) {
-		return fmt.Errorf("at %s this %s; nothing was changed: repeat it with --yes", where, does)
+	err := pt.askConfirmation(fmt.Sprintf("On %s, this command %s. Continue?", where, action))
+	if errors.Is(err, errCannotPrompt) {
+		return fmt.Errorf("on %s, this command %s; nothing was changed: rerun with --yes to confirm", where, action)
 	}
 	return err
 }
 
-// askSecret asks on a terminal for what is not shown there; without one it is empty.
+// promptSecret reads a secret from the terminal without echo. It returns "" if it cannot prompt.
 func (pt *prompter) promptSecret(question string) (string, error) {
 	if pt.out.json || !pt.env.isTerminal(pt.env.stdin) || !pt.env.isTerminal(pt.out.stdout) {
 		return "", nil

@@ -14,7 +14,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-// maxValueBytes bounds what is read into memory for a put: no ledger takes more.
+// maxValueBytes is the largest value that any ledger accepts. It limits how much a put reads into
+// memory.
 const maxValueBytes = 64 << 20
 
 // putCmd implements scribe put.
@@ -32,11 +33,13 @@ func newPutCommand(run *runner, env *environment, out *printer, exit *exitPolicy
 	pc := &putCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "put KEY [VALUE | - | @FILE]",
-		Short: "Append a version of a key",
+		Short: "Write a new version of a key",
 		Long: `Put appends a version of KEY and prints its receipt once the write is durable.
 
-The value is VALUE, the bytes of FILE for @FILE, or standard input for - and when none is given. A value that begins
-with @, or is a single -, goes through standard input. One that looks like a flag goes behind --; -5 needs none.`,
+The value is VALUE, the contents of FILE for @FILE, or standard input if the
+argument is - or missing. To write a value that starts with @ or is a single -,
+use standard input. Put -- before a value that looks like a flag; negative
+numbers such as -5 do not need it.`,
 		Example: `  scribe put greeting 'hello, world'
   scribe put docs/plan.pdf @plan.pdf --content-type application/pdf
   scribe put balance -5
@@ -46,15 +49,15 @@ with @, or is a single -, goes through standard input. One that looks like a fla
   scribe put config/b first --if-none-match '*'`,
 		Args: cobra.RangeArgs(1, 2),
 	}
-	cmd.Flags().StringVar(&pc.opts.ContentType, "content-type", "", "stored with the value")
-	cmd.Flags().StringVar(&pc.opts.IdempotencyKey, "idempotency-key", "", "to repeat a write whose outcome is unknown")
-	addConditions(cmd, &pc.ifMatch, &pc.ifNoneMatch)
+	cmd.Flags().StringVar(&pc.opts.ContentType, "content-type", "", "content type to store with the value")
+	cmd.Flags().StringVar(&pc.opts.IdempotencyKey, "idempotency-key", "", "idempotency key, for safely retrying a write whose outcome is unknown")
+	addConditionFlags(cmd, &pc.ifMatch, &pc.ifNoneMatch)
 	return run.withClient(cmd, pc.run)
 }
 
 func (pc *putCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
 	pc.exit.writes = true
-	if pc.opts.If, err = condition(pc.ifMatch, pc.ifNoneMatch); err != nil {
+	if pc.opts.If, err = parseCondition(pc.ifMatch, pc.ifNoneMatch); err != nil {
 		return err
 	}
 	value, err := pc.env.awaitValue(args[1:])
@@ -86,11 +89,13 @@ func newDeleteCommand(run *runner, prompt *prompter, out *printer, exit *exitPol
 		Use:     "del KEY | --prefix PREFIX",
 		Aliases: []string{"delete"},
 		Short:   "Delete a key by appending a tombstone",
-		Long: `Del appends a tombstone for KEY and prints its receipt. Earlier versions stay readable by their seq. A key
-without a live version is an error, and nothing is appended.
+		Long: `Del appends a tombstone for KEY and prints its receipt. Earlier versions remain
+readable by seq. If the key has no live version, the command fails and appends
+nothing.
 
-With --prefix it counts the live keys that begin with PREFIX, asks, and deletes them in batches. Keys that are written after the
-count stay. A run that has stopped halfway can be repeated.`,
+With --prefix, it counts the live keys that start with PREFIX, asks for
+confirmation, and deletes them in batches. Keys that are written after the count
+are not deleted. If the command is interrupted, you can run it again.`,
 		Example: `  scribe del greeting
   scribe del greeting --if-match 12
   scribe del --prefix logs/2025/`,
@@ -99,15 +104,15 @@ count stay. A run that has stopped halfway can be repeated.`,
 				return cobra.ExactArgs(1)(cmd, args)
 			}
 			if len(args) > 0 || dc.ifMatch != "" || dc.opts.IdempotencyKey != "" {
-				return errors.New("--prefix takes no KEY, --if-match or --idempotency-key beside it")
+				return errors.New("--prefix cannot be combined with KEY, --if-match or --idempotency-key")
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dc.opts.IdempotencyKey, "idempotency-key", "", "to repeat a write whose outcome is unknown")
-	cmd.Flags().StringVar(&dc.prefix, "prefix", "", "delete all keys that begin with this")
-	cmd.Flags().BoolVarP(&dc.yes, "yes", "y", false, "with --prefix: do not ask")
-	cmd.Flags().StringVar(&dc.ifMatch, "if-match", "", "only when the newest version is the one with this `SEQ`")
+	cmd.Flags().StringVar(&dc.opts.IdempotencyKey, "idempotency-key", "", "idempotency key, for safely retrying a write whose outcome is unknown")
+	cmd.Flags().StringVar(&dc.prefix, "prefix", "", "delete all keys with this prefix")
+	cmd.Flags().BoolVarP(&dc.yes, "yes", "y", false, "with --prefix, do not ask for confirmation")
+	cmd.Flags().StringVar(&dc.ifMatch, "if-match", "", "delete only if the newest version has this `SEQ`")
 	return run.withClient(cmd, dc.run)
 }
 
@@ -116,7 +121,7 @@ func (dc *deleteCmd) run(ctx context.Context, c *client.Client, args []string) (
 		return dc.deletePrefix(ctx, c)
 	}
 	dc.exit.writes = true
-	if dc.opts.If, err = condition(dc.ifMatch, ""); err != nil {
+	if dc.opts.If, err = parseCondition(dc.ifMatch, ""); err != nil {
 		return err
 	}
 	r, err := c.Delete(ctx, args[0], dc.opts)
@@ -126,29 +131,29 @@ func (dc *deleteCmd) run(ctx context.Context, c *client.Client, args []string) (
 	return dc.out.printReceipt(args[0], r)
 }
 
-func addConditions(cmd *cobra.Command, ifMatch, ifNoneMatch *string) {
-	cmd.Flags().StringVar(ifMatch, "if-match", "", "only when the newest version is the one with this `SEQ`")
-	cmd.Flags().StringVar(ifNoneMatch, "if-none-match", "", "with `'*'`: only when the key has no live version")
+func addConditionFlags(cmd *cobra.Command, ifMatch, ifNoneMatch *string) {
+	cmd.Flags().StringVar(ifMatch, "if-match", "", "write only if the newest version has this `SEQ`")
+	cmd.Flags().StringVar(ifNoneMatch, "if-none-match", "", "with `'*'`, write only if the key has no live version")
 	cmd.MarkFlagsMutuallyExclusive("if-match", "if-none-match")
 }
 
-func condition(ifMatch, ifNoneMatch string) (client.Condition, error) {
+func parseCondition(ifMatch, ifNoneMatch string) (client.Condition, error) {
 	switch {
 	case ifNoneMatch == "*":
 		return client.IfAbsent(), nil
 	case ifNoneMatch != "":
-		return client.Condition{}, &usageError{"--if-none-match takes '*' only"}
+		return client.Condition{}, &usageError{"--if-none-match must be '*'"}
 	case ifMatch == "":
 		return client.Condition{}, nil
 	}
 	seq, err := strconv.ParseUint(strings.Trim(ifMatch, `"`), 10, 64)
 	if err != nil {
-		return client.Condition{}, &usageError{"--if-match takes the seq of a version, a whole number"}
+		return client.Condition{}, &usageError{"--if-match must be the seq of a version"}
 	}
 	return client.IfSeq(seq), nil
 }
 
-// receipt prints what a write appended.
+// printReceipt prints the receipt for a put or delete.
 func (pr *printer) printReceipt(key string, r client.Receipt) error {
 	if !pr.json {
 		_, err := fmt.Fprintf(pr.stdout, "entry %d  %s  %s  leaf %s\n",

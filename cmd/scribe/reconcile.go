@@ -16,9 +16,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 )
 
-// reconciling is one run of scribe reconcile.
-type reconciling struct {
-	formerSide
+// reconcileCmd implements scribe reconcile.
+type reconcileCmd struct {
+	fencedDialer
 	prompt          *prompter
 	out             *printer
 	from            []string
@@ -28,19 +28,21 @@ type reconciling struct {
 }
 
 func newReconcileCommand(run *runner, env *environment, conn *connector, prompt *prompter, out *printer) *cobra.Command {
-	r := &reconciling{prompt: prompt, out: out, formerSide: formerSide{env: env, conn: conn}}
+	r := &reconcileCmd{prompt: prompt, out: out, fencedDialer: fencedDialer{env: env, conn: conn}}
 	cmd := &cobra.Command{
 		Use:   "reconcile",
-		Short: "Show the writes that only a lost region had, and append those that are chosen",
-		Long: `Reconcile asks the members that a fail-over has left behind for their tails, and shows the newest one beside what was
-written since. It changes nothing without --append:
+		Short: "Show and optionally append the writes that only a lost region had",
+		Long: `Reconcile fetches the unreplicated writes (the tail) from the members that a
+failover left behind, and shows the most recent tail next to what has been
+written since. It changes nothing unless --append is given:
+  all        append every write, even over newer versions, which stay in history
+  unchanged  append only the writes whose key has no newer version
+  none       append nothing, but record the decision
 
-  all        every write, also on top of newer versions, which stay in the history
-  unchanged  the writes whose key has no newer version
-  none       no write; only the choice is recorded
-
-Each new version is followed by an entry that names its origin. No write is appended twice, so the command can be
-repeated. Changes of access keys are reported and never appended. It takes an admin's key.`,
+Each appended version is followed by an entry that records its origin. No write
+is appended twice, so the command is safe to repeat. Access key changes are
+reported but never appended. The command requires an access key with the admin
+role.`,
 		Example: `  scribe reconcile
   scribe reconcile --append unchanged
   scribe reconcile --from /mnt/node-1 --from node-2.tail --append all --yes`,
@@ -49,17 +51,18 @@ repeated. Changes of access keys are reported and never appended. It takes an ad
 	r.addFlags(cmd)
 	flags := cmd.Flags()
 	flags.StringArrayVar(&r.from, "from", nil,
-		"a fenced member's URL, a stopped member's data directory or a tail's file; repeatable (default: all lost members are asked)")
-	flags.StringVar((*string)(&r.choice), "append", "", "the `CHOICE`: all, unchanged or none")
-	flags.UintVar(&r.limit, "limit", 50, "show at most `N` writes of each state; 0, and --json, show all")
-	flags.BoolVar(&r.incomplete, "incomplete", false, "append although too few members were read to have every acknowledged write")
-	flags.BoolVar(&r.yes, "yes", false, "do not ask")
+		"URL of a fenced member, data directory of a stopped member, or tail file (repeatable; "+
+			"default all lost members)")
+	flags.StringVar((*string)(&r.choice), "append", "", "`CHOICE` of writes to append: all, unchanged or none")
+	flags.UintVar(&r.limit, "limit", 50, "show at most `N` writes per state; 0 and --json show all")
+	flags.BoolVar(&r.incomplete, "incomplete", false, "append even if too few members were read to have every acknowledged write")
+	flags.BoolVar(&r.yes, "yes", false, "do not ask for confirmation")
 	return run.withClient(cmd, r.run)
 }
 
-func (r *reconciling) run(ctx context.Context, c *client.Client, _ []string) error {
+func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) error {
 	if !slices.Contains([]reconcile.Choice{"", reconcile.All, reconcile.Unchanged, reconcile.None}, r.choice) {
-		return &usageError{"--append is all, unchanged or none"}
+		return &usageError{"--append must be all, unchanged or none"}
 	}
 	survey, err := failback.Look(ctx, c, r.dial)
 	if err != nil {
@@ -72,27 +75,27 @@ func (r *reconciling) run(ctx context.Context, c *client.Client, _ []string) err
 		}
 		return r.out.printResult(struct{}{}, "There is no tail: %s.", text)
 	}
-	t, err := r.open(ctx, survey)
+	t, err := r.openNewestTail(ctx, survey)
 	if err != nil {
 		return err
 	}
 	defer t.Close()
 	if r.choice == "" || !r.yes {
-		if err := r.report(ctx, survey.Client(), t, ""); err != nil || r.choice == "" {
+		if err := r.processTail(ctx, survey.Client(), t, ""); err != nil || r.choice == "" {
 			return err
 		}
-		if err := r.prompt.confirm(fmt.Sprintf("Append %s?", r.choice)); err != nil {
+		if err := r.prompt.askConfirmation(fmt.Sprintf("Append %s?", r.choice)); err != nil {
 			return err
 		}
 	}
-	if err := r.report(ctx, survey.Client(), t, r.choice); err != nil {
-		return fmt.Errorf("%w; repeat the command to go on", err)
+	if err := r.processTail(ctx, survey.Client(), t, r.choice); err != nil {
+		return fmt.Errorf("%w; run the command again to resume", err)
 	}
 	return nil
 }
 
-// open reads the newest of the members' tails.
-func (r *reconciling) open(ctx context.Context, survey *failback.Survey) (*reconcile.Tail, error) {
+// openNewestTail opens the most recent of the members' tails.
+func (r *reconcileCmd) openNewestTail(ctx context.Context, survey *failback.Survey) (*reconcile.Tail, error) {
 	var tails []recovery.FoundTail
 	for _, name := range r.from {
 		stored, err := r.openSource(ctx, name, survey.Ledger.ClusterID)
@@ -105,31 +108,31 @@ func (r *reconciling) open(ctx context.Context, survey *failback.Survey) (*recon
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		if tails = append(tails, found); found.ClusterID != tails[0].ClusterID {
-			return nil, fmt.Errorf("%s and %s are of two former clusters; reconcile one after the other", r.from[0], name)
+			return nil, fmt.Errorf("%s and %s belong to different former clusters; reconcile them one at a time", r.from[0], name)
 		}
 	}
 	if len(r.from) == 0 {
 		for _, l := range survey.AskLost(ctx, nil) {
 			if l.Err != nil {
-				r.warn("node %d gives no tail: %v", l.NodeID, l.Err)
+				r.printWarning("cannot get the tail of node %d: %v", l.NodeID, l.Err)
 				continue
 			}
 			tails = append(tails, l.Tail)
 		}
 	}
 	if len(tails) == 0 {
-		return nil, errors.New("no lost member gives its tail; start them, or name their data directories by --from")
+		return nil, errors.New("no lost member returned its tail; start them, or specify their data directories with --from")
 	}
 	if unheard := recovery.UnreachedMembers(tails, survey.Survivors(tails[0].ClusterID)); unheard != nil {
-		text := fmt.Sprintf("acknowledged writes may be missing, since a majority of the voters was not read: %s", nodeNames(unheard))
+		text := fmt.Sprintf("acknowledged writes may be missing, because a majority of the voters was not read: %s", nodeNames(unheard))
 		if r.choice != "" && !r.incomplete {
-			return nil, fmt.Errorf("%s; start them, name them by --from, or go on with --incomplete", text)
+			return nil, fmt.Errorf("%s; start them, specify them with --from, or continue with --incomplete", text)
 		}
-		r.warn("%s", text)
+		r.printWarning("%s", text)
 	}
 	return reconcile.Open(ctx, survey.Client(), recovery.NewestTail(tails), survey.Reserved)
 }
 
-func (r *reconciling) warn(format string, args ...any) {
+func (r *reconcileCmd) printWarning(format string, args ...any) {
 	fmt.Fprintf(r.env.stderr, "scribe: WARNING: %s\n", humanize.Line(fmt.Sprintf(format, args...)))
 }

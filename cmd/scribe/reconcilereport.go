@@ -16,18 +16,20 @@ import (
 )
 
 const (
-	// A value up to previewBytes is shown in the table, and of a larger one its size.
+	// previewBytes is the largest value shown in the table. For larger values, only the size is
+	// shown.
 	previewBytes = 40
-	// alignedRows is how many rows are held to align their columns.
+	// alignedRows is the number of rows that are buffered to align their columns.
 	alignedRows = 1000
 )
 
-// report shows a tail, and with a choice appends meanwhile.
-func (r *reconciling) report(ctx context.Context, c *client.Client, t *reconcile.Tail, choice reconcile.Choice) (err error) {
+// processTail prints a tail and, if choice is set, appends the chosen writes as it goes.
+func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *reconcile.Tail, choice reconcile.Choice) (err error) {
 	table, seen, rows := tabwriter.NewWriter(r.out.stdout, 0, 0, 2, ' ', 0), map[reconcile.State]uint{}, 0
 	visit := func(row *reconcile.Row) error {
 		if row.State == reconcile.KeyChange {
-			r.warn("the lost region changed a key, and that does NOT hold here: %s %s at %s; repeat it with scribe key or scribe signing",
+			r.printWarning("a key change in the lost region is NOT in effect here: %s %s at %s; repeat it with "+
+				"scribe key or scribe signing",
 				row.Op, humanize.Key(row.Key()), row.Time.Format(time.RFC3339))
 		}
 		if r.out.json {
@@ -37,7 +39,7 @@ func (r *reconciling) report(ctx context.Context, c *client.Client, t *reconcile
 			return nil
 		}
 		if rows++; rows%alignedRows == 1 {
-			_ = table.Flush() // the last one tells of an error
+			_ = table.Flush() // the final Flush reports any error
 			fmt.Fprintln(table, "SEQ\tTIME\tKEY\tLOST REGION\tSTATE\tWRITTEN SINCE")
 		}
 		return printRow(ctx, c, table, row)
@@ -54,10 +56,10 @@ func (r *reconciling) report(ctx context.Context, c *client.Client, t *reconcile
 	if err = cmp.Or(err, table.Flush()); err != nil {
 		return err
 	}
-	return r.summary(ctx, t, counts, rows > 0)
+	return r.printSummary(ctx, t, counts, rows > 0)
 }
 
-// rowJSON adds the value, as lists of entries have it.
+// rowJSON adds the value to row, encoded as in lists of entries.
 func rowJSON(row *reconcile.Row) any {
 	out := struct {
 		*reconcile.Row
@@ -79,17 +81,17 @@ func printRow(ctx context.Context, c *client.Client, w io.Writer, row *reconcile
 				return err
 			}
 		}
-		since = fmt.Sprintf("seq %d: %s", e.Seq, preview(e.Op, e.Size, v.Data, e.Principal))
+		since = fmt.Sprintf("seq %d: %s", e.Seq, previewWrite(e.Op, e.Size, v.Data, e.Principal))
 	}
 	if row.Unconfirmed {
 		state += ", unconfirmed"
 	}
 	_, err = fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", row.Seq, row.Time.Format(time.RFC3339), humanize.Key(row.Key()),
-		preview(row.Op, row.Size, row.Value, row.Principal), state, since)
+		previewWrite(row.Op, row.Size, row.Value, row.Principal), state, since)
 	return err
 }
 
-func preview(op client.Op, size uint64, value []byte, principal string) string {
+func previewWrite(op client.Op, size uint64, value []byte, principal string) string {
 	text := string(op)
 	if size > previewBytes {
 		text += " " + humanize.Size(size)
@@ -102,7 +104,7 @@ func preview(op client.Op, size uint64, value []byte, principal string) string {
 	return text
 }
 
-func (r *reconciling) summary(ctx context.Context, t *reconcile.Tail, counts reconcile.Counts, listed bool) error {
+func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, counts reconcile.Counts, listed bool) error {
 	decided, err := t.Decided(ctx)
 	if err != nil {
 		return err

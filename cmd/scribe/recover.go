@@ -32,23 +32,29 @@ func newRecoverCommand(env *environment, prompt *prompter, out *printer, exit *e
 	rc := &recoverCmd{env: env, prompt: prompt, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "recover DATA_DIR",
-		Short: "Make a cluster out of what is left of one, offline",
-		Long: `Recover brings a ledger back whose members cannot elect a leader any more, and never will. It works on the data directory
-of a member that is stopped.
+		Short: "Rebuild a cluster from a surviving data directory, offline",
+		Long: `Recover restores a ledger whose members can never elect a leader again. It works
+on the data directory of a stopped member, in one of three modes.
 
-Without --members, for a majority that is lost for good: the node of this directory becomes the only member. Everything in its
-log is kept. Do it on one directory only, that of the member with the highest last term, and of those the one with the highest
-last entry. The others join the new cluster with empty directories.
+Without --members, it recovers from the permanent loss of a majority. The node
+becomes the only member and keeps everything in its log. Run it on one directory
+only: that of the member with the highest last term and, among those, the
+highest last index. The other nodes then join the new cluster with empty
+directories.
 
-With --members, for addresses that have all changed at once: the members stay, each at the address in the list, and elect a
-leader as ever. Do it on the directory of each of them, with the same list.
+With --members, it recovers from all addresses changing at the same time. The
+members stay the same, at the listed addresses, and elect a leader as usual. Run
+it on every member's directory with the same list.
 
-With --from-copy, for a ledger of one node whose directory was put back from a copy: the node cannot tell by itself, and would
-sign checkpoints that contradict those which it signed after the copy was made.
+With --from-copy, it recovers a single-node ledger whose directory was restored
+from a copy. The node cannot detect this itself, and would sign checkpoints that
+contradict those it signed after the copy was made.
 
-The ledger goes on, with its entries, its root and its archive. The cluster gets another id, so members that are left behind are
-refused, and publish nothing any more. Recover shows what it will do and what may be missing, and asks before it does it. When
-it is cut short, run it again, or start the node. Run it as the user that the node runs as, or as root.`,
+The ledger keeps its entries, root and archive. The cluster gets a new ID, so
+members that were left behind are rejected and can no longer publish. Recover
+shows its plan and what may be missing, and asks for confirmation. If it is
+interrupted, run it again or start the node. Run it as the node's user or as
+root.`,
 		Example: `  scribe recover /var/lib/scribe
   scribe recover /var/lib/scribe --yes
   scribe recover /var/lib/scribe --members 1=10.1.0.1:9001,2=10.1.0.2:9001,3=10.1.0.3:9001`,
@@ -57,9 +63,9 @@ it is cut short, run it again, or start the node. Run it as the user that the no
 			return nil, cobra.ShellCompDirectiveFilterDirs
 		},
 	}
-	cmd.Flags().StringVar(&rc.members, "members", "", "the members stay, at these raft addresses: `ID=HOST:PORT,...`")
-	cmd.Flags().BoolVar(&rc.fromCopy, "from-copy", false, "the directory of the only member was put back from a copy")
-	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask")
+	cmd.Flags().StringVar(&rc.members, "members", "", "keep the members, at these Raft addresses: `ID=HOST:PORT,...`")
+	cmd.Flags().BoolVar(&rc.fromCopy, "from-copy", false, "the only member's directory was restored from a copy")
+	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask for confirmation")
 	cmd.RunE = rc.run
 	return cmd
 }
@@ -82,44 +88,43 @@ func (rc *recoverCmd) run(cmd *cobra.Command, args []string) error {
 func (rc *recoverCmd) recoverDirectory(opts recovery.Options, yes bool) (err error) {
 	r, err := recovery.Prepare(opts)
 	if errors.Is(err, vfs.ErrLocked) {
-		return fmt.Errorf("%w: a node uses this directory; stop it first", err)
+		return fmt.Errorf("%w: a node is using this directory; stop it first", err)
 	}
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 	out := recoveryOutput{Printer: &humanize.Printer{W: rc.out.stdout}, json: rc.out.json, dir: opts.Dir}
-	if err := out.plan(r.Survivor, r.Plan); err != nil || r.Plan.Nothing && !r.Survivor.Identity.Unfinished() {
+	if err := out.printPlan(r.Survivor, r.Plan); err != nil || r.Plan.Nothing && !r.Survivor.Identity.Unfinished() {
 		return err
 	}
 	if !yes {
-		if err := rc.prompt.confirm("Recover it?"); err != nil {
+		if err := rc.prompt.askConfirmation("Proceed with the recovery?"); err != nil {
 			return err
 		}
 	}
 	if err := r.Do(); err != nil {
-		return fmt.Errorf("%w; run it again", err)
+		return fmt.Errorf("%w; run the command again", err)
 	}
-	return out.done(r.Plan)
+	return out.printDone(r.Plan)
 }
 
-// errNotAsked is that of a command which asks before it acts, where nobody can answer.
-// recoveryJSON is a recovery, before it is done and behind it.
+// recoveryJSON describes a recovery, both before and after it is performed.
 type recoveryJSON struct {
-	Kind      string         `json:"kind"` // plan, then recovered
+	Kind      string         `json:"kind"` // "plan", then "recovered"
 	Dir       string         `json:"dir"`
 	NodeID    uint64         `json:"node_id"`
 	LedgerID  string         `json:"ledger_id"`
-	ClusterID string         `json:"cluster_id"`     // as it is
-	Becomes   string         `json:"new_cluster_id"` // the same when nothing is to be done
+	ClusterID string         `json:"cluster_id"`     // before the recovery
+	Becomes   string         `json:"new_cluster_id"` // same as ClusterID if there is nothing to do
 	Nothing   bool           `json:"nothing_to_do"`
 	Entries   uint64         `json:"entries"`
 	Root      string         `json:"root"`
-	Newest    string         `json:"newest,omitempty"` // when the last entry was written
+	Newest    string         `json:"newest,omitempty"` // time of the last entry
 	LastIndex uint64         `json:"last_index"`
 	LastTerm  uint64         `json:"last_term"`
-	Members   []recoveryNode `json:"members"` // of the new cluster
-	Lost      []recoveryNode `json:"lost"`    // members that it does not have
+	Members   []recoveryNode `json:"members"` // members of the new cluster
+	Lost      []recoveryNode `json:"lost"`    // members that are not in the new cluster
 	Notes     []string       `json:"notes"`
 }
 
@@ -128,7 +133,7 @@ type recoveryNode struct {
 	RaftAddr string `json:"raft_addr"`
 }
 
-// recoveryOutput prints what a recovery is about to do, and what it has done.
+// recoveryOutput prints the plan and the result of a recovery.
 type recoveryOutput struct {
 	*humanize.Printer
 	json bool
@@ -136,7 +141,7 @@ type recoveryOutput struct {
 	doc  recoveryJSON
 }
 
-func (o *recoveryOutput) plan(s *recovery.Survivor, p *recovery.Plan) error {
+func (o *recoveryOutput) printPlan(s *recovery.Survivor, p *recovery.Plan) error {
 	o.doc = recoveryJSON{Kind: "plan", Dir: o.dir, NodeID: s.Identity.NodeID, LedgerID: s.Identity.LedgerID(),
 		ClusterID: s.Identity.ClusterID, Becomes: p.ClusterID, Nothing: p.Nothing && !s.Identity.Unfinished(), Entries: s.Entries,
 		Root: s.Root.String(), LastIndex: s.Last, LastTerm: s.LastTerm, Members: []recoveryNode{}, Lost: []recoveryNode{},
@@ -154,13 +159,13 @@ func (o *recoveryOutput) plan(s *recovery.Survivor, p *recovery.Plan) error {
 		o.doc.Notes = append(o.doc.Notes, "entries and root are without the end of the log: "+s.Unread)
 	}
 	if o.json {
-		return o.encode()
+		return o.printJSON()
 	}
-	o.text(s, p)
+	o.printPlanText(s, p)
 	return o.Err
 }
 
-func (o *recoveryOutput) text(s *recovery.Survivor, p *recovery.Plan) {
+func (o *recoveryOutput) printPlanText(s *recovery.Survivor, p *recovery.Plan) {
 	d := &o.doc
 	o.Printf("directory  %s, node %d of cluster %s\n", humanize.Key(d.Dir), d.NodeID, d.ClusterID)
 	o.Printf("ledger     %s, %s, root %s\n", humanize.Key(d.LedgerID), humanize.Count(int(d.Entries), "entry", "entries"), d.Root)
@@ -189,11 +194,11 @@ func (o *recoveryOutput) text(s *recovery.Survivor, p *recovery.Plan) {
 	}
 }
 
-func (o *recoveryOutput) done(p *recovery.Plan) error {
+func (o *recoveryOutput) printDone(p *recovery.Plan) error {
 	o.doc.Kind = "recovered"
 	switch {
 	case o.json:
-		return o.encode()
+		return o.printJSON()
 	case p.Alone:
 		o.Printf("\nrecovered: start node %d, then have the others join it with empty directories\n", o.doc.NodeID)
 	default:
@@ -202,7 +207,7 @@ func (o *recoveryOutput) done(p *recovery.Plan) error {
 	return o.Err
 }
 
-func (o *recoveryOutput) encode() error {
+func (o *recoveryOutput) printJSON() error {
 	encode := json.NewEncoder(o.W)
 	encode.SetEscapeHTML(false)
 	return encode.Encode(o.doc)

@@ -11,12 +11,12 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// moveOn is a list that gives the one node of offline another address.
-const moveOn = "1=10.1.0.1:9001"
+// newMembers gives the only node of newOfflineCLI a new address.
+const newMembers = "1=10.1.0.1:9001"
 
-// TestRecoverAsks: without a yes nothing changes, whatever the reason is that there was none.
-func TestRecoverAsks(t *testing.T) {
-	mem, c := offline(t)
+// TestRecoverRequiresConfirmation checks that nothing changes unless the user answers yes.
+func TestRecoverRequiresConfirmation(t *testing.T) {
+	mem, c := newOfflineCLI(t)
 	before, err := vfs.ReadFile(mem, "data/IDENTITY", 1<<20)
 	if err != nil {
 		t.Fatal(err)
@@ -34,33 +34,33 @@ func TestRecoverAsks(t *testing.T) {
 		{name: "the end of the input", terminal: true, says: "nothing was changed"},
 	} {
 		c.terminal, c.stdin = tc.terminal, tc.answer
-		code, out, stderr := c.run(append([]string{"recover", "data", "--members", moveOn}, tc.args...)...)
+		code, out, stderr := c.run(append([]string{"recover", "data", "--members", newMembers}, tc.args...)...)
 		if code != exitFailure || !strings.Contains(stderr, tc.says) || !strings.Contains(out, "10.1.0.1:9001") {
 			t.Errorf("%s: exit %d, %s\n%s", tc.name, code, stderr, out)
 		}
 		if now, err := vfs.ReadFile(mem, "data/IDENTITY", 1<<20); err != nil || !bytes.Equal(now, before) {
-			t.Fatalf("%s: the directory is another one: %v", tc.name, err)
+			t.Fatalf("%s: the directory was changed: %v", tc.name, err)
 		}
 	}
 	c.terminal, c.stdin = true, "y\n"
-	golden(t, "recover", regexp.MustCompile(`root [0-9a-f]{64}`).ReplaceAllString(c.ok("recover", "data", "--members", moveOn), "root ROOT"))
+	checkGolden(t, "recover", regexp.MustCompile(`root [0-9a-f]{64}`).ReplaceAllString(c.mustRun("recover", "data", "--members", newMembers), "root ROOT"))
 	id, err := identity.Read(mem, "data")
 	if err != nil || len(id.Former()) != 1 || id.Unfinished() {
 		t.Errorf("%+v, %v", id, err)
 	}
-	if out := c.ok("recover", "data", "--members", moveOn); !strings.Contains(out, "Nothing is to be done") {
+	if out := c.mustRun("recover", "data", "--members", newMembers); !strings.Contains(out, "Nothing is to be done") {
 		t.Errorf("the second time:\n%s", out)
 	}
-	if out := c.ok("inspect", "data"); !strings.Contains(out, "recovered out of "+id.Former()[0]) {
+	if out := c.mustRun("inspect", "data"); !strings.Contains(out, "recovered out of "+id.Former()[0]) {
 		t.Errorf("inspect:\n%s", out)
 	}
 	c.terminal = false
-	c.ok("fsck", "data")
+	c.mustRun("fsck", "data")
 }
 
 func TestRecoverJSON(t *testing.T) {
-	mem, c := offline(t)
-	d := json.NewDecoder(strings.NewReader(c.ok("recover", "data", "--members", moveOn, "--yes", "--json")))
+	mem, c := newOfflineCLI(t)
+	d := json.NewDecoder(strings.NewReader(c.mustRun("recover", "data", "--members", newMembers, "--yes", "--json")))
 	var plan, done recoveryJSON
 	if err := d.Decode(&plan); err != nil {
 		t.Fatal(err)
@@ -75,9 +75,10 @@ func TestRecoverJSON(t *testing.T) {
 	}
 }
 
-// TestRecoverRefuses: what is no survivor's directory stays as it is, and the one line says why.
-func TestRecoverRefuses(t *testing.T) {
-	mem, c := offline(t)
+// TestRecoverRejects checks that an unsuitable directory is left unchanged, and that a one-line
+// error explains why.
+func TestRecoverRejects(t *testing.T) {
+	mem, c := newOfflineCLI(t)
 	held, err := mem.Lock("data/LOCK")
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +90,7 @@ func TestRecoverRefuses(t *testing.T) {
 			t.Errorf("%v: exit %d, %s%s", args, got, stderr, out)
 		}
 	}
-	refused(exitFailure, "a node uses this directory", "data")
+	refused(exitFailure, "a node is using this directory", "data")
 	if err := held.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -103,15 +104,15 @@ func TestRecoverRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused(exitFailure, "empty", "empty")
-	logs := names(t, mem, "data/wal", ".log")
+	logs := listFiles(t, mem, "data/wal", ".log")
 	flipBit(t, mem, logs[len(logs)-1], 200)
 	refused(exitFailure, "scribe fsck", "data")
 }
 
-// TestRecoverNothing: a node on its own is what a recovery would make of it.
+// TestRecoverNothing checks that a single-node cluster needs no recovery.
 func TestRecoverNothing(t *testing.T) {
-	_, c := offline(t)
-	out := c.ok("recover", "data")
+	_, c := newOfflineCLI(t)
+	out := c.mustRun("recover", "data")
 	if !strings.Contains(out, "Nothing is to be done") || !strings.Contains(out, "root ") {
 		t.Error(out)
 	}

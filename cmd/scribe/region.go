@@ -15,7 +15,8 @@ func newRegionCommand(run *runner, env *environment, conn *connector, prompt *pr
 	return cmd
 }
 
-// regionCell is a cell of the column of regions, with its tab. A table of members has that column only where one names a region.
+// regionCell returns text as a cell in the region column, followed by a tab. It returns "" if no
+// member has a region, which omits the column.
 func regionCell(members []client.Member, text string) string {
 	if !slices.ContainsFunc(members, func(m client.Member) bool { return m.Region != "" }) {
 		return ""

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	failoverPatience = time.Minute
-	failoverPause    = 100 * time.Millisecond
+	failoverTimeout = time.Minute
+	failoverPause   = 100 * time.Millisecond
 )
 
 // regionFailoverCmd implements scribe region failover.
@@ -36,24 +36,28 @@ func newRegionFailoverCommand(run *runner, prompt *prompter, out *printer) *cobr
 	rc := &regionFailoverCmd{prompt: prompt, out: out}
 	cmd := &cobra.Command{
 		Use:   "failover",
-		Short: "Make the surviving replicas the ledger, when the region of the voters is lost",
-		Long: `Failover asks the members that are left how far they are, shows that, and asks you. Then the most advanced log goes on in a new
-cluster, in which the members of one region vote. All other members are fenced once they learn of it.
-Give it the endpoint of a survivor. If it is cut short, repeat it.`,
+		Short: "Fail over to the surviving replicas when the voters' region is lost",
+		Long: `Failover queries the surviving members, shows how far each has replicated, and
+asks for confirmation. The most advanced log then continues in a new cluster,
+whose voters are the members of one region. All other members are fenced once
+they learn of the failover.
+
+Point --endpoint at a surviving member. If the command is interrupted, run it
+again.`,
 		Example: `  scribe region failover --dry-run
   scribe region failover --to us --yes`,
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().StringVar(&rc.request.Region, "to", "", "region whose members are to vote (default: that of the node which is asked)")
-	cmd.Flags().BoolVar(&rc.request.Force, "force", false, "go on although a leader is heard, or too few members answer")
-	cmd.Flags().BoolVar(&rc.request.Abort, "abort", false, "release the members of a fail-over that was cut short before it was decided")
-	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask")
-	cmd.Flags().BoolVar(&rc.dryRun, "dry-run", false, "show the plan, and change nothing")
+	cmd.Flags().StringVar(&rc.request.Region, "to", "", "region whose members become the voters (default the region of the queried node)")
+	cmd.Flags().BoolVar(&rc.request.Force, "force", false, "continue even if a leader is reachable or too few members respond")
+	cmd.Flags().BoolVar(&rc.request.Abort, "abort", false, "release the members from a failover that was interrupted before it was decided")
+	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&rc.dryRun, "dry-run", false, "show the plan without changing anything")
 	return run.withClientOptions(cmd, client.Options{Rounds: 1}, rc.run)
 }
 
 func (rc *regionFailoverCmd) run(ctx context.Context, c *client.Client, _ []string) error {
-	plan, err := repeatFailover(ctx, c, rc.request)
+	plan, err := retryFailover(ctx, c, rc.request)
 	switch {
 	case err != nil:
 		return err
@@ -64,12 +68,12 @@ func (rc *regionFailoverCmd) run(ctx context.Context, c *client.Client, _ []stri
 			return err
 		}
 	}
-	// Only what the operator was shown is forced.
+	// Force only past warnings that the operator was shown.
 	rc.request.Confirm, rc.request.Region, rc.request.Cluster, rc.request.Force = true, plan.Region, plan.Cluster, rc.request.Force && (rc.yes || len(plan.Warnings) > 0)
 	for _, m := range plan.Survivors {
 		rc.request.Survivors = append(rc.request.Survivors, m.NodeID)
 	}
-	done, err := repeatFailover(ctx, c, rc.request)
+	done, err := retryFailover(ctx, c, rc.request)
 	if err != nil {
 		return err
 	}
@@ -82,23 +86,24 @@ func (rc *regionFailoverCmd) run(ctx context.Context, c *client.Client, _ []stri
 	}{done, plan})
 }
 
-// repeatFailover asks until there is a plan or, for a confirmed request, until the new cluster serves.
-func repeatFailover(ctx context.Context, c *client.Client, r client.FailoverRequest) (client.FailoverPlan, error) {
+// retryFailover repeats the request until there is a plan or, for a confirmed request, until the
+// new cluster is serving.
+func retryFailover(ctx context.Context, c *client.Client, r client.FailoverRequest) (client.FailoverPlan, error) {
 	for began, round := time.Now(), 1; ; round++ {
 		plan, err := c.Failover(ctx, r)
-		var answer *client.Error
+		var response *client.Error
 		switch {
 		case err == nil && plan.State == "decided" && r.Confirm:
 			r.Finish, round = true, 1
-			err = fmt.Errorf("the fail-over to region %s is decided, and its cluster does not serve yet; see scribe status, "+
-				"and repeat scribe region failover, with --force if survivors are lost for good", plan.Region)
-		case !errors.As(err, &answer) || answer.Status != http.StatusServiceUnavailable:
+			err = fmt.Errorf("the failover to region %s is decided, but its cluster is not serving yet; check scribe "+
+				"status and rerun scribe region failover, with --force if survivors are permanently lost", plan.Region)
+		case !errors.As(err, &response) || response.Status != http.StatusServiceUnavailable:
 			return plan, err
 		}
-		if time.Since(began) > failoverPatience {
+		if time.Since(began) > failoverTimeout {
 			return plan, err
 		}
-		select { // at random, so that two operators do not overtake each other for ever
+		select { // add jitter, so that two operators do not preempt each other forever
 		case <-time.After(failoverPause + rand.N(time.Duration(min(round, 10))*failoverPause)):
 		case <-ctx.Done():
 			return plan, ctx.Err()
@@ -115,7 +120,7 @@ func (rc *regionFailoverCmd) confirmPlan(plan client.FailoverPlan, yes, abort bo
 			return err
 		}
 	}
-	return rc.prompt.confirmChange(yes, "makes the survivors the ledger, and fences all other members")
+	return rc.prompt.confirmChange(yes, "fails over to the surviving members and fences all others")
 }
 
 func (rc *regionFailoverCmd) printPlan(p client.FailoverPlan) (err error) {

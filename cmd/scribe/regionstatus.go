@@ -22,15 +22,18 @@ func newRegionStatusCommand(run *runner, out *printer) *cobra.Command {
 	rc := &regionStatusCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "region",
-		Short: "Tell how far each region is behind, and how its line is",
-		Long: `Region asks one node how the regions are. ENTRIES, BYTES and LAG are what is committed and no member there has
-acknowledged, as the leader tells it; a + marks a lower bound. CHECKPOINT is when the region last saw a new signed
-one. ROUND TRIP and BROKEN, the connections that have ended, are of the lines from the node that is asked.`,
+		Short: "Show replication lag and link health for each region",
+		Long: `Region queries one node for the state of each region.
+
+ENTRIES, BYTES and LAG measure the committed data that no member in the region
+has acknowledged, as reported by the leader; a + marks a lower bound. CHECKPOINT
+is when the region last saw a new signed checkpoint. ROUND TRIP and BROKEN (the
+number of dropped connections) describe the links from the queried node.`,
 		Example: `  scribe region
   scribe region --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	return run.withClientOptions(cmd, impatient(), rc.run)
+	return run.withClientOptions(cmd, quickOptions(), rc.run)
 }
 
 func (rc *regionStatusCmd) run(ctx context.Context, c *client.Client, _ []string) error {
@@ -41,7 +44,7 @@ func (rc *regionStatusCmd) run(ctx context.Context, c *client.Client, _ []string
 	case rc.out.json:
 		return rc.printJSON(s)
 	case s.Status == "failed" || s.ClusterID == "" || len(s.Members) == 0:
-		return fmt.Errorf("the node that was asked can tell of no regions; its state is %s", stateOf(s))
+		return fmt.Errorf("the queried node has no region information; its state is %s", formatState(s))
 	case s.Regions != nil:
 		return rc.printTable(s)
 	}
@@ -120,7 +123,7 @@ func regionState(r client.Region) string {
 	return "follows"
 }
 
-// regionNotes prints below a table what follows from the layout of the regions, if there are any.
+// printRegionNotes prints any notices about the region layout below a table.
 func (pr *printer) printRegionNotes(r *client.Regions) {
 	if r == nil || len(r.Notices) == 0 && r.HeldSeconds == 0 {
 		return

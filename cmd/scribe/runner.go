@@ -18,7 +18,7 @@ type runner struct {
 	exit *exitPolicy
 }
 
-// command gives a cobra command its body.
+// withClient makes cmd call body with a client for the ledger.
 func (rn *runner) withClient(cmd *cobra.Command, body func(ctx context.Context, c *client.Client, args []string) error,
 ) *cobra.Command {
 	return rn.withClientOptions(cmd, client.Options{}, body)
@@ -39,7 +39,8 @@ func (rn *runner) withClientOptions(cmd *cobra.Command, o client.Options,
 	return cmd
 }
 
-// reading is command for one that reads, from a node or from an archive.
+// withClientOrArchive is like withClient, but adds --bucket for reading from an archive instead of
+// a node.
 func (rn *runner) withClientOrArchive(cmd *cobra.Command, body func(ctx context.Context, c *client.Client, args []string) error,
 ) *cobra.Command {
 	cmd = rn.withClient(cmd, body)
@@ -51,7 +52,7 @@ func (rn *runner) withClientOrArchive(cmd *cobra.Command, body func(ctx context.
 			return fromNode(cmd, args)
 		}
 		if cmd.Flags().Changed("endpoint") {
-			return &usageError{"--bucket reads without a server, and --endpoint names one: give one of them"}
+			return &usageError{"--endpoint cannot be combined with --bucket, which reads without a server"}
 		}
 		rn.exit.started, rn.exit.offline = true, true
 		store, err := rn.env.openBucket(*bucket)
@@ -64,7 +65,7 @@ func (rn *runner) withClientOrArchive(cmd *cobra.Command, body func(ctx context.
 	return cmd
 }
 
-// local gives its body to a command that asks no node.
+// withoutClient makes cmd call body, for a command that contacts no node.
 func (rn *runner) withoutClient(cmd *cobra.Command, body func(args []string) error) *cobra.Command {
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		rn.exit.started = true

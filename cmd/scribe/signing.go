@@ -15,9 +15,10 @@ import (
 func newSigningCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "signing",
-		Short: "Make and replace the key that signs the ledger's checkpoints",
-		Long: `Signing manages the ledger's own key, by which anybody verifies its checkpoints and proofs. A new ledger makes one by itself, and
-scribe checkpoint --key shows its public part. The keys that let people in are those of scribe key.`,
+		Short: "Generate and rotate the key that signs checkpoints",
+		Long: `Signing manages the ledger's signing key, whose public part lets anyone verify
+checkpoints and proofs. A new ledger generates one automatically, and scribe
+checkpoint --key shows its public part. To manage access keys, use scribe key.`,
 		Example: `  scribe signing keygen example.com/ledger signing.key
   scribe signing rotate --overlap 30d`,
 		Args: cobra.NoArgs,
@@ -38,11 +39,14 @@ func newSigningKeygenCommand(env *environment, out *printer, exit *exitPolicy) *
 	sc := &signingKeygenCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "keygen ORIGIN FILE",
-		Short: "Write a private key to a file, and print the public one",
-		Long: `Keygen writes a new private key to a file that only you can read. ORIGIN is the ledger's name in its checkpoints, such as
-example.com/ledger; of a ledger that exists it is the first line of scribe checkpoint.
+		Short: "Write a new signing key to a file and print its verifier key",
+		Long: `Keygen writes a new private signing key to a file that only you can read. ORIGIN
+is the ledger's name in its checkpoints, such as example.com/ledger. For an
+existing ledger, it is the first line of scribe checkpoint.
 
-No ledger is asked. A new one takes the key, and its origin, from --signing-key-file; one that has a key, by scribe signing rotate --to.`,
+Keygen does not contact a ledger. A new ledger takes the key and its origin from
+--signing-key-file. A ledger that already has a key switches to it with scribe
+signing rotate --to.`,
 		Example: `  scribe signing keygen example.com/ledger signing.key > ledger.key
   scribe-node --signing-key-file signing.key`,
 		Args: cobra.ExactArgs(2),
@@ -57,7 +61,7 @@ func (sc *signingKeygenCmd) run(_ *cobra.Command, args []string) error {
 		return err
 	}
 	sc.exit.started = true
-	if err := isFree(args[1]); err != nil {
+	if err := checkNotExists(args[1]); err != nil {
 		return err
 	}
 	if err := sc.env.writeSecret(args[1], key.Secret()); err != nil {
@@ -83,20 +87,26 @@ func newSigningRotateCommand(run *runner, env *environment, out *printer) *cobra
 	sc := &signingRotateCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "rotate",
-		Short: "Give the ledger a new key, and print its public part",
-		Long: `Rotate has a new key sign the ledger's checkpoints. The old one signs the change, so that clients follow by themselves, and signs beside
-the new one for the overlap. The origin stays, and the change is an entry of the ledger. Keep the old public key: old proofs take it.
+		Short: "Replace the signing key and print the new verifier key",
+		Long: `Rotate switches the ledger to a new signing key. The old key signs the change,
+so that clients follow automatically, and also signs checkpoints during the
+overlap period. The origin stays the same, and the change is recorded as a
+ledger entry. Keep the old verifier key, because old proofs require it.
 
-The node that is asked must have the old private key, and makes the new one. With --to it takes one that is in its signing.key_file.
+The queried node must have the old private key, and generates the new one. With
+--to, it uses a key from its signing.key_file instead.
 
-After a leak, use --overlap 0s and give clients the new key yourself: whoever has the old one can lead them elsewhere.
---lost is for when no copy of the old key is left. The ledger states that, and no client follows by itself.`,
+After a leak, use --overlap 0s and give clients the new key yourself, because
+anyone who has the old key can direct them to a different one.
+
+Use --lost if no copy of the old key remains. The ledger records this, and
+clients do not follow automatically.`,
 		Example: `  scribe signing rotate --overlap 30d > new.key
   scribe signing rotate --overlap 0s`,
 		Args: cobra.NoArgs,
 	}
 	cmd.Flags().StringVar(&sc.overlap, "overlap", "24h", overlapUsage)
-	cmd.Flags().StringVar(&sc.to, "to", "", "the new public key, a `VERIFIER_OR_FILE`, whose private part the node has")
+	cmd.Flags().StringVar(&sc.to, "to", "", "`VERIFIER_OR_FILE` of the new key, whose private part the node already has")
 	cmd.Flags().BoolVar(&sc.request.Lost, "lost", false, "all copies of the old private key are lost")
 	cmd.MarkFlagsMutuallyExclusive("overlap", "lost")
 	return run.withClient(cmd, sc.run)
@@ -112,7 +122,7 @@ func (sc *signingRotateCmd) run(ctx context.Context, c *client.Client, _ []strin
 			return err
 		}
 		if len(keys) != 1 {
-			return &usageError{fmt.Sprintf("--to takes one public key, not %d", len(keys))}
+			return &usageError{fmt.Sprintf("--to requires exactly one verifier key, but got %d", len(keys))}
 		}
 		sc.request.Key = keys[0]
 	}
@@ -123,6 +133,6 @@ func (sc *signingRotateCmd) run(ctx context.Context, c *client.Client, _ []strin
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(sc.env.stderr, "entry %d states the new key; the one before ends %s\n", made.Seq, when(made.PreviousExpires, "now"))
+	fmt.Fprintf(sc.env.stderr, "entry %d records the new key; the previous key expires %s\n", made.Seq, formatTime(made.PreviousExpires, "now"))
 	return sc.out.printResult(made, "%s", made.Key)
 }

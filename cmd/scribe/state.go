@@ -15,10 +15,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// The state file holds the newest checkpoint accepted, as its note (C2SP tlog-checkpoint), with the signatures that it came with.
+// The state file holds the latest accepted checkpoint as a note (C2SP tlog-checkpoint), with the
+// signatures that it was received with.
 
-// readState gives the zero Checkpoint when there is no file yet. A file that cannot be read as a checkpoint is an
-// error: to go on without it would trust the server anew.
+// readState returns the checkpoint in the state file, or the zero Checkpoint if there is no file
+// yet. An invalid file is an error, because ignoring it would mean trusting the server again.
 func readState(files vfs.FS, name string) (tlog.Checkpoint, error) {
 	f, err := files.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -38,16 +39,17 @@ func readState(files vfs.FS, name string) (tlog.Checkpoint, error) {
 	}
 	c, _, err := tlog.ParseCheckpoint(plainText(note, tlog.MaxCheckpointBytes))
 	if err != nil {
-		return tlog.Checkpoint{}, fmt.Errorf("state file %s: %w; restore it, or remove it to trust the ledger anew",
+		return tlog.Checkpoint{}, fmt.Errorf("state file %s: %w; restore it, or remove it to trust the ledger's current state",
 			name, err)
 	}
 	return c, nil
 }
 
-// keepState writes the client's pin to the state file, which said known when the client began. When another process has written there
-// meanwhile, the client first finds out whether both were shown one history. So the newest checkpoint stays, and a fork between the two
-// shows.
-func keepState(ctx context.Context, files vfs.FS, name string, c *client.Client, known tlog.Checkpoint) error {
+// saveState writes the client's pinned checkpoint to the state file, which held known when the
+// client started. If another process has updated the file since, the client first checks that both
+// checkpoints belong to the same history. The file therefore keeps the latest checkpoint, and a
+// fork is detected.
+func saveState(ctx context.Context, files vfs.FS, name string, c *client.Client, known tlog.Checkpoint) error {
 	for c.Pin() != known {
 		found, err := replaceState(ctx, files, name, c.PinNote(), known)
 		if err != nil || found == known {
@@ -56,14 +58,15 @@ func keepState(ctx context.Context, files vfs.FS, name string, c *client.Client,
 		mine := c.PinNote()
 		c.SetPin(found)
 		if _, err := c.Accept(ctx, mine); err != nil {
-			return fmt.Errorf("the checkpoint that was written to %s meanwhile: %w", name, err)
+			return fmt.Errorf("the checkpoint that another command wrote to %s: %w", name, err)
 		}
 		known = found
 	}
 	return nil
 }
 
-// replaceState writes a note to the state file if that still says what is known, and returns what it said.
+// replaceState writes note to the state file if the file still holds known, and returns the
+// checkpoint that it held.
 func replaceState(ctx context.Context, files vfs.FS, name, note string, known tlog.Checkpoint) (found tlog.Checkpoint, err error) {
 	lock, err := lockState(ctx, files, name)
 	if err != nil {
@@ -76,7 +79,7 @@ func replaceState(ctx context.Context, files vfs.FS, name, note string, known tl
 	return found, writeFile(files, name, []byte(note))
 }
 
-// lockState waits until no other process uses a state file. The lock file stays.
+// lockState waits for exclusive access to a state file. The lock file is never removed.
 func lockState(ctx context.Context, files vfs.FS, name string) (io.Closer, error) {
 	for {
 		lock, err := files.Lock(name + ".lock")
@@ -85,13 +88,13 @@ func lockState(ctx context.Context, files vfs.FS, name string) (io.Closer, error
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("waiting for another command that uses %s: %w", name, ctx.Err())
+			return nil, fmt.Errorf("waiting for another command that is using %s: %w", name, ctx.Err())
 		case <-time.After(time.Duration(1+rand.IntN(20)) * time.Millisecond):
 		}
 	}
 }
 
-// writeFile replaces a file in one step by one that its owner alone can read.
+// writeFile atomically replaces a file with one that only its owner can read.
 func writeFile(files vfs.FS, name string, data []byte) error {
 	temporary := name + ".tmp"
 	if err := files.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -15,8 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// growing is a server whose ledger has one more entry for each proof.
-func growing(t *testing.T, l *ledgerServer) string {
+// newGrowingServer returns the URL of a server whose ledger gains an entry with each proof.
+func newGrowingServer(t *testing.T, l *ledgerServer) string {
 	var mu sync.Mutex
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
@@ -30,9 +30,9 @@ func growing(t *testing.T, l *ledgerServer) string {
 	return server.URL
 }
 
-func TestManyCommandsKeepOneState(t *testing.T) {
-	l, c, file := signedCommand(t)
-	c.env[endpointEnv] = growing(t, l)
+func TestConcurrentCommandsShareState(t *testing.T) {
+	l, c, file := newSignedCLI(t)
+	c.env[endpointEnv] = newGrowingServer(t, l)
 	state := file("state")
 	for range 3 {
 		var all sync.WaitGroup
@@ -50,11 +50,11 @@ func TestManyCommandsKeepOneState(t *testing.T) {
 	}
 }
 
-// TestNewerStateStays: another command has written to the state file since this one read it.
-func TestNewerStateStays(t *testing.T) {
+// TestNewerStateIsKept covers another command writing to the state file after this one has read it.
+func TestNewerStateIsKept(t *testing.T) {
 	ctx := context.Background()
-	l, _ := newCommand(t)
-	c, err := client.New([]string{growing(t, l)}, client.Options{Rounds: 1})
+	l, _ := newTestCLI(t)
+	c, err := client.New([]string{newGrowingServer(t, l)}, client.Options{Rounds: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,20 +74,20 @@ func TestNewerStateStays(t *testing.T) {
 	verify()
 	l.size = 9
 	newer := write()
-	if err := keepState(ctx, vfs.NewOS(), state, c, tlog.Checkpoint{}); err != nil {
+	if err := saveState(ctx, vfs.NewOS(), state, c, tlog.Checkpoint{}); err != nil {
 		t.Fatal(err)
 	}
 	if got, _ := os.ReadFile(state); string(got) != newer || c.Pin().Size != 9 {
 		t.Errorf("%q, pinned %+v", got, c.Pin())
 	}
 
-	// An older one gives way, and one of another history is a fork, which changes nothing.
+	// An older checkpoint is replaced. One from a different history is a fork, and changes nothing.
 	known := c.Pin()
 	verify()
 	l.size = 7
 	write()
 	l.size = 10
-	if err := keepState(ctx, vfs.NewOS(), state, c, known); err != nil {
+	if err := saveState(ctx, vfs.NewOS(), state, c, known); err != nil {
 		t.Fatal(err)
 	}
 	if got, _ := os.ReadFile(state); string(got) != l.checkpoint() {
@@ -98,7 +98,7 @@ func TestNewerStateStays(t *testing.T) {
 	l.salt = "!"
 	other := write()
 	l.salt = ""
-	if err := keepState(ctx, vfs.NewOS(), state, c, known); !client.Refused(err) {
+	if err := saveState(ctx, vfs.NewOS(), state, c, known); !client.Refused(err) {
 		t.Errorf("two histories: %v", err)
 	}
 	if got, _ := os.ReadFile(state); string(got) != other {
@@ -106,9 +106,10 @@ func TestNewerStateStays(t *testing.T) {
 	}
 }
 
-// TestManyAuditsKeepOneState: of audits that run at once, one reads the new entries and the others go on behind it.
-func TestManyAuditsKeepOneState(t *testing.T) {
-	_, c := newAudited(t)
+// TestConcurrentAuditsShareState checks that, among concurrent audits, one reads the new entries
+// and the others resume from its state.
+func TestConcurrentAuditsShareState(t *testing.T) {
+	_, c := newAuditCLI(t)
 	state := filepath.Join(t.TempDir(), "state")
 	outs := make([]string, 12)
 	var all sync.WaitGroup
@@ -122,6 +123,6 @@ func TestManyAuditsKeepOneState(t *testing.T) {
 	}
 	all.Wait()
 	if n := strings.Count(strings.Join(outs, ""), `"audited_before":5`); n != len(outs)-1 {
-		t.Errorf("%d went on behind another: %s", n, outs)
+		t.Errorf("%d audits resumed from another's state: %s", n, outs)
 	}
 }

@@ -20,11 +20,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-// memberTimeout bounds the wait for one member's own word.
+// memberTimeout limits the wait for one member's status.
 const memberTimeout = 2 * time.Second
 
-// impatient is for what every node answers from memory: one that does not is passed over, be it there or not.
-func impatient() client.Options { return client.Options{Rounds: 2, AttemptTimeout: memberTimeout} }
+// quickOptions returns client options for requests that any node serves from memory. A node that
+// does not respond promptly is skipped.
+func quickOptions() client.Options { return client.Options{Rounds: 2, AttemptTimeout: memberTimeout} }
 
 // statusCmd implements scribe status.
 type statusCmd struct {
@@ -36,15 +37,17 @@ func newStatusCommand(run *runner, conn *connector, out *printer) *cobra.Command
 	sc := &statusCmd{conn: conn, out: out}
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Tell how the cluster and its members are",
-		Long: `Status asks a node for the members of its cluster, and then every member, at the other endpoints and at the HTTP
-addresses that the cluster has of them, how it is itself. MATCH and LAG, in log entries, and HEALTHY are the leader's
-word; STATE and APPLIED are each member's own.`,
+		Short: "Show the status of the cluster and its members",
+		Long: `Status gets the member list from one node, and then queries every member, using
+the other endpoints and the HTTP addresses that the cluster has on record.
+
+HEALTHY, MATCH and LAG are reported by the leader; MATCH and LAG are in log
+entries. STATE and APPLIED are reported by each member.`,
 		Example: `  scribe status
   scribe status --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	return run.withClientOptions(cmd, impatient(), sc.run)
+	return run.withClientOptions(cmd, quickOptions(), sc.run)
 }
 
 func (sc *statusCmd) run(ctx context.Context, c *client.Client, _ []string) error {
@@ -58,7 +61,7 @@ func (sc *statusCmd) run(ctx context.Context, c *client.Client, _ []string) erro
 	return sc.printTable(view)
 }
 
-// viewCluster asks a node for the members, and then each of them.
+// queryCluster gets the member list from one node and then queries each member.
 func (cn *connector) queryCluster(ctx context.Context, c *client.Client) (clusterView, error) {
 	first, err := c.Status(ctx)
 	if err != nil {
@@ -68,20 +71,20 @@ func (cn *connector) queryCluster(ctx context.Context, c *client.Client) (cluste
 	if err != nil {
 		return clusterView{}, err
 	}
-	o, err := r.options(client.Options{Rounds: 1})
+	o, err := r.clientOptions(client.Options{Rounds: 1})
 	if err != nil {
 		return clusterView{}, err
 	}
-	view := askMembers(ctx, first, r.places(first), o)
-	if view.first.ClusterID != first.ClusterID { // the first one belongs to none yet, and another one does
-		view = askMembers(ctx, view.first, r.places(view.first), o)
+	view := queryMembers(ctx, first, r.memberURLs(first), o)
+	if view.first.ClusterID != first.ClusterID { // the first node is not in a cluster yet, but another one is
+		view = queryMembers(ctx, view.first, r.memberURLs(view.first), o)
 	}
 	return view, nil
 }
 
-// places are the URLs at which members may be: the endpoints, and the addresses that the cluster has, in the endpoints'
-// scheme.
-func (r *reach) places(s *client.Status) []string {
+// memberURLs returns the URLs at which members may be reachable: the endpoints, and the cluster's
+// recorded addresses with the endpoints' scheme.
+func (r *target) memberURLs(s *client.Status) []string {
 	urls, scheme := slices.Clone(r.endpoints), "http"
 	if len(urls) > 0 && strings.HasPrefix(strings.TrimSpace(urls[0]), "https://") {
 		scheme = "https"
@@ -95,55 +98,56 @@ func (r *reach) places(s *client.Status) []string {
 	return slices.Compact(urls)
 }
 
-// clusterView is a cluster as its members tell of it.
+// clusterView is the state of a cluster as reported by its members.
 type clusterView struct {
-	first  *client.Status            // the first answer
-	leader *client.Status            // the leader's own, or the first answer if the leader gave none
-	own    map[uint64]*client.Status // by node id; none for a member that did not answer
-	why    map[string]string         // by address: why there is no answer, where that is not for want of a node
+	first    *client.Status            // the first response
+	leader   *client.Status            // the leader's response, or the first if the leader did not respond
+	byNode   map[uint64]*client.Status // by node ID; absent for members that did not respond
+	failures map[string]string         // by address: why a reachable node gave no status
 }
 
-// askMembers asks at all places at once.
-func askMembers(ctx context.Context, first *client.Status, places []string, o client.Options) clusterView {
+// queryMembers queries all URLs concurrently.
+func queryMembers(ctx context.Context, first *client.Status, urls []string, o client.Options) clusterView {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
-	answers, errs := make([]*client.Status, len(places)), make([]error, len(places))
-	var asked sync.WaitGroup
-	for i, place := range places {
-		asked.Go(func() {
+	responses, errs := make([]*client.Status, len(urls)), make([]error, len(urls))
+	var wg sync.WaitGroup
+	for i, place := range urls {
+		wg.Go(func() {
 			c, err := client.New([]string{place}, o)
 			if err != nil {
 				errs[i] = err
 				return
 			}
 			defer c.CloseIdleConnections()
-			answers[i], errs[i] = c.Status(ctx)
+			responses[i], errs[i] = c.Status(ctx)
 		})
 	}
-	asked.Wait()
-	for _, s := range answers {
+	wg.Wait()
+	for _, s := range responses {
 		if s != nil && first.ClusterID == "" {
 			first = s
 		}
 	}
-	view := clusterView{first: first, leader: first, own: map[uint64]*client.Status{first.NodeID: first}, why: map[string]string{}}
+	view := clusterView{first: first, leader: first, byNode: map[uint64]*client.Status{first.NodeID: first}, failures: map[string]string{}}
 	for i, err := range errs {
-		_, at, _ := strings.Cut(places[i], "://")
-		var answer *client.Error
+		_, at, _ := strings.Cut(urls[i], "://")
+		var response *client.Error
 		switch {
 		case errors.Is(err, client.ErrKeyInClear):
-			view.why[at] = "not asked: the key would cross the network without TLS"
-		case errors.As(err, &answer):
-			view.why[at] = "no answer: " + cmp.Or(string(answer.Code), http.StatusText(answer.Status))
+			view.failures[at] = "not asked: the key would cross the network without TLS"
+		case errors.As(err, &response):
+			view.failures[at] = "no answer: " + cmp.Or(string(response.Code), http.StatusText(response.Status))
 		}
 	}
-	for _, s := range answers {
-		// The node there may be one of another cluster. One that belongs to none yet says why that is.
-		if s != nil && (s.ClusterID == first.ClusterID || s.ClusterID == "" && view.own[s.NodeID] == nil) {
-			view.own[s.NodeID] = s
+	for _, s := range responses {
+		// The node may belong to another cluster. A node that is not in any cluster yet is kept,
+		// because its status explains why.
+		if s != nil && (s.ClusterID == first.ClusterID || s.ClusterID == "" && view.byNode[s.NodeID] == nil) {
+			view.byNode[s.NodeID] = s
 		}
 	}
-	for _, s := range view.own {
+	for _, s := range view.byNode {
 		if s.Leader == s.NodeID && s.Term >= view.leader.Term {
 			view.leader = s
 		}
@@ -166,12 +170,12 @@ func (sc *statusCmd) printTable(v clusterView) error {
 	w := tabwriter.NewWriter(sc.out.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\t"+regionCell(l.Members, "REGION")+"ROLE\tHEALTHY\tMATCH\tLAG\tAPPLIED\tHTTP\tRAFT\tSTATE")
 	for _, m := range l.Members {
-		applied, state := "-", humanize.Key(cmp.Or(v.why[m.HTTPAddr], "no answer"))
-		if own := v.own[m.NodeID]; own != nil {
-			applied, state = fmt.Sprint(own.AppliedIndex), stateOf(own)
+		applied, state := "-", humanize.Key(cmp.Or(v.failures[m.HTTPAddr], "no answer"))
+		if own := v.byNode[m.NodeID]; own != nil {
+			applied, state = fmt.Sprint(own.AppliedIndex), formatState(own)
 		}
 		healthy, match, lag := "-", "-", "-"
-		if l.Leader == l.NodeID || m.NodeID == l.NodeID { // else nobody knows
+		if l.Leader == l.NodeID || m.NodeID == l.NodeID { // otherwise these values are unknown
 			healthy, match, lag = yesNo(m.Healthy), fmt.Sprint(m.MatchIndex), fmt.Sprint(m.Lag)
 		}
 		fmt.Fprintf(w, "%d\t%s%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", m.NodeID, regionCell(l.Members, m.Region),
@@ -180,10 +184,10 @@ func (sc *statusCmd) printTable(v clusterView) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	if _, known := v.own[l.Leader]; !known && l.Leader != 0 {
+	if _, known := v.byNode[l.Leader]; !known && l.Leader != 0 {
 		fmt.Fprintf(sc.out.stdout, "\nThe leader did not answer: this is what node %d knows.\n", l.NodeID)
 	}
-	s := v.informed()
+	s := v.detailedStatus()
 	sc.out.printMemberNotes(s.Members)
 	sc.out.printRegionNotes(s.Regions)
 	if s.Upgrade != nil && s.Upgrade.State != "done" {
@@ -192,13 +196,13 @@ func (sc *statusCmd) printTable(v clusterView) error {
 	return nil
 }
 
-// statusLoners prints what nodes say that know of no members: founders that wait for each other, a node that joins, and a
-// reader of an archive.
+// printStandaloneNodes prints the status of nodes that know of no members: initial members that are
+// waiting for each other, a joining node, or an archive reader.
 func (sc *statusCmd) printStandaloneNodes(v clusterView) error {
 	w := tabwriter.NewWriter(sc.out.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tSTATE")
-	for _, id := range slices.Sorted(maps.Keys(v.own)) {
-		fmt.Fprintf(w, "%d\t%s\t%s\n", id, humanize.Address(v.own[id].Role), stateOf(v.own[id]))
+	for _, id := range slices.Sorted(maps.Keys(v.byNode)) {
+		fmt.Fprintf(w, "%d\t%s\t%s\n", id, humanize.Address(v.byNode[id].Role), formatState(v.byNode[id]))
 	}
 	return w.Flush()
 }
@@ -210,8 +214,8 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-// stateOf is a member's word on itself.
-func stateOf(s *client.Status) string {
+// formatState returns a member's own status and detail.
+func formatState(s *client.Status) string {
 	state := s.Status
 	if s.Detail != "" {
 		state += ": " + s.Detail
@@ -222,7 +226,7 @@ func stateOf(s *client.Status) string {
 	return humanize.Key(state)
 }
 
-// statusJSON prints the leader's answer, or the first, with what each member said of itself.
+// printJSON prints the leader's response, or the first one, together with each member's own status.
 func (sc *statusCmd) printJSON(v clusterView) error {
 	type member struct {
 		client.Member
@@ -234,7 +238,7 @@ func (sc *statusCmd) printJSON(v clusterView) error {
 	members := make([]member, 0, len(v.leader.Members))
 	for _, m := range v.leader.Members {
 		out := member{Member: m}
-		if own := v.own[m.NodeID]; own != nil {
+		if own := v.byNode[m.NodeID]; own != nil {
 			out.Answered, out.Status, out.Detail, out.Applied = true, own.Status, own.Detail, own.AppliedIndex
 		}
 		members = append(members, out)

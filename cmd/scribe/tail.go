@@ -14,9 +14,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 )
 
-// openSource opens the tail at a member's URL, in a stopped member's directory, or in a file. present is the cluster that has gone
-// on; empty where none is asked.
-func (f *formerSide) openSource(ctx context.Context, name, present string) (*recovery.StoredLedger, error) {
+// openSource opens the tail at a member's URL, in a stopped member's data directory, or in a file.
+// present is the ID of the current cluster, or empty if no cluster is contacted.
+func (f *fencedDialer) openSource(ctx context.Context, name, present string) (*recovery.StoredLedger, error) {
 	if !isURL(name) {
 		return recovery.OpenStoredLedger(f.env.fs, filepath.ToSlash(name), present)
 	}
@@ -37,32 +37,36 @@ type regionTailCmd struct {
 	out *printer
 
 	cmd    *cobra.Command
-	fenced formerSide
+	fenced fencedDialer
 	from   uint64
 }
 
 func newRegionTailCommand(run *runner, env *environment, conn *connector, out *printer) *cobra.Command {
 	rc := &regionTailCmd{env: env, out: out}
-	rc.fenced = formerSide{env: env, conn: conn}
+	rc.fenced = fencedDialer{env: env, conn: conn}
 	cmd := &cobra.Command{
 		Use:   "tail DIR|URL FILE",
-		Short: "Export the writes that only a lost member has",
-		Long: `Tail writes the end of a member's history into a new file, for scribe reconcile --from FILE. It reads the data directory
-of a stopped member, or asks a fenced one, and needs no other node. The file has all values in the clear.
-A member that has not learnt of the fail-over needs --from-seq: the size that the ledger had then, or any smaller one.`,
+		Short: "Export the unreplicated writes of a lost member",
+		Long: `Tail writes the end of a member's history to a new file, for use with scribe
+reconcile --from FILE. It reads the data directory of a stopped member or
+queries a fenced one, and needs no other node. The file contains all values
+unencrypted.
+
+For a member that has not learned of the failover, set --from-seq to the size of
+the ledger at the failover, or to any smaller number.`,
 		Example: `  scribe region tail scribe-data node-1.tail --from-seq 0
   scribe region tail http://10.0.0.1:8001 node-1.tail`,
 		Args: cobra.ExactArgs(2),
 	}
 	rc.cmd = cmd
 	rc.fenced.addFlags(cmd)
-	cmd.Flags().Uint64Var(&rc.from, "from-seq", 0, "the first `SEQ` (default: where the fail-over went on)")
+	cmd.Flags().Uint64Var(&rc.from, "from-seq", 0, "first `SEQ` to export (default the size of the ledger at the failover)")
 	return run.withClient(cmd, rc.run)
 }
 
 func (rc *regionTailCmd) run(ctx context.Context, _ *client.Client, args []string) error {
 	if _, err := rc.env.fs.Stat(args[1]); err == nil {
-		return fmt.Errorf("%s exists; name a new file", args[1])
+		return fmt.Errorf("%s already exists; specify a new file", args[1])
 	}
 	stored, err := rc.fenced.openSource(ctx, args[0], "")
 	if err != nil {
@@ -71,7 +75,7 @@ func (rc *regionTailCmd) run(ctx context.Context, _ *client.Client, args []strin
 	defer stored.Close()
 	if !rc.cmd.Flags().Changed("from-seq") {
 		if stored.From == nil {
-			return errors.New("the member is not fenced; give the size that the ledger had then, or a smaller one, by --from-seq")
+			return errors.New("the member is not fenced; set --from-seq to the size of the ledger at the failover, or a smaller number")
 		}
 		rc.from = *stored.From
 	}

@@ -9,11 +9,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// privateKeyMark begins a private key of a ledger.
+// privateKeyMark is the prefix of a private signing key.
 const privateKeyMark = "PRIVATE+KEY+"
 
-// readText reads a public text of at most limit bytes. A longer one is cut off behind that, which no reader of such a text takes for a
-// whole. A private key is refused here, because parsers quote what they do not understand.
+// readText reads a public text file of at most limit bytes. A longer file is truncated after
+// limit+1 bytes, which its parser then rejects as too long. Private keys are rejected here, because
+// parsers quote invalid input in their errors.
 func readText(name string, limit int) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -26,12 +27,12 @@ func readText(name string, limit int) (string, error) {
 	}
 	text := plainText(b, limit)
 	if strings.HasPrefix(strings.TrimSpace(text), privateKeyMark) {
-		return "", fmt.Errorf("%s holds a private key, which only a node takes; scribe checkpoint --key prints the public one", name)
+		return "", fmt.Errorf("%s contains a private key, which only a node needs; scribe checkpoint --key prints the public key", name)
 	}
 	return text, nil
 }
 
-// plainText is config.PlainText. More than limit bytes stay as they are, so that a text that was cut off is still too long.
+// plainText applies config.PlainText, unless b exceeds limit. Truncated text must stay too long.
 func plainText(b []byte, limit int) string {
 	if len(b) > limit {
 		return string(b)

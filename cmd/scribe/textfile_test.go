@@ -35,43 +35,43 @@ func TestFilesSavedOnWindows(t *testing.T) {
 		"UTF-16BE": wide(binary.BigEndian),
 	} {
 		t.Run(name, func(t *testing.T) {
-			l, c, file := signedCommand(t)
+			l, c, file := newSignedCLI(t)
 			key := textFile(t, saved(l.key.Verifier()+"\n"))
-			c.ok("verify", "a", "--key", key, "--state", textFile(t, saved(l.checkpoint())), "--save", file("proof"))
+			c.mustRun("verify", "a", "--key", key, "--state", textFile(t, saved(l.checkpoint())), "--save", file("proof"))
 			proof, err := os.ReadFile(file("proof"))
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.ok("verify", "--proof", textFile(t, saved(string(proof))), "--key", key, "--policy", textFile(t, saved("quorum none\n")))
+			c.mustRun("verify", "--proof", textFile(t, saved(string(proof))), "--key", key, "--policy", textFile(t, saved("quorum none\n")))
 		})
 	}
 }
 
-func TestCutOffTextStaysTooLong(t *testing.T) {
+func TestTruncatedTextStaysTooLong(t *testing.T) {
 	if text, err := readText(textFile(t, strings.Repeat("a\r\n", 10)), 8); err != nil || len(text) <= 8 {
 		t.Errorf("%q, %v", text, err)
 	}
 }
 
 func TestPrivateKeyFileIsNotQuoted(t *testing.T) {
-	l, c, _ := signedCommand(t)
+	l, c, _ := newSignedCLI(t)
 	private := textFile(t, l.key.Secret()+"\n")
 	for _, flag := range []string{"--key", "--policy", "--proof"} {
 		code, _, stderr := c.run("verify", "a", "--key", l.key.Verifier(), flag, private)
-		if code != exitFailure || !strings.Contains(stderr, "holds a private key") || strings.Contains(stderr, privateKeyMark) {
+		if code != exitFailure || !strings.Contains(stderr, "contains a private key") || strings.Contains(stderr, privateKeyMark) {
 			t.Errorf("%s: exit %d, %q", flag, code, stderr)
 		}
 	}
 }
 
 func TestKeyAndPolicyNameOneKey(t *testing.T) {
-	l, c, _ := signedCommand(t)
-	c.ok("verify", "a", "--key", l.key.Verifier(), "--policy", textFile(t, "log "+l.key.Verifier()+"\nquorum none\n"))
+	l, c, _ := newSignedCLI(t)
+	c.mustRun("verify", "a", "--key", l.key.Verifier(), "--policy", textFile(t, "log "+l.key.Verifier()+"\nquorum none\n"))
 }
 
 func TestRotateNamesItsOwnFlag(t *testing.T) {
-	_, c, file := signedCommand(t)
-	if code, _, stderr := c.run("signing", "rotate", "--to", file("none")); code != exitUsage || !strings.Contains(stderr, "--to takes") {
+	_, c, file := newSignedCLI(t)
+	if code, _, stderr := c.run("signing", "rotate", "--to", file("none")); code != exitUsage || !strings.Contains(stderr, "--to requires") {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
 }

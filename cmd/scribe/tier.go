@@ -13,23 +13,29 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-// patient is for what takes as long as there is to upload, or to read.
-func patient() client.Options { return client.Options{Rounds: 1, AttemptTimeout: 24 * time.Hour} }
+// longRunningOptions returns client options for requests whose duration depends on the amount of
+// data.
+func longRunningOptions() client.Options {
+	return client.Options{Rounds: 1, AttemptTimeout: 24 * time.Hour}
+}
 
 func newTierCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "tier",
-		Short: "Upload what is sealed to the object store, or see how that is",
-		Long: `Tier has the leader upload every segment that has no object yet, whatever its age, read each back, and publish the
-archive; it answers when that is done, and any node may be asked. Nodes do the same by themselves, every
-tier.policy.interval, for segments as old as tier.policy.min_age. Entries that are in no segment yet stay where they are: POST
-/v1/admin/seal makes a segment of them.`,
+		Short: "Upload sealed segments to the object store and manage the cold tier",
+		Long: `Tier makes the leader upload every segment that is not yet in the object store,
+regardless of age, read each one back, and publish the archive. It returns when
+that is done, and can be sent to any node.
+
+Nodes do this automatically every tier.policy.interval, for segments older than
+tier.policy.min_age. Entries that are not in a segment yet are not uploaded; run
+scribe seal first to include them.`,
 		Example: `  scribe tier
   scribe tier status
   scribe tier evict --endpoint http://10.0.0.2:8001`,
 		Args: cobra.NoArgs,
 	}
-	run.withClientOptions(cmd, patient(), func(ctx context.Context, c *client.Client, _ []string) error {
+	run.withClientOptions(cmd, longRunningOptions(), func(ctx context.Context, c *client.Client, _ []string) error {
 		return runTiering(ctx, out, c, false)
 	})
 	cmd.AddCommand(newTierStatusCommand(run, out), newTierEvictCommand(run, out), newTierCopyCommand(env, out, exit))
@@ -39,14 +45,15 @@ tier.policy.interval, for segments as old as tier.policy.min_age. Entries that a
 func newTierEvictCommand(run *runner, out *printer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "evict",
-		Short: "Give up every local file whose object is verified",
-		Long: `Evict does what scribe tier does, and then gives up every file of the node that answers whose segment has a verified
-object in the store and is not pinned. What is read of them comes from the store from then on.`,
+		Short: "Remove local segment files that have a verified copy in the object store",
+		Long: `Evict runs scribe tier, and then removes every segment file on the queried node
+that has a verified copy in the object store and is not pinned. Later reads of
+those segments go to the object store.`,
 		Example: `  scribe tier evict
   scribe tier evict --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	return run.withClientOptions(cmd, patient(), func(ctx context.Context, c *client.Client, _ []string) error {
+	return run.withClientOptions(cmd, longRunningOptions(), func(ctx context.Context, c *client.Client, _ []string) error {
 		return runTiering(ctx, out, c, true)
 	})
 }
@@ -63,7 +70,7 @@ func runTiering(ctx context.Context, out *printer, c *client.Client, evict bool)
 	p.Printf("uploaded  %s, %s\n", humanize.Count(len(r.Uploaded), "segment", "segments"), humanize.Size(r.UploadedBytes))
 	p.Printf("evicted   %s, %s\n", humanize.Count(len(r.Evicted), "segment", "segments"), humanize.Size(r.EvictedBytes))
 	p.Printf("waiting   %s\n", humanize.Count(r.Waiting, "segment", "segments"))
-	p.Printf("archive   %s\n", published(r.Published))
+	p.Printf("archive   %s\n", formatPublished(r.Published))
 	return p.Err
 }
 
@@ -76,14 +83,16 @@ func newTierStatusCommand(run *runner, out *printer) *cobra.Command {
 	tc := &tierStatusCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Tell how the cold tier of a node is",
-		Long: `Status asks a node for what it knows of its cold tier; the store itself is not asked. The problem is why nothing is
-uploaded or evicted at the moment. What waits is due and has no verified object yet; it stays on the disk until then.`,
+		Short: "Show the status of a node's cold tier",
+		Long: `Status shows a node's view of its cold tier, without contacting the object
+store. "problem" explains why nothing is being uploaded or evicted. "waiting"
+counts the segments that are eligible for upload but have no verified copy yet;
+they stay on disk until they do.`,
 		Example: `  scribe tier status
   scribe tier status --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	return run.withClientOptions(cmd, impatient(), tc.run)
+	return run.withClientOptions(cmd, quickOptions(), tc.run)
 }
 
 func (tc *tierStatusCmd) run(ctx context.Context, c *client.Client, _ []string) error {
@@ -113,12 +122,12 @@ func (tc *tierStatusCmd) run(ctx context.Context, c *client.Client, _ []string) 
 	if s.Published > 0 && s.PublishedAt != "" {
 		at = ", at " + humanize.Line(s.PublishedAt)
 	}
-	p.Printf("archive   %s%s\n", published(s.Published), at)
+	p.Printf("archive   %s%s\n", formatPublished(s.Published), at)
 	return p.Err
 }
 
-// published is how far the archive in the store goes.
-func published(size uint64) string {
+// formatPublished describes the range of entries in the archive.
+func formatPublished(size uint64) string {
 	if size == 0 {
 		return "nothing published yet"
 	}
@@ -134,15 +143,18 @@ func newScrubCommand(run *runner, out *printer) *cobra.Command {
 	sc := &scrubCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "scrub",
-		Short: "Read all segments again and check them",
-		Long: `Scrub has a node read its files of segments, and the leader also the objects in the store, against their hashes, and
-repair a damaged one from another copy: a peer's, the store's, its own. Nodes also do this by themselves, at
-tier.scrub_bytes_per_second. Exit status: 5 when damage was found that could not be repaired.`,
+		Short: "Verify all segments and repair corrupt copies",
+		Long: `Scrub makes a node verify its segment files against their hashes. The leader
+also verifies the objects in the object store. A corrupt copy is repaired from
+another one: a peer's, the object store's or the node's own. Nodes also scrub
+automatically, at tier.scrub_bytes_per_second.
+
+The exit status is 5 if corruption was found that could not be repaired.`,
 		Example: `  scribe scrub
   scribe scrub --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
 	}
-	return run.withClientOptions(cmd, patient(), sc.run)
+	return run.withClientOptions(cmd, longRunningOptions(), sc.run)
 }
 
 func (sc *scrubCmd) run(ctx context.Context, c *client.Client, _ []string) error {
@@ -160,7 +172,7 @@ func (sc *scrubCmd) run(ctx context.Context, c *client.Client, _ []string) error
 		}
 	}
 	if bad > 0 {
-		return &statusError{exitDamage, humanize.Count(bad, "copy is", "copies are") + " damaged and not repaired"}
+		return &statusError{exitCorrupt, humanize.Count(bad, "copy is", "copies are") + " corrupt and not repaired"}
 	}
 	return nil
 }

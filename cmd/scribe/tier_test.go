@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// tierServer answers what a node says of its tier; a target that is not in answers is answered with the problem.
-func tierServer(t *testing.T, answers map[string]string, status int, problem string) *command {
+// tierServer serves the given responses by request, and the problem for any other request.
+func tierServer(t *testing.T, responses map[string]string, status int, problem string) *testCLI {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer, ok := answers[r.Method+" "+r.RequestURI]
+		answer, ok := responses[r.Method+" "+r.RequestURI]
 		if !ok {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(status)
@@ -21,7 +21,7 @@ func tierServer(t *testing.T, answers map[string]string, status int, problem str
 		_, _ = io.WriteString(w, answer)
 	}))
 	t.Cleanup(server.Close)
-	_, c := newCommand(t)
+	_, c := newTestCLI(t)
 	c.env[endpointEnv] = server.URL
 	return c
 }
@@ -50,10 +50,10 @@ func TestTierCommands(t *testing.T) {
 			"archive   entries 0 to 43, at " + moment + "\n",
 		"scrub": "1 file and 2 objects read, 3.0 KiB: 0 findings\n",
 	} {
-		if out := c.ok(strings.Fields(args)...); out != want {
+		if out := c.mustRun(strings.Fields(args)...); out != want {
 			t.Errorf("%s:\n%swant\n%s", args, out, want)
 		}
-		if out := c.ok(append(strings.Fields(args), "--json")...); !json.Valid([]byte(out)) || strings.Count(out, "\n") != 1 {
+		if out := c.mustRun(append(strings.Fields(args), "--json")...); !json.Valid([]byte(out)) || strings.Count(out, "\n") != 1 {
 			t.Errorf("%s --json: %q", args, out)
 		}
 	}
@@ -64,15 +64,15 @@ func TestTierCommands(t *testing.T) {
 	}
 }
 
-// What a store says may hold anything.
+// Messages from the object store can contain arbitrary bytes.
 func TestTierStatusIsPrintable(t *testing.T) {
 	c := tierServer(t, map[string]string{"GET /v1/admin/tier": `{"store":"s3://b","problem":"no \u001b[2J bucket"}`}, 500, "")
-	if out := c.ok("tier", "status"); strings.Contains(out, "\x1b") || !strings.Contains(out, "problem") {
+	if out := c.mustRun("tier", "status"); strings.Contains(out, "\x1b") || !strings.Contains(out, "problem") {
 		t.Errorf("%q", out)
 	}
-	// Since when nothing is published says nothing.
+	// The publication time is omitted if nothing is published.
 	c = tierServer(t, map[string]string{"GET /v1/admin/tier": `{"store":"dir:d","published":0,"published_at":"` + moment + `"}`}, 500, "")
-	if out := c.ok("tier", "status"); !strings.HasSuffix(out, "archive   nothing published yet\n") {
+	if out := c.mustRun("tier", "status"); !strings.HasSuffix(out, "archive   nothing published yet\n") {
 		t.Errorf("%q", out)
 	}
 }
@@ -95,12 +95,12 @@ func TestTierFailures(t *testing.T) {
 func TestScrubFindings(t *testing.T) {
 	const good = `{"segment":"a","file":"segments/a.seg","offset":7,"reason":"checksum","repaired":true,"from":"peer 2"}`
 	bad := strings.Replace(strings.Replace(good, "true", "false", 1), "peer 2", "", 1)
-	for findings, want := range map[string]int{good: exitOK, bad: exitDamage, good + "," + bad: exitDamage} {
+	for findings, want := range map[string]int{good: exitOK, bad: exitCorrupt, good + "," + bad: exitCorrupt} {
 		c := tierServer(t, map[string]string{"POST /v1/admin/scrub": `{"segments":1,"objects":1,"bytes":1,"findings":[` + findings + `]}`},
 			500, "")
 		code, out, stderr := c.run("scrub")
 		if code != want || !strings.Contains(out, "segments/a.seg") || !strings.Contains(out, "checksum") ||
-			(want == exitDamage) != strings.Contains(stderr, "1 copy is damaged and not repaired") {
+			(want == exitCorrupt) != strings.Contains(stderr, "1 copy is corrupt and not repaired") {
 			t.Errorf("%s: exit %d, %s%s", findings, code, out, stderr)
 		}
 		if strings.Contains(findings, "true") != strings.Contains(out, "from peer 2") {

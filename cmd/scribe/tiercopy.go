@@ -29,25 +29,34 @@ func newTierCopyCommand(env *environment, out *printer, exit *exitPolicy) *cobra
 	tc := &tierCopyCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "copy FROM TO",
-		Short: "Copy an archive to another object store, or from a folder to a bucket and back",
-		Long: `Copy makes the store at TO a copy of the ledger's archive at FROM, with no server: each is s3://bucket/prefix, dir:/path or a
-folder. A folder keeps objects in another form than a bucket does, so files copied by other tools are not readable.
+		Short: "Copy an archive between object stores or directories",
+		Long: `Copy copies the ledger's archive from FROM to TO, and needs no server. Each is
+s3://bucket/prefix, dir:/path or a directory. A directory stores objects in a
+different format than a bucket, so files copied with other tools are not
+readable.
 
-Every object is checked against its SHA-256 on the way and read back. What is there already is passed over, so a copy that was
-cut short is gone on with by running it again. The copy names a publication only when all of it is there. A TO that is another
-ledger's, or newer than FROM, is refused.
+Every object is checked against its SHA-256 and read back. Objects that already
+exist are skipped, so you can resume an interrupted copy by running it again. A
+publication becomes visible at TO only once all of it is there. The command
+fails if TO belongs to another ledger or is newer than FROM.
 
-To move a cold tier, copy it while the nodes run, stop them, run the same copy again for what came since, and start them with
-tier.* set to the new place. An object of more than 1 MiB takes its size in $TMPDIR for a while, eight of them at a time.
+To move a cold tier, copy it while the nodes are running, stop them, run the
+same copy again to pick up new objects, and start them with tier.* set to the
+new location. Objects larger than 1 MiB are staged in $TMPDIR, up to eight at a
+time.
 
-Endpoint and credentials of a bucket are as for a node: SCRIBE_TIER_S3_ENDPOINT and so on, or the file that SCRIBE_CONFIG names;
-else the AWS SDK's usual chain. Exit status: 5 when an object is damaged; the others are copied.`,
+The endpoint and credentials of a bucket are configured as for a node: by
+SCRIBE_TIER_S3_ENDPOINT and related variables, by the file named in
+SCRIBE_CONFIG, or by the AWS SDK's default chain.
+
+The exit status is 5 if an object is corrupt; the other objects are still
+copied.`,
 		Example: `  scribe tier copy ./scribe-data/cold dir:/mnt/archive
   scribe tier copy ./scribe-data/cold s3://my-ledger/prod
   scribe tier copy s3://my-ledger/prod dir:/mnt/archive --json`,
 		Args: cobra.ExactArgs(2),
 	}
-	cmd.Flags().BoolVar(&tc.segmentsOnly, "segments-only", false, "leave out what is published: for a cluster that publishes anew at TO")
+	cmd.Flags().BoolVar(&tc.segmentsOnly, "segments-only", false, "copy only the segments, for a cluster that will publish again at TO")
 	cmd.RunE = tc.run
 	return cmd
 }
@@ -68,15 +77,15 @@ func (tc *tierCopyCmd) run(cmd *cobra.Command, args []string) error {
 	return errors.Join(err, objopen.Close(from), objopen.Close(to))
 }
 
-// copyJSON is what a copy came to.
+// copyJSON is the result of a copy.
 type copyJSON struct {
 	From     string        `json:"from"`
 	To       string        `json:"to"`
-	Objects  int           `json:"objects"` // copied now
+	Objects  int           `json:"objects"` // copied in this run
 	Bytes    int64         `json:"bytes"`
 	Present  int           `json:"present"`
 	Foreign  int           `json:"foreign"`
-	Version  uint64        `json:"version"` // of the publication that TO names; 0 for none
+	Version  uint64        `json:"version"` // latest publication at TO; 0 if none
 	TreeSize uint64        `json:"tree_size"`
 	Failed   []copyFailure `json:"failed"`
 }
@@ -92,7 +101,7 @@ func (tc *tierCopyCmd) copyArchive(ctx context.Context, from, to objstore.Store,
 	sum, err := archive.Copy(ctx, from, to, opts)
 	done()
 	if errors.Is(err, context.Canceled) {
-		return errors.New("it was cut short; run the same copy again, and it goes on")
+		return errors.New("interrupted; run the same copy again to resume")
 	}
 	if err != nil {
 		return err
@@ -107,10 +116,10 @@ func (tc *tierCopyCmd) copyArchive(ctx context.Context, from, to objstore.Store,
 	if err := tc.printSummary(&out); err != nil || len(out.Failed) == 0 {
 		return err
 	}
-	text := fmt.Sprintf("%s could not be copied, and %s names no new publication; when that is mended, copy again",
+	text := fmt.Sprintf("%s could not be copied, so %s has no new publication; fix the cause and copy again",
 		humanize.Count(len(out.Failed), "object", "objects"), out.To)
 	if damaged {
-		return &statusError{exitDamage, text}
+		return &statusError{exitCorrupt, text}
 	}
 	return errors.New(text)
 }
@@ -130,12 +139,13 @@ func (tc *tierCopyCmd) printSummary(out *copyJSON) error {
 	if out.Foreign > 0 {
 		p.Printf("left out  %s that are not the ledger's\n", humanize.Count(out.Foreign, "object", "objects"))
 	}
-	p.Printf("archive   %s\n", published(out.TreeSize))
+	p.Printf("archive   %s\n", formatPublished(out.TreeSize))
 	return p.Err
 }
 
-// scratch is a temporary file without a name, where the system lets an open file have none; else it goes when it is closed.
-type scratch struct {
+// scratchFile is a temporary file. It is unlinked immediately if the system allows that for open
+// files, and otherwise removed on Close.
+type scratchFile struct {
 	*os.File
 	named bool
 }
@@ -145,11 +155,11 @@ func newScratch() (archive.Scratch, error) {
 	if err != nil {
 		return nil, err
 	}
-	return scratch{f, os.Remove(f.Name()) != nil}, nil
+	return scratchFile{f, os.Remove(f.Name()) != nil}, nil
 }
 
 // Close implements archive.Scratch.
-func (s scratch) Close() error {
+func (s scratchFile) Close() error {
 	err := s.File.Close()
 	if s.named {
 		err = errors.Join(err, os.Remove(s.Name()))

@@ -12,9 +12,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestOneForTheOther: who names an archive where a data directory is wanted, or the other way round, is told what to do.
-func TestOneForTheOther(t *testing.T) {
-	s := newShelf(t)
+// TestArchiveAndDataDirConfused checks the hint for passing an archive where a data directory is
+// expected, and the reverse.
+func TestArchiveAndDataDirConfused(t *testing.T) {
+	s := newArchiveFixture(t)
 	if err := s.fs.MkdirAll("archive"); err != nil {
 		t.Fatal(err)
 	}
@@ -34,9 +35,9 @@ func TestOneForTheOther(t *testing.T) {
 	}
 }
 
-// TestTierCopyCutShort: whoever stops a copy is told that it can go on.
-func TestTierCopyCutShort(t *testing.T) {
-	s := newShelf(t)
+// TestTierCopyInterrupted checks that an interrupted copy says that it can be resumed.
+func TestTierCopyInterrupted(t *testing.T) {
+	s := newArchiveFixture(t)
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	tc := &tierCopyCmd{env: &environment{}, out: &printer{json: true}}
@@ -44,25 +45,26 @@ func TestTierCopyCutShort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := tc.copyArchive(ctx, s.store, to, archive.CopyOptions{Scratch: newScratch}); err == nil || !strings.Contains(err.Error(), "it goes on") {
+	if err := tc.copyArchive(ctx, s.store, to, archive.CopyOptions{Scratch: newScratch}); err == nil || !strings.Contains(err.Error(), "to resume") {
 		t.Error(err)
 	}
 }
 
-// TestTierCopy: the copy of an archive is read like the archive, and a damaged object is named.
+// TestTierCopy checks that a copy is readable like the original archive, and that a corrupt object
+// is reported by name.
 func TestTierCopy(t *testing.T) {
-	s := newShelf(t)
+	s := newArchiveFixture(t)
 	to := filepath.Join(t.TempDir(), "new")
-	out := s.ok("tier", "copy", s.url, to)
+	out := s.mustRun("tier", "copy", s.url, to)
 	if !strings.Contains(out, "copied ") || !strings.Contains(out, "archive   entries 0 to ") {
 		t.Errorf("%q", out)
 	}
-	if got, want := s.ok("get", "large", "--bucket", to), s.ok("get", "large", "--bucket", s.url); got != want || len(got) != 40<<10 {
+	if got, want := s.mustRun("get", "large", "--bucket", to), s.mustRun("get", "large", "--bucket", s.url); got != want || len(got) != 40<<10 {
 		t.Errorf("%d bytes, not the %d", len(got), len(want))
 	}
-	s.ok("fsck", "--bucket", to)
+	s.mustRun("fsck", "--bucket", to)
 	var again copyJSON
-	if err := json.Unmarshal([]byte(s.ok("tier", "copy", s.url, "dir:"+to, "--json")), &again); err != nil || again.Objects != 0 ||
+	if err := json.Unmarshal([]byte(s.mustRun("tier", "copy", s.url, "dir:"+to, "--json")), &again); err != nil || again.Objects != 0 ||
 		again.Present == 0 || again.Version != s.Version || len(again.Failed) != 0 {
 		t.Errorf("%+v, %v", again, err)
 	}
@@ -83,7 +85,7 @@ func TestTierCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, out, stderr := s.run("tier", "copy", s.url, filepath.Join(t.TempDir(), "other"))
-	if code != exitDamage || !strings.Contains(out, "failed    segments/"+filepath.Base(segments[0])) || !strings.Contains(stderr, "copy again") {
+	if code != exitCorrupt || !strings.Contains(out, "failed    segments/"+filepath.Base(segments[0])) || !strings.Contains(stderr, "copy again") {
 		t.Errorf("exit %d, %q, %q", code, out, stderr)
 	}
 	for _, args := range [][]string{{s.url, s.url}, {s.url, s.dir}, {s.url}, {"ftp://x", to}} {

@@ -26,15 +26,16 @@ func newUpgradeCommand(run *runner, conn *connector, out *printer) *cobra.Comman
 	uc := &upgradeCmd{conn: conn, out: out}
 	cmd := &cobra.Command{
 		Use:   "upgrade",
-		Short: "Tell how far an upgrade of the cluster is",
-		Long: `Upgrade shows the version of each member, which features wait for whom, and what to do next. It changes nothing.
-Members are upgraded one after the other, and each can go back until scribe upgrade confirm.`,
+		Short: "Show the progress of a cluster upgrade",
+		Long: `Upgrade shows the version of each member, which members each new feature is
+waiting for, and the next step. It changes nothing. Members are upgraded one at
+a time, and each can be downgraded until you run scribe upgrade confirm.`,
 		Example: `  scribe upgrade
   scribe upgrade --json`,
 		Args: cobra.NoArgs,
 	}
 	cmd.AddCommand(newUpgradeConfirmCommand(run, out))
-	return run.withClientOptions(cmd, impatient(), uc.run)
+	return run.withClientOptions(cmd, quickOptions(), uc.run)
 }
 
 func (uc *upgradeCmd) run(ctx context.Context, c *client.Client, _ []string) error {
@@ -42,10 +43,10 @@ func (uc *upgradeCmd) run(ctx context.Context, c *client.Client, _ []string) err
 	if err != nil {
 		return err
 	}
-	s := view.informed()
+	s := view.detailedStatus()
 	switch {
 	case s.ClusterID == "" || len(s.Members) == 0:
-		return errors.New("the node that was asked knows of no members; see scribe status")
+		return errors.New("the queried node knows of no members; see scribe status")
 	case uc.out.json:
 		return json.NewEncoder(uc.out.stdout).Encode(struct {
 			Level uint16 `json:"level"`
@@ -65,9 +66,10 @@ func newUpgradeConfirmCommand(run *runner, out *printer) *cobra.Command {
 	uc := &upgradeConfirmCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "confirm",
-		Short: "End an upgrade: use the new features, and give up the way back",
-		Long: `Confirm has the cluster use what its new version brings. From then on the version before refuses the data directories.
-Every member must run the new version and be up. It succeeds, too, when there is nothing to confirm.`,
+		Short: "Finalize an upgrade and enable its features (prevents downgrade)",
+		Long: `Confirm enables the features of the new version. After that, the previous
+version can no longer open the data directories. Every member must be running
+the new version. The command also succeeds if there is nothing to confirm.`,
 		Example: `  scribe upgrade confirm`,
 		Args:    cobra.NoArgs,
 	}
@@ -76,17 +78,18 @@ Every member must run the new version and be up. It succeeds, too, when there is
 
 func (uc *upgradeConfirmCmd) run(ctx context.Context, c *client.Client, _ []string) error {
 	out, err := c.ConfirmUpgrade(ctx)
-	var answer *client.Error
-	if errors.As(err, &answer) && (answer.Status == http.StatusNotFound || answer.Status == http.StatusMethodNotAllowed) {
-		return errors.New("the upgrade is not confirmed: the node that was asked runs an older version; upgrade it first")
+	var response *client.Error
+	if errors.As(err, &response) && (response.Status == http.StatusNotFound || response.Status == http.StatusMethodNotAllowed) {
+		return errors.New("the upgrade was not confirmed: the queried node runs an older version; upgrade it first")
 	}
 	return uc.out.printMembershipChange("the upgrade is confirmed", out, err)
 }
 
-// informed is the answer that tells of upgrades and of who is heard: the leader's, unless its version is too old for that.
-func (v clusterView) informed() *client.Status {
+// detailedStatus returns a response that includes upgrade and liveness information: the leader's,
+// unless its version is too old to report them.
+func (v clusterView) detailedStatus() *client.Status {
 	for _, m := range v.leader.Members {
-		if s := v.own[m.NodeID]; v.leader.Upgrade == nil && s != nil && s.Upgrade != nil {
+		if s := v.byNode[m.NodeID]; v.leader.Upgrade == nil && s != nil && s.Upgrade != nil {
 			return s
 		}
 	}
@@ -102,7 +105,7 @@ func (uc *upgradeCmd) printTable(s *client.Status) error {
 		if m.Level != nil {
 			level = fmt.Sprint(*m.Level)
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\n", m.NodeID, humanize.Key(m.Role), level, heard(m), humanize.Address(m.Version))
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\n", m.NodeID, humanize.Key(m.Role), level, lastContact(m), humanize.Address(m.Version))
 	}
 	if s.Upgrade != nil && len(s.Upgrade.Features) > 0 {
 		fmt.Fprintln(w, "\nFEATURE\tLEVEL\tWAITS FOR")
@@ -113,7 +116,7 @@ func (uc *upgradeCmd) printTable(s *client.Status) error {
 	return w.Flush()
 }
 
-// upgradeSummary says how far an upgrade is, and what comes next.
+// upgradeSummary describes the progress of an upgrade and the next step.
 func upgradeSummary(s *client.Status) string {
 	switch u := s.Upgrade; {
 	case u == nil:

@@ -11,11 +11,12 @@ import (
 	"github.com/scribe-ledger/scribe/witness"
 )
 
-// maxKeyFileBytes bounds a file of verifier keys.
+// maxKeyFileBytes is the maximum size of a file of verifier keys.
 const maxKeyFileBytes = 64 << 10
 
-// trust returns the keys that --key and --policy name, each --key a verifier key or a file with some; and the policy, nil for none. Then
-// what does not hold has an exit status of its own.
+// loadTrust returns the verifier keys from --key and --policy, and the witness policy, if any. Each
+// --key is a verifier key or a file of them. If there are keys, verification failures get their own
+// exit status.
 func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile string) (keys []string, policy *witness.Policy, err error) {
 	for _, text := range given {
 		some, err := env.loadVerifiers("--key", text)
@@ -36,26 +37,26 @@ func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile st
 			keys = append(keys, policy.Logs[i].Verifier)
 		}
 		if len(keys) == 0 {
-			return nil, nil, &usageError{"--policy needs --key when the file has no log line: witnesses cosign for many ledgers"}
+			return nil, nil, &usageError{"--policy requires --key if the file has no log line, because witnesses cosign for many ledgers"}
 		}
 	}
 	slices.Sort(keys)
-	keys = slices.Compact(keys) // --key and the policy may name the same one
+	keys = slices.Compact(keys) // --key and the policy may list the same key
 	exit.hasTrustedKey = len(keys) > 0
 	return keys, policy, nil
 }
 
-// verifiersIn returns the keys that a flag's value holds, or those in the file that it names.
+// loadVerifiers returns the verifier keys in a flag's value, or in the file that it names.
 func (env *environment) loadVerifiers(flag, name string) ([]string, error) {
 	if keys, err := client.ParseVerifiers(name); err == nil {
 		return keys, nil
 	}
-	if strings.Contains(name, privateKeyMark) { // and is shown to nobody
-		return nil, &usageError{flag + " takes the ledger's public key, and this is a private one"}
+	if strings.Contains(name, privateKeyMark) { // do not echo it in an error
+		return nil, &usageError{flag + " requires the ledger's public key, but got a private key"}
 	}
 	text, err := env.awaitText(name, maxKeyFileBytes)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, &usageError{fmt.Sprintf("%s takes a verifier key, as scribe checkpoint --key prints it, or a file with it: %v", flag, err)}
+		return nil, &usageError{fmt.Sprintf("%s requires a verifier key, as printed by scribe checkpoint --key, or a file that contains one: %v", flag, err)}
 	}
 	if err != nil {
 		return nil, err

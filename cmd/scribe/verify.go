@@ -11,15 +11,15 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// verifying is what scribe verify was told.
-type verifying struct {
+// verifyFlags holds the flags of scribe verify.
+type verifyFlags struct {
 	seq, value, state     string
 	keys                  []string
 	save, saveValue, file string
 	policy                string
 	latest                bool
 	span                  client.CompleteOptions
-	o                     client.VerifyOptions
+	opts                  client.VerifyOptions
 }
 
 // verifyCmd implements scribe verify.
@@ -29,39 +29,49 @@ type verifyCmd struct {
 	exit *exitPolicy
 
 	cmd   *cobra.Command
-	flags verifying
+	flags verifyFlags
 }
 
 func newVerifyCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	vc := &verifyCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "verify KEY | --prefix PREFIX | --proof FILE",
-		Short: "Check that a version is in the ledger, with the client's own code",
-		Long: `Verify fetches the proof of the newest version of KEY, or of the one with --seq, and checks it step by step
-without trusting what the server says of it: the record, the value's hash, the leaf, its place in the ledger tree and,
-once sealed, in its segment tree.
+		Short: "Verify that a version is in the ledger",
+		Long: `Verify fetches the proof for the newest version of KEY, or for the version given
+by --seq, and checks it locally without trusting the server. It checks the
+record, the value's hash, the leaf, and the leaf's position in the ledger tree
+and, once sealed, in its segment tree.
 
-That alone shows an answer that agrees with itself. These tie it to the ledger, best together:
+By itself, that shows only that the response is self-consistent. These flags tie
+it to the real ledger, and work best together:
 
---key says whose signature the checkpoint must have: a verifier key, or a file with it. Get it from the ledger's operator,
-or once from scribe checkpoint --key. When the ledger has changed its key, and the one given says so, its successor counts.
+--key gives the verifier key, or a file with it, that must have signed the
+checkpoint. Get it from the ledger's operator, or once from scribe checkpoint
+--key. If that key has signed a key change, its successor is also accepted.
 
---policy FILE wants witnesses to have cosigned the checkpoint, who see to it that everybody is shown one ledger: a C2SP tlog-policy
-file, in which the ledger's key may stand, too.
+--policy FILE requires cosignatures from witnesses, which ensure that everyone
+sees the same ledger. FILE is a C2SP tlog-policy, and can also contain the
+ledger's key.
 
---state FILE keeps the newest checkpoint ever seen in FILE, and every later one must continue it: from then on no entry below
-it can have been changed or dropped unnoticed. The first checkpoint is trusted, so keep the file. Several commands may
-use it at a time; beside it stands a lock, FILE.lock.
+--state FILE stores the latest checkpoint seen, and every later checkpoint must
+be consistent with it. No entry that it covers can then be changed or dropped
+undetected. The first checkpoint is trusted, so keep the file. Several commands
+can share it, using the lock file FILE.lock.
 
---latest proves which version of KEY is the newest, or that it has none. --prefix, --start and --end prove the same of all
-keys in a range, and list the live ones; --prefix '' is the whole ledger. The last line says among how many entries that holds.
-Both rely on the segment roots that the ledger has signed, which scribe audit checks. An absence that is proven is exit status 0.
+--latest proves which version of KEY is the newest, or that it has none.
+--prefix, --start and --end prove the same for all keys in a range, and list the
+live ones; --prefix '' selects the whole ledger. The last line states how many
+entries the result covers. These proofs rely on the signed segment roots, which
+scribe audit checks. A proven absence has exit status 0.
 
---save FILE writes a portable proof (C2SP tlog-proof), with who wrote what and when. It needs no server: anybody checks it with
---proof FILE and --key, in ten years, too. An old proof takes the key of its time. The value is not in it: --save-value FILE
-writes that, and --value @FILE checks it.
+--save FILE writes a portable proof (C2SP tlog-proof) of who wrote what and
+when. Anyone can check it at any later time with --proof FILE and --key, without
+a server. An old proof requires the key that was in use at the time. The proof
+does not contain the value: --save-value FILE writes it, and --value @FILE
+checks it.
 
-Exit status with --key, --policy or --proof: 5 when something does not hold, 1 when it could not be checked.`,
+With --key, --policy or --proof, the exit status is 5 if verification fails, and
+1 if it could not be completed.`,
 		Example: `  scribe verify greeting
   scribe checkpoint --key > ledger.key
   scribe verify greeting --key ledger.key --state ledger.checkpoint
@@ -72,7 +82,7 @@ Exit status with --key, --policy or --proof: 5 when something does not hold, 1 w
   scribe verify greeting --seq 0 --no-value --json
   scribe verify greeting --bucket s3://archive/ledger --state ledger.checkpoint`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if ofRange(cmd) {
+			if isRangeProof(cmd) {
 				return cobra.ExactArgs(0)(cmd, args)
 			}
 			if vc.flags.file != "" {
@@ -83,19 +93,19 @@ Exit status with --key, --policy or --proof: 5 when something does not hold, 1 w
 	}
 	vc.cmd = cmd
 	f := cmd.Flags()
-	f.StringVar(&vc.flags.seq, "seq", "", "the version with this seq, not the newest")
-	f.StringArrayVar(&vc.flags.keys, "key", nil, "the ledger's `VERIFIER_OR_FILE`: a verifier key, or a file with some; can be repeated")
-	f.StringVar(&vc.flags.policy, "policy", "", "the `FILE` that says which witnesses must have cosigned")
-	f.StringVar(&vc.flags.state, "state", "", "keep the newest checkpoint seen in `FILE`")
-	f.StringVar(&vc.flags.value, "value", "", "the value it must have, not read from the server: `VALUE`, - or @FILE")
-	f.BoolVar(&vc.flags.o.NoValue, "no-value", false, "do not read the value to check its hash")
-	f.StringVar(&vc.flags.save, "save", "", "write a portable proof to `FILE`, best named .tlog-proof")
-	f.StringVar(&vc.flags.saveValue, "save-value", "", "write the value that was checked to `FILE`")
-	f.StringVar(&vc.flags.file, "proof", "", "check the portable proof in `FILE`, with no server")
+	f.StringVar(&vc.flags.seq, "seq", "", "verify the version with this seq instead of the newest")
+	f.StringArrayVar(&vc.flags.keys, "key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
+	f.StringVar(&vc.flags.policy, "policy", "", "C2SP tlog-policy `FILE` that lists the witnesses that must have cosigned")
+	f.StringVar(&vc.flags.state, "state", "", "store the latest checkpoint in `FILE`, and require consistency with it")
+	f.StringVar(&vc.flags.value, "value", "", "expected `VALUE` (or - or @FILE) to check instead of the server's")
+	f.BoolVar(&vc.flags.opts.NoValue, "no-value", false, "do not fetch the value to check its hash")
+	f.StringVar(&vc.flags.save, "save", "", "write a portable proof to `FILE`, conventionally named *.tlog-proof")
+	f.StringVar(&vc.flags.saveValue, "save-value", "", "write the verified value to `FILE`")
+	f.StringVar(&vc.flags.file, "proof", "", "verify the portable proof in `FILE`, without a server")
 	cmd.MarkFlagsMutuallyExclusive("value", "no-value")
 	cmd.MarkFlagsMutuallyExclusive("save-value", "no-value")
 	run.withClientOrArchive(cmd, vc.run)
-	vc.flags.newestFlags(cmd)
+	vc.flags.addLatestFlags(cmd)
 	for _, flag := range []string{"seq", "state", "no-value", "save", "save-value", "bucket"} {
 		cmd.MarkFlagsMutuallyExclusive("proof", flag)
 	}
@@ -105,26 +115,26 @@ Exit status with --key, --policy or --proof: 5 when something does not hold, 1 w
 			return online(cmd, args)
 		}
 		exit.started = true
-		vc.flags.o.HasValue = cmd.Flags().Changed("value")
+		vc.flags.opts.HasValue = cmd.Flags().Changed("value")
 		return vc.verifyFile(args)
 	}
 	return cmd
 }
 
 func (vc *verifyCmd) run(ctx context.Context, c *client.Client, args []string) error {
-	vc.flags.o.HasValue = vc.cmd.Flags().Changed("value")
-	if ofRange(vc.cmd) {
+	vc.flags.opts.HasValue = vc.cmd.Flags().Changed("value")
+	if isRangeProof(vc.cmd) {
 		return vc.verifyRange(ctx, c)
 	}
 	return vc.verifyKey(ctx, c, args[0])
 }
 
 func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string) (err error) {
-	if vc.flags.o.Seq, err = optionalSeq("--seq", vc.flags.seq); err != nil {
+	if vc.flags.opts.Seq, err = optionalSeq("--seq", vc.flags.seq); err != nil {
 		return err
 	}
-	if vc.flags.o.HasValue {
-		if vc.flags.o.Value, err = vc.env.awaitValue([]string{vc.flags.value}); err != nil {
+	if vc.flags.opts.HasValue {
+		if vc.flags.opts.Value, err = vc.env.awaitValue([]string{vc.flags.value}); err != nil {
 			return err
 		}
 	}
@@ -135,12 +145,12 @@ func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string
 	if vc.flags.latest {
 		return vc.verifyLatest(ctx, c, key, known)
 	}
-	e, err := c.Verify(ctx, key, vc.flags.o)
+	e, err := c.Verify(ctx, key, vc.flags.opts)
 	if err == nil && vc.flags.state != "" {
-		err = keepState(ctx, vc.env.fs, vc.flags.state, c, known)
+		err = saveState(ctx, vc.env.fs, vc.flags.state, c, known)
 	}
 	if err == nil {
-		err = vc.flags.keep(e)
+		err = vc.flags.saveEvidence(e)
 	}
 	printed := vc.printEvidence(key, e, err == nil)
 	if err != nil {
@@ -149,8 +159,9 @@ func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string
 	return printed
 }
 
-// bind gives the client what it is to check against: keys, policy, and the checkpoint of the state file, which it returns.
-func configureTrust(env *environment, exit *exitPolicy, c *client.Client, v *verifying) (known tlog.Checkpoint, err error) {
+// configureTrust gives the client the verifier keys, the witness policy and the checkpoint from the
+// state file. It returns that checkpoint.
+func configureTrust(env *environment, exit *exitPolicy, c *client.Client, v *verifyFlags) (known tlog.Checkpoint, err error) {
 	keys, policy, err := loadTrust(env, exit, v.keys, v.policy)
 	if err != nil {
 		return known, err
@@ -168,12 +179,12 @@ func configureTrust(env *environment, exit *exitPolicy, c *client.Client, v *ver
 	return known, err
 }
 
-// keep writes what was proven to the files that it was to be saved in.
-func (v *verifying) keep(e *client.Evidence) error {
+// saveEvidence writes the files requested by --save and --save-value.
+func (v *verifyFlags) saveEvidence(e *client.Evidence) error {
 	if v.save != "" {
 		text, err := e.Portable()
 		if err != nil {
-			return fmt.Errorf("no proof is saved: %w", err)
+			return fmt.Errorf("cannot save the proof: %w", err)
 		}
 		if err := writeOutput(v.save, []byte(text)); err != nil {
 			return err
@@ -183,19 +194,19 @@ func (v *verifying) keep(e *client.Evidence) error {
 		return nil
 	}
 	if !e.ValueChecked {
-		return fmt.Errorf("no value is saved: entry %d is a delete", e.Record.Seq)
+		return fmt.Errorf("cannot save the value: entry %d is a delete", e.Record.Seq)
 	}
 	return writeOutput(v.saveValue, e.Value)
 }
 
-// verifyFile checks a portable proof without a server.
+// verifyFile verifies a portable proof without a server.
 func (vc *verifyCmd) verifyFile(args []string) error {
 	keys, policy, err := loadTrust(vc.env, vc.exit, vc.flags.keys, vc.flags.policy)
 	if err != nil {
 		return err
 	}
 	if len(keys) == 0 {
-		return &usageError{"--proof needs --key: a proof shows what the ledger with that key has signed"}
+		return &usageError{"--proof requires --key, the verifier key of the ledger that signed the proof"}
 	}
 	text, err := vc.env.awaitText(vc.flags.file, tlog.MaxProofBytes)
 	if err != nil {
@@ -206,9 +217,9 @@ func (vc *verifyCmd) verifyFile(args []string) error {
 		err = e.CheckPolicy(policy, keys...)
 	}
 	if err == nil && len(args) > 0 && string(e.Record.Key) != args[0] {
-		err = &client.ProofError{Step: "record", Err: fmt.Errorf("it is of the key %s, not %s", humanize.Key(string(e.Record.Key)), humanize.Key(args[0]))}
+		err = &client.ProofError{Step: "record", Err: fmt.Errorf("the proof is for key %s, not %s", humanize.Key(string(e.Record.Key)), humanize.Key(args[0]))}
 	}
-	if err == nil && vc.flags.o.HasValue {
+	if err == nil && vc.flags.opts.HasValue {
 		var value []byte
 		if value, err = vc.env.awaitValue([]string{vc.flags.value}); err == nil {
 			err = e.CheckValue(value)

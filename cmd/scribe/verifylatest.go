@@ -14,14 +14,15 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// newestFlags gives scribe verify the flags for proofs of newest versions, absence and ranges.
-func (v *verifying) newestFlags(cmd *cobra.Command) {
+// addLatestFlags adds the flags for proofs of newest versions, absence and ranges.
+func (v *verifyFlags) addLatestFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&v.latest, "latest", false, "prove which version is the newest, or that there is none")
-	f.StringVar(&v.span.Prefix, "prefix", "", "prove all keys that begin with this")
-	f.StringVar(&v.span.Start, "start", "", "prove all keys from this one on")
+	f.StringVar(&v.span.Prefix, "prefix", "", "prove all keys with this prefix")
+	f.StringVar(&v.span.Start, "start", "", "prove all keys starting at this one")
 	f.StringVar(&v.span.End, "end", "", "prove all keys before this one")
-	for _, other := range []string{"seq", "proof", "save"} { // a portable proof does not show that a version is the newest
+	// a portable proof does not show that a version is the newest
+	for _, other := range []string{"seq", "proof", "save"} {
 		cmd.MarkFlagsMutuallyExclusive("latest", other)
 	}
 	for _, bound := range []string{"prefix", "start", "end"} {
@@ -31,13 +32,13 @@ func (v *verifying) newestFlags(cmd *cobra.Command) {
 	}
 }
 
-func ofRange(cmd *cobra.Command) bool {
+func isRangeProof(cmd *cobra.Command) bool {
 	f := cmd.Flags()
 	return f.Changed("prefix") || f.Changed("start") || f.Changed("end")
 }
 
-// jsonExtent says among which entries a result holds, and what it was checked against.
-type jsonExtent struct {
+// extentJSON describes which entries a result covers, and what it was checked against.
+type extentJSON struct {
 	Verified bool   `json:"verified"`
 	AsOf     uint64 `json:"as_of"`
 	TreeSize uint64 `json:"tree_size"`
@@ -46,12 +47,12 @@ type jsonExtent struct {
 	Signed   bool   `json:"signed"`
 }
 
-func (vc *verifyCmd) extentOf(asOf uint64, under, known tlog.Checkpoint) jsonExtent {
-	return jsonExtent{true, asOf, under.Size, under.Root.String(), known.Origin != "", vc.exit.hasTrustedKey}
+func (vc *verifyCmd) extentOf(asOf uint64, under, known tlog.Checkpoint) extentJSON {
+	return extentJSON{true, asOf, under.Size, under.Root.String(), known.Origin != "", vc.exit.hasTrustedKey}
 }
 
-// conclude prints the last line: a finding with its extent, or doc as JSON.
-func (vc *verifyCmd) printConclusion(finding string, x jsonExtent, doc any) error {
+// printConclusion prints the last line: the finding and its extent, or doc as JSON.
+func (vc *verifyCmd) printConclusion(finding string, x extentJSON, doc any) error {
 	if vc.out.json {
 		return json.NewEncoder(vc.out.stdout).Encode(doc)
 	}
@@ -59,15 +60,15 @@ func (vc *verifyCmd) printConclusion(finding string, x jsonExtent, doc any) erro
 	if x.AsOf < x.TreeSize {
 		where = fmt.Sprintf("among the first %d of the ledger's %d entries", x.AsOf, x.TreeSize)
 	}
-	_, err := fmt.Fprintf(vc.out.stdout, "%s: %s %s, root %s\n", vc.verdict(x.Pinned || x.Signed), finding, where, x.Root)
+	_, err := fmt.Fprintf(vc.out.stdout, "%s: %s %s, root %s\n", vc.describeVerdict(x.Pinned || x.Signed), finding, where, x.Root)
 	return err
 }
 
-// jsonVersion is a key with its newest version, if it has one.
-type jsonVersion struct {
+// versionJSON is a key and its newest version, if any.
+type versionJSON struct {
 	humanize.JSONKey
-	Seq     *uint64      `json:"seq,omitempty"`
-	Written *jsonWritten `json:"written,omitempty"`
+	Seq     *uint64     `json:"seq,omitempty"`
+	Written *recordJSON `json:"written,omitempty"`
 }
 
 func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key string, known tlog.Checkpoint) error {
@@ -76,39 +77,40 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 	switch {
 	case err != nil:
 	case l.Newest != nil:
-		vc.flags.o.Seq = &l.Newest.Seq
-		if e, err = c.Verify(ctx, key, vc.flags.o); err == nil && e.Leaf != l.Newest.LeafHash() {
-			err = &client.ProofError{Step: "segment", Err: fmt.Errorf("its record of entry %d is not the ledger's", l.Newest.Seq)}
+		vc.flags.opts.Seq = &l.Newest.Seq
+		if e, err = c.Verify(ctx, key, vc.flags.opts); err == nil && e.Leaf != l.Newest.LeafHash() {
+			err = &client.ProofError{Step: "segment", Err: fmt.Errorf("its record of entry %d does not match the ledger's", l.Newest.Seq)}
 		}
-	case vc.flags.o.HasValue:
+	case vc.flags.opts.HasValue:
 		err = &client.ProofError{Step: "value", Err: errors.New("the key has no version")}
 	case vc.flags.saveValue != "":
-		err = errors.New("no value is saved: the key has no version")
+		err = errors.New("cannot save the value: the key has no version")
 	}
 	if err == nil && vc.flags.state != "" {
-		err = keepState(ctx, vc.env.fs, vc.flags.state, c, known)
+		err = saveState(ctx, vc.env.fs, vc.flags.state, c, known)
 	}
 	if err == nil {
-		err = vc.flags.keep(e)
+		err = vc.flags.saveEvidence(e)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(key), err)
 	}
-	version, finding := jsonVersion{JSONKey: humanize.KeyJSON(key)}, humanize.Key(key)+" has no version"
+	version, finding := versionJSON{JSONKey: humanize.KeyJSON(key)}, humanize.Key(key)+" has no version"
 	if r := l.Newest; r != nil {
-		version.Seq, version.Written = &r.Seq, writtenJSON(r)
+		version.Seq, version.Written = &r.Seq, newRecordJSON(r)
 		finding = fmt.Sprintf("entry %d, a %s, is the newest version of %s", r.Seq, r.Op, humanize.Key(key))
 	}
 	x := vc.extentOf(l.AsOf, l.Checkpoint, known)
 	return vc.printConclusion(finding, x, struct {
-		jsonVersion
+		versionJSON
 		Found        bool `json:"found"`
 		ValueChecked bool `json:"value_checked"`
-		jsonExtent
+		extentJSON
 	}{version, l.Live(), e.ValueChecked, x})
 }
 
-// verifyRange lists the live keys of a range as their proofs come. Only the last line says that the list is complete.
+// verifyRange lists the live keys in a range as their proofs arrive. Only the last line confirms
+// that the list is complete.
 func (vc *verifyCmd) verifyRange(ctx context.Context, c *client.Client) error {
 	known, err := configureTrust(vc.env, vc.exit, c, &vc.flags)
 	if err != nil {
@@ -118,7 +120,7 @@ func (vc *verifyCmd) verifyRange(ctx context.Context, c *client.Client) error {
 	var sum struct {
 		Live    int `json:"live"`
 		Deleted int `json:"deleted"`
-		jsonExtent
+		extentJSON
 	}
 	for p, err := range c.VerifyRange(ctx, vc.flags.span) {
 		if err != nil {
@@ -129,20 +131,20 @@ func (vc *verifyCmd) verifyRange(ctx context.Context, c *client.Client) error {
 			return err
 		}
 		sum.Live, sum.Deleted = sum.Live+live, sum.Deleted+len(p.Newest)-live
-		sum.jsonExtent = vc.extentOf(p.AsOf, p.Checkpoint, known)
+		sum.extentJSON = vc.extentOf(p.AsOf, p.Checkpoint, known)
 	}
 	if !sum.Verified {
-		return &usageError{"no key can lie in this range: --start must be below --end, and both must agree with --prefix"}
+		return &usageError{"the range is empty: --start must be less than --end, and both must be compatible with --prefix"}
 	}
 	if vc.flags.state != "" {
-		if err := keepState(ctx, vc.env.fs, vc.flags.state, c, known); err != nil {
+		if err := saveState(ctx, vc.env.fs, vc.flags.state, c, known); err != nil {
 			return err
 		}
 	}
-	return vc.printConclusion(fmt.Sprintf("the range has %d live and %d deleted keys, and no others,", sum.Live, sum.Deleted), sum.jsonExtent, sum)
+	return vc.printConclusion(fmt.Sprintf("the range has %d live and %d deleted keys, and no others,", sum.Live, sum.Deleted), sum.extentJSON, sum)
 }
 
-// listLive prints the puts among some records, and counts them.
+// printLiveKeys prints the puts among records and returns how many there are.
 func (vc *verifyCmd) printLiveKeys(records []tlog.Record) (live int, err error) {
 	out := bufio.NewWriter(vc.out.stdout)
 	for _, r := range records {
@@ -150,8 +152,8 @@ func (vc *verifyCmd) printLiveKeys(records []tlog.Record) (live int, err error) 
 			continue
 		}
 		live++
-		if written := writtenJSON(&r); vc.out.json {
-			err = json.NewEncoder(out).Encode(jsonVersion{humanize.KeyJSON(string(r.Key)), &r.Seq, written})
+		if written := newRecordJSON(&r); vc.out.json {
+			err = json.NewEncoder(out).Encode(versionJSON{humanize.KeyJSON(string(r.Key)), &r.Seq, written})
 		} else {
 			_, err = fmt.Fprintf(out, "%10d  %s  %12d  %s\n", r.Seq, written.Time, r.ValueSize, humanize.Key(string(r.Key)))
 		}

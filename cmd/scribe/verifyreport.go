@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// report prints what was checked. Of a proof that failed it prints the steps before; the error is the caller's to
-// print.
+// printEvidence prints the verification steps. For a failed proof it prints the steps that passed,
+// and the caller prints the error.
 func (vc *verifyCmd) printEvidence(key string, e *client.Evidence, ok bool) error {
 	if e == nil {
 		return nil
@@ -27,13 +27,13 @@ func (vc *verifyCmd) printEvidence(key string, e *client.Evidence, ok bool) erro
 		return err
 	}
 	_, err := fmt.Fprintf(vc.out.stdout, "%s: entry %d of %s is in the ledger of %d entries, root %s\n",
-		vc.verdict(e.Pinned || e.Signed), e.Record.Seq, humanize.Key(key), e.Checkpoint.Size, e.Checkpoint.Root)
+		vc.describeVerdict(e.Pinned || e.Signed), e.Record.Seq, humanize.Key(key), e.Checkpoint.Size, e.Checkpoint.Root)
 	return err
 }
 
-// verdict tells a root that was checked against a signature or an earlier one from a root that only the server, or the archive, vouches
-// for.
-func (vc *verifyCmd) verdict(bound bool) string {
+// describeVerdict distinguishes a root that was checked against a signature or an earlier root from
+// one that only the server or archive vouches for.
+func (vc *verifyCmd) describeVerdict(bound bool) string {
 	switch {
 	case bound:
 		return "verified"
@@ -48,8 +48,8 @@ type jsonStep struct {
 	Detail string `json:"detail"`
 }
 
-// jsonWritten is what a record says of its entry, beside key and seq.
-type jsonWritten struct {
+// recordJSON holds the fields of a record other than its key and seq.
+type recordJSON struct {
 	Op          string `json:"op"`
 	Time        string `json:"time"`
 	Principal   string `json:"principal,omitempty"`
@@ -58,12 +58,12 @@ type jsonWritten struct {
 	ValueHash   string `json:"value_sha256"`
 }
 
-// writtenJSON is nil for the zero Record.
-func writtenJSON(r *tlog.Record) *jsonWritten {
+// newRecordJSON returns nil for the zero Record.
+func newRecordJSON(r *tlog.Record) *recordJSON {
 	if r.Op == 0 {
 		return nil
 	}
-	return &jsonWritten{r.Op.String(), time.UnixMicro(r.Time).UTC().Format(humanize.TimeLayout), r.Principal, r.ContentType, r.ValueSize,
+	return &recordJSON{r.Op.String(), time.UnixMicro(r.Time).UTC().Format(humanize.TimeLayout), r.Principal, r.ContentType, r.ValueSize,
 		r.ValueHash.String()}
 }
 
@@ -74,16 +74,16 @@ func (vc *verifyCmd) printEvidenceJSON(key string, e *client.Evidence, ok bool) 
 	}
 	return json.NewEncoder(vc.out.stdout).Encode(struct {
 		humanize.JSONKey
-		Verified     bool         `json:"verified"`
-		Seq          uint64       `json:"seq"`
-		TreeSize     uint64       `json:"tree_size"`
-		Root         string       `json:"root"`
-		ValueChecked bool         `json:"value_checked"`
-		Pinned       bool         `json:"pinned"`
-		Signed       bool         `json:"signed"`
-		Sealed       bool         `json:"sealed"`
-		Written      *jsonWritten `json:"written,omitempty"`
-		Steps        []jsonStep   `json:"steps"`
+		Verified     bool        `json:"verified"`
+		Seq          uint64      `json:"seq"`
+		TreeSize     uint64      `json:"tree_size"`
+		Root         string      `json:"root"`
+		ValueChecked bool        `json:"value_checked"`
+		Pinned       bool        `json:"pinned"`
+		Signed       bool        `json:"signed"`
+		Sealed       bool        `json:"sealed"`
+		Written      *recordJSON `json:"written,omitempty"`
+		Steps        []jsonStep  `json:"steps"`
 	}{humanize.KeyJSON(key), ok, e.Record.Seq, e.Checkpoint.Size, e.Checkpoint.Root.String(), e.ValueChecked, e.Pinned, e.Signed,
-		e.Segment != nil, writtenJSON(&e.Record), steps})
+		e.Segment != nil, newRecordJSON(&e.Record), steps})
 }

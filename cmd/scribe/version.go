@@ -15,8 +15,8 @@ func newVersionCommand(run *runner, out *printer) *cobra.Command {
 	vc := &versionCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Print the version of this program",
-		Long:  `Version prints what this program was built from. It asks no node.`,
+		Short: "Print the version of this binary",
+		Long:  `Version prints the build information of this binary. It does not contact a node.`,
 		Example: `  scribe version
   scribe version --json`,
 		Args: cobra.NoArgs,

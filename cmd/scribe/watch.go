@@ -25,24 +25,26 @@ func newWatchCommand(run *runner, env *environment, out *printer) *cobra.Command
 	wc := &watchCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "watch [PREFIX]",
-		Short: "Follow the ledger as it grows",
-		Long: `Watch lists entries as they are committed, each once and in seq order, until it is interrupted. With --from or --from-time it
-begins with those that there are. When a node goes away it goes on at the next endpoint, or waits for one.`,
+		Short: "Stream new entries as they are committed",
+		Long: `Watch prints entries as they are committed, exactly once and in seq order, until
+it is interrupted. With --from or --from-time, it starts with existing entries.
+If the node becomes unavailable, it resumes at the next endpoint, or waits for
+one.`,
 		Example: `  scribe watch --from 0 --limit 1
   scribe watch orders/ --json
   scribe watch --from-time 2026-03-01 --where user.id:42`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	cmd.Flags().StringVar(&wc.opts.Prefix, "prefix", "", "only keys that begin with this")
-	cmd.Flags().StringVar(&wc.from, "from", "", "first `SEQ` (default: the next one to come)")
-	cmd.Flags().Uint64Var(&wc.limit, "limit", 0, "end after this many; 0 is never")
-	cmd.Flags().BoolVar(&wc.opts.KeysOnly, "keys-only", false, "with --json: leave the values out")
-	wc.conditions.add(cmd)
+	cmd.Flags().StringVar(&wc.opts.Prefix, "prefix", "", "include only keys with this prefix")
+	cmd.Flags().StringVar(&wc.from, "from", "", "start at this `SEQ` (default the next new entry)")
+	cmd.Flags().Uint64Var(&wc.limit, "limit", 0, "stop after this many entries; 0 means never")
+	cmd.Flags().BoolVar(&wc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
+	wc.conditions.addFlags(cmd)
 	return run.withClient(cmd, wc.run)
 }
 
 func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
-	if wc.opts.Prefix, err = prefixOf(wc.opts.Prefix, args); err != nil {
+	if wc.opts.Prefix, err = resolvePrefix(wc.opts.Prefix, args); err != nil {
 		return err
 	}
 	if wc.opts.From, err = optionalSeq("--from", wc.from); err != nil {
@@ -56,11 +58,11 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 	wc.opts.Interrupted = func(err error) {
 		if time.Since(said) > 10*time.Second {
 			said = time.Now()
-			fmt.Fprintf(wc.env.stderr, "scribe: watch: %s; trying again\n", oneLine(err.Error()))
+			fmt.Fprintf(wc.env.stderr, "scribe: watch: %s; retrying\n", oneLine(err.Error()))
 		}
 	}
 	if err := wc.out.printEntriesTo(wc.out.stdout, c.Watch(ctx, wc.opts), wc.limit); ctx.Err() == nil {
 		return err
 	}
-	return nil // to be interrupted is how a watch ends
+	return nil // an interrupt is the normal way to end a watch
 }
