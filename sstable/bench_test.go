@@ -15,8 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// benchData is a segment of 262,144 entries: 16-byte keys, values of 256 bytes that are small JSON objects, half of
-// them random digits. It holds no pointers, so that the collector has as little to do as in a server.
+// benchData is a segment of 262,144 entries with 16-byte keys and 256-byte JSON values that are
+// half random digits. It contains no pointers, so GC load is as low as in a server.
 type benchData struct {
 	keys   [][16]byte // in order
 	seqs   []uint32   // by ordinal
@@ -78,9 +78,9 @@ var benchMethods = []struct {
 	method segfile.Compression
 }{{"s2", segfile.S2}, {"zstd", segfile.Zstd}, {"none", segfile.NoCompression}}
 
-// cpu reports the CPU time of an operation, which another load on the machine does not change much. Use: defer
-// cpu(b, operations per iteration)().
-func cpu(b *testing.B, ops int) func() {
+// reportCPU reports the CPU time per operation, which is less sensitive to other load than wall
+// time. Use it as: defer reportCPU(b, opsPerIteration)().
+func reportCPU(b *testing.B, ops int) func() {
 	var from, to syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &from)
 	return func() {
@@ -96,7 +96,7 @@ func BenchmarkBuild(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			var info Info
 			b.SetBytes(64 << 20)
-			defer cpu(b, len(d.keys))()
+			defer reportCPU(b, len(d.keys))()
 			for b.Loop() {
 				info = d.build(b, io.Discard, WriterOptions{Compression: c.method})
 			}
@@ -112,8 +112,8 @@ func benchTable(b *testing.B, w WriterOptions, opts Options) (*benchData, *Table
 	return d, open(b, file.Bytes(), opts)
 }
 
-// BenchmarkGet reads random keys, hot (all blocks cached) and cold (no cache: every read verifies, decompresses and
-// decodes its block), and keys that are not there.
+// BenchmarkGet reads random keys that are cached (hot), uncached (cold) or absent. A cold read
+// verifies, decompresses and decodes its block.
 func BenchmarkGet(b *testing.B) {
 	for _, c := range benchMethods {
 		d, cold := benchTable(b, WriterOptions{Compression: c.method}, Options{})
@@ -124,7 +124,7 @@ func BenchmarkGet(b *testing.B) {
 		run := func(name string, t *Table) {
 			b.Run(c.name+"/"+name, func(b *testing.B) {
 				b.ReportAllocs()
-				defer cpu(b, 1)()
+				defer reportCPU(b, 1)()
 				for i := 0; b.Loop(); i++ {
 					if _, ok, err := t.Get(d.keys[i*7919%len(d.keys)][:], math.MaxUint64, GetOptions{}); !ok || err != nil {
 						b.Fatal(ok, err)
@@ -142,7 +142,7 @@ func BenchmarkGet(b *testing.B) {
 		}
 		b.Run("absent", func(b *testing.B) {
 			b.ReportAllocs()
-			defer cpu(b, 1)()
+			defer reportCPU(b, 1)()
 			key := []byte("key/000000000000x")
 			for i := 0; b.Loop(); i++ {
 				key[len(key)-2], key[len(key)-3], key[len(key)-4] = '0'+byte(i%10), '0'+byte(i/10%10), '0'+byte(i/100%10)
@@ -166,7 +166,7 @@ func BenchmarkScan(b *testing.B) {
 			}
 			b.Run(c.name+"/"+name, func(b *testing.B) {
 				b.SetBytes(64 << 20)
-				defer cpu(b, len(d.keys))()
+				defer reportCPU(b, len(d.keys))()
 				for b.Loop() {
 					n := 0
 					for it := t.Iter(opts); it.Next(); {
@@ -181,13 +181,13 @@ func BenchmarkScan(b *testing.B) {
 	}
 }
 
-// BenchmarkWalk goes over cached blocks: forwards, backwards, and 100 entries from a random key on.
+// BenchmarkWalk scans cached blocks forward, backward, and for 100 entries from a random key.
 func BenchmarkWalk(b *testing.B) {
 	d, t := benchTable(b, WriterOptions{}, Options{Cache: NewBlockCache(512 << 20)})
 	opts := IterOptions{Newest: true, AsOf: math.MaxUint64}
 	for name, walk := range map[string]func(it *Iter) bool{"forward": (*Iter).Next, "reverse": (*Iter).Prev} {
 		b.Run(name, func(b *testing.B) {
-			defer cpu(b, len(d.keys))()
+			defer reportCPU(b, len(d.keys))()
 			for b.Loop() {
 				for it := t.Iter(opts); walk(it); {
 					continue
@@ -197,7 +197,7 @@ func BenchmarkWalk(b *testing.B) {
 	}
 	b.Run("seek100", func(b *testing.B) {
 		b.ReportAllocs()
-		defer cpu(b, 1)()
+		defer reportCPU(b, 1)()
 		for i := 0; b.Loop(); i++ {
 			it := t.Iter(opts)
 			for n, ok := 0, it.SeekGE(d.keys[i*7919%len(d.keys)][:]); ok && n < 100; n++ {
@@ -207,13 +207,14 @@ func BenchmarkWalk(b *testing.B) {
 	})
 }
 
-// BenchmarkBlockBytes shows what the size of blocks costs in bytes, in point reads that find no block cached, and in scans.
+// BenchmarkBlockBytes measures the effect of block size on file size, uncached point reads and
+// scans.
 func BenchmarkBlockBytes(b *testing.B) {
 	for _, size := range []int{4 << 10, 8 << 10, 16 << 10, 32 << 10, 64 << 10} {
 		for _, c := range benchMethods[:2] {
 			d, t := benchTable(b, WriterOptions{Compression: c.method, BlockBytes: size}, Options{})
 			b.Run(fmt.Sprintf("%dKiB/%s/get", size>>10, c.name), func(b *testing.B) {
-				defer cpu(b, 1)()
+				defer reportCPU(b, 1)()
 				for i := 0; b.Loop(); i++ {
 					if _, ok, err := t.Get(d.keys[i*7919%len(d.keys)][:], math.MaxUint64, GetOptions{}); !ok || err != nil {
 						b.Fatal(ok, err)
@@ -222,7 +223,7 @@ func BenchmarkBlockBytes(b *testing.B) {
 				b.ReportMetric(float64(t.Info().Bytes)/float64(len(d.keys)), "stored/entry")
 			})
 			b.Run(fmt.Sprintf("%dKiB/%s/scan", size>>10, c.name), func(b *testing.B) {
-				defer cpu(b, len(d.keys))()
+				defer reportCPU(b, len(d.keys))()
 				for b.Loop() {
 					it := t.Iter(IterOptions{})
 					for it.Next() {
@@ -249,9 +250,9 @@ func BenchmarkInclusion(b *testing.B) {
 func BenchmarkVerify(b *testing.B) {
 	d, t := benchTable(b, WriterOptions{}, Options{})
 	b.SetBytes(64 << 20)
-	defer cpu(b, len(d.keys))()
+	defer reportCPU(b, len(d.keys))()
 	for b.Loop() {
-		// The benchmark's leaves are over another hash than their values'.
+		// The benchmark's leaves use a placeholder value hash.
 		if err := t.Verify(b.Context(), func(e *Entry) merkle.Hash {
 			e.ValueHash = merkle.Hash{1}
 			return e.LeafHash()
@@ -270,14 +271,14 @@ func BenchmarkOpen(b *testing.B) {
 	}
 }
 
-// BenchmarkDecode decodes one block again and again: what a read pays when the cache does not have its block.
+// BenchmarkDecode measures the cost of decoding one block, which every cache miss incurs.
 func BenchmarkDecode(b *testing.B) {
 	d, t := benchTable(b, WriterOptions{Compression: segfile.NoCompression}, Options{})
-	p, err := t.partition(t.top.keyed, true)
+	p, err := t.getPartition(t.top.keyed, true)
 	if err != nil {
 		b.Fatal(err)
 	}
-	data, err := t.file.Block(p.handle(1), nil)
+	data, err := t.file.Block(p.blockHandle(1), nil)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -10,57 +10,64 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A data block before compression is a header, columns of fixed width, then keys and values. It is searched as it
-// stands: with fixed widths every field of every entry is one load away, forwards, backwards and by ordinal.
+// An uncompressed data block consists of a header, fixed-width columns, keys and values. It is
+// searched without further decoding: fixed widths make every field of every entry accessible with
+// one load.
 //
-//	count uvarint · group shift u8 · key length uvarint · value length uvarint · base seq uvarint · base time varint
-//	· widths u8: seq, time, kind, key end, value end
+//	count uvarint · group shift u8 · key length uvarint · value length uvarint
+//	· base seq uvarint · base time varint · widths u8: seq, time, kind, key end, value end
 //	· strings uvarint, per string: length u8, bytes
-//	· kinds uvarint, per kind: op and flags u8, content type uvarint, principal uvarint (0 none, else 1 + place)
+//	· kinds uvarint, per kind: op and flags u8, content type uvarint, principal uvarint
+//	  (string references: 0 for none, otherwise 1 + position)
 //	· per group: prefix length uvarint, prefix
-//	columns, count × width each: seq - segment's first - base · time - base · kind · key end · value end
+//	columns, count × width each: seq - segment's first - base · time - base · kind
+//	· key end · value end
 //	keys, each without its group's prefix · values
 //
-// A group is 1 << shift neighbours, its prefix what their keys begin with: the restart points of other formats, with
-// the difference that an entry's key needs no other entry's. Key length is that of every key, and then there are no
-// key ends; else 0. Value length is 1 + that of every value, and then there are no value ends; else 0. Ends count from
-// the first key, or value. The width of a column that says the same of all entries is 0.
+// A group is 1 << shift consecutive entries, and its prefix is the common prefix of their keys.
+// Groups resemble the restart points of other formats, except that decoding a key never requires
+// another entry.
+//
+// If all keys have the same length, key length holds it and the key end column is omitted;
+// otherwise key length is 0. If all values have the same length, value length holds that length
+// plus 1 and the value end column is omitted; otherwise it is 0. Ends are relative to the first key
+// or value. A column whose value is the same for all entries has width 0.
 const (
 	opMask    = 0x03
-	flagLarge = 0x80 // in place of the value: offset uvarint, stored length uvarint, size uvarint, SHA-256
+	flagLarge = 0x80 // the value is replaced by: offset uvarint, stored length uvarint, size uvarint, SHA-256
 
 	maxBlockEntries = 1024
 	maxBlockKinds   = 256
 	maxGroupShift   = 10
 )
 
-// A kind is what most entries of a block have in common.
+// A kind holds the attributes that many entries of a block share.
 type kind struct {
 	flags                  byte
 	contentType, principal string
 }
 
-// keyGroup says where in the block the prefix of a group is, and where in keys its first entry's key begins.
+// A keyGroup holds a group's prefix and the offset of its first key suffix in keys.
 type keyGroup struct {
 	prefix    []byte
 	suffixes  uint32
-	suffixLen uint32 // of each, when all keys of the block have one length
+	suffixLen uint32 // length of each suffix, if all keys in the block have the same length
 }
 
-// column is an array of unsigned integers of width bytes each, little-endian.
+// A column is an array of little-endian unsigned integers of width bytes each.
 type column struct {
-	at    uint32 // in the block's data
+	at    uint32 // offset in the block's data
 	width uint32
 	mask  uint64
 }
 
 // dataBlock is a decoded data block. It is immutable.
 type dataBlock struct {
-	data     []byte // all else lies in it
+	data     []byte // backing memory for the other slices
 	count    int
 	shift    uint8
-	keyLen   int // of every key; 0: keyEnds
-	valueLen int // of every value; -1: valueEnds
+	keyLen   int // length of every key, or 0 to use keyEnds
+	valueLen int // length of every value, or -1 to use valueEnds
 	baseSeq  uint64
 	baseTime int64
 
@@ -71,11 +78,11 @@ type dataBlock struct {
 	groups []keyGroup
 	kinds  []kind
 
-	oneGroup [1]keyGroup // room for groups and kinds of most blocks
+	oneGroup [1]keyGroup // inline storage for the common case of one group and one kind
 	oneKind  [1]kind
 }
 
-func (b *dataBlock) column(c *column, i int) uint64 {
+func (b *dataBlock) columnAt(c *column, i int) uint64 {
 	at := int(c.at) + i*int(c.width)
 	if at+8 <= len(b.data) {
 		return binary.LittleEndian.Uint64(b.data[at:]) & c.mask
@@ -85,17 +92,17 @@ func (b *dataBlock) column(c *column, i int) uint64 {
 	return binary.LittleEndian.Uint64(word[:]) & c.mask
 }
 
-func (b *dataBlock) seq(i int) uint64 { return b.baseSeq + b.column(&b.seqs, i) }
+func (b *dataBlock) seq(i int) uint64 { return b.baseSeq + b.columnAt(&b.seqs, i) }
 
-func (b *dataBlock) time(i int) int64 { return b.baseTime + int64(b.column(&b.times, i)) }
+func (b *dataBlock) time(i int) int64 { return b.baseTime + int64(b.columnAt(&b.times, i)) }
 
-func (b *dataBlock) kind(i int) *kind { return &b.kinds[b.column(&b.kindOf, i)] }
+func (b *dataBlock) kindAt(i int) *kind { return &b.kinds[b.columnAt(&b.kindOf, i)] }
 
-func (b *dataBlock) op(i int) tlog.Op { return tlog.Op(b.kind(i).flags & opMask) }
+func (b *dataBlock) op(i int) tlog.Op { return tlog.Op(b.kindAt(i).flags & opMask) }
 
-func (b *dataBlock) isLarge(i int) bool { return b.kind(i).flags&flagLarge != 0 }
+func (b *dataBlock) isLarge(i int) bool { return b.kindAt(i).flags&flagLarge != 0 }
 
-// key returns the two parts of a key.
+// key returns the prefix and suffix of entry i's key.
 func (b *dataBlock) key(i int) (prefix, suffix []byte) {
 	g := &b.groups[i>>b.shift]
 	if b.keyLen > 0 {
@@ -104,18 +111,18 @@ func (b *dataBlock) key(i int) (prefix, suffix []byte) {
 	}
 	at := 0
 	if i > 0 {
-		at = int(b.column(&b.keyEnds, i-1))
+		at = int(b.columnAt(&b.keyEnds, i-1))
 	}
-	return g.prefix, b.keys[at:b.column(&b.keyEnds, i)]
+	return g.prefix, b.keys[at:b.columnAt(&b.keyEnds, i)]
 }
 
-// appendKey appends a key to dst.
+// appendKey appends entry i's key to dst.
 func (b *dataBlock) appendKey(dst []byte, i int) []byte {
 	prefix, suffix := b.key(i)
 	return append(append(dst, prefix...), suffix...)
 }
 
-// compareKey orders entry i's key and key.
+// compareKey compares entry i's key with key.
 func (b *dataBlock) compareKey(i int, key []byte) int {
 	prefix, suffix := b.key(i)
 	n := min(len(prefix), len(key))
@@ -125,7 +132,7 @@ func (b *dataBlock) compareKey(i int, key []byte) int {
 	return bytes.Compare(suffix, key[n:])
 }
 
-// compare orders entry i and the point (key, seq), by key ascending and seq descending.
+// compare compares entry i with (key, seq), by ascending key and descending seq.
 func (b *dataBlock) compare(i int, key []byte, seq uint64) int {
 	if c := b.compareKey(i, key); c != 0 {
 		return c
@@ -139,7 +146,7 @@ func (b *dataBlock) compare(i int, key []byte, seq uint64) int {
 	return 0
 }
 
-// compareKeys orders the keys of two entries.
+// compareKeys compares the keys of entries i and j.
 func (b *dataBlock) compareKeys(i, j int) int {
 	p, s := b.key(i)
 	q, u := b.key(j)
@@ -160,7 +167,7 @@ func (b *dataBlock) compareKeys(i, j int) int {
 	return bytes.Compare(s[m:], u)
 }
 
-// search returns the place of the first entry at or after (key, seq) in segment order.
+// search returns the position of the first entry at or after (key, seq) in segment order.
 func (b *dataBlock) search(key []byte, seq uint64) int {
 	lo, hi := 0, b.count
 	for lo < hi {
@@ -174,48 +181,48 @@ func (b *dataBlock) search(key []byte, seq uint64) int {
 	return lo
 }
 
-// stored is what the block holds of entry i's value: a small value, or what stands for a large one.
-func (b *dataBlock) stored(i int) []byte {
+// storedValue returns entry i's inline value, or the encoded reference to its large value.
+func (b *dataBlock) storedValue(i int) []byte {
 	if b.valueLen >= 0 {
 		at, end := i*b.valueLen, (i+1)*b.valueLen
 		return b.values[at:end:end]
 	}
 	at := uint64(0)
 	if i > 0 {
-		at = b.column(&b.valueEnds, i-1)
+		at = b.columnAt(&b.valueEnds, i-1)
 	}
-	end := b.column(&b.valueEnds, i)
+	end := b.columnAt(&b.valueEnds, i)
 	return b.values[at:end:end]
 }
 
-// valueSize is the length of entry i's value, large or not.
+// valueSize returns the length of entry i's value, whether inline or large.
 func (b *dataBlock) valueSize(i int) uint64 {
 	if b.isLarge(i) {
-		v, _ := parseLarge(b.stored(i))
+		v, _ := parseLarge(b.storedValue(i))
 		return v.size
 	}
-	return uint64(len(b.stored(i)))
+	return uint64(len(b.storedValue(i)))
 }
 
-// large says where the large value of entry i is. It was checked when the block was decoded.
-func (b *dataBlock) large(i int) largeValue {
-	v, _ := parseLarge(b.stored(i))
+// largeRef returns the reference to entry i's large value, which decode has already validated.
+func (b *dataBlock) largeRef(i int) largeValue {
+	v, _ := parseLarge(b.storedValue(i))
 	return v
 }
 
-// memory is what the block weighs in a cache.
-func (b *dataBlock) memory() int {
+// memoryBytes returns the block's weight in the cache.
+func (b *dataBlock) memoryBytes() int {
 	return cap(b.data) + 32*cap(b.groups) + 64*cap(b.kinds) + 400
 }
 
-// largeValue says where a value of its own blocks is stored, and its hash.
+// A largeValue is the location, size and hash of a value that is stored in separate blocks.
 type largeValue struct {
 	at   segfile.Handle
 	size uint64
 	hash merkle.Hash
 }
 
-// largeValueBytes is the most that a block has in place of a large value.
+// largeValueBytes is the maximum encoded size of a largeValue.
 const largeValueBytes = 3*binary.MaxVarintLen64 + merkle.HashSize
 
 func (v *largeValue) append(dst []byte) []byte {
@@ -225,7 +232,7 @@ func (v *largeValue) append(dst []byte) []byte {
 	return append(dst, v.hash[:]...)
 }
 
-// parseLarge reads what append wrote; false when b is anything else.
+// parseLarge decodes a largeValue and reports whether b is valid.
 func parseLarge(b []byte) (v largeValue, ok bool) {
 	r := wire.NewDecoder(b)
 	v.at = segfile.Handle{Offset: r.Uvarint(), Length: r.Uvarint()}

@@ -13,7 +13,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// decodeBlock decodes into fresh memory, and into that of another block, which must be the same.
+// decodeBlock decodes data into both a new and a reused block, and checks that the results are
+// equal.
 func decodeBlock(data []byte, first, last uint64) (*dataBlock, error) {
 	fresh, used := new(dataBlock), new(dataBlock)
 	kinds := []Entry{version("a/1", 9), version("a/2", 8), version("b/"+strings.Repeat("3", 300), 7)}
@@ -32,7 +33,7 @@ func decodeBlock(data []byte, first, last uint64) (*dataBlock, error) {
 	return fresh, err
 }
 
-// blockOf encodes entries as they come, in order or not.
+// blockOf encodes entries without checking their order.
 func blockOf(entries ...Entry) []byte {
 	var b blockBuilder
 	for i := range entries {
@@ -43,20 +44,21 @@ func blockOf(entries ...Entry) []byte {
 	return b.finish(nil)
 }
 
-// kindAt sets the kind of the first of two entries of different kinds, with one-letter keys and values.
+// kindAt overwrites the kind of the first entry in a block of two entries with different kinds and
+// one-byte keys and values.
 func kindAt(block []byte, kind byte) []byte {
-	block[len(block)-4-2] = kind // two kinds of a byte each, two keys, two values
+	block[len(block)-4-2] = kind // skip two one-byte kinds, two keys and two values
 	return block
 }
 
-// lengthened makes the only value longer than the block.
-func lengthened(e Entry) []byte {
+// withOverlongValue returns a block whose only value is longer than the block.
+func withOverlongValue(e Entry) []byte {
 	b := blockOf(e)
 	b[3] = 0x7f // 1 + value length
 	return b
 }
 
-// endsSwapped has values of one and two bytes whose ends are in the wrong order.
+// endsSwapped returns a block whose value ends are out of order.
 func endsSwapped() []byte {
 	a, b, c := version("a", 1), version("b", 1), version("c", 1)
 	a.Value = []byte("vv")
@@ -72,7 +74,7 @@ func version(key string, seq uint64) Entry {
 	return e
 }
 
-func TestDecodeBlockRefuses(t *testing.T) {
+func TestDecodeBlockRejectsInvalidBlocks(t *testing.T) {
 	segment := func(seq uint64) Entry {
 		e := version("id", seq)
 		e.Op = tlog.OpSegment
@@ -96,8 +98,8 @@ func TestDecodeBlockRefuses(t *testing.T) {
 		"an entry twice":                  blockOf(version("a", 1), version("a", 1)),
 		"versions out of order":           blockOf(version("a", 1), version("a", 2)),
 		"segment entries out of order":    blockOf(segment(2), segment(1)),
-		"keys behind segment entries":     blockOf(segment(1), version("z", 2)),
-		"segment entries behind keys":     blockOf(version("a", 1), segment(2)),
+		"keys after segment entries":      blockOf(segment(1), version("z", 2)),
+		"segment entries after keys":      blockOf(version("a", 1), segment(2)),
 		"a seq that is not the segment's": blockOf(version("a", 10)),
 		"a later seq that is not":         blockOf(version("a", 3), version("b", 12)),
 		"no op":                           blockOf(none),
@@ -109,9 +111,9 @@ func TestDecodeBlockRefuses(t *testing.T) {
 		"a string that is not there": bytes.Replace(blockOf(version("a", 1)),
 			[]byte{1, 1, 0, 0, 1, 'a'}, []byte{1, 1, 1, 0, 1, 'a'}, 1),
 		"a kind that is not there": kindAt(blockOf(version("a", 1), typed), 2),
-		"an endless value":         lengthened(version("a", 1)),
+		"an endless value":         withOverlongValue(version("a", 1)),
 		"ends that go back":        endsSwapped(),
-		"a reference that is none": func() []byte {
+		"an invalid large value reference": func() []byte {
 			var b blockBuilder
 			e := version("a", 1)
 			b.add(&e, &largeValue{size: MaxValueBytes + 1})
@@ -129,8 +131,8 @@ func TestDecodeBlockRefuses(t *testing.T) {
 	}
 }
 
-// drawLongKeys makes entries of keys that begin alike for long or for short, with a few or with many versions each, most of
-// them without a value.
+// drawLongKeys draws keys with long or short common prefixes and few or many versions, mostly
+// without values.
 func drawLongKeys(t *rapid.T) []Entry {
 	begins := rapid.SliceOfN(rapid.SampledFrom([]int{0, 1, 30, 1000, 4000}), 1, 12).Draw(t, "begins")
 	var entries []Entry
@@ -146,9 +148,9 @@ func drawLongKeys(t *rapid.T) []Entry {
 	return entries
 }
 
-// TestBlocksAreClosedByWhatIsWritten: no block is longer than it is to be, but for its last entry and the columns, whatever the
-// keys of its entries have in common.
-func TestBlocksAreClosedByWhatIsWritten(t *testing.T) {
+// TestBlocksRespectTargetSize checks that a block exceeds its target only by its last entry and the
+// columns, whatever prefixes its keys share.
+func TestBlocksRespectTargetSize(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newModel(0, drawLongKeys(rt))
 		target := rapid.SampledFrom([]int{1, 1 << 10, DefaultBlockBytes, 16 << 10, MaxBlockBytes}).Draw(rt, "block")
@@ -156,11 +158,11 @@ func TestBlocksAreClosedByWhatIsWritten(t *testing.T) {
 		table := open(t, file, Options{Expect: &info})
 		for _, p := range table.parts {
 			for i := range p.count {
-				b, err := table.file.Block(p.handle(i), nil)
+				b, err := table.file.Block(p.blockHandle(i), nil)
 				if err != nil {
 					rt.Fatal(err)
 				}
-				first, end := p.ordinals(i)
+				first, end := p.ordinalRange(i)
 				last := &m.entries[end-1]
 				if most := target + len(last.Key) + len(last.Value) + int(end-first)*(entryBytes+17) + 100; len(b) > most {
 					rt.Fatalf("a block of %d entries has %d bytes; %d at most, for a target of %d", end-first, len(b), most, target)
@@ -173,8 +175,8 @@ func TestBlocksAreClosedByWhatIsWritten(t *testing.T) {
 	})
 }
 
-// TestBlocksStayWithinTheLimits builds segments whose blocks would decode to more than a reader takes, were they not
-// closed before.
+// TestBlocksStayWithinTheLimits builds segments whose blocks would exceed the reader's limits if
+// they were not closed early.
 func TestBlocksStayWithinTheLimits(t *testing.T) {
 	long := strings.Repeat("k", tlog.MaxKeyBytes-4)
 	var keys, versions, alternating []Entry
@@ -184,7 +186,7 @@ func TestBlocksStayWithinTheLimits(t *testing.T) {
 	for range 3000 {
 		versions = append(versions, put(long, nil))
 	}
-	for i, n := range []int{63, 52, 396, 1} { // what neighbours share is long, and what groups share is nothing
+	for i, n := range []int{63, 52, 396, 1} { // adjacent keys share long prefixes, but groups share none
 		for range n {
 			alternating = append(alternating, put(strings.Repeat(string(rune('a'+i)), tlog.MaxKeyBytes), nil))
 		}
@@ -204,7 +206,8 @@ func TestBlocksStayWithinTheLimits(t *testing.T) {
 	}
 }
 
-// TestKeyThatReadsLikeASegment puts the id of the last segment entry as an ordinary key right behind it.
+// TestKeyThatReadsLikeASegment uses the ID of the last OpSegment entry as the ordinary key directly
+// after it.
 func TestKeyThatReadsLikeASegment(t *testing.T) {
 	id := segmentEntry(3, 4)
 	m := newModel(0, []Entry{id, put(string(id.Key), []byte("mine"))})
@@ -221,7 +224,7 @@ func TestKeyThatReadsLikeASegment(t *testing.T) {
 	}
 }
 
-// TestLargestValue goes through a run of many blocks.
+// TestLargestValue stores a value as a run of many blocks.
 func TestLargestValue(t *testing.T) {
 	value := bytes.Repeat([]byte("scribe ledger, "), 3*segfile.MaxBlockBytes/15+1)
 	m := newModel(0, []Entry{put("big", value), put("small", nil)})

@@ -7,27 +7,27 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// BlockInfo describes a data block, for people and tools.
+// BlockInfo describes a data block, for diagnostic tools.
 type BlockInfo struct {
 	Offset       uint64
-	StoredBytes  uint64 // with its header
-	RawBytes     uint64 // decoded; 0 when it cannot be read
+	StoredBytes  uint64 // including the header
+	RawBytes     uint64 // uncompressed size; 0 if the block is unreadable
 	FirstOrdinal uint64
 	Entries      uint64
-	FirstKey     []byte // nil when it cannot be read
+	FirstKey     []byte // nil if the block is unreadable
 	Damage       *vfs.CorruptError
 }
 
-// Blocks reads the data blocks in order and gives each to visit, damaged ones too. The index says where they are: damage
-// to it is returned, as are errors of visit and of the source.
+// Blocks calls visit for each data block in order, including corrupt ones. It returns an error if
+// the index is corrupt, or if visit or the source fails.
 func (t *Table) Blocks(visit func(*BlockInfo) error) error {
 	for n := range t.top.parts {
-		p, err := t.partition(n, false)
+		p, err := t.getPartition(n, false)
 		if err != nil {
 			return err
 		}
 		for i := range p.count {
-			info, err := t.describe(blockAt{p, i})
+			info, err := t.describeBlock(blockRef{p, i})
 			if err == nil {
 				err = visit(info)
 			}
@@ -48,14 +48,14 @@ func (t *Table) BlockOf(ordinal uint64) (*BlockInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t.describe(at)
+	return t.describeBlock(at)
 }
 
-func (t *Table) describe(at blockAt) (*BlockInfo, error) {
+func (t *Table) describeBlock(at blockRef) (*BlockInfo, error) {
 	h := at.handle()
-	first, end := at.p.ordinals(at.i)
+	first, end := at.p.ordinalRange(at.i)
 	info := &BlockInfo{Offset: h.Offset, StoredBytes: h.Length, FirstOrdinal: first, Entries: end - first}
-	b, err := t.block(at, false)
+	b, err := t.getBlock(at, false)
 	if errors.As(err, &info.Damage) {
 		return info, nil
 	}
@@ -64,7 +64,7 @@ func (t *Table) describe(at blockAt) (*BlockInfo, error) {
 	}
 	var e Entry
 	var keys keyArena
-	if err := t.entry(&e, b, 0, true, &keys); err != nil {
+	if err := t.fillEntry(&e, b, 0, true, &keys); err != nil {
 		return nil, err
 	}
 	info.RawBytes, info.FirstKey = uint64(len(b.data)), bytes.Clone(e.Key)

@@ -6,63 +6,66 @@ import (
 	"slices"
 )
 
-// blockBuilder gathers the entries of one data block.
+// A blockBuilder accumulates the entries of one data block.
 type blockBuilder struct {
-	firstSeq  uint64 // of the segment
-	weight    int    // about what the entries take in the block, were no key shortened
+	firstSeq  uint64 // first seq of the segment
+	weight    int    // approximate encoded size without prefix compression
 	groups    grouping
 	seqs      []uint64
 	times     []uint64
 	kindOf    []uint64
-	keys      []byte // whole
+	keys      []byte // full keys
 	keyEnds   []uint64
 	values    []byte
 	valueEnds []uint64
 	kinds     []kind
-	// unordered: keys go back somewhere, as those of segment entries do, which stand by seq. The first and the last of a
-	// group then do not tell what all have in common, and no prefix is cut off.
+	// unordered indicates that the keys are not sorted, as with OpSegment entries, which are
+	// ordered by seq. A group's first and last keys then do not determine its common prefix, so
+	// prefix compression is disabled.
 	unordered bool
 }
 
 func (b *blockBuilder) count() int { return len(b.seqs) }
 
-// full reports whether another entry could break a limit of the format.
-func (b *blockBuilder) full() bool {
+// isFull reports whether another entry could exceed a format limit.
+func (b *blockBuilder) isFull() bool {
 	return b.count() == maxBlockEntries || len(b.kinds) == maxBlockKinds
 }
 
-// takes says whether e, whose value takes so many bytes in a block, goes into this one, which is to have about target bytes
-// when it is written. It does not when the block has them already, nor when it would have them with e, and e would take more
-// here than in a block of its own: a key that is unlike those before it can make all of them longer. So a block has less than
-// target and what its last entry takes alone, and what the columns have beyond entryBytes, which is 17 bytes an entry.
-func (b *blockBuilder) takes(e *Entry, value, target int) bool {
+// canAdd reports whether e, whose value occupies value bytes in the block, belongs in this block
+// given a target encoded size. It does not if the block has reached the target. Nor does it if e
+// would exceed the target and cost more here than in a new block, which happens when a dissimilar
+// key shortens the shared prefixes. A block is therefore smaller than target plus the size of its
+// last entry plus 17 bytes per entry, the most by which the columns can exceed entryBytes.
+func (b *blockBuilder) canAdd(e *Entry, value, target int) bool {
 	alone := entryBytes + len(e.Key) + value
 	if b.weight+alone <= target {
 		return true
 	}
-	n, size := b.count(), b.weight-b.saved(&b.groups, b.count())
+	n, size := b.count(), b.weight-b.prefixSavings(&b.groups, b.count())
 	if size >= target {
 		return false
 	}
 	groups := b.groups
 	groups.add(n, len(e.Key), commonPrefix(b.key(n-1), e.Key))
-	with := b.weight + alone - b.saved(&groups, n+1)
+	with := b.weight + alone - b.prefixSavings(&groups, n+1)
 	return with <= target || with <= size+alone
 }
 
-// entryBytes is about what the columns have of an entry.
+// entryBytes is the approximate size of one entry's columns.
 const entryBytes = 8
 
-// saved is how many bytes n entries save by what their keys begin with.
-func (b *blockBuilder) saved(groups *grouping, n int) int {
+// prefixSavings returns the number of bytes that prefix compression saves for n entries.
+func (b *blockBuilder) prefixSavings(groups *grouping, n int) int {
 	if b.unordered {
 		return 0
 	}
-	_, saved := groups.best(n)
+	_, saved := groups.bestShift(n)
 	return max(saved, 0)
 }
 
-// add appends e. large is where a large value was stored; nil puts the value into the block.
+// add appends e. If large is nil, the value is stored inline; otherwise large is stored in its
+// place.
 func (b *blockBuilder) add(e *Entry, large *largeValue) {
 	k := kind{flags: byte(e.Op), contentType: e.ContentType, principal: e.Principal}
 	if large != nil {
@@ -103,11 +106,11 @@ func (b *blockBuilder) key(i int) []byte {
 	return b.keys[at:b.keyEnds[i]]
 }
 
-// finish appends the block to dst and makes the builder empty.
+// finish appends the encoded block to dst and resets the builder.
 func (b *blockBuilder) finish(dst []byte) []byte {
 	n, shift := b.count(), b.bestShift()
-	keyLen, oneKeyLen := uniform(b.keyEnds)
-	valueLen, oneValueLen := uniform(b.valueEnds)
+	keyLen, oneKeyLen := uniformLength(b.keyEnds)
+	valueLen, oneValueLen := uniformLength(b.valueEnds)
 	valueLen++
 	if !oneKeyLen {
 		keyLen = 0
@@ -115,7 +118,7 @@ func (b *blockBuilder) finish(dst []byte) []byte {
 	if !oneValueLen {
 		valueLen = 0
 	}
-	baseSeq, baseTime := b.rebase()
+	baseSeq, baseTime := b.rebaseColumns()
 
 	dst = append(binary.AppendUvarint(dst, uint64(n)), byte(shift))
 	dst = binary.AppendUvarint(dst, keyLen)
@@ -126,10 +129,10 @@ func (b *blockBuilder) finish(dst []byte) []byte {
 	dst = append(dst, make([]byte, 5)...)
 	dst = b.appendKinds(dst)
 	for i := 0; i < n; i += 1 << shift {
-		p := b.prefix(i, shift)
+		p := b.groupPrefix(i, shift)
 		dst = append(binary.AppendUvarint(dst, uint64(len(p))), p...)
 	}
-	suffixes := b.cutKeys(shift)
+	suffixes := b.stripPrefixes(shift)
 	columns := [5][]uint64{b.seqs, b.times, b.kindOf, b.keyEnds, b.valueEnds}
 	if oneKeyLen {
 		columns[3] = nil
@@ -161,8 +164,8 @@ func (b *blockBuilder) reset() {
 	b.values, b.valueEnds, b.kinds = b.values[:0], b.valueEnds[:0], b.kinds[:0]
 }
 
-// rebase makes seqs and times count from the smallest of each.
-func (b *blockBuilder) rebase() (seq uint64, time int64) {
+// rebaseColumns makes seqs and times relative to their minimums, which it returns.
+func (b *blockBuilder) rebaseColumns() (seq uint64, time int64) {
 	if b.count() == 0 {
 		return 0, 0
 	}
@@ -202,9 +205,9 @@ func (b *blockBuilder) appendKinds(dst []byte) []byte {
 	return append(dst, kinds...)
 }
 
-// prefix is what the keys of the group that begins with entry i have in common. They are in order, so the first and
-// the last tell.
-func (b *blockBuilder) prefix(i, shift int) []byte {
+// groupPrefix returns the common key prefix of the group starting at entry i. Keys are sorted, so
+// the first and last determine it.
+func (b *blockBuilder) groupPrefix(i, shift int) []byte {
 	if b.unordered {
 		return nil
 	}
@@ -212,21 +215,21 @@ func (b *blockBuilder) prefix(i, shift int) []byte {
 	return first[:commonPrefix(first, last)]
 }
 
-// bestShift is the group size that makes the keys shortest.
+// bestShift returns the group shift that minimizes the size of the keys.
 func (b *blockBuilder) bestShift() int {
 	if b.unordered || b.count() == 0 {
 		return maxGroupShift
 	}
-	shift, _ := b.groups.best(b.count())
+	shift, _ := b.groups.bestShift(b.count())
 	return shift
 }
 
-// cutKeys takes the prefixes off the keys, and counts the ends anew.
-func (b *blockBuilder) cutKeys(shift int) []byte {
+// stripPrefixes removes the group prefixes from the keys and recomputes the key ends.
+func (b *blockBuilder) stripPrefixes(shift int) []byte {
 	out, at, cut := b.keys[:0], uint64(0), 0
 	for i, end := range b.keyEnds {
 		if i&(1<<shift-1) == 0 {
-			// b.prefix would look at ends that are counted anew by now.
+			// groupPrefix cannot be used here, because earlier ends have already been recomputed.
 			last := b.keyEnds[min(i+1<<shift, len(b.keyEnds))-1]
 			lastAt := at
 			if n := min(i+1<<shift, len(b.keyEnds)); n-i > 1 {
@@ -236,15 +239,15 @@ func (b *blockBuilder) cutKeys(shift int) []byte {
 				cut = commonPrefix(b.keys[at:end], b.keys[lastAt:last])
 			}
 		}
-		out = append(out, b.keys[int(at)+cut:end]...) // moves bytes towards the front only
+		out = append(out, b.keys[int(at)+cut:end]...) // only moves bytes toward the front
 		b.keyEnds[i] = uint64(len(out))
 		at = end
 	}
 	return out
 }
 
-// uniform reports whether all lengths that ends tell are one.
-func uniform(ends []uint64) (length uint64, ok bool) {
+// uniformLength reports whether all items delimited by ends have the same length, and returns it.
+func uniformLength(ends []uint64) (length uint64, ok bool) {
 	if len(ends) == 0 {
 		return 0, true
 	}

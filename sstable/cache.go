@@ -9,44 +9,46 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// BlockCache keeps decoded blocks and tiles of many tables in memory, bounded by their bytes. It is safe for
-// concurrent use. What it holds is immutable and on the heap, so it outlives the tables it came from. A nil BlockCache
-// holds nothing.
+// A BlockCache is a size-bounded cache of decoded blocks and tiles, shared by many tables. It is
+// safe for concurrent use. Cached data is immutable and on the heap, so it outlives its table. A
+// nil BlockCache caches nothing.
 //
-// What comes in newly takes a small part of the space and stays beyond that only if it is asked for more often than what
-// would have to go (W-TinyLFU): a scan of everything does not push out what point reads live on. Passes that read each
-// block once leave the cache alone altogether (ScanOptions.NoFill), and large values pass it by (Value).
+// The cache uses W-TinyLFU: new items enter a small window and are retained only if they are
+// accessed more often than the items that they would evict. A full scan therefore does not evict
+// the working set of point reads. Single-pass scans (ScanOptions.NoFill) and large values (Value)
+// bypass the cache.
 type BlockCache struct {
-	blocks    *otter.Cache[cacheKey, cached]
+	blocks    *otter.Cache[cacheKey, cacheValue]
 	maxBytes  uint64
-	tables    atomic.Uint64 // numbers handed to tables, so that a file opened again starts afresh
+	tables    atomic.Uint64 // last table number issued; a reopened file gets a new one
 	hits      atomic.Uint64
 	misses    atomic.Uint64
 	evictions atomic.Uint64
 }
 
 const (
-	// cacheOverhead is what a block costs in the cache beside its own memory: the cache's node and its places in the hash
-	// table, in the queues and in the sketch of frequencies, rounded up to what the allocator gives.
+	// cacheOverhead is the per-item cost of the cache's node, hash table slot, queues and frequency
+	// sketch, rounded up to the allocator's size class.
 	cacheOverhead = 136
-	// cacheShare bounds one block: it takes no more than that part of the cache.
+	// cacheShare limits a single item to 1/cacheShare of the cache.
 	cacheShare = 8
 )
 
 type cacheKey struct{ table, offset uint64 }
 
-// cached is a decoded data block, a tile, the inner nodes of a leaf tile, or a partition of an index.
-type cached struct {
+// A cacheValue is a decoded data block, a tile, the inner nodes of a leaf tile, or an index
+// partition.
+type cacheValue struct {
 	block *dataBlock
 	tile  []byte
 	inner *merkle.Inner
 	part  *partition
 }
 
-// memory is what c takes in the cache.
-func (c cached) memory() int {
+// memoryBytes returns the weight of c in the cache.
+func (c cacheValue) memoryBytes() int {
 	if c.block != nil {
-		return cacheOverhead + c.block.memory()
+		return cacheOverhead + c.block.memoryBytes()
 	}
 	if c.part != nil {
 		return cacheOverhead + c.part.memory
@@ -57,18 +59,19 @@ func (c cached) memory() int {
 	return cacheOverhead + cap(c.tile)
 }
 
-// CacheStats is a BlockCache at one moment.
+// CacheStats is a snapshot of a BlockCache's counters.
 type CacheStats struct {
 	Hits, Misses uint64
-	Evictions    uint64 // blocks that went for want of space, those among them that never got beyond the entrance
-	Bytes        uint64 // held now
+	Evictions    uint64 // items evicted for lack of space, including those never admitted past the window
+	Bytes        uint64 // current size
 	MaxBytes     uint64
 }
 
-// DefaultCacheBytes is the size of a BlockCache that is given none.
+// DefaultCacheBytes is the default size of a BlockCache.
 const DefaultCacheBytes = 64 << 20
 
-// NewBlockCache returns a cache for at most maxBytes of decoded blocks; 0 is DefaultCacheBytes, and less is none: nil.
+// NewBlockCache returns a cache of at most maxBytes. If maxBytes is 0 it uses DefaultCacheBytes,
+// and if it is negative it returns nil, which disables caching.
 func NewBlockCache(maxBytes int64) *BlockCache {
 	switch {
 	case maxBytes < 0:
@@ -77,17 +80,17 @@ func NewBlockCache(maxBytes int64) *BlockCache {
 		maxBytes = DefaultCacheBytes
 	}
 	c := &BlockCache{maxBytes: uint64(maxBytes)}
-	c.blocks = otter.Must(&otter.Options[cacheKey, cached]{
+	c.blocks = otter.Must(&otter.Options[cacheKey, cacheValue]{
 		MaximumWeight: uint64(maxBytes),
-		Weigher: func(_ cacheKey, c cached) uint32 {
-			return uint32(min(c.memory(), math.MaxUint32))
+		Weigher: func(_ cacheKey, c cacheValue) uint32 {
+			return uint32(min(c.memoryBytes(), math.MaxUint32))
 		},
-		OnAtomicDeletion: func(e otter.DeletionEvent[cacheKey, cached]) {
+		OnAtomicDeletion: func(e otter.DeletionEvent[cacheKey, cacheValue]) {
 			if e.WasEvicted() {
 				c.evictions.Add(1)
 			}
 		},
-		// Evictions are done by whoever fills the cache: no goroutine outlives a call.
+		// Evict on the inserting goroutine, so that no goroutine outlives a call.
 		Executor: func(f func()) { f() },
 	})
 	return c
@@ -102,7 +105,7 @@ func (c *BlockCache) Stats() CacheStats {
 		Bytes: c.blocks.WeightedSize(), MaxBytes: c.maxBytes}
 }
 
-// newTable returns a number for a table's blocks. A nil cache is no cache.
+// newTable returns a unique number for a table's cache keys, or 0 for a nil cache.
 func (c *BlockCache) newTable() uint64 {
 	if c == nil {
 		return 0
@@ -110,9 +113,9 @@ func (c *BlockCache) newTable() uint64 {
 	return c.tables.Add(1)
 }
 
-func (c *BlockCache) get(k cacheKey) (cached, bool) {
+func (c *BlockCache) get(k cacheKey) (cacheValue, bool) {
 	if c == nil {
-		return cached{}, false
+		return cacheValue{}, false
 	}
 	v, ok := c.blocks.GetIfPresent(k)
 	if ok {
@@ -123,8 +126,8 @@ func (c *BlockCache) get(k cacheKey) (cached, bool) {
 	return v, ok
 }
 
-// holds says whether k is there, and leaves counters and order as they are.
-func (c *BlockCache) holds(k cacheKey) bool {
+// contains reports whether k is cached, without affecting counters or eviction order.
+func (c *BlockCache) contains(k cacheKey) bool {
 	if c == nil {
 		return false
 	}
@@ -132,15 +135,16 @@ func (c *BlockCache) holds(k cacheKey) bool {
 	return ok
 }
 
-func (c *BlockCache) put(k cacheKey, v cached) {
-	if c != nil && uint64(v.memory()) <= c.maxBytes/cacheShare {
+func (c *BlockCache) put(k cacheKey, v cacheValue) {
+	if c != nil && uint64(v.memoryBytes()) <= c.maxBytes/cacheShare {
 		c.blocks.Set(k, v)
 	}
 }
 
-// walkShare is how many bytes a walk puts into the cache that does not want its blocks to stay: so much that one over
-// a part of the cache's size finds them there the next time, and a longer one does not push out its own beginning.
-func (c *BlockCache) walkShare() uint64 {
+// scanBudget returns the number of bytes that a scan with IterOptions.Reuse may add to the cache. A
+// scan over a fraction of the cache is then cached for next time, and a longer one does not evict
+// its own first blocks.
+func (c *BlockCache) scanBudget() uint64 {
 	if c == nil {
 		return 0
 	}

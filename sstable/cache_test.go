@@ -5,16 +5,16 @@ import (
 	"testing"
 )
 
-// tileOf is something for the cache, with a weight of about n bytes.
-func tileOf(n int) cached { return cached{tile: make([]byte, n-cacheOverhead)} }
+// tileOf returns a cache value that weighs about n bytes.
+func tileOf(n int) cacheValue { return cacheValue{tile: make([]byte, n-cacheOverhead)} }
 
-// TestCacheResistsScans: blocks that point reads ask for again and again stay while a scan goes by, of three times the
-// cache when the reads pause, and of a hundred times when they go on, at one read for eight blocks of the scan: a cache
-// that kept the latest would hold none of them by the time it is asked for again. A new set of blocks takes the place of
-// the old one when reads move there.
+// TestCacheResistsScans checks that hot blocks survive a scan of three times the cache size while
+// point reads are paused, and of 100 times while they continue at one read per eight scanned
+// blocks. An LRU cache would lose all of them. It also checks that a new hot set replaces the old
+// one.
 func TestCacheResistsScans(t *testing.T) {
 	var found, asked int
-	for range 5 { // each cache draws a seed for its hashes, and one may be unlucky
+	for range 5 { // each cache has a random hash seed, and one may be unlucky
 		f, a := scanBesideHotBlocks(t)
 		found, asked = found+f, asked+a
 	}
@@ -80,7 +80,7 @@ func scanBesideHotBlocks(t *testing.T) (found, asked int) {
 	return found, asked
 }
 
-const hotBlocks = 128 // half of what fits
+const hotBlocks = 128 // half of the cache's capacity
 
 func TestCacheBounds(t *testing.T) {
 	const size = 1 << 20
@@ -93,9 +93,9 @@ func TestCacheBounds(t *testing.T) {
 	if _, ok := c.get(cacheKey{1, 2}); !ok {
 		t.Error("a block of just its share is not held")
 	}
-	// Empty tiles would be free, and without number, but for the overhead.
+	// Without the per-item overhead, the cache could hold any number of empty tiles.
 	for i := range uint64(100_000) {
-		c.put(cacheKey{2, i}, cached{})
+		c.put(cacheKey{2, i}, cacheValue{})
 	}
 	if n := c.blocks.EstimatedSize(); n > size/cacheOverhead {
 		t.Errorf("%d empty blocks are held in %d bytes", n, size)
@@ -110,7 +110,7 @@ func TestCacheBounds(t *testing.T) {
 	}
 }
 
-// TestCacheKeepsTablesApart: tables whose blocks stand at the same places share a cache, and each gets its own.
+// TestCacheKeepsTablesApart checks that tables with blocks at the same offsets can share a cache.
 func TestCacheKeepsTablesApart(t *testing.T) {
 	c := NewBlockCache(8 << 20)
 	var tables []*Table
@@ -122,7 +122,7 @@ func TestCacheKeepsTablesApart(t *testing.T) {
 		file, _ := newModel(uint64(i)*1000, entries).build(t, WriterOptions{BlockBytes: 1 << 10})
 		tables = append(tables, open(t, file, Options{Cache: c}))
 	}
-	for range 4 { // the first reads of a block need not leave it in the cache
+	for range 4 { // a block may not be admitted on its first reads
 		for k := range 200 {
 			for i, table := range tables {
 				e, found, err := table.Get(fmt.Appendf(nil, "key-%03d", k), 1<<40, GetOptions{})
@@ -137,8 +137,9 @@ func TestCacheKeepsTablesApart(t *testing.T) {
 	}
 }
 
-// TestPassesLeaveTheCache: scans that are told so, and large values, do not enter the cache.
-func TestPassesLeaveTheCache(t *testing.T) {
+// TestNoFillAndLargeValuesBypassCache checks that NoFill scans and large values add nothing to the
+// cache.
+func TestNoFillAndLargeValuesBypassCache(t *testing.T) {
 	var entries []Entry
 	for i := range 300 {
 		entries = append(entries, put(fmt.Sprintf("key-%03d", i), noise(100)))

@@ -11,19 +11,19 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// decode makes b the data block in data, of the segment with the seqs [first, last], and checks it: bounds, order,
-// limits. Its errors are reasons for a *vfs.CorruptError. The block keeps data. After it, nothing in the block can lead
-// outside.
+// decode initializes b from data, a block of the segment covering seqs [first, last], and validates
+// its bounds, order and limits. Afterward no access to the block can go out of bounds. b retains
+// data. The caller wraps errors in a *vfs.CorruptError.
 func (b *dataBlock) decode(data []byte, first, last uint64) error {
 	r := wire.NewDecoder(data)
-	*b = dataBlock{data: data, groups: b.groups[:0], kinds: b.kinds[:0]} // whose memory may serve again
+	*b = dataBlock{data: data, groups: b.groups[:0], kinds: b.kinds[:0]} // reuse the slices' memory
 	count, shift, keyLen, valueLen := r.Uvarint(), r.U8(), r.Uvarint(), r.Uvarint()
 	baseSeq := r.Uvarint()
 	b.baseTime = r.Varint()
 	widths := r.Take(5)
 	if r.Failed() || count == 0 || count > maxBlockEntries || shift > maxGroupShift || keyLen > tlog.MaxKeyBytes ||
 		valueLen > uint64(len(data))+1 || baseSeq > last-first {
-		return fmt.Errorf("block of %d entries begins with nonsense", count)
+		return fmt.Errorf("block of %d entries has an invalid header", count)
 	}
 	b.count, b.shift, b.keyLen, b.valueLen = int(count), shift, int(keyLen), int(valueLen)-1
 	b.baseSeq = first + baseSeq
@@ -44,10 +44,10 @@ func (b *dataBlock) decode(data []byte, first, last uint64) error {
 	if r.Failed() {
 		return errors.New("block ends within its columns")
 	}
-	if err := b.split(r.Offset()); err != nil {
+	if err := b.splitKeysAndValues(r.Offset()); err != nil {
 		return err
 	}
-	return b.check(last)
+	return b.validate(last)
 }
 
 func (b *dataBlock) decodeKinds(r *wire.Decoder) error {
@@ -101,20 +101,20 @@ func (b *dataBlock) decodeGroups(r *wire.Decoder) error {
 	return nil
 }
 
-// split cuts what is behind the columns into keys and values.
-func (b *dataBlock) split(at int) error {
+// splitKeysAndValues splits the bytes after the columns into keys and values.
+func (b *dataBlock) splitKeysAndValues(at int) error {
 	rest := b.data[at:]
 	keys, values := uint64(0), uint64(0)
 	if b.keyLen > 0 {
 		g := &b.groups[len(b.groups)-1]
 		keys = uint64(g.suffixes) + uint64(g.suffixLen)*uint64((b.count-1)&(1<<b.shift-1)+1)
 	} else {
-		keys = b.column(&b.keyEnds, b.count-1)
+		keys = b.columnAt(&b.keyEnds, b.count-1)
 	}
 	if b.valueLen >= 0 {
 		values = uint64(b.count) * uint64(b.valueLen)
 	} else {
-		values = b.column(&b.valueEnds, b.count-1)
+		values = b.columnAt(&b.valueEnds, b.count-1)
 	}
 	if keys > uint64(len(rest)) || values != uint64(len(rest))-keys {
 		return fmt.Errorf("block has %d bytes of keys and values, for %d and %d", len(rest), keys, values)
@@ -123,16 +123,16 @@ func (b *dataBlock) split(at int) error {
 	return nil
 }
 
-// check holds the entries to their bounds and their order. It runs whenever a block is read, so it does little, and that
-// column by column.
-func (b *dataBlock) check(last uint64) error {
+// validate checks the bounds and order of the entries. It runs on every block read, so it does
+// minimal work, one column at a time.
+func (b *dataBlock) validate(last uint64) error {
 	if err := b.checkEnds(); err != nil {
 		return err
 	}
 	maxSeq := last - b.baseSeq
 	for i := range b.count {
-		if b.column(&b.seqs, i) > maxSeq {
-			return fmt.Errorf("entry %d of the block has a seq beyond the segment's last", i)
+		if b.columnAt(&b.seqs, i) > maxSeq {
+			return fmt.Errorf("entry %d of the block has a seq beyond the end of the segment", i)
 		}
 	}
 	if err := b.checkKinds(); err != nil {
@@ -141,39 +141,39 @@ func (b *dataBlock) check(last uint64) error {
 	return b.checkKeys()
 }
 
-// checkKinds holds entries to the kinds that there are, and the references to large values among them to their form.
+// checkKinds checks that each entry's kind exists and that large value references are well formed.
 func (b *dataBlock) checkKinds() error {
 	large := false
 	for i := range b.kinds {
 		large = large || b.kinds[i].flags&flagLarge != 0
 	}
 	if b.kindOf.width == 0 && !large {
-		return nil // all are of the first kind
+		return nil // all entries use the first kind
 	}
 	for i := range b.count {
-		if b.column(&b.kindOf, i) >= uint64(len(b.kinds)) {
-			return fmt.Errorf("entry %d of the block is of a kind that is not there", i)
+		if b.columnAt(&b.kindOf, i) >= uint64(len(b.kinds)) {
+			return fmt.Errorf("entry %d of the block has an undefined kind", i)
 		}
 		if b.isLarge(i) {
-			if _, ok := parseLarge(b.stored(i)); !ok {
-				return fmt.Errorf("entry %d of the block has a large value that is no reference", i)
+			if _, ok := parseLarge(b.storedValue(i)); !ok {
+				return fmt.Errorf("entry %d of the block has an invalid large value reference", i)
 			}
 		}
 	}
 	return nil
 }
 
-// checkKeys holds the entries to their order, and keys to their limits.
+// checkKeys checks the order of the entries and the length of the keys.
 func (b *dataBlock) checkKeys() error {
-	plain := len(b.kinds) == 1 && b.op(0) != tlog.OpSegment // in the order of keys alone
-	var before []byte                                       // the suffix of the key before, in the same group
+	plain := len(b.kinds) == 1 && b.op(0) != tlog.OpSegment // entries are ordered by key
+	var before []byte                                       // suffix of the previous key in the same group
 	for i := range b.count {
 		prefix, suffix := b.key(i)
 		if n := len(prefix) + len(suffix); n == 0 || n > tlog.MaxKeyBytes {
 			return fmt.Errorf("entry %d of the block has a key of %d bytes", i, n)
 		}
 		higher := plain && i&(1<<b.shift-1) != 0 && bytes.Compare(before, suffix) < 0
-		if i > 0 && !higher && !b.ordered(i-1, i) {
+		if i > 0 && !higher && !b.isOrdered(i-1, i) {
 			return fmt.Errorf("entry %d of the block is out of order", i)
 		}
 		before = suffix
@@ -188,8 +188,8 @@ func (b *dataBlock) checkEnds() error {
 	}{{b.keyLen == 0, &b.keyEnds}, {b.valueLen < 0, &b.valueEnds}} {
 		end := uint64(0)
 		for i := 0; c.is && i < b.count; i++ {
-			next := b.column(c.ends, i)
-			if next < end { // the last end is in bounds, so all are
+			next := b.columnAt(c.ends, i)
+			if next < end { // the last end is in bounds, so ascending ends all are
 				return fmt.Errorf("entry %d of the block ends before it begins", i)
 			}
 			end = next
@@ -201,10 +201,10 @@ func (b *dataBlock) checkEnds() error {
 	return nil
 }
 
-// ordered reports whether entry i stands before entry j in segment order.
-func (b *dataBlock) ordered(i, j int) bool {
+// isOrdered reports whether entry i precedes entry j in segment order.
+func (b *dataBlock) isOrdered(i, j int) bool {
 	if a, z := b.op(i), b.op(j); a == tlog.OpSegment || z == tlog.OpSegment {
-		return a == z && b.seq(i) < b.seq(j) // segment entries have blocks of their own
+		return a == z && b.seq(i) < b.seq(j) // OpSegment entries never share a block with keys
 	}
 	c := b.compareKeys(i, j)
 	return c < 0 || c == 0 && b.seq(i) > b.seq(j)

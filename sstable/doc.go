@@ -1,29 +1,35 @@
-// Package sstable gives a sealed segment its meaning: the entries of a contiguous seq range, sorted by key, with the
-// indexes that find them and the Merkle tree that proves them. The container below it is package segfile; it knows
-// files only through segfile.Source. docs/reference/format/segment.md has the bytes.
+// Package sstable reads and writes sealed segments. A segment holds the entries of a contiguous seq
+// range, sorted by key, along with their indexes and Merkle tree. Package segfile provides the
+// container format, and files are accessed only through segfile.Source.
+// docs/reference/format/segment.md describes the format.
 //
-// Segment order is: first all OpSegment entries by seq ascending, then all puts and deletes by key ascending
-// (bytewise), within a key by seq descending. An entry's ordinal is its place in that order, and its leaf's index in
-// the segment tree.
+// Entries are stored in segment order: first the OpSegment entries by ascending seq, then the puts
+// and deletes by ascending key (bytewise) and descending seq. An entry's ordinal is its position in
+// that order, and also the index of its leaf in the segment tree.
 //
 // Invariants:
-//   - A segment covers all seqs of [FirstSeq, LastSeq], each once. [Writer] refuses to finish otherwise.
-//   - The root depends on the entries alone: not on block sizes, compression, or where a file was made.
-//   - A point lookup reads one data block: the separators of the index place every (key, seq) in exactly one.
-//   - A block is searched as it stands, but was checked whole before (checksum, bounds, order, its range in the index),
-//     so damage is a *vfs.CorruptError and never "not found" or another entry's bytes. Damage that checksums cannot see,
-//     such as a wrong entry written well, is found by [Table.Verify].
-//   - Blocks in use are on the heap and immutable. Entries alias them and outlive the table and its source.
-//   - Neither a [Writer] nor [Table.Verify] holds what grows with the entries, but for the tree's upper part (an eighth
-//     of a byte an entry): a Writer spills it to the [Scratch] it is given.
+//   - A segment contains every seq in [FirstSeq, LastSeq] exactly once. [Writer] fails otherwise.
+//   - The root depends only on the entries, not on block sizes, compression, or the node that wrote
+//     the file.
+//   - A point lookup reads one data block, because the index separators map every (key, seq) to
+//     exactly one block.
+//   - A block is searched in its encoded form, but only after its checksum, bounds, order and index
+//     range have been validated. Corruption therefore yields a *vfs.CorruptError, never "not found"
+//     or another entry's bytes. [Table.Verify] finds errors that checksums cannot, such as a wrong
+//     entry that was written correctly.
+//   - Blocks in use are immutable and on the heap. Entries alias them and remain valid after the
+//     table and its source are closed.
+//   - The memory used by a [Writer] and by [Table.Verify] does not grow with the number of entries,
+//     except for the upper tree (one eighth of a byte per entry). A Writer spills the rest to its
+//     [Scratch].
 //
-// Index and filters are in partitions, each over some hundred blocks. A table whose partitions are small enough
-// (Options.ResidentBytes) has them in memory from Open on; that of a larger one reads them through the [BlockCache] and
-// keeps the top level, some 50 bytes a partition. Leaf hashes and the seq index are read in small tiles, each under its
-// own checksum, through the [BlockCache], and not at all by who does not ask for them. Large values are read by pieces
-// ([Table.OpenValue]), past the cache.
+// The index and filters are partitioned, with several hundred blocks per partition. If the
+// partitions fit in Options.ResidentBytes, Open loads them all. Otherwise the table keeps only the
+// top level, about 50 bytes per partition, and reads partitions through the [BlockCache]. Leaf
+// hashes and the seq index are stored in small checksummed tiles that are read through the cache on
+// demand. Large values are read in pieces ([Table.OpenValue]) and bypass the cache.
 //
-// The package starts no goroutines. A [Writer] and the iterators are for one goroutine each, a [Table] and a
-// [BlockCache] for any number. A caller must not change what an entry points to, nor close the source while a call is
-// under way.
+// The package starts no goroutines. A [Writer] or iterator must be used by one goroutine; a [Table]
+// and a [BlockCache] are safe for concurrent use. The caller must not modify the data that an entry
+// points to, or close the source during a call.
 package sstable

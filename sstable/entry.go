@@ -7,17 +7,18 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Entry is one entry of the ledger with its value.
+// An Entry is a ledger entry with its value.
 //
-// ValueHash may be zero in an entry that was read from a segment (small values do not store it); Sum gives it always.
-// Value is nil when the reader was asked for keys only; ValueSize is right all the same.
+// ValueHash may be zero in an entry read from a segment, because the hashes of small values are not
+// stored; Sum always returns it. Value is nil for keys-only reads, but ValueSize is still set.
 type Entry struct {
 	tlog.Record
 	Value []byte
-	Leaf  merkle.Hash // leaf hash in both trees
+	Leaf  merkle.Hash // leaf hash, in both the ledger tree and the segment tree
 }
 
-// Sum returns the SHA-256 of the value, computing it when the entry does not carry it. Value must be present then.
+// Sum returns the SHA-256 of the value. If ValueHash is not set, Sum computes it from Value, which
+// must be present.
 func (e *Entry) Sum() merkle.Hash {
 	if e.ValueHash == (merkle.Hash{}) {
 		e.ValueHash = sha256.Sum256(e.Value)

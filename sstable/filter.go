@@ -8,20 +8,22 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// A partition's filter is a binary fuse filter with 8-bit fingerprints over the xxhash64 of every key of its entries:
-// about 9.5 bits a key, one false answer in 256. A partition without one may hold every key.
+// A keyFilter is a partition's binary fuse filter, with 8-bit fingerprints of the xxhash64 of each
+// key. It uses about 9.5 bits per key and has a false positive rate of 1/256. A partition without a
+// filter may contain any key.
 //
 //	seed u64 · segment length u32 · segment count u32 · fingerprints
 type keyFilter struct {
-	fuse *xorfilter.BinaryFuse[uint8] // nil: no filter
+	fuse *xorfilter.BinaryFuse[uint8] // nil if there is no filter
 }
 
 const filterHeaderLen = 16
 
-// HashKey is what filters are asked with. Whoever looks for a key in many tables computes it once (GetOptions.Hash).
+// HashKey returns the hash used for filter lookups. A caller that searches many tables can compute
+// it once and pass it in GetOptions.Hash.
 func HashKey(key []byte) uint64 { return xxhash.Sum64(key) }
 
-// filterBuilder builds one filter after the other in the same memory.
+// A filterBuilder builds successive filters, reusing its memory.
 type filterBuilder struct {
 	hashes []uint64
 	fuse   xorfilter.BinaryFuseBuilder
@@ -31,16 +33,17 @@ func (b *filterBuilder) add(key []byte) { b.hashes = append(b.hashes, HashKey(ke
 
 func (b *filterBuilder) count() int { return len(b.hashes) }
 
-// finish returns the filter over the keys added, nil for none, and makes the builder empty.
+// finish returns the filter for the added keys, or nil if there are none, and resets the builder.
 func (b *filterBuilder) finish() []byte {
 	defer func() { b.hashes = b.hashes[:0] }()
 	if len(b.hashes) == 0 {
 		return nil
 	}
-	// Distinct keys may share a hash; the builder copes. The filter depends on the keys alone: its seeds are fixed.
+	// The builder tolerates duplicate hashes. Its seeds are fixed, so the filter depends only on
+	// the keys.
 	fuse, err := xorfilter.BuildBinaryFuse[uint8](&b.fuse, b.hashes)
 	if err != nil {
-		return nil // after 100 seeds in vain: not in this universe's lifetime, and no filter is a right answer too
+		return nil // 100 seeds failed, which is astronomically unlikely; omitting the filter is still correct
 	}
 	for _, h := range b.hashes {
 		if !fuse.Contains(h) {
@@ -53,8 +56,8 @@ func (b *filterBuilder) finish() []byte {
 	return append(dst, fuse.Fingerprints...)
 }
 
-// parseFilter reads a filter and checks that no lookup can leave its fingerprints. It keeps b. Its errors are reasons
-// for a *vfs.CorruptError.
+// parseFilter decodes a filter and checks that lookups stay within the fingerprints. The filter
+// retains b. The caller wraps errors in a *vfs.CorruptError.
 func parseFilter(b []byte) (keyFilter, error) {
 	if len(b) == 0 {
 		return keyFilter{}, nil
@@ -70,7 +73,8 @@ func parseFilter(b []byte) (keyFilter, error) {
 	}
 	f.SegmentLengthMask = f.SegmentLength - 1
 	f.SegmentCountLength = f.SegmentCount * f.SegmentLength
-	// A key's three places are in three segments that follow each other, the first one of SegmentCount.
+	// A key's three slots are in three consecutive segments, starting in one of the first
+	// SegmentCount.
 	if l, n := uint64(f.SegmentLength), uint64(f.SegmentCount); l == 0 || l&(l-1) != 0 || n == 0 ||
 		(n+2)*l != uint64(len(f.Fingerprints)) {
 		return keyFilter{}, fmt.Errorf("filter of %d segments of %d in %d bytes", n, l, len(b))
@@ -78,5 +82,5 @@ func parseFilter(b []byte) (keyFilter, error) {
 	return keyFilter{f}, nil
 }
 
-// mayContain is false only for a hash that is not in the set.
+// mayContain reports whether hash may be in the set. It has no false negatives.
 func (f keyFilter) mayContain(hash uint64) bool { return f.fuse == nil || f.fuse.Contains(hash) }

@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// bounded runs f, which reads input of the given length, and fails when it allocates over that and 1 MiB.
-func bounded(t *testing.T, input int, f func()) {
+// checkAllocBound runs f and fails if it allocates more than the input size plus 1 MiB.
+func checkAllocBound(t *testing.T, input int, f func()) {
 	t.Helper()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -22,7 +22,8 @@ func bounded(t *testing.T, input int, f func()) {
 	}
 }
 
-// FuzzDecodeBlock decodes anything as a data block; what is taken must be in order and searchable.
+// FuzzDecodeBlock decodes arbitrary bytes as a data block. An accepted block must be ordered and
+// searchable.
 func FuzzDecodeBlock(f *testing.F) {
 	for _, m := range []*model{smallModel(), tiledModel()} {
 		b := blockBuilder{firstSeq: m.first}
@@ -43,7 +44,7 @@ func FuzzDecodeBlock(f *testing.F) {
 		}
 		var b *dataBlock
 		var err error
-		bounded(t, len(data), func() { b, err = decodeBlock(data, first, last) })
+		checkAllocBound(t, len(data), func() { b, err = decodeBlock(data, first, last) })
 		if err != nil {
 			return
 		}
@@ -53,9 +54,9 @@ func FuzzDecodeBlock(f *testing.F) {
 				t.Fatalf("entry %d: seq %d of [%d, %d], key %q", i, seq, first, last, key)
 			}
 			if b.isLarge(i) {
-				b.large(i)
-			} else if uint64(len(b.stored(i))) != b.valueSize(i) {
-				t.Fatalf("entry %d: value of %d bytes", i, len(b.stored(i)))
+				b.largeRef(i)
+			} else if uint64(len(b.storedValue(i))) != b.valueSize(i) {
+				t.Fatalf("entry %d: value of %d bytes", i, len(b.storedValue(i)))
 			}
 			if b.op(i) != 3 && b.search(key, b.seq(i)) != i {
 				t.Fatalf("entry %d is found at %d", i, b.search(key, b.seq(i)))
@@ -70,12 +71,13 @@ func FuzzDecodeBlock(f *testing.F) {
 	})
 }
 
-// FuzzParseIndex parses anything as a partition; searches in what is taken stay within it.
+// FuzzParseIndex parses arbitrary bytes as a partition. Searches in an accepted partition must stay
+// in bounds.
 func FuzzParseIndex(f *testing.F) {
 	b := indexBuilder{}
 	b.add(segfile.Handle{Offset: 10, Length: 10}, 3, separator{})
-	b.add(segfile.Handle{Offset: 25, Length: 10}, 5, separate([]byte("abc"), 9, []byte("abd")))
-	b.add(segfile.Handle{Offset: 35, Length: 10}, 7, separate([]byte("abd"), 9, []byte("abd")))
+	b.add(segfile.Handle{Offset: 25, Length: 10}, 5, separatorBetween([]byte("abc"), 9, []byte("abd")))
+	b.add(segfile.Handle{Offset: 35, Length: 10}, 7, separatorBetween([]byte("abd"), 9, []byte("abd")))
 	f.Add(b.finish(), uint64(3), uint64(9), true, []byte("abd"), uint64(9))
 	b.add(segfile.Handle{Offset: 10, Length: 35}, 0, separator{})
 	f.Add(b.finish(), uint64(0), uint64(9), false, []byte("abd"), uint64(9))
@@ -88,13 +90,13 @@ func FuzzParseIndex(f *testing.F) {
 			nextSep: separator{[]byte("z"), math.MaxUint64}}
 		var ix *blockIndex
 		var err error
-		bounded(t, len(data), func() { ix, err = parseIndex(data, in) })
+		checkAllocBound(t, len(data), func() { ix, err = parseIndex(data, in) })
 		if err != nil {
 			return
 		}
 		next := first
 		for i := range ix.count {
-			at, end := ix.ordinals(i)
+			at, end := ix.ordinalRange(i)
 			if at != next || end <= at {
 				t.Fatalf("block %d has the ordinals [%d, %d)", i, at, end)
 			}
@@ -106,20 +108,20 @@ func FuzzParseIndex(f *testing.F) {
 		if next != end {
 			t.Fatalf("blocks hold %d of %d entries", next, end)
 		}
-		if n := ix.search(key, seq); keyed && (n < 0 || n >= ix.count || n > 0 && ix.separator(n).after(key, seq) ||
-			n+1 < ix.count && !ix.separator(n+1).after(key, seq)) {
+		if n := ix.search(key, seq); keyed && (n < 0 || n >= ix.count || n > 0 && ix.separatorAt(n).isAfter(key, seq) ||
+			n+1 < ix.count && !ix.separatorAt(n+1).isAfter(key, seq)) {
 			t.Fatalf("search(%q, %d) gives block %d of %d", key, seq, n, ix.count)
 		}
 	})
 }
 
-// FuzzParseTop parses anything as the top level.
+// FuzzParseTop parses arbitrary bytes as the top level of the index.
 func FuzzParseTop(f *testing.F) {
 	b := topBuilder{}
 	b.add(10, 0, 1, 20, 0, separator{})
 	b.add(20, 3, 1, 20, 30, separator{})
-	b.add(30, 5, 2, 20, 30, separate([]byte("abc"), 9, []byte("abd")))
-	b.add(45, 7, 2, 20, 30, separate([]byte("abd"), 9, []byte("abd")))
+	b.add(30, 5, 2, 20, 30, separatorBetween([]byte("abc"), 9, []byte("abd")))
+	b.add(45, 7, 2, 20, 30, separatorBetween([]byte("abd"), 9, []byte("abd")))
 	f.Add(b.finish(), uint64(9), uint64(3), uint64(170), uint64(45), []byte("abd"), uint64(9))
 	f.Fuzz(func(t *testing.T, data []byte, entries, segments, end, dataEnd uint64, key []byte, seq uint64) {
 		if entries == 0 || entries > MaxEntries || segments > entries {
@@ -127,7 +129,7 @@ func FuzzParseTop(f *testing.F) {
 		}
 		var top *topIndex
 		var err error
-		bounded(t, 8*len(data), func() { top, err = parseTop(data, entries, segments, 0, end, dataEnd) })
+		checkAllocBound(t, 8*len(data), func() { top, err = parseTop(data, entries, segments, 0, end, dataEnd) })
 		if err != nil {
 			return
 		}
@@ -146,14 +148,14 @@ func FuzzParseTop(f *testing.F) {
 			t.Fatalf("partitions end at entry %d, at %d, their data at %d", ordinal, at, data0)
 		}
 		if n := top.search(key, seq); top.keyed < len(top.parts) && (n < top.keyed || n >= len(top.parts) ||
-			n > top.keyed && top.parts[n].separator.after(key, seq) ||
-			n+1 < len(top.parts) && !top.parts[n+1].separator.after(key, seq)) {
+			n > top.keyed && top.parts[n].separator.isAfter(key, seq) ||
+			n+1 < len(top.parts) && !top.parts[n+1].separator.isAfter(key, seq)) {
 			t.Fatalf("search(%q, %d) gives partition %d of %d", key, seq, n, len(top.parts))
 		}
 	})
 }
 
-// FuzzParseFilter looks up a key in anything that is taken for a filter.
+// FuzzParseFilter looks up a key in any input that is accepted as a filter.
 func FuzzParseFilter(f *testing.F) {
 	b := filterBuilder{}
 	for _, key := range []string{"a", "b", "c"} {
@@ -170,40 +172,40 @@ func FuzzParseFilter(f *testing.F) {
 	})
 }
 
-// FuzzOpen opens anything.
+// FuzzOpen opens arbitrary bytes.
 func FuzzOpen(f *testing.F) {
 	small, _ := smallModel().build(f, smallOptions)
 	f.Add(small)
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, file []byte) {
-		bounded(t, len(file), func() { useAll(t, file) })
+		checkAllocBound(t, len(file), func() { useAll(t, file) })
 	})
 }
 
-// FuzzSections opens a file whose checksums all hold, with anything in its sections and blocks.
+// FuzzSections opens a file with arbitrary sections and blocks but valid checksums.
 func FuzzSections(f *testing.F) {
 	for _, m := range []*model{smallModel(), tiledModel()} {
-		p := takeApart(f, m)
-		f.Add(joined(p.blocks), p.tiles, joined(p.parts), p.sections[1], p.sections[2], p.sections[4])
+		p := disassemble(f, m)
+		f.Add(joinChunks(p.blocks), p.tiles, joinChunks(p.parts), p.sections[1], p.sections[2], p.sections[4])
 	}
 	f.Fuzz(func(t *testing.T, blocks, tiles, partitions, top, upper, props []byte) {
-		p := parts{blocks: cut(blocks), tiles: tiles, parts: cut(partitions),
+		p := parts{blocks: splitChunks(blocks), tiles: tiles, parts: splitChunks(partitions),
 			sections: [5][]byte{1: top, 2: upper, 4: props}}
 		file := p.assemble(t)
-		bounded(t, len(file), func() { _, _ = Open(segfile.NewBytesSource("f", file), Options{}) })
+		checkAllocBound(t, len(file), func() { _, _ = Open(segfile.NewBytesSource("f", file), Options{}) })
 		useAll(t, file)
 	})
 }
 
-// joined puts pieces together, each with its length before it; cut takes them apart.
-func joined(pieces [][]byte) (b []byte) {
+// joinChunks concatenates length-prefixed chunks. splitChunks reverses it.
+func joinChunks(pieces [][]byte) (b []byte) {
 	for _, p := range pieces {
 		b = append(binary.LittleEndian.AppendUint16(b, uint16(len(p))), p...)
 	}
 	return b
 }
 
-func cut(b []byte) (pieces [][]byte) {
+func splitChunks(b []byte) (pieces [][]byte) {
 	for len(b) >= 2 {
 		n := min(int(binary.LittleEndian.Uint16(b)), len(b)-2)
 		pieces = append(pieces, b[2:2+n])
@@ -212,7 +214,8 @@ func cut(b []byte) (pieces [][]byte) {
 	return pieces
 }
 
-// useAll opens a file and reads all of it. Nothing may panic; all errors are *vfs.CorruptError.
+// useAll opens a file and reads all of it. Nothing may panic, and every error must be a
+// *vfs.CorruptError.
 func useAll(t *testing.T, file []byte) {
 	table, err := Open(segfile.NewBytesSource("f", file), Options{Cache: nil})
 	if err != nil {

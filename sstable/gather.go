@@ -6,12 +6,13 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// gatherGap is how much between two blocks is read with them, by a source that reads ahead: a request costs more than that.
+// gatherGap is the largest gap between two blocks that is prefetched along with them, because a
+// separate request would cost more.
 const gatherGap = 32 << 10
 
-// Gather visits the entries with the seqs [first, first+n), which must be the segment's, in segment order. It reads each block that
-// has some of them once, many at a time if the source reads ahead. An entry comes without its value, with its ValueHash, and is valid
-// until visit returns.
+// Gather visits the entries with seqs [first, first+n), which must be in the segment, in segment
+// order. It reads each relevant block once, concurrently if the source supports prefetching.
+// Entries have ValueHash but no Value, and are valid only until visit returns.
 func (t *Table) Gather(first uint64, n int, visit func(*Entry) error) error {
 	ordinals := make([]uint64, n)
 	var seqs ordinalReader
@@ -22,23 +23,23 @@ func (t *Table) Gather(first uint64, n int, visit func(*Entry) error) error {
 		}
 	}
 	slices.Sort(ordinals)
-	if err := t.announce(ordinals); err != nil {
+	if err := t.prefetchOrdinals(ordinals); err != nil {
 		return err
 	}
 	var e Entry
-	keys := keyArena{again: true}
+	keys := keyArena{reuse: true}
 	for len(ordinals) > 0 {
 		at, err := t.blockOfOrdinal(ordinals[0], true)
 		if err != nil {
 			return err
 		}
-		b, err := t.block(at, true)
+		b, err := t.getBlock(at, true)
 		if err != nil {
 			return err
 		}
-		for first, end := at.p.ordinals(at.i); len(ordinals) > 0 && ordinals[0] < end; ordinals = ordinals[1:] {
+		for first, end := at.p.ordinalRange(at.i); len(ordinals) > 0 && ordinals[0] < end; ordinals = ordinals[1:] {
 			i := int(ordinals[0] - first)
-			if err := t.entry(&e, b, i, true, &keys); err != nil {
+			if err := t.fillEntry(&e, b, i, true, &keys); err != nil {
 				return err
 			}
 			e.ValueHash = b.valueHash(i)
@@ -50,37 +51,38 @@ func (t *Table) Gather(first uint64, n int, visit func(*Entry) error) error {
 	return nil
 }
 
-// announce tells a source that reads ahead which blocks will be read: those of ordinals in order.
-func (t *Table) announce(ordinals []uint64) error {
-	if t.ahead == nil {
+// prefetchOrdinals prefetches the blocks that contain the given sorted ordinals, if the source
+// supports it.
+func (t *Table) prefetchOrdinals(ordinals []uint64) error {
+	if t.prefetcher == nil {
 		return nil
 	}
 	var run segfile.Handle
 	for end := uint64(0); len(ordinals) > 0; ordinals = ordinals[1:] {
 		if ordinals[0] < end {
-			continue // of the block before
+			continue // in the previous block
 		}
 		at, err := t.blockOfOrdinal(ordinals[0], true)
 		if err != nil {
 			return err
 		}
-		_, end = at.p.ordinals(at.i)
+		_, end = at.p.ordinalRange(at.i)
 		h := at.handle()
 		switch {
-		case t.cache.holds(t.cacheKey(at)):
+		case t.cache.contains(t.cacheKey(at)):
 		case run.Length > 0 && h.Offset <= run.Offset+run.Length+gatherGap:
 			run.Length = h.Offset + h.Length - run.Offset
 		default:
-			t.prefetch(run)
+			t.prefetchRange(run)
 			run = h
 		}
 	}
-	t.prefetch(run)
+	t.prefetchRange(run)
 	return nil
 }
 
-func (t *Table) prefetch(h segfile.Handle) {
+func (t *Table) prefetchRange(h segfile.Handle) {
 	if h.Length > 0 {
-		t.ahead.Prefetch(int64(h.Offset), int64(h.Length)) // what finds no room is read when its turn comes
+		t.prefetcher.Prefetch(int64(h.Offset), int64(h.Length)) // a rejected range is read on demand
 	}
 }

@@ -1,23 +1,23 @@
 package sstable
 
-// A grouping counts what a block saves when what its keys begin with is stored once for each group of neighbours. All
-// sizes that groups may have are counted side by side, while entries come: which one is best is known of a block at any
-// time, and with it how many bytes its keys will take.
+// A grouping tracks the bytes saved by storing each group's common key prefix once. It tracks all
+// candidate group sizes as entries are added, so the best size and the resulting key bytes are
+// always known.
 type grouping struct {
-	sizes [maxGroupShift - minGroupShift + 1]groupsOf
+	sizes [maxGroupShift - minGroupShift + 1]groupStats
 }
 
-// groupsOf counts for groups of one size.
-type groupsOf struct {
-	saved  int // by all groups but the last one
-	prefix int // of the last one
+// groupStats tracks the savings for one group size.
+type groupStats struct {
+	saved  int // savings of all groups but the last
+	prefix int // prefix length of the last group
 }
 
-// minGroupShift is that of the smallest groups that are tried.
+// minGroupShift is the shift of the smallest group size considered.
 const minGroupShift = 2
 
-// add counts the block's entry i, whose key is that long and shares so much with the one before it. Keys come in order, so
-// what neighbours share tells what a group does.
+// add records entry i, whose key is key bytes long and shares shared bytes with the previous key.
+// Keys are sorted, so the prefixes shared by adjacent keys determine a group's prefix.
 func (g *grouping) add(i, key, shared int) {
 	for n := range g.sizes {
 		s := &g.sizes[n]
@@ -27,23 +27,23 @@ func (g *grouping) add(i, key, shared int) {
 		case i == 0:
 			s.prefix = key
 		default:
-			s.saved += saving(s.prefix, 1<<shift)
+			s.saved += groupSavings(s.prefix, 1<<shift)
 			s.prefix = key
 		}
 	}
 }
 
-// best returns the size of groups that saves most in a block of so many entries, and how many bytes. It may be less than
-// none: a group takes a byte at least.
-func (g *grouping) best(count int) (shift, saved int) {
+// bestShift returns the group shift that saves the most in a block of count entries, and the bytes
+// saved. The savings may be negative, because each group costs at least one byte.
+func (g *grouping) bestShift(count int) (shift, saved int) {
 	for n := len(g.sizes) - 1; n >= 0; n-- {
 		s, of := &g.sizes[n], n+minGroupShift
-		if now := s.saved + saving(s.prefix, (count-1)&(1<<of-1)+1); now > saved || shift == 0 {
+		if now := s.saved + groupSavings(s.prefix, (count-1)&(1<<of-1)+1); now > saved || shift == 0 {
 			shift, saved = of, now
 		}
 	}
 	return shift, saved
 }
 
-// saving is what one group saves.
-func saving(prefix, entries int) int { return prefix*(entries-1) - 1 }
+// groupSavings returns the bytes saved by one group.
+func groupSavings(prefix, entries int) int { return prefix*(entries-1) - 1 }

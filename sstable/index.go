@@ -9,26 +9,28 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// The index finds the one data block that an entry is in, by key and seq or by ordinal. It has two levels: a partition
-// indexes some hundred neighbouring data blocks and has a filter over their keys, the top level says which partition to
-// look into (topIndex). A partition is of OpSegment blocks only, or of none.
+// The index maps a (key, seq) or an ordinal to one data block. It has two levels. A partition
+// indexes several hundred consecutive data blocks and has a filter for their keys, and the top
+// level (topIndex) selects the partition. A partition contains either only OpSegment blocks or
+// none.
 //
 //	count u32
-//	per block: offset u64 · stored length u32 (top bit: the separator has a seq) · first ordinal u32
-//	         · end of the separator among the separators u32
-//	separators: per block a key, then, where the top bit says so, a seq u64
+//	per block: offset u64 · stored length u32 (top bit: the separator has a seq)
+//	         · first ordinal u32 · end of the separator within the separators u32
+//	separators: per block a key, followed by a seq u64 if the top bit is set
 //
-// The separator of block i is a point after block i-1's last entry, at or before block i's first, in the order by key
-// ascending and seq descending. Where the key changes between the two it is the shortest prefix of the new key that
-// tells them apart, before all its versions; where one key's versions go on it is that key and the last seq of block
-// i-1, less one. So every (key, seq) belongs to exactly one block. That of a partition's first block is kept in the top
-// level, and empty here; those of OpSegment blocks are all empty.
+// The separator of block i sorts after the last entry of block i-1 and at or before the first entry
+// of block i, by ascending key and descending seq. If the two keys differ, it is the shortest
+// prefix of the new key that distinguishes them, and sorts before all versions of that key. If one
+// key's versions span the boundary, it is that key with the last seq of block i-1 minus one. Every
+// (key, seq) therefore maps to exactly one block. The separator of a partition's first block is
+// stored in the top level and is empty here. OpSegment blocks have empty separators.
 const (
 	indexRecordLen = 20
 	separatorSeq   = 1 << 31
 )
 
-// indexBuilder gathers one partition while its blocks are written.
+// An indexBuilder accumulates one partition as its blocks are written.
 type indexBuilder struct {
 	records    []byte
 	separators []byte
@@ -50,7 +52,7 @@ func (b *indexBuilder) add(h segfile.Handle, ordinal uint64, s separator) {
 	b.records = binary.LittleEndian.AppendUint32(b.records, uint32(len(b.separators)))
 }
 
-// finish returns the partition and makes the builder empty.
+// finish returns the encoded partition and resets the builder.
 func (b *indexBuilder) finish() []byte {
 	dst := binary.LittleEndian.AppendUint32(make([]byte, 0, b.size()), uint32(b.count()))
 	dst = append(append(dst, b.records...), b.separators...)
@@ -58,25 +60,26 @@ func (b *indexBuilder) finish() []byte {
 	return dst
 }
 
-// blockIndex is one partition. It is immutable, and searched as it stands in the file.
+// A blockIndex is the index of one partition. It is immutable and is searched in its encoded form.
 type blockIndex struct {
 	count      int
-	end        uint64 // ordinal behind its last entry
+	end        uint64 // ordinal after its last entry
 	records    []byte
 	separators []byte
 }
 
-// indexBounds is what the top level says of a partition.
+// indexBounds is the top level's description of a partition.
 type indexBounds struct {
-	first, end         uint64 // ordinals
-	blocks             uint64
-	dataAt, dataEnd    uint64    // its blocks lie there
-	separator, nextSep separator // of its first block, and of the block behind its last; nextSep has no key at the end
-	keyed              bool      // puts and deletes, not OpSegment entries
+	first, end      uint64 // ordinals
+	blocks          uint64
+	dataAt, dataEnd uint64 // file range of its data blocks
+	// separators of its first block and of the block after its last; nextSep is empty at the end
+	separator, nextSep separator
+	keyed              bool // holds puts and deletes, not OpSegment entries
 }
 
-// parseIndex reads and checks a partition: everything in range and in order. Its errors are reasons for a
-// *vfs.CorruptError. It keeps b.
+// parseIndex decodes a partition and validates its ranges and order. The result retains b. The
+// caller wraps errors in a *vfs.CorruptError.
 func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 	if len(b) < 4 || uint64(binary.LittleEndian.Uint32(b)) != in.blocks || in.blocks == 0 ||
 		in.blocks > uint64(len(b)-4)/indexRecordLen {
@@ -86,7 +89,7 @@ func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 	ix := &blockIndex{count: int(in.blocks), end: in.end, records: b[4:n], separators: b[n:]}
 	end, sepEnd, lastSep := in.dataAt, uint32(0), in.separator
 	for i := range ix.count {
-		h, sepLen := ix.handle(i), int64(ix.separatorEnd(i))-int64(sepEnd)
+		h, sepLen := ix.blockHandle(i), int64(ix.separatorEnd(i))-int64(sepEnd)
 		if h.Offset < end || h.Offset > in.dataEnd || h.Length > in.dataEnd-h.Offset || h.Length == 0 {
 			return nil, fmt.Errorf("block %d at %d, %d bytes, is out of bounds or order", i, h.Offset, h.Length)
 		}
@@ -103,8 +106,8 @@ func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 		if empty {
 			continue
 		}
-		sep := ix.separator(i)
-		if !sep.after(lastSep.key, lastSep.seq) {
+		sep := ix.separatorAt(i)
+		if !sep.isAfter(lastSep.key, lastSep.seq) {
 			return nil, fmt.Errorf("separator of block %d is out of order", i)
 		}
 		lastSep = sep
@@ -114,38 +117,38 @@ func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 		return nil, fmt.Errorf("index has %d bytes after its last separator", len(ix.separators)-int(sepEnd))
 	case end != in.dataEnd:
 		return nil, fmt.Errorf("index ends at %d, its partition at %d", end, in.dataEnd)
-	case in.keyed && len(in.nextSep.key) > 0 && !in.nextSep.after(lastSep.key, lastSep.seq):
+	case in.keyed && len(in.nextSep.key) > 0 && !in.nextSep.isAfter(lastSep.key, lastSep.seq):
 		return nil, fmt.Errorf("separators go beyond the next partition's")
 	}
 	return ix, nil
 }
 
-func (ix *blockIndex) u32(i, at int) uint32 {
+func (ix *blockIndex) uint32At(i, at int) uint32 {
 	return binary.LittleEndian.Uint32(ix.records[i*indexRecordLen+at:])
 }
 
-func (ix *blockIndex) handle(i int) segfile.Handle {
+func (ix *blockIndex) blockHandle(i int) segfile.Handle {
 	return segfile.Handle{
 		Offset: binary.LittleEndian.Uint64(ix.records[i*indexRecordLen:]),
-		Length: uint64(ix.u32(i, 8) &^ separatorSeq),
+		Length: uint64(ix.uint32At(i, 8) &^ separatorSeq),
 	}
 }
 
-func (ix *blockIndex) hasSeq(i int) bool { return ix.u32(i, 8)&separatorSeq != 0 }
+func (ix *blockIndex) hasSeq(i int) bool { return ix.uint32At(i, 8)&separatorSeq != 0 }
 
-func (ix *blockIndex) firstOrdinal(i int) uint64 { return uint64(ix.u32(i, 12)) }
+func (ix *blockIndex) firstOrdinal(i int) uint64 { return uint64(ix.uint32At(i, 12)) }
 
-func (ix *blockIndex) separatorEnd(i int) uint32 { return ix.u32(i, 16) }
+func (ix *blockIndex) separatorEnd(i int) uint32 { return ix.uint32At(i, 16) }
 
-// ordinals is the range of block i.
-func (ix *blockIndex) ordinals(i int) (first, end uint64) {
+// ordinalRange returns the ordinals [first, end) of block i.
+func (ix *blockIndex) ordinalRange(i int) (first, end uint64) {
 	if i+1 == ix.count {
 		return ix.firstOrdinal(i), ix.end
 	}
 	return ix.firstOrdinal(i), ix.firstOrdinal(i + 1)
 }
 
-func (ix *blockIndex) separator(i int) separator {
+func (ix *blockIndex) separatorAt(i int) separator {
 	var start uint32
 	if i > 0 {
 		start = ix.separatorEnd(i - 1)
@@ -153,12 +156,12 @@ func (ix *blockIndex) separator(i int) separator {
 	return parseSeparator(ix.separators[start:ix.separatorEnd(i)], ix.hasSeq(i))
 }
 
-// search returns the block that (key, seq) belongs to, if it belongs to the partition.
+// search returns the block for (key, seq), which must belong to the partition.
 func (ix *blockIndex) search(key []byte, seq uint64) int {
-	lo, hi := 1, ix.count // the first block whose separator is after the point
+	lo, hi := 1, ix.count // find the first block whose separator is after (key, seq)
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
-		if s := ix.separator(mid); s.after(key, seq) {
+		if s := ix.separatorAt(mid); s.isAfter(key, seq) {
 			hi = mid
 		} else {
 			lo = mid + 1
@@ -167,12 +170,12 @@ func (ix *blockIndex) search(key []byte, seq uint64) int {
 	return lo - 1
 }
 
-// byOrdinal returns the block that holds an ordinal, which must be the partition's.
+// byOrdinal returns the block that contains ordinal, which must be in the partition.
 func (ix *blockIndex) byOrdinal(ordinal uint64) int {
 	return sort.Search(ix.count, func(i int) bool { return ix.firstOrdinal(i) > ordinal }) - 1
 }
 
-// hasSeparatorSeq marks a separator that has a seq, in the top level.
+// hasSeparatorSeq reports whether a top-level separator end has the flag for a seq.
 func hasSeparatorSeq(end uint32) bool { return end&separatorSeq != 0 }
 
 func parseSeparator(b []byte, hasSeq bool) separator {

@@ -12,21 +12,22 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Limits of what a table can hold. They bound every allocation a reader makes. Those of a record are package tlog's.
+// Limits on a table's contents, which bound all of a reader's allocations. Package tlog defines the
+// limits on a record.
 const (
 	MaxValueBytes = 64 << 20
-	MaxEntries    = 1<<32 - 1 // in one segment; ordinals take 32 bits
+	MaxEntries    = 1<<32 - 1 // per segment; ordinals are 32 bits
 )
 
 // Section kinds of a segment file.
 const (
-	sectionIndex       = 1 // its top level
+	sectionIndex       = 1 // top level of the index
 	sectionUpper       = 2 // level-8 nodes of the segment tree
 	sectionLedgerNodes = 3
 	sectionProperties  = 4
 )
 
-// Info identifies and describes a segment. It is what the manifest keeps of it.
+// Info identifies and describes a segment. The manifest stores it.
 type Info struct {
 	ID        string // <first_seq>-<last_seq>, 16 hex digits each
 	FirstSeq  uint64
@@ -34,21 +35,22 @@ type Info struct {
 	Entries   uint64
 	Bytes     uint64      // size of the file
 	Root      merkle.Hash // RFC 6962 §2.1 root over the leaf hashes in segment order
-	MinKey    []byte      // of its puts and deletes; nil when it holds none
+	MinKey    []byte      // smallest key of a put or delete; nil if there are none
 	MaxKey    []byte
-	FirstTime int64 // of the entries FirstSeq and LastSeq, microseconds since the epoch
+	FirstTime int64 // time of entry FirstSeq, in microseconds since the epoch
 	LastTime  int64
 }
 
-// properties is what a segment file says about itself.
+// properties is the metadata section of a segment file:
 //
-//	first seq u64 · last seq u64 · entries u64 · segment entries u64 · distinct keys u64 · first time u64
-//	· last time u64 · data blocks u64 · key bytes u64 · value bytes u64 · root 32 · min key length u16, min key · max key length u16, max key
+//	first seq u64 · last seq u64 · entries u64 · segment entries u64 · distinct keys u64
+//	· first time u64 · last time u64 · data blocks u64 · key bytes u64 · value bytes u64
+//	· root 32 · min key length u16, min key · max key length u16, max key
 type properties struct {
 	Info
 	segments uint64 // OpSegment entries
 	keys     uint64 // distinct keys of puts and deletes
-	// What the segment holds, before compression, for people and planners. Verify checks them.
+	// Uncompressed totals, for diagnostics and planning. Verify checks them.
 	blocks, keyBytes, valueBytes uint64
 }
 
@@ -65,7 +67,7 @@ func (p *properties) append(dst []byte) []byte {
 	return append(le.AppendUint16(dst, uint16(len(p.MaxKey))), p.MaxKey...)
 }
 
-// parseProperties reads what append wrote. Its errors are reasons for a *vfs.CorruptError.
+// parseProperties decodes the properties section. The caller wraps errors in a *vfs.CorruptError.
 func parseProperties(b []byte) (properties, error) {
 	var p properties
 	d := wire.NewDecoder(b)
@@ -81,12 +83,12 @@ func parseProperties(b []byte) (properties, error) {
 			*key = bytes.Clone(d.Take(uint64(n)))
 		}
 	}
-	keyed := p.Entries - p.segments // entries that have a place in key order
+	keyed := p.Entries - p.segments // puts and deletes
 	switch {
 	case d.Failed():
-		return p, fmt.Errorf("properties of %d bytes end early", len(b))
+		return p, fmt.Errorf("properties of %d bytes are truncated", len(b))
 	case !d.Done():
-		return p, fmt.Errorf("%d bytes after the properties", d.Left())
+		return p, fmt.Errorf("%d trailing bytes after the properties", d.Left())
 	case p.Entries == 0 || p.Entries > MaxEntries || p.LastSeq-p.FirstSeq != p.Entries-1 || p.LastSeq < p.FirstSeq:
 		return p, fmt.Errorf("%d entries for the seqs %d to %d", p.Entries, p.FirstSeq, p.LastSeq)
 	case p.segments > p.Entries || p.keys > keyed || (p.keys == 0) != (keyed == 0):
@@ -99,5 +101,5 @@ func parseProperties(b []byte) (properties, error) {
 	return p, nil
 }
 
-// saltOf makes the checksums of a segment's file its own: bytes of another segment do not pass.
+// saltOf returns the checksum salt for a segment, so that bytes from another segment never verify.
 func saltOf(id string) uint64 { return xxhash.Sum64String(id) }

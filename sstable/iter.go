@@ -7,55 +7,57 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// IterOptions bound an Iter. The zero value walks every version of every key, values included.
+// IterOptions configures an Iter. The zero value iterates over every version of every key, with
+// values.
 type IterOptions struct {
-	Lower, Upper []byte // [Lower, Upper); empty Lower is the first key, nil Upper is no bound
-	KeysOnly     bool   // leave values out (see Iter.Value); blocks of large values are not read then
-	// LeaveLarge leaves out the values that have blocks of their own, until Iter.Value asks. A source still reads them ahead.
+	Lower, Upper []byte // [Lower, Upper); an empty Lower or a nil Upper is unbounded
+	KeysOnly     bool   // omit values (see Iter.Value), and do not read the blocks of large values
+	// LeaveLarge omits large values until Iter.Value is called. The source still prefetches them.
 	LeaveLarge bool
-	// Newest walks one version of each key: the newest with Seq <= AsOf. Keys without one are passed over.
+	// Newest returns only the newest version of each key with Seq <= AsOf, and skips keys that have
+	// none.
 	Newest bool
-	AsOf   uint64 // only with Newest
+	AsOf   uint64 // used only with Newest
 	Leaves bool   // fill Entry.Leaf
-	// NoFill leaves the block cache as it is: for compaction and other passes over everything.
+	// NoFill adds nothing to the block cache. It is meant for compaction and other full scans.
 	NoFill bool
-	// Reuse keeps what an entry's slices point to until the next move only. A long walk then puts a part of its blocks
-	// into the cache, and reads all others into the memory of the one before.
+	// Reuse makes an entry's slices valid only until the next move. A long scan then caches only
+	// some of its blocks and reads the rest into reused memory.
 	Reuse bool
 }
 
-// Iter walks puts and deletes by key ascending, within a key by seq descending; OpSegment entries do not show. Moving
-// methods report whether the iterator stands on an entry; false means the end, or an error that Err returns and that
-// is final. A new Iter stands nowhere: Next then means First, and Prev means Last. After the end it stands nowhere
-// again. It is for one goroutine.
+// An Iter iterates over puts and deletes by ascending key and descending seq, skipping OpSegment
+// entries. Positioning methods report whether the iterator is on an entry. False means either the
+// end or a permanent error, which Err returns. A new or exhausted Iter is unpositioned: Next then
+// acts as First, and Prev as Last. An Iter is not safe for concurrent use.
 type Iter struct {
 	opts   IterOptions
-	at     cursor
+	cursor cursor
 	leaves leafReader
 	keys   keyArena
-	entry  Entry // its key is that of the entry shown last, whether the cursor has moved or not
+	entry  Entry // the last entry returned; its key stays valid when the cursor moves
 }
 
-// Iter returns an iterator within the bounds of opts. It keeps the bounds' slices.
+// Iter returns an iterator with the given options. It retains the bounds' slices.
 func (t *Table) Iter(opts IterOptions) *Iter {
-	return &Iter{opts: opts, keys: keyArena{again: opts.Reuse}, at: cursor{t: t, fill: !opts.NoFill, reuse: opts.Reuse,
+	return &Iter{opts: opts, keys: keyArena{reuse: opts.Reuse}, cursor: cursor{t: t, fill: !opts.NoFill, reuse: opts.Reuse,
 		ahead: readAhead{upper: opts.Upper, keysOnly: opts.KeysOnly}}}
 }
 
 // First moves to the first entry.
 func (it *Iter) First() bool {
 	if len(it.opts.Lower) > 0 {
-		return it.forward(it.at.seek(it.opts.Lower, math.MaxUint64))
+		return it.settleForward(it.cursor.seek(it.opts.Lower, math.MaxUint64))
 	}
-	return it.forward(it.at.first())
+	return it.settleForward(it.cursor.first())
 }
 
 // Last moves to the last entry.
 func (it *Iter) Last() bool {
 	if it.opts.Upper != nil {
-		return it.backward(it.at.seekBefore(it.opts.Upper))
+		return it.settleBackward(it.cursor.seekBefore(it.opts.Upper))
 	}
-	return it.backward(it.at.last())
+	return it.settleBackward(it.cursor.last())
 }
 
 // SeekGE moves to the first entry whose key is at or after key.
@@ -63,7 +65,7 @@ func (it *Iter) SeekGE(key []byte) bool {
 	if bytes.Compare(key, it.opts.Lower) < 0 {
 		key = it.opts.Lower
 	}
-	return it.forward(it.at.seek(key, math.MaxUint64))
+	return it.settleForward(it.cursor.seek(key, math.MaxUint64))
 }
 
 // SeekLT moves to the last entry whose key is before key.
@@ -71,72 +73,74 @@ func (it *Iter) SeekLT(key []byte) bool {
 	if it.opts.Upper != nil && bytes.Compare(key, it.opts.Upper) > 0 {
 		key = it.opts.Upper
 	}
-	return it.backward(it.at.seekBefore(key))
+	return it.settleBackward(it.cursor.seekBefore(key))
 }
 
-// Next moves one entry on.
+// Next moves to the next entry.
 func (it *Iter) Next() bool {
-	if !it.at.valid() {
+	if !it.cursor.isValid() {
 		return it.First()
 	}
 	if it.opts.Newest {
-		return it.forward(it.at.seekPast(it.entry.Key))
+		return it.settleForward(it.cursor.seekPast(it.entry.Key))
 	}
-	return it.forward(it.at.next())
+	return it.settleForward(it.cursor.next())
 }
 
-// Prev moves one entry back.
+// Prev moves to the previous entry.
 func (it *Iter) Prev() bool {
-	if !it.at.valid() {
+	if !it.cursor.isValid() {
 		return it.Last()
 	}
 	if it.opts.Newest {
-		return it.backward(it.at.prevKey(it.entry.Key))
+		return it.settleBackward(it.cursor.prevKey(it.entry.Key))
 	}
-	return it.backward(it.at.prev())
+	return it.settleBackward(it.cursor.prev())
 }
 
-// forward settles on the first entry from the cursor on that opts let show.
-func (it *Iter) forward(ok bool) bool {
-	for ok && it.below() {
-		if !it.opts.Newest || it.at.seq() <= it.opts.AsOf {
-			return it.show()
+// settleForward moves to the first visible entry at or after the cursor.
+func (it *Iter) settleForward(ok bool) bool {
+	for ok && it.isBelowUpper() {
+		if !it.opts.Newest || it.cursor.seq() <= it.opts.AsOf {
+			return it.loadEntry()
 		}
-		// The cursor came from before this key, so its newest version is here, and too new. The next place in order is
-		// this key's version as of AsOf, or the next key.
-		ok = it.at.seek(it.at.key(), it.opts.AsOf)
+		// The cursor arrived from an earlier key, so this is the key's newest version, and it is
+		// too new. Seek to the version as of AsOf, or to the next key.
+		ok = it.cursor.seek(it.cursor.key(), it.opts.AsOf)
 	}
-	it.at.b = nil
+	it.cursor.b = nil
 	return false
 }
 
-// backward settles on the first entry from the cursor back that opts let show.
-func (it *Iter) backward(ok bool) bool {
-	for ok && it.above() {
+// settleBackward moves to the first visible entry at or before the cursor.
+func (it *Iter) settleBackward(ok bool) bool {
+	for ok && it.isAboveLower() {
 		if !it.opts.Newest {
-			return it.show()
+			return it.loadEntry()
 		}
-		// The cursor stands on the oldest version of its key.
-		key := it.keys.key(it.at.b, it.at.i)
-		if it.at.seq() <= it.opts.AsOf {
-			return it.at.newest(key, it.opts.AsOf) && it.show()
+		// The cursor is on the oldest version of its key.
+		key := it.keys.key(it.cursor.b, it.cursor.i)
+		if it.cursor.seq() <= it.opts.AsOf {
+			return it.cursor.seekNewest(key, it.opts.AsOf) && it.loadEntry()
 		}
-		ok = it.at.prevKey(key)
+		ok = it.cursor.prevKey(key)
 	}
-	it.at.b = nil
+	it.cursor.b = nil
 	return false
 }
 
-func (it *Iter) below() bool {
-	return it.opts.Upper == nil || it.at.compareKey(it.opts.Upper) < 0
+func (it *Iter) isBelowUpper() bool {
+	return it.opts.Upper == nil || it.cursor.compareKey(it.opts.Upper) < 0
 }
 
-func (it *Iter) above() bool { return len(it.opts.Lower) == 0 || it.at.compareKey(it.opts.Lower) >= 0 }
+func (it *Iter) isAboveLower() bool {
+	return len(it.opts.Lower) == 0 || it.cursor.compareKey(it.opts.Lower) >= 0
+}
 
-// show fills the entry from the cursor.
-func (it *Iter) show() bool {
-	c := &it.at
-	err := c.t.entry(&it.entry, c.b, c.i, it.opts.KeysOnly || it.opts.LeaveLarge && c.b.isLarge(c.i), &it.keys)
+// loadEntry fills it.entry from the cursor.
+func (it *Iter) loadEntry() bool {
+	c := &it.cursor
+	err := c.t.fillEntry(&it.entry, c.b, c.i, it.opts.KeysOnly || it.opts.LeaveLarge && c.b.isLarge(c.i), &it.keys)
 	if err == nil && it.opts.Leaves {
 		it.entry.Leaf, err = it.leaves.read(c.t, c.ordinal(), c.fill)
 	}
@@ -146,24 +150,26 @@ func (it *Iter) show() bool {
 	return err == nil
 }
 
-// Entry is where the iterator stands. The struct is reused by the next move; its slices stay valid, but for
-// IterOptions.Reuse.
+// Entry returns the current entry. The next move reuses the struct, but its slices stay valid
+// unless IterOptions.Reuse is set.
 func (it *Iter) Entry() *Entry { return &it.entry }
 
-// Ordinal is the entry's place in segment order. The iterator must stand on an entry.
-func (it *Iter) Ordinal() uint64 { return it.at.ordinal() }
+// Ordinal returns the current entry's position in segment order. The iterator must be on an entry.
+func (it *Iter) Ordinal() uint64 { return it.cursor.ordinal() }
 
-// Leaf reads the leaf hash of the current entry, for walks that want it of some entries only.
-func (it *Iter) Leaf() (merkle.Hash, error) { return it.leaves.read(it.at.t, it.Ordinal(), it.at.fill) }
+// Leaf reads the current entry's leaf hash, for scans that need only some of them.
+func (it *Iter) Leaf() (merkle.Hash, error) {
+	return it.leaves.read(it.cursor.t, it.Ordinal(), it.cursor.fill)
+}
 
-// Value reads the value of the current entry, which a walk over keys only left out.
-func (it *Iter) Value() ([]byte, error) { return it.at.t.value(it.at.b, it.at.i) }
+// Value reads the current entry's value, which a keys-only scan omits.
+func (it *Iter) Value() ([]byte, error) { return it.cursor.t.readValue(it.cursor.b, it.cursor.i) }
 
-// Err is the error that ended the walk.
-func (it *Iter) Err() error { return it.at.err }
+// Err returns the error that ended the iteration, if any.
+func (it *Iter) Err() error { return it.cursor.err }
 
-// Close releases the blocks held.
+// Close releases the iterator's blocks.
 func (it *Iter) Close() error {
-	it.at.b = nil
-	return it.at.err
+	it.cursor.b = nil
+	return it.cursor.err
 }

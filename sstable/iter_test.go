@@ -31,14 +31,14 @@ func drawIterOptions(t *rapid.T, m *model) IterOptions {
 	return opts
 }
 
-// TestIterWalks moves an iterator about at random beside a place in the model's slice.
+// TestIterWalks moves an iterator at random and compares it with a position in the model.
 func TestIterWalks(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m, table := drawTable(rt, t)
 		opts := drawIterOptions(rt, m)
 		want := m.scan(opts)
 		it := table.Iter(opts)
-		at := -1 // nowhere
+		at := -1 // unpositioned
 		check := func(move string, ok bool) {
 			if at >= len(want) {
 				at = -1
@@ -126,7 +126,7 @@ func TestVersions(t *testing.T) {
 			}
 		}
 		if it.Next() || it.Err() != nil {
-			rt.Fatalf("entry %d behind the last: %v", it.Entry().Seq, it.Err())
+			rt.Fatalf("entry %d after the last: %v", it.Entry().Seq, it.Err())
 		}
 	})
 }
@@ -164,7 +164,8 @@ func TestScans(t *testing.T) {
 	})
 }
 
-// TestKeysOnlyReadsNoLargeValue puts damage where the values are: a walk over keys does not meet it.
+// TestKeysOnlyReadsNoLargeValue corrupts a large value and checks that a keys-only scan does not
+// read it.
 func TestKeysOnlyReadsNoLargeValue(t *testing.T) {
 	m := newModel(0, []Entry{put("a", bytes.Repeat([]byte("x"), 100<<10)), put("b", []byte("small"))})
 	file, _ := m.build(t, WriterOptions{})
@@ -181,7 +182,7 @@ func TestKeysOnlyReadsNoLargeValue(t *testing.T) {
 		t.Fatalf("the damaged value was read: %v", it.Err())
 	}
 	if it.Next() {
-		t.Fatal("the walk goes on behind an error")
+		t.Fatal("the scan continued after an error")
 	}
 	if _, _, err := table.Get([]byte("a"), 0, GetOptions{}); !isCorrupt(err) {
 		t.Fatalf("Get of the damaged value: %v", err)

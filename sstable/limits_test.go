@@ -10,16 +10,17 @@ import (
 
 const gib = 1 << 30
 
-// TestLargestSegment lays out segments that no test can write: offsets beyond 32 bits, as many entries as ordinals name.
+// TestLargestSegment checks the layout of segments too large to write in a test, with offsets
+// beyond 32 bits and MaxEntries entries.
 func TestLargestSegment(t *testing.T) {
 	leaves, seqs := tileArrays(15*gib, MaxEntries)
-	if want := 15*gib + uint64(MaxEntries)*32 + 1<<24*segfile.BlockOverhead; leaves.end() != want || seqs.base != want {
-		t.Errorf("leaf tiles end at %d, seq tiles begin at %d, want %d", leaves.end(), seqs.base, want)
+	if want := 15*gib + uint64(MaxEntries)*32 + 1<<24*segfile.BlockOverhead; leaves.endOffset() != want || seqs.base != want {
+		t.Errorf("leaf tiles end at %d, seq tiles begin at %d, want %d", leaves.endOffset(), seqs.base, want)
 	}
 	for _, a := range []tileArray{leaves, seqs} {
-		last := a.handle(a.tiles() - 1)
-		if last.Offset+last.Length != a.end() {
-			t.Errorf("last tile at %d, %d bytes, does not end at %d", last.Offset, last.Length, a.end())
+		last := a.tileHandle(a.tileCount() - 1)
+		if last.Offset+last.Length != a.endOffset() {
+			t.Errorf("last tile at %d, %d bytes, does not end at %d", last.Offset, last.Length, a.endOffset())
 		}
 	}
 	for entries, want := range map[uint64]uint64{1: 1, 256: 1, 257: 2, 1 << 16: 2, 1<<16 + 1: 3, 1 << 24: 3, 1<<24 + 1: 4,
@@ -29,7 +30,7 @@ func TestLargestSegment(t *testing.T) {
 		}
 	}
 
-	// 16 GiB in two partitions, the second one's blocks beyond 32 bits.
+	// 16 GiB in two partitions; the second one's offsets exceed 32 bits.
 	const end = 16 * gib
 	top := topBuilder{}
 	top.add(15*gib, 0, 1, 30, 40, separator{})
@@ -39,7 +40,7 @@ func TestLargestSegment(t *testing.T) {
 		t.Fatal(err)
 	}
 	if next := ix.parts[0].nextSep; string(next.key) != "m" || next.seq != math.MaxUint64 {
-		t.Errorf("behind the first partition comes %q", next.key)
+		t.Errorf("the separator after the first partition is %q", next.key)
 	}
 	part := indexBuilder{}
 	part.add(segfile.Handle{Offset: 15 * gib, Length: gib / 2}, math.MaxUint32-10, separator{})
@@ -49,7 +50,7 @@ func TestLargestSegment(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if h := p.handle(p.search([]byte("y"), 9)); h.Offset != 15*gib+gib/2 || h.Length != gib/2 {
+	if h := p.blockHandle(p.search([]byte("y"), 9)); h.Offset != 15*gib+gib/2 || h.Length != gib/2 {
 		t.Errorf("found at %+v", h)
 	}
 	if n := ix.byOrdinal(MaxEntries - 1); n != 1 || p.byOrdinal(MaxEntries-1) != 1 {
@@ -63,11 +64,11 @@ func TestLargestSegment(t *testing.T) {
 	}
 	props.Entries, props.LastSeq = MaxEntries+1, MaxEntries+1
 	if _, err := parseProperties(props.append(nil)); err == nil {
-		t.Error("more entries than ordinals are taken")
+		t.Error("more than MaxEntries entries were accepted")
 	}
 }
 
-// TestValueReferenceBeyond32Bits goes through a block.
+// TestValueReferenceBeyond32Bits round-trips a large offset through a block.
 func TestValueReferenceBeyond32Bits(t *testing.T) {
 	want := largeValue{at: segfile.Handle{Offset: 16*gib - 1<<20, Length: 1 << 20}, size: MaxValueBytes}
 	var b blockBuilder
@@ -77,12 +78,13 @@ func TestValueReferenceBeyond32Bits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := block.large(0); got != want || block.valueSize(0) != MaxValueBytes {
+	if got := block.largeRef(0); got != want || block.valueSize(0) != MaxValueBytes {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }
 
-// TestLongKeysMakeShortPartitions: separators are as long as keys, and a partition is one block of the container.
+// TestLongKeysMakeShortPartitions checks that partitions with long separators are closed early
+// enough to fit in one block.
 func TestLongKeysMakeShortPartitions(t *testing.T) {
 	long := strings.Repeat("k", 4000)
 	var entries []Entry

@@ -8,29 +8,30 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Merger walks the entries of several segments together in segment order: the ledger's own records by seq, then all others by
-// key, within a key the newest first. It takes over the leaf hashes, and checks each entry against its own: an entry that
-// went bad before its block got a checksum goes no further. It holds one block of each segment and no large values, and does
-// not use the block cache.
+// A Merger iterates over the entries of several segments in segment order: OpSegment entries by
+// seq, then the others by ascending key and descending seq. It verifies each entry against its
+// stored leaf hash, so an entry that was corrupted before its block was checksummed is not
+// propagated. It holds one block per segment and no large values, and bypasses the block cache.
 type Merger struct {
-	heap  []mergeInput // a binary heap; the first one's entry comes next
+	heap  []mergeInput // binary heap; the first input has the next entry
 	file  func(id string) string
 	begun bool
 	err   error
 }
 
-// mergeInput is one of the segments that are merged.
+// A mergeInput is one of the segments being merged.
 type mergeInput struct {
 	*ScanIter
-	of *Table
+	table *Table
 }
 
-// NewMerger merges these segments. file names a segment's file by its id, for reports of damage.
+// NewMerger returns a Merger for inputs. file maps a segment ID to its file name, for corruption
+// errors.
 func NewMerger(inputs []*Table, file func(id string) string) *Merger {
 	m := &Merger{file: file}
 	for _, t := range inputs {
 		it := mergeInput{t.ByOrdinal(ScanOptions{Leaves: true, NoFill: true, Reuse: true, LeaveLarge: true}), t}
-		if m.advance(it) {
+		if m.advanceInput(it) {
 			m.heap = append(m.heap, it)
 		}
 	}
@@ -40,10 +41,10 @@ func NewMerger(inputs []*Table, file func(id string) string) *Merger {
 	return m
 }
 
-// Next moves to the next entry; false at the end, or after an error.
+// Next moves to the next entry. It returns false at the end or after an error.
 func (m *Merger) Next() bool {
 	if m.begun && len(m.heap) > 0 {
-		if !m.advance(m.heap[0]) {
+		if !m.advanceInput(m.heap[0]) {
 			last := len(m.heap) - 1
 			m.heap[0] = m.heap[last]
 			m.heap = m.heap[:last]
@@ -54,13 +55,13 @@ func (m *Merger) Next() bool {
 	return m.err == nil && len(m.heap) > 0
 }
 
-// Err is why Next has stopped early; nil at the end.
+// Err returns the error that stopped Next, if any.
 func (m *Merger) Err() error { return m.err }
 
-// Source is the iterator that stands on the next entry.
+// Source returns the iterator that is positioned on the current entry.
 func (m *Merger) Source() *ScanIter { return m.heap[0].ScanIter }
 
-func (m *Merger) advance(s mergeInput) bool {
+func (m *Merger) advanceInput(s mergeInput) bool {
 	var err error
 	if s.Next() {
 		e := s.Entry()
@@ -68,8 +69,8 @@ func (m *Merger) advance(s mergeInput) bool {
 		if e.LeafHash() == e.Leaf {
 			return true
 		}
-		err = &vfs.CorruptError{File: m.file(s.of.Info().ID), Reason: fmt.Sprintf(
-			"entry %d does not give the leaf hash that the segment holds; restore the segment from a peer or a backup", e.Seq)}
+		err = &vfs.CorruptError{File: m.file(s.table.Info().ID), Reason: fmt.Sprintf(
+			"entry %d does not match its stored leaf hash; restore the segment from a peer or a backup", e.Seq)}
 	} else {
 		err = s.Err()
 	}
@@ -79,7 +80,7 @@ func (m *Merger) advance(s mergeInput) bool {
 	return false
 }
 
-// siftDown moves the i-th iterator down to its place.
+// siftDown restores the heap order below position i.
 func (m *Merger) siftDown(i int) {
 	for {
 		least := i
@@ -96,7 +97,7 @@ func (m *Merger) siftDown(i int) {
 	}
 }
 
-// comesBefore says whether a comes before b in a segment.
+// comesBefore reports whether a precedes b in segment order.
 func comesBefore(a, b *Entry) bool {
 	if a.Op == tlog.OpSegment || b.Op == tlog.OpSegment {
 		return a.Op == tlog.OpSegment && (b.Op != tlog.OpSegment || a.Seq < b.Seq)

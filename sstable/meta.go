@@ -8,11 +8,11 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// MetaOffset is where the meta tail of the segment's file begins: all that a table needs but its entries.
+// MetaOffset returns the offset of the file's meta tail, which holds everything except the entries.
 func (t *Table) MetaOffset() uint64 { return t.file.MetaOffset() }
 
-// WholeBytes is the length of the segment's file that ends as src does, for a reader that has its meta tail alone; 0 when src is not
-// the end of one.
+// WholeBytes returns the length of the segment file whose final bytes are src, for callers that
+// have only the meta tail. It returns 0 if src does not end with a valid footer.
 func WholeBytes(src segfile.Source) int64 {
 	footer := make([]byte, min(src.Size(), segfile.FooterBytes))
 	if n, _ := src.ReadAt(footer, src.Size()-int64(len(footer))); n < len(footer) {
@@ -21,18 +21,18 @@ func WholeBytes(src segfile.Source) int64 {
 	return segfile.WholeBytes(footer)
 }
 
-// ResidentFrom is where the bytes begin, up to the file's end, of which a table with its index in memory keeps what it
-// keeps: all behind the tiles of leaves and of the seq index. metaOffset and entries are what the manifest says.
+// ResidentFrom returns the offset of the data that a table with a resident index keeps in memory:
+// everything after the leaf and seq tiles. metaOffset and entries come from the manifest.
 func ResidentFrom(metaOffset, entries uint64) uint64 {
 	_, seqs := tileArrays(metaOffset, entries)
-	return seqs.end()
+	return seqs.endOffset()
 }
 
-// VerifyMeta reads the whole meta tail from its source again and none of the entries: index, filters, seq index, and the
-// leaf hashes, from which the root is computed. The first difference is a *vfs.CorruptError. What it cannot tell is whether
-// index and filters are those of the entries; Verify can.
+// VerifyMeta rereads and verifies the meta tail, but no entries: the index, filters, seq index, and
+// the leaf hashes, from which it computes the root. It returns a *vfs.CorruptError for the first
+// mismatch. Unlike Verify, it cannot check that the index and filters match the entries.
 func (t *Table) VerifyMeta(ctx context.Context) error {
-	fresh, err := t.reopened()
+	fresh, err := t.reopenUncached()
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (t *Table) VerifyMeta(ctx context.Context) error {
 			return err
 		}
 	}
-	for i := range fresh.leaves.tiles() {
+	for i := range fresh.leaves.tileCount() {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -52,16 +52,16 @@ func (t *Table) VerifyMeta(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// Open has computed the root from the upper part and the last tile, when that is not full.
-		if level8 := fresh.upper.Level8(); i < uint64(len(level8)) && merkle.RootOf(hashes(b)) != level8[i] {
-			return fresh.corrupt(fresh.leaves.handle(i).Offset, fmt.Errorf("leaf tile %d is not that of its node", i))
+		// Open has verified the root against the upper tree and the last partial tile.
+		if level8 := fresh.upper.Level8(); i < uint64(len(level8)) && merkle.RootOf(splitHashes(b)) != level8[i] {
+			return fresh.corruptError(fresh.leaves.tileHandle(i).Offset, fmt.Errorf("leaf tile %d does not match its tree node", i))
 		}
 	}
-	for i := range fresh.seqs.tiles() {
+	for i := range fresh.seqs.tileCount() {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if _, err := fresh.tile(fresh.seqs, i, false); err != nil {
+		if _, err := fresh.getTile(fresh.seqs, i, false); err != nil {
 			return err
 		}
 	}

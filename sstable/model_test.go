@@ -17,7 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// model is a segment as a sorted slice: what every answer of a Table is held against.
+// model is the reference for a Table: a segment as a sorted slice.
 type model struct {
 	first   uint64
 	entries []Entry // in segment order
@@ -25,7 +25,7 @@ type model struct {
 	nodes   []merkle.Hash
 }
 
-// newModel takes entries in seq order and fills in seq, hashes and order.
+// newModel takes entries in seq order, assigns their seqs and hashes, and sorts them.
 func newModel(first uint64, entries []Entry) *model {
 	m := &model{first: first, entries: entries, bySeq: make([]int, len(entries))}
 	for i := range entries {
@@ -40,7 +40,7 @@ func newModel(first uint64, entries []Entry) *model {
 		if sa, sb := a.Op == tlog.OpSegment, b.Op == tlog.OpSegment; sa || sb {
 			return sa && !sb || sa && a.Seq < b.Seq
 		}
-		return compare(a.Key, a.Seq, b.Key, b.Seq) < 0
+		return compareKeySeq(a.Key, a.Seq, b.Key, b.Seq) < 0
 	})
 	for i := range entries {
 		m.bySeq[entries[i].Seq-first] = i
@@ -63,7 +63,7 @@ func segmentEntry(first, last uint64) Entry {
 	return e
 }
 
-// drawModel makes a segment with every kind of entry that the format treats in its own way.
+// drawModel draws a segment with every kind of entry that the format treats specially.
 func drawModel(t *rapid.T) *model {
 	deep := bytes.Repeat([]byte("deep/"), 819)
 	keys := rapid.SliceOfN(rapid.OneOf(
@@ -138,18 +138,18 @@ func open(t testing.TB, file []byte, opts Options) *Table {
 	return table
 }
 
-// get is Table.Get of the model: the ordinal of the answer, or where it would stand.
+// get models Table.Find. It returns the ordinal of the result, or of where it would be.
 func (m *model) get(key []byte, maxSeq uint64) (ordinal int, found bool) {
 	for i := range m.entries {
 		e := &m.entries[i]
-		if e.Op != tlog.OpSegment && compare(e.Key, e.Seq, key, maxSeq) >= 0 {
+		if e.Op != tlog.OpSegment && compareKeySeq(e.Key, e.Seq, key, maxSeq) >= 0 {
 			return i, bytes.Equal(e.Key, key)
 		}
 	}
 	return len(m.entries), false
 }
 
-// scan is what an Iter with opts shows, forwards.
+// scan returns the entries that a forward Iter with opts yields.
 func (m *model) scan(opts IterOptions) []Entry {
 	var out []Entry
 	for i := range m.entries {
@@ -168,7 +168,7 @@ func (m *model) scan(opts IterOptions) []Entry {
 	return out
 }
 
-// same says how a table's answer differs from the model's entry.
+// same returns an error describing how got differs from the model's entry.
 func same(got, want *Entry, keysOnly, leaf bool) error {
 	switch {
 	case got.Op != want.Op || got.Seq != want.Seq || got.Time != want.Time || !bytes.Equal(got.Key, want.Key):

@@ -2,10 +2,10 @@ package sstable
 
 import "github.com/scribe-ledger/scribe/segfile"
 
-// Part names the part of a segment's file that an offset is in, for reports about damage: "data", "large value", "leaf
-// hashes", "seq index", "index", "filter", "upper tree", "ledger nodes", "properties", "section table" or "footer". It
-// finds out as much as the file lets it, and reads of src what it needs for that. entries is how many the segment
-// should have.
+// Part names the part of a segment file that contains offset, for corruption reports: "data",
+// "large value", "leaf hashes", "seq index", "index", "filter", "upper tree", "ledger nodes",
+// "properties", "section table" or "footer". It reads src as needed and is as precise as the file's
+// condition allows. entries is the expected number of entries.
 func Part(src segfile.Source, entries, offset uint64) string {
 	size := uint64(src.Size())
 	if offset+segfile.FooterBytes >= size {
@@ -13,7 +13,7 @@ func Part(src segfile.Source, entries, offset uint64) string {
 	}
 	file, err := segfile.Open(src)
 	if err != nil {
-		return "section table" // the footer is at the end, so what fails lies right before it
+		return "section table" // offset is before the footer, so the failure must be in the table
 	}
 	if offset >= file.BlocksEnd() {
 		return sectionPart(file, offset)
@@ -21,9 +21,9 @@ func Part(src segfile.Source, entries, offset uint64) string {
 	leaves, seqs := tileArrays(file.MetaOffset(), entries)
 	switch {
 	case offset < file.MetaOffset():
-	case offset < leaves.end():
+	case offset < leaves.endOffset():
 		return "leaf hashes"
-	case offset < seqs.end():
+	case offset < seqs.endOffset():
 		return "seq index"
 	}
 	t, err := Open(src, Options{ResidentBytes: -1})
@@ -33,10 +33,10 @@ func Part(src segfile.Source, entries, offset uint64) string {
 	case err != nil:
 		return "index"
 	}
-	return t.part(offset)
+	return t.blockPart(offset)
 }
 
-// sectionPart names the section that an offset is in.
+// sectionPart names the section that contains offset.
 func sectionPart(file *segfile.Reader, offset uint64) string {
 	for kind, name := range map[uint32]string{sectionIndex: "index", sectionUpper: "upper tree",
 		sectionLedgerNodes: "ledger nodes", sectionProperties: "properties"} {
@@ -47,8 +47,8 @@ func sectionPart(file *segfile.Reader, offset uint64) string {
 	return "section table"
 }
 
-// part names what a block belongs to that is neither a tile nor in a section.
-func (t *Table) part(offset uint64) string {
+// blockPart names the part for an offset that is in neither a tile nor a section.
+func (t *Table) blockPart(offset uint64) string {
 	for n := range t.top.parts {
 		p := &t.top.parts[n]
 		switch {
@@ -64,11 +64,11 @@ func (t *Table) part(offset uint64) string {
 			return "data"
 		}
 		for i := range loaded.count {
-			if h := loaded.handle(i); offset >= h.Offset && offset < h.Offset+h.Length {
+			if h := loaded.blockHandle(i); offset >= h.Offset && offset < h.Offset+h.Length {
 				return "data"
 			}
 		}
-		return "large value" // these stand between the data blocks
+		return "large value" // large values are stored between data blocks
 	}
 	return "data"
 }

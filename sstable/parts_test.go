@@ -8,15 +8,16 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// parts is what a segment file is made of, to be changed and put together again with checksums that hold.
+// parts holds the components of a segment file, so that tests can modify and reassemble them with
+// valid checksums.
 type parts struct {
 	blocks   [][]byte
 	tiles    []byte   // leaf hashes, then ordinals
-	parts    [][]byte // of the index: partition, filter, and so on
+	parts    [][]byte // index and filter blocks, alternating
 	sections [5][]byte
 }
 
-func takeApart(t testing.TB, m *model) parts {
+func disassemble(t testing.TB, m *model) parts {
 	t.Helper()
 	opts := smallOptions
 	opts.Compression = segfile.NoCompression
@@ -40,8 +41,8 @@ func takeApart(t testing.TB, m *model) parts {
 	}
 	leaves, seqs := tileArrays(r.MetaOffset(), info.Entries)
 	for _, a := range []tileArray{leaves, seqs} {
-		for i := range a.tiles() {
-			p.tiles = append(p.tiles, block(a.handle(i))...)
+		for i := range a.tileCount() {
+			p.tiles = append(p.tiles, block(a.tileHandle(i))...)
 		}
 	}
 	walk := func(at, end uint64) (out [][]byte) {
@@ -53,7 +54,7 @@ func takeApart(t testing.TB, m *model) parts {
 		return out
 	}
 	p.blocks = walk(0, r.MetaOffset())
-	p.parts = walk(seqs.end(), r.BlocksEnd())
+	p.parts = walk(seqs.endOffset(), r.BlocksEnd())
 	return p
 }
 
@@ -75,8 +76,8 @@ func (p *parts) assemble(t testing.TB) []byte {
 		leaves, seqs := tileArrays(0, n)
 		tiles := p.tiles
 		for _, a := range []tileArray{leaves, seqs} {
-			for i := range a.tiles() {
-				k := a.handle(i).Length - segfile.BlockOverhead
+			for i := range a.tileCount() {
+				k := a.tileHandle(i).Length - segfile.BlockOverhead
 				if _, err := w.AppendRaw(tiles[:k]); err != nil {
 					t.Fatal(err)
 				}
@@ -100,10 +101,10 @@ func (p *parts) assemble(t testing.TB) []byte {
 	return buf.Bytes()
 }
 
-// TestWrongParts changes one thing in a file of two leaf tiles and makes all checksums right again.
+// TestWrongParts changes one component of a file with two leaf tiles and recomputes all checksums.
 func TestWrongParts(t *testing.T) {
 	m := tiledModel()
-	whole := takeApart(t, m)
+	whole := disassemble(t, m)
 	if err := open(t, whole.assemble(t), Options{}).Verify(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +133,7 @@ func TestWrongParts(t *testing.T) {
 		"separators out of order": {func(p *parts) {
 			clear(p.parts[0][len(p.parts[0])-9:])
 		}, true},
-		"a block no one knows": {func(p *parts) { p.blocks = append(p.blocks, []byte("?")) }, true},
+		"an unindexed block": {func(p *parts) { p.blocks = append(p.blocks, []byte("?")) }, true},
 		"a value": {func(p *parts) {
 			b := bytes.Clone(p.blocks[1])
 			b[len(b)-1] ^= 1 // the last entry's only byte
@@ -163,7 +164,7 @@ func TestWrongParts(t *testing.T) {
 			if err := table.Verify(t.Context(), nil); !isCorrupt(err) {
 				t.Fatalf("Verify: %v", err)
 			}
-			for i := range m.entries { // seqs are not trusted to be where the index says
+			for i := range m.entries { // the seq index must not be trusted blindly
 				want := &m.entries[i]
 				if e, err := table.GetBySeq(want.Seq, false); err == nil && e.Seq != want.Seq || err != nil && !isCorrupt(err) {
 					t.Fatalf("GetBySeq(%d): %d, %v", want.Seq, e.Seq, err)

@@ -9,8 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// TestVerificationInPieces reads the pieces of a segment backwards and at the same time. All entries are seen, each piece's in order,
-// and keys whose versions go over the edge of a piece count once.
+// TestVerificationInPieces verifies the pieces concurrently in reverse order. Every entry must be
+// visited, in order within its piece, and keys that span pieces must be counted once.
 func TestVerificationInPieces(t *testing.T) {
 	var entries []Entry
 	for i := range 900 {
@@ -50,8 +50,8 @@ func TestVerificationInPieces(t *testing.T) {
 	}
 }
 
-// TestVerificationWantsAllPieces: one that was left out is no whole segment.
-func TestVerificationWantsAllPieces(t *testing.T) {
+// TestVerificationRequiresAllPieces checks that Finish fails if a piece was skipped.
+func TestVerificationRequiresAllPieces(t *testing.T) {
 	file, _ := smallModel().build(t, smallOptions)
 	v, err := open(t, file, Options{}).Verification()
 	if err != nil {
@@ -85,6 +85,6 @@ func TestBlockOf(t *testing.T) {
 		}
 	}
 	if _, err := table.BlockOf(info.Entries); err == nil {
-		t.Error("there is a block behind the last one")
+		t.Error("found a block after the last one")
 	}
 }

@@ -9,36 +9,37 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// inRange reports whether key can be one of the segment's, by its smallest and largest.
-func (t *Table) inRange(key []byte) bool {
+// isInKeyRange reports whether key is between the segment's smallest and largest keys.
+func (t *Table) isInKeyRange(key []byte) bool {
 	return t.props.keys > 0 && bytes.Compare(key, t.props.MinKey) >= 0 && bytes.Compare(key, t.props.MaxKey) <= 0
 }
 
-// mayContain asks the filter of the partition that (key, maxSeq) belongs to, and returns the partition.
+// mayContain checks the filter of the partition for (key, maxSeq), and also returns that partition.
 func (t *Table) mayContain(key []byte, hash, maxSeq uint64, fill bool) (*partition, bool, error) {
-	if !t.inRange(key) {
+	if !t.isInKeyRange(key) {
 		return nil, false, nil
 	}
-	p, err := t.partition(t.top.search(key, maxSeq), fill)
+	p, err := t.getPartition(t.top.search(key, maxSeq), fill)
 	if err != nil {
 		return nil, false, err
 	}
 	return p, p.filter.mayContain(hash), nil
 }
 
-// GetOptions are for Get. The zero value reads the newest version whole.
+// GetOptions configures Get. The zero value reads the newest version with its value.
 type GetOptions struct {
-	Hash uint64 // HashKey of the key, when it is known; 0: it is computed
-	// From says that nothing older is wanted. Get may find none then where the newest version is older, and reads no block
-	// for it if the seq index can tell (since.go).
+	Hash uint64 // HashKey of the key, or 0 to compute it
+	// From indicates that the caller does not need versions with a lower seq. If the newest version
+	// is older, Get may report it as not found, and avoids reading a block when the seq index
+	// allows (see since.go).
 	From uint64
-	// LeaveLarge leaves a value out that has blocks of its own: Entry.Value is nil then, ValueSize and ValueHash are set.
-	// Whoever wants it calls GetBySeq, or OpenValue, and knows before how much memory that takes.
+	// LeaveLarge omits a large value: Entry.Value is nil, but ValueSize and ValueHash are set. The
+	// caller then knows the size before fetching it with GetBySeq or OpenValue.
 	LeaveLarge bool
 }
 
-// Get returns the newest version of key whose seq is at most maxSeq, tombstones included. It reads one block at most,
-// and the value's when that is a large one.
+// Get returns the newest version of key with a seq of at most maxSeq, including tombstones. It
+// reads at most one block, plus the blocks of a large value.
 func (t *Table) Get(key []byte, maxSeq uint64, opts GetOptions) (e Entry, found bool, err error) {
 	if maxSeq < max(t.props.FirstSeq, opts.From) || t.props.LastSeq < opts.From {
 		return e, false, nil
@@ -50,11 +51,11 @@ func (t *Table) Get(key []byte, maxSeq uint64, opts GetOptions) (e Entry, found 
 	if err != nil || !may {
 		return e, false, err
 	}
-	at := blockAt{p, p.search(key, maxSeq)}
-	if !t.anySince(at, opts.From) {
+	at := blockRef{p, p.search(key, maxSeq)}
+	if !t.mayHaveSeqSince(at, opts.From) {
 		return e, false, nil
 	}
-	b, err := t.block(at, true)
+	b, err := t.getBlock(at, true)
 	if err != nil {
 		return e, false, err
 	}
@@ -62,13 +63,14 @@ func (t *Table) Get(key []byte, maxSeq uint64, opts GetOptions) (e Entry, found 
 	if i == b.count || b.compareKey(i, key) != 0 {
 		return e, false, nil
 	}
-	err = t.entry(&e, b, i, opts.LeaveLarge && b.isLarge(i), &keyArena{})
+	err = t.fillEntry(&e, b, i, opts.LeaveLarge && b.isLarge(i), &keyArena{})
 	return e, err == nil, err
 }
 
-// Find is Get for a proof: ordinal is where the version stands in segment order, or, when none is found, where it
-// would stand: the entries ordinal-1 and ordinal are its neighbours, as far as the segment has them. The entry's value
-// is nil, its ValueHash set. The ordinal is in [SegmentEntries, Entries].
+// Find is like Get, but for building proofs. It also returns the version's ordinal or, if there is
+// none, the ordinal at which it would be; the entries at ordinal-1 and ordinal, where they exist,
+// are then its neighbors. The ordinal is in [SegmentEntries, Entries]. The entry has ValueHash but
+// no Value.
 func (t *Table) Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, found bool, err error) {
 	if t.props.keys == 0 {
 		return Entry{}, t.props.Entries, false, nil
@@ -77,7 +79,7 @@ func (t *Table) Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, found 
 	if err != nil {
 		return Entry{}, 0, false, err
 	}
-	b, err := t.block(at, true)
+	b, err := t.getBlock(at, true)
 	if err != nil {
 		return Entry{}, 0, false, err
 	}
@@ -86,22 +88,23 @@ func (t *Table) Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, found 
 	if i == b.count || b.compareKey(i, key) != 0 {
 		return Entry{}, ordinal, false, nil
 	}
-	err = t.entry(&e, b, i, true, &keyArena{})
+	err = t.fillEntry(&e, b, i, true, &keyArena{})
 	e.ValueHash = b.valueHash(i)
 	return e, ordinal, err == nil, err
 }
 
-// GetBySeq returns the entry with this seq, which must be the segment's. leaveLarge is as in GetOptions.
+// GetBySeq returns the entry with the given seq, which must be in the segment. leaveLarge is as in
+// GetOptions.
 func (t *Table) GetBySeq(seq uint64, leaveLarge bool) (e Entry, err error) {
-	b, i, err := t.locate(seq, true)
+	b, i, err := t.locateSeq(seq, true)
 	if err != nil {
 		return e, err
 	}
-	err = t.entry(&e, b, i, leaveLarge && b.isLarge(i), &keyArena{})
+	err = t.fillEntry(&e, b, i, leaveLarge && b.isLarge(i), &keyArena{})
 	return e, err
 }
 
-// At returns the entry at an ordinal, with its ValueHash, without its value when keysOnly is set.
+// At returns the entry at ordinal with its ValueHash. It omits the value if keysOnly is set.
 func (t *Table) At(ordinal uint64, keysOnly bool) (Entry, error) {
 	if err := t.checkOrdinal(ordinal); err != nil {
 		return Entry{}, err
@@ -110,19 +113,19 @@ func (t *Table) At(ordinal uint64, keysOnly bool) (Entry, error) {
 	if err != nil {
 		return Entry{}, err
 	}
-	b, err := t.block(at, true)
+	b, err := t.getBlock(at, true)
 	if err != nil {
 		return Entry{}, err
 	}
 	i := int(ordinal - at.firstOrdinal())
 	e := Entry{}
-	err = t.entry(&e, b, i, keysOnly, &keyArena{})
+	err = t.fillEntry(&e, b, i, keysOnly, &keyArena{})
 	e.ValueHash = b.valueHash(i)
 	return e, err
 }
 
-// locate finds the block of a seq, and its place in it.
-func (t *Table) locate(seq uint64, fill bool) (*dataBlock, int, error) {
+// locateSeq returns the block that contains seq and the entry's position in it.
+func (t *Table) locateSeq(seq uint64, fill bool) (*dataBlock, int, error) {
 	ordinal, err := t.Ordinal(seq)
 	if err != nil {
 		return nil, 0, err
@@ -131,24 +134,24 @@ func (t *Table) locate(seq uint64, fill bool) (*dataBlock, int, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	b, err := t.block(at, fill)
+	b, err := t.getBlock(at, fill)
 	if err != nil {
 		return nil, 0, err
 	}
 	i := int(ordinal - at.firstOrdinal())
 	if got := b.seq(i); got != seq {
-		return nil, 0, t.corrupt(at.handle().Offset, fmt.Errorf("seq index puts entry %d where entry %d is", seq, got))
+		return nil, 0, t.corruptError(at.handle().Offset, fmt.Errorf("seq index maps entry %d to the position of entry %d", seq, got))
 	}
 	return b, i, nil
 }
 
-// entry fills e with entry i of b. Its key is made in keys.
-func (t *Table) entry(e *Entry, b *dataBlock, i int, keysOnly bool, keys *keyArena) error {
-	k := b.kind(i)
+// fillEntry sets e to entry i of b, allocating its key from keys.
+func (t *Table) fillEntry(e *Entry, b *dataBlock, i int, keysOnly bool, keys *keyArena) error {
+	k := b.kindAt(i)
 	e.Op, e.Seq, e.Time, e.Key = tlog.Op(k.flags&opMask), b.seq(i), b.time(i), keys.key(b, i)
 	e.ContentType, e.Principal = k.contentType, k.principal
 	e.ValueHash, e.Value, e.Leaf = merkle.Hash{}, nil, merkle.Hash{}
-	stored := b.stored(i)
+	stored := b.storedValue(i)
 	if k.flags&flagLarge == 0 {
 		e.ValueSize = uint64(len(stored))
 		if !keysOnly {
@@ -156,7 +159,7 @@ func (t *Table) entry(e *Entry, b *dataBlock, i int, keysOnly bool, keys *keyAre
 		}
 		return nil
 	}
-	large := b.large(i)
+	large := b.largeRef(i)
 	e.ValueSize, e.ValueHash = large.size, large.hash
 	if keysOnly {
 		return nil
@@ -166,12 +169,12 @@ func (t *Table) entry(e *Entry, b *dataBlock, i int, keysOnly bool, keys *keyAre
 	return err
 }
 
-// value returns the value of entry i of b; it reads a large one.
-func (t *Table) value(b *dataBlock, i int) ([]byte, error) {
+// readValue returns the value of entry i of b, reading it from the source if it is large.
+func (t *Table) readValue(b *dataBlock, i int) ([]byte, error) {
 	if !b.isLarge(i) {
-		return b.stored(i), nil
+		return b.storedValue(i), nil
 	}
-	return t.readLarge(b.large(i))
+	return t.readLarge(b.largeRef(i))
 }
 
 func (t *Table) readLarge(v largeValue) ([]byte, error) {
@@ -182,27 +185,29 @@ func (t *Table) readLarge(v largeValue) ([]byte, error) {
 	return run.All()
 }
 
-// valueHash is the hash of entry i's value: stored for a large one, computed for others.
+// valueHash returns the hash of entry i's value. It is stored for large values and computed for
+// others.
 func (b *dataBlock) valueHash(i int) merkle.Hash {
 	if b.isLarge(i) {
-		return b.large(i).hash
+		return b.largeRef(i).hash
 	}
-	return sha256.Sum256(b.stored(i))
+	return sha256.Sum256(b.storedValue(i))
 }
 
-// keyArena makes keys from their two parts, many to an allocation. A walk has one for its life: each key lies behind
-// the one before, and is never written again; or, with again, in its place, apart from its block.
+// A keyArena assembles keys from their prefix and suffix, amortizing allocations. Each iterator has
+// one. Keys are normally never overwritten. With reuse, each key overwrites the previous one and
+// never aliases its block.
 type keyArena struct {
 	free  []byte
-	again bool
+	reuse bool
 }
 
 const keyArenaBytes = 4 << 10
 
-// key returns entry i's key, which stays valid for good, or until the next one is made.
+// key returns entry i's key. With reuse, it is valid only until the next call.
 func (a *keyArena) key(b *dataBlock, i int) []byte {
 	prefix, suffix := b.key(i)
-	if a.again {
+	if a.reuse {
 		a.free = append(append(a.free[:0], prefix...), suffix...)
 		return a.free[:len(a.free):len(a.free)]
 	}
@@ -211,12 +216,12 @@ func (a *keyArena) key(b *dataBlock, i int) []byte {
 	}
 	n := len(prefix) + len(suffix)
 	if n > len(a.free) {
-		// The first key gets just its own room: a point read makes one.
-		room := n
+		// Size the first allocation exactly, because a point read needs only one key.
+		size := n
 		if a.free != nil {
-			room = max(n, keyArenaBytes)
+			size = max(n, keyArenaBytes)
 		}
-		a.free = make([]byte, room)
+		a.free = make([]byte, size)
 	}
 	key := a.free[:n:n]
 	a.free = a.free[n:]

@@ -6,12 +6,12 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// VersionIter walks the versions of one key, newest first. Use: for it.Next() { it.Entry() }; it.Err(). It is for one
-// goroutine.
+// A VersionIter iterates over the versions of one key, newest first. Call Next until it returns
+// false, then check Err. It is not safe for concurrent use.
 type VersionIter struct {
 	LeaveLarge bool // as in IterOptions
 
-	at       cursor
+	cursor   cursor
 	key      []byte
 	maxSeq   uint64
 	keysOnly bool
@@ -21,138 +21,140 @@ type VersionIter struct {
 	entry    Entry
 }
 
-// Versions walks the versions of key with Seq <= maxSeq. It keeps key.
+// Versions returns an iterator over the versions of key with Seq <= maxSeq. It retains key.
 func (t *Table) Versions(key []byte, maxSeq uint64, keysOnly bool) *VersionIter {
-	return &VersionIter{at: cursor{t: t, fill: true, ahead: readAhead{keysOnly: keysOnly}}, key: key, maxSeq: maxSeq, keysOnly: keysOnly}
+	return &VersionIter{cursor: cursor{t: t, fill: true, ahead: readAhead{keysOnly: keysOnly}}, key: key, maxSeq: maxSeq, keysOnly: keysOnly}
 }
 
-// Next moves to the newest version, then to the next older one.
+// Next moves to the next older version, starting with the newest.
 func (it *VersionIter) Next() bool {
 	ok := false
 	switch {
 	case !it.begun:
 		it.begun = true
-		_, ok, it.at.err = it.at.t.mayContain(it.key, HashKey(it.key), it.maxSeq, true)
-		ok = ok && it.at.seek(it.key, it.maxSeq)
-	case it.at.valid():
-		ok = it.at.next()
+		_, ok, it.cursor.err = it.cursor.t.mayContain(it.key, HashKey(it.key), it.maxSeq, true)
+		ok = ok && it.cursor.seek(it.key, it.maxSeq)
+	case it.cursor.isValid():
+		ok = it.cursor.next()
 	}
-	if !ok || it.at.compareKey(it.key) != 0 {
-		it.at.b = nil
+	if !ok || it.cursor.compareKey(it.key) != 0 {
+		it.cursor.b = nil
 		return false
 	}
-	if err := it.at.t.entry(&it.entry, it.at.b, it.at.i, it.keysOnly || it.LeaveLarge && it.at.b.isLarge(it.at.i), &it.keys); err != nil {
-		it.at.err, it.at.b = err, nil
+	if err := it.cursor.t.fillEntry(&it.entry, it.cursor.b, it.cursor.i, it.keysOnly || it.LeaveLarge && it.cursor.b.isLarge(it.cursor.i), &it.keys); err != nil {
+		it.cursor.err, it.cursor.b = err, nil
 		return false
 	}
 	return true
 }
 
-// Entry is where the iterator stands. The struct is reused by the next move; its slices stay valid.
+// Entry returns the current entry. The next move reuses the struct, but its slices stay valid.
 func (it *VersionIter) Entry() *Entry { return &it.entry }
 
 // Value reads the value of the current entry.
-func (it *VersionIter) Value() ([]byte, error) { return it.at.t.value(it.at.b, it.at.i) }
+func (it *VersionIter) Value() ([]byte, error) {
+	return it.cursor.t.readValue(it.cursor.b, it.cursor.i)
+}
 
 // Leaf reads the leaf hash of the current entry.
 func (it *VersionIter) Leaf() (merkle.Hash, error) {
-	return it.leaves.read(it.at.t, it.at.ordinal(), it.at.fill)
+	return it.leaves.read(it.cursor.t, it.cursor.ordinal(), it.cursor.fill)
 }
 
-// Err is the error that ended the walk.
-func (it *VersionIter) Err() error { return it.at.err }
+// Err returns the error that ended the iteration, if any.
+func (it *VersionIter) Err() error { return it.cursor.err }
 
-// ScanOptions bound a walk over all entries of a segment.
+// ScanOptions configures a scan over all entries of a segment.
 type ScanOptions struct {
-	From     uint64 // first seq, or first ordinal
-	KeysOnly bool   // leave values out
+	From     uint64 // first seq or first ordinal
+	KeysOnly bool   // omit values
 	Leaves   bool   // fill Entry.Leaf
-	NoFill   bool   // leave the block cache as it is
-	// Reuse reads past the block cache, each block into the memory of the last one: what an entry's slices point to is
-	// valid until the next move only.
+	NoFill   bool   // add nothing to the block cache
+	// Reuse bypasses the block cache and reads each block into the previous one's memory. An
+	// entry's slices are then valid only until the next move.
 	Reuse bool
-	// LeaveLarge leaves the values out that have blocks of their own, for Writer.AddFrom: Entry.Value is nil then,
-	// ValueSize and ValueHash are set.
+	// LeaveLarge omits large values, for use with Writer.AddFrom: Entry.Value is nil, but ValueSize
+	// and ValueHash are set.
 	LeaveLarge bool
 }
 
-// ScanIter walks entries, OpSegment ones included. Use: for it.Next() { it.Entry() }; it.Err(). It is for one
-// goroutine.
+// A ScanIter iterates over all entries, including OpSegment entries. Call Next until it returns
+// false, then check Err. It is not safe for concurrent use.
 type ScanIter struct {
 	t     *Table
 	opts  ScanOptions
 	bySeq bool
 	next  uint64 // offset from FirstSeq, or ordinal
-	at    blockAt
-	first uint64 // ordinals of the block held in b: [first, end)
+	at    blockRef
+	first uint64 // ordinals [first, end) of block b
 	end   uint64
 	b     *dataBlock
 	ahead readAhead
-	i     int // entry in b
+	i     int // position in b
 	tile  leafReader
-	seqs  ordinalReader // with opts.Reuse
+	seqs  ordinalReader // used with opts.Reuse
 	keys  keyArena
 	own   dataBlock // the current block, with opts.Reuse
 	entry Entry
 	err   error
 }
 
-// BySeq walks the entries in ledger order, from the seq opts.From on. Entries near each other in the ledger lie far
-// apart in a segment: without a cache that holds much of it, every entry costs a block.
+// BySeq iterates in ledger order, starting at seq opts.From. Consecutive seqs are scattered across
+// the segment, so unless much of it is cached, each entry costs a block read.
 func (t *Table) BySeq(opts ScanOptions) *ScanIter {
-	return &ScanIter{t: t, opts: opts, bySeq: true, keys: keyArena{again: opts.Reuse}, next: max(opts.From, t.props.FirstSeq) - t.props.FirstSeq}
+	return &ScanIter{t: t, opts: opts, bySeq: true, keys: keyArena{reuse: opts.Reuse}, next: max(opts.From, t.props.FirstSeq) - t.props.FirstSeq}
 }
 
-// ByOrdinal walks the entries in segment order, from the ordinal opts.From on: what a merge of segments reads.
+// ByOrdinal iterates in segment order, starting at ordinal opts.From. Compaction uses it.
 func (t *Table) ByOrdinal(opts ScanOptions) *ScanIter {
 	return &ScanIter{t: t, opts: opts, next: opts.From, ahead: readAhead{keysOnly: opts.KeysOnly}}
 }
 
-// Next moves one entry on.
+// Next moves to the next entry.
 func (it *ScanIter) Next() bool {
 	if it.err != nil || it.next >= it.t.props.Entries {
 		return false
 	}
-	it.err = it.load()
+	it.err = it.loadEntry()
 	it.next++
 	return it.err == nil
 }
 
-func (it *ScanIter) load() error {
+func (it *ScanIter) loadEntry() error {
 	ordinal, fill := it.next, !it.opts.NoFill
 	if it.bySeq {
 		var err error
-		if ordinal, err = it.ordinal(fill); err != nil {
+		if ordinal, err = it.nextOrdinal(fill); err != nil {
 			return err
 		}
 	}
 	if it.b == nil || ordinal < it.first || ordinal >= it.end {
-		if err := it.move(ordinal, fill); err != nil {
+		if err := it.seekBlock(ordinal, fill); err != nil {
 			return err
 		}
 	}
 	it.i = int(ordinal - it.first)
 	if want := it.t.props.FirstSeq + it.next; it.bySeq && it.b.seq(it.i) != want {
-		return it.t.corrupt(it.at.handle().Offset,
-			fmt.Errorf("seq index puts entry %d where entry %d is", want, it.b.seq(it.i)))
+		return it.t.corruptError(it.at.handle().Offset,
+			fmt.Errorf("seq index maps entry %d to the position of entry %d", want, it.b.seq(it.i)))
 	}
 	keysOnly := it.opts.KeysOnly || it.opts.LeaveLarge && it.b.isLarge(it.i)
-	if err := it.t.entry(&it.entry, it.b, it.i, keysOnly, &it.keys); err != nil {
+	if err := it.t.fillEntry(&it.entry, it.b, it.i, keysOnly, &it.keys); err != nil {
 		return err
 	}
 	if it.opts.Leaves {
 		var err error
-		it.entry.Leaf, err = it.leaf(ordinal, fill)
+		it.entry.Leaf, err = it.readLeaf(ordinal, fill)
 		return err
 	}
 	return nil
 }
 
-// ordinal returns that of the next seq.
-func (it *ScanIter) ordinal(fill bool) (_ uint64, err error) {
+// nextOrdinal returns the ordinal of the next seq.
+func (it *ScanIter) nextOrdinal(fill bool) (_ uint64, err error) {
 	seq, r := it.t.props.FirstSeq+it.next, &it.seqs
 	if !it.opts.Reuse {
-		return it.t.ordinal(seq, fill)
+		return it.t.ordinalOf(seq, fill)
 	}
 	if at := it.next / seqTileWidth; r.tile == nil || at != r.at {
 		if r.tile, err = it.t.readTile(it.t.seqs, at, r.tile); err != nil {
@@ -163,7 +165,7 @@ func (it *ScanIter) ordinal(fill bool) (_ uint64, err error) {
 	return r.read(it.t, seq)
 }
 
-func (it *ScanIter) leaf(ordinal uint64, fill bool) (leaf merkle.Hash, err error) {
+func (it *ScanIter) readLeaf(ordinal uint64, fill bool) (leaf merkle.Hash, err error) {
 	if r, at := &it.tile, ordinal/merkle.TileWidth; it.bySeq && it.opts.Reuse && (r.tile == nil || at != r.at) {
 		if r.tile, err = it.t.readTile(it.t.leaves, at, r.tile); err != nil {
 			return leaf, err
@@ -173,9 +175,9 @@ func (it *ScanIter) leaf(ordinal uint64, fill bool) (leaf merkle.Hash, err error
 	return it.tile.read(it.t, ordinal, fill)
 }
 
-// move makes the block that holds an ordinal the current one.
-func (it *ScanIter) move(ordinal uint64, fill bool) error {
-	at := blockAt{it.at.p, it.at.i + 1} // a walk by ordinal mostly goes on in the next one
+// seekBlock makes the block that contains ordinal current.
+func (it *ScanIter) seekBlock(ordinal uint64, fill bool) error {
+	at := blockRef{it.at.p, it.at.i + 1} // a scan by ordinal usually continues in the next block
 	if it.b == nil || ordinal != it.end || at.i == at.p.count {
 		var err error
 		if at, err = it.t.blockOfOrdinal(ordinal, fill); err != nil {
@@ -183,32 +185,32 @@ func (it *ScanIter) move(ordinal uint64, fill bool) error {
 		}
 	}
 	if !it.bySeq {
-		it.ahead.moving(it.t, at)
+		it.ahead.beforeRead(it.t, at)
 	}
 	var b *dataBlock
 	var err error
 	if it.opts.Reuse {
-		b, err = it.t.blockInto(at, &it.own)
+		b, err = it.t.readBlockInto(at, &it.own)
 	} else {
-		b, err = it.t.block(at, fill)
+		b, err = it.t.getBlock(at, fill)
 	}
 	if err != nil {
 		return err
 	}
 	it.at, it.b = at, b
-	it.first, it.end = at.p.ordinals(at.i)
+	it.first, it.end = at.p.ordinalRange(at.i)
 	return nil
 }
 
 // Value reads the value of the current entry.
-func (it *ScanIter) Value() ([]byte, error) { return it.t.value(it.b, it.i) }
+func (it *ScanIter) Value() ([]byte, error) { return it.t.readValue(it.b, it.i) }
 
-// OpenValue returns a handle on the value of the entry it stands on, which LeaveLarge may have left out.
+// OpenValue returns a handle for the current entry's value, which LeaveLarge may have omitted.
 func (it *ScanIter) OpenValue() (*Value, error) { return it.t.openValue(it.b, it.i) }
 
-// Entry is where the iterator stands. The struct is reused by the next move; its slices stay valid, but for
-// ScanOptions.Reuse.
+// Entry returns the current entry. The next move reuses the struct, but its slices stay valid
+// unless ScanOptions.Reuse is set.
 func (it *ScanIter) Entry() *Entry { return &it.entry }
 
-// Err is the error that ended the walk.
+// Err returns the error that ended the iteration, if any.
 func (it *ScanIter) Err() error { return it.err }

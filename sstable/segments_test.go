@@ -6,8 +6,9 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// TestKeysOfMerges: the record of a merge stands behind those of the segments it consists of, and its key before theirs.
-func TestKeysOfMerges(t *testing.T) {
+// TestKeysOfCompactionRecords covers unsorted OpSegment keys: a compaction's record follows those
+// of its inputs, but its key sorts before theirs.
+func TestKeysOfCompactionRecords(t *testing.T) {
 	var entries []Entry
 	for i := range uint64(40) {
 		entries = append(entries, segmentEntry(16*i, 16*i+15))

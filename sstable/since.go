@@ -1,23 +1,25 @@
 package sstable
 
-// maxSinceSeqs bounds how many ordinals a Get looks at before it reads a block; some tiles of the seq index.
+// maxSinceSeqs limits how many ordinals Get examines to avoid a block read. It corresponds to a few
+// tiles of the seq index.
 const maxSinceSeqs = 16 * seqTileWidth
 
-// anySince is false only if none of the entries from seq from on is in a block: the seq index says where these are, and is in
-// the meta tail. So where the segment's blocks are far away, and few of its entries that new, a Get mostly reads none. Where
-// it takes too long to tell, and where a tile cannot be read, they may be anywhere.
-func (t *Table) anySince(at blockAt, from uint64) bool {
+// mayHaveSeqSince reports whether the block may contain an entry with a seq of at least from. It
+// consults the seq index in the meta tail, so when the blocks are remote and few entries are that
+// recent, Get usually reads no block. It returns true if the check would take too long or a tile is
+// unreadable.
+func (t *Table) mayHaveSeqSince(at blockRef, from uint64) bool {
 	if from <= t.props.FirstSeq || t.props.LastSeq-from >= maxSinceSeqs {
 		return true
 	}
-	first, end := at.p.ordinals(at.i)
+	first, end := at.p.ordinalRange(at.i)
 	for i, last := from-t.props.FirstSeq, t.props.LastSeq-t.props.FirstSeq; i <= last; {
-		tile, err := t.tile(t.seqs, i/seqTileWidth, true)
+		tile, err := t.getTile(t.seqs, i/seqTileWidth, true)
 		if err != nil {
 			return true
 		}
 		for n := i / seqTileWidth; i <= last && i/seqTileWidth == n; i++ {
-			if ordinal := t.seqs.item(tile, i%seqTileWidth); first <= ordinal && ordinal < end {
+			if ordinal := t.seqs.itemAt(tile, i%seqTileWidth); first <= ordinal && ordinal < end {
 				return true
 			}
 		}

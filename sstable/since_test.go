@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// Property: Get finds with From what it finds without, if that is new enough.
+// TestGetSince checks that From does not change the result of Get if that result is new enough.
 func TestGetSince(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m, table := drawTable(rt, t)
@@ -35,7 +35,8 @@ func TestGetSince(t *testing.T) {
 	})
 }
 
-// TestGetSinceReadsNoBlock: blocks without an entry that is new enough are not read, wherever the tiles of the seq index end.
+// TestGetSinceReadsNoBlock checks that blocks without a sufficiently new entry are not read,
+// regardless of seq tile boundaries.
 func TestGetSinceReadsNoBlock(t *testing.T) {
 	var entries []Entry
 	for i := range 3*seqTileWidth + 10 {
@@ -51,7 +52,7 @@ func TestGetSinceReadsNoBlock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	z := m.last() - 19 // the first one
+	z := m.last() - 19 // first version of "z"
 	last := map[string]uint64{}
 	for i := range entries {
 		e := &entries[i]

@@ -11,34 +11,36 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// What the meta tail will hold grows with the entries, so a Writer keeps it in its Scratch:
+// The contents of the meta tail grow with the number of entries, so a Writer keeps them in its
+// Scratch:
 //
 //	leaf hashes by ordinal, 32 bytes each
-//	per bucket of 65,536 seqs: 6 bytes an entry as they come: seq in the bucket u16 · ordinal u32
-//	index partitions and filters, each as a block of the file will have it
+//	per bucket of 65,536 seqs, 6 bytes per entry in arrival order: seq in bucket u16 · ordinal u32
+//	index partitions and filters, each encoded as its future block
 //
-// Entries come in key order and the seq index is in seq order. A bucket has as many places as seqs, so its place in the
-// file is known, it is written front to back, and Finish sorts one bucket at a time in memory.
+// Entries arrive in key order, but the seq index is in seq order. A bucket has one slot per seq, so
+// its position in the file is known in advance and it is written sequentially. Finish sorts one
+// bucket at a time in memory.
 const (
 	bucketSeqs   = 1 << 16
 	bucketRecord = 6
 	bucketBuffer = 4096 / bucketRecord * bucketRecord
 )
 
-// spill is the part of a Writer that grows with the entries.
+// spill manages the Writer state that grows with the number of entries.
 type spill struct {
 	to      Scratch
 	entries uint64
 	buckets []bucket
-	tile    []byte // leaf hashes behind the last complete tile
+	tile    []byte // leaf hashes after the last complete tile
 	leaves  uint64
 	upper   merkle.Upper
-	parts   uint64 // bytes of partitions so far
+	parts   uint64 // bytes of partitions written so far
 }
 
 type bucket struct {
 	buf   []byte
-	count uint64 // entries, those in buf included
+	count uint64 // number of entries, including those in buf
 }
 
 func newSpill(to Scratch, entries uint64) *spill {
@@ -53,10 +55,10 @@ func (s *spill) bucketsAt() uint64 { return s.entries * merkle.HashSize }
 
 func (s *spill) partsAt() uint64 { return s.bucketsAt() + s.entries*bucketRecord }
 
-// bucketLen is how many seqs bucket i has.
+// bucketLen returns the number of seqs in bucket i.
 func (s *spill) bucketLen(i uint64) uint64 { return min(bucketSeqs, s.entries-i*bucketSeqs) }
 
-// add takes down the next entry's leaf, and its seq, which counts from the segment's first.
+// add records the next entry's leaf and seq, which is relative to the segment's first.
 func (s *spill) add(leaf merkle.Hash, seq uint64) error {
 	n := seq / bucketSeqs
 	b := &s.buckets[n]
@@ -79,8 +81,8 @@ func (s *spill) add(leaf merkle.Hash, seq uint64) error {
 	if len(s.tile) < leafTileBytes {
 		return nil
 	}
-	s.upper.Append(merkle.RootOf(hashes(s.tile)))
-	err := s.write(s.tile, s.leaves*merkle.HashSize-leafTileBytes)
+	s.upper.Append(merkle.RootOf(splitHashes(s.tile)))
+	err := s.writeScratch(s.tile, s.leaves*merkle.HashSize-leafTileBytes)
 	s.tile = s.tile[:0]
 	return err
 }
@@ -88,26 +90,26 @@ func (s *spill) add(leaf merkle.Hash, seq uint64) error {
 func (s *spill) flushBucket(n uint64) error {
 	b := &s.buckets[n]
 	at := s.bucketsAt() + n*bucketSeqs*bucketRecord + b.count*bucketRecord - uint64(len(b.buf))
-	err := s.write(b.buf, at)
+	err := s.writeScratch(b.buf, at)
 	b.buf = b.buf[:0]
 	return err
 }
 
-// addPart takes down a partition's index or filter.
+// addPart records a partition's index or filter.
 func (s *spill) addPart(b []byte) error {
 	head := binary.LittleEndian.AppendUint32(nil, uint32(len(b)))
-	err := s.write(append(head, b...), s.partsAt()+s.parts)
+	err := s.writeScratch(append(head, b...), s.partsAt()+s.parts)
 	s.parts += 4 + uint64(len(b))
 	return err
 }
 
-// root is the root over all leaves.
+// root returns the Merkle root of all leaves.
 func (s *spill) root() (merkle.Hash, error) {
 	return merkle.RootAt(s.leaves, s.upper.Nodes(func(tile uint64) ([]merkle.Hash, error) {
 		if tile != s.upper.Tiles() {
 			return nil, fmt.Errorf("sstable: leaf tile %d of %d is not in memory", tile, s.upper.Tiles())
 		}
-		return hashes(s.tile), nil
+		return splitHashes(s.tile), nil
 	}))
 }
 
@@ -115,7 +117,7 @@ func (s *spill) root() (merkle.Hash, error) {
 func (s *spill) writeLeaves(w *segfile.Writer) error {
 	buf := make([]byte, leafTileBytes)
 	for i := range s.upper.Tiles() {
-		if err := s.read(buf, i*leafTileBytes); err != nil {
+		if err := s.readScratch(buf, i*leafTileBytes); err != nil {
 			return err
 		}
 		if _, err := w.AppendRaw(buf); err != nil {
@@ -129,7 +131,8 @@ func (s *spill) writeLeaves(w *segfile.Writer) error {
 	return err
 }
 
-// writeSeqs appends the seq tiles. It fails when a seq came twice, and with it another one not at all.
+// writeSeqs appends the seq tiles. It fails if a seq was added twice, which implies that another is
+// missing.
 func (s *spill) writeSeqs(w *segfile.Writer, a tileArray) error {
 	longest := s.bucketLen(0)
 	records := make([]byte, longest*bucketRecord)
@@ -142,7 +145,7 @@ func (s *spill) writeSeqs(w *segfile.Writer, a tileArray) error {
 		s.buckets[n].buf = nil
 		count := s.bucketLen(n)
 		records := records[:count*bucketRecord]
-		if err := s.read(records, s.bucketsAt()+n*bucketSeqs*bucketRecord); err != nil {
+		if err := s.readScratch(records, s.bucketsAt()+n*bucketSeqs*bucketRecord); err != nil {
 			return err
 		}
 		ordinals := ordinals[:count]
@@ -152,7 +155,7 @@ func (s *spill) writeSeqs(w *segfile.Writer, a tileArray) error {
 		for ; len(records) > 0; records = records[bucketRecord:] {
 			at := binary.LittleEndian.Uint16(records)
 			if uint64(at) >= count || ordinals[at] != math.MaxUint32 {
-				return fmt.Errorf("sstable: entry %d of the segment came twice, or the scratch file was changed",
+				return fmt.Errorf("sstable: entry %d of the segment was added twice, or the scratch file was modified",
 					n*bucketSeqs+uint64(at))
 			}
 			ordinals[at] = binary.LittleEndian.Uint32(records[2:])
@@ -178,15 +181,15 @@ func (s *spill) writeSeqs(w *segfile.Writer, a tileArray) error {
 func (s *spill) writeParts(w *segfile.Writer) error {
 	var head [4]byte
 	for at := uint64(0); at < s.parts; {
-		if err := s.read(head[:], s.partsAt()+at); err != nil {
+		if err := s.readScratch(head[:], s.partsAt()+at); err != nil {
 			return err
 		}
 		n := uint64(binary.LittleEndian.Uint32(head[:]))
 		if n > segfile.MaxBlockBytes {
-			return errors.New("sstable: the scratch file was changed")
+			return errors.New("sstable: the scratch file was modified")
 		}
 		b := make([]byte, n)
-		if err := s.read(b, s.partsAt()+at+4); err != nil {
+		if err := s.readScratch(b, s.partsAt()+at+4); err != nil {
 			return err
 		}
 		if _, err := w.AppendRaw(b); err != nil {
@@ -197,7 +200,7 @@ func (s *spill) writeParts(w *segfile.Writer) error {
 	return nil
 }
 
-func (s *spill) write(b []byte, at uint64) error {
+func (s *spill) writeScratch(b []byte, at uint64) error {
 	if len(b) == 0 {
 		return nil
 	}
@@ -207,7 +210,7 @@ func (s *spill) write(b []byte, at uint64) error {
 	return nil
 }
 
-func (s *spill) read(b []byte, at uint64) error {
+func (s *spill) readScratch(b []byte, at uint64) error {
 	if n, err := s.to.ReadAt(b, int64(at)); n < len(b) {
 		if err == nil || errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
@@ -217,37 +220,37 @@ func (s *spill) read(b []byte, at uint64) error {
 	return nil
 }
 
-// memoryScratch is a Scratch in memory, in pieces made as they are written.
-type memoryScratch struct{ pieces map[int64][]byte }
+// memoryScratch is an in-memory Scratch that allocates chunks as they are written.
+type memoryScratch struct{ chunks map[int64][]byte }
 
-const scratchPiece = 16 << 10
+const scratchChunkBytes = 16 << 10
 
-// WriteAt copies p in.
+// WriteAt implements io.WriterAt.
 func (m *memoryScratch) WriteAt(p []byte, off int64) (int, error) {
-	if m.pieces == nil {
-		m.pieces = make(map[int64][]byte)
+	if m.chunks == nil {
+		m.chunks = make(map[int64][]byte)
 	}
 	done := 0
 	for done < len(p) {
-		n, at := off/scratchPiece, off%scratchPiece
-		if m.pieces[n] == nil {
-			m.pieces[n] = make([]byte, scratchPiece)
+		n, at := off/scratchChunkBytes, off%scratchChunkBytes
+		if m.chunks[n] == nil {
+			m.chunks[n] = make([]byte, scratchChunkBytes)
 		}
-		k := copy(m.pieces[n][at:], p[done:])
+		k := copy(m.chunks[n][at:], p[done:])
 		done, off = done+k, off+int64(k)
 	}
 	return done, nil
 }
 
-// ReadAt copies out.
+// ReadAt implements io.ReaderAt.
 func (m *memoryScratch) ReadAt(p []byte, off int64) (int, error) {
 	done := 0
 	for done < len(p) {
-		piece := m.pieces[off/scratchPiece]
+		piece := m.chunks[off/scratchChunkBytes]
 		if piece == nil {
 			return done, io.EOF
 		}
-		k := copy(p[done:], piece[off%scratchPiece:])
+		k := copy(p[done:], piece[off%scratchChunkBytes:])
 		done, off = done+k, off+int64(k)
 	}
 	return done, nil

@@ -16,7 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// scratchFile is a scratch file as a ledger would make it.
+// scratchFile creates a scratch file as the ledger would.
 func scratchFile(t testing.TB, fs vfs.FS) vfs.File {
 	t.Helper()
 	f, err := fs.Create(t.TempDir() + "/scratch")
@@ -27,8 +27,8 @@ func scratchFile(t testing.TB, fs vfs.FS) vfs.File {
 	return f
 }
 
-// streamed writes n entries that exist only while they are added, and returns the most heap seen while it did.
-func streamed(t *testing.T, n uint64, scratch Scratch, out io.Writer) (info Info, heap uint64) {
+// streamEntries writes n entries without retaining them and returns the peak heap size.
+func streamEntries(t *testing.T, n uint64, scratch Scratch, out io.Writer) (info Info, heap uint64) {
 	t.Helper()
 	w, err := NewWriter(out, 0, n-1, WriterOptions{Scratch: scratch, Compression: segfile.NoCompression})
 	if err != nil {
@@ -36,7 +36,7 @@ func streamed(t *testing.T, n uint64, scratch Scratch, out io.Writer) (info Info
 	}
 	var key, value []byte
 	var stats runtime.MemStats
-	look := func() {
+	sampleHeap := func() {
 		runtime.GC()
 		runtime.ReadMemStats(&stats)
 		heap = max(heap, stats.HeapAlloc)
@@ -50,35 +50,36 @@ func streamed(t *testing.T, n uint64, scratch Scratch, out io.Writer) (info Info
 			t.Fatal(err)
 		}
 		if i%(n/4) == n/4-1 {
-			look()
+			sampleHeap()
 		}
 	}
 	if info, err = w.Finish(); err != nil {
 		t.Fatal(err)
 	}
-	look()
+	sampleHeap()
 	runtime.KeepAlive(w)
 	return info, heap
 }
 
-// TestBuilderMemoryIsFlat builds one segment that is ten times as large as another one.
+// TestBuilderMemoryIsFlat compares the memory used for two segments that differ tenfold in size.
 func TestBuilderMemoryIsFlat(t *testing.T) {
 	const few, many = 20_000, 200_000
-	_, small := streamed(t, few, scratchFile(t, vfs.NewOS()), io.Discard)
-	_, large := streamed(t, many, scratchFile(t, vfs.NewOS()), io.Discard)
+	_, small := streamEntries(t, few, scratchFile(t, vfs.NewOS()), io.Discard)
+	_, large := streamEntries(t, many, scratchFile(t, vfs.NewOS()), io.Discard)
 	grown := int64(large) - int64(small)
 	t.Logf("heap: %d bytes for %d entries, %d for %d", small, few, large, many)
-	// What grows is a bit over a fifth of a byte an entry, and a partition's builders that are full only in the large one.
+	// Growth comes from about a fifth of a byte per entry, plus partition builders that fill up
+	// only in the larger segment.
 	if limit := int64(2 << 20); grown > limit {
 		t.Errorf("%d more entries take %d bytes more: %d an entry", many-few, grown, grown/(many-few))
 	}
 }
 
-// TestScratchesAgree builds one segment with a scratch file and one without.
+// TestScratchesAgree builds the same segment with and without a scratch file.
 func TestScratchesAgree(t *testing.T) {
 	var inMemory, inFile bytes.Buffer
-	one, _ := streamed(t, 70_000, nil, &inMemory)
-	two, _ := streamed(t, 70_000, scratchFile(t, vfs.NewOS()), &inFile)
+	one, _ := streamEntries(t, 70_000, nil, &inMemory)
+	two, _ := streamEntries(t, 70_000, scratchFile(t, vfs.NewOS()), &inFile)
 	if one.Root != two.Root || !bytes.Equal(inMemory.Bytes(), inFile.Bytes()) {
 		t.Fatalf("%d bytes with root %s, %d bytes with root %s", inMemory.Len(), one.Root, inFile.Len(), two.Root)
 	}
@@ -99,8 +100,8 @@ func TestScratchesAgree(t *testing.T) {
 	}
 }
 
-// TestSeqThatComesTwice gives one seq to two keys: no order is broken, another seq is missing.
-func TestSeqThatComesTwice(t *testing.T) {
+// TestDuplicateSeq gives two keys the same seq. The order is valid, but another seq is missing.
+func TestDuplicateSeq(t *testing.T) {
 	m := newModel(0, []Entry{put("a", nil), put("b", nil), put("c", nil)})
 	m.entries[1].Seq = 0
 	w, err := NewWriter(io.Discard, 0, 2, WriterOptions{})
@@ -117,7 +118,7 @@ func TestSeqThatComesTwice(t *testing.T) {
 	}
 }
 
-// failingScratch fails after some calls, or gives other bytes back than it took.
+// failingScratch fails after a number of calls, or returns different bytes than were written.
 type failingScratch struct {
 	memoryScratch
 	calls int
@@ -174,13 +175,13 @@ func TestScratchThatFails(t *testing.T) {
 		}
 	}
 	if err := build(&failingScratch{calls: math.MaxInt, flip: true}); err == nil {
-		t.Error("a scratch file that gives other bytes back is taken")
+		t.Error("a corrupted scratch file was accepted")
 	}
 }
 
-func TestManyEntriesWantAScratch(t *testing.T) {
+func TestManyEntriesRequireScratch(t *testing.T) {
 	if _, err := NewWriter(io.Discard, 0, MaxEntriesInMemory, WriterOptions{}); err == nil {
-		t.Error("a writer without a scratch file takes more entries than it may hold")
+		t.Error("a writer without a scratch file accepted too many entries")
 	}
 	if _, err := NewWriter(io.Discard, 0, MaxEntries-1, WriterOptions{Scratch: &memoryScratch{}}); err != nil {
 		t.Error(err)

@@ -6,18 +6,19 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Hole is a run of entries, in segment order, that cannot be read for one and the same damage.
+// A Hole is a run of entries, in segment order, that are unreadable because of the same corruption.
 type Hole struct {
-	Ordinal uint64 // of the first one
+	Ordinal uint64 // ordinal of the first entry
 	Entries uint64
 	Damage  *vfs.CorruptError
-	After   []byte // the key before it; nil at the segment's beginning
-	Before  []byte // the key behind it; nil at the segment's end, or when another hole follows
+	After   []byte // key before the hole; nil at the start of the segment
+	Before  []byte // key after the hole; nil at the end of the segment or if another hole follows
 }
 
-// Survey walks the entries in segment order, for tools that look at a damaged segment: it gives visit those that can be
-// read, and hole what cannot, and goes on behind it. It is no verification: it compares checksums and bounds, not hashes.
-// Either function may be nil. Their errors, and those of the source, end the walk and are returned.
+// Survey iterates over a possibly corrupt segment in segment order, for diagnostic tools. It calls
+// visit for each readable entry and hole for each unreadable run; either may be nil. It checks
+// checksums and bounds but not hashes, so it is not a substitute for Verify. An error from either
+// function or from the source ends the survey and is returned.
 func (t *Table) Survey(opts ScanOptions, visit func(ordinal uint64, e *Entry) error, hole func(Hole) error) error {
 	opts.NoFill = true
 	var last []byte
@@ -43,7 +44,7 @@ func (t *Table) Survey(opts ScanOptions, visit func(ordinal uint64, e *Entry) er
 		if at > 0 && len(last) > 0 {
 			h.After = append([]byte(nil), last...)
 		}
-		h.Entries, h.Before = t.passOver(at, opts.KeysOnly, h.Damage)
+		h.Entries, h.Before = t.measureHole(at, opts.KeysOnly, h.Damage)
 		at += h.Entries
 		if hole != nil {
 			if err := hole(h); err != nil {
@@ -54,9 +55,10 @@ func (t *Table) Survey(opts ScanOptions, visit func(ordinal uint64, e *Entry) er
 	return nil
 }
 
-// passOver counts the entries from an ordinal on that fail with the same damage, and returns the key behind them. Such a
-// run is what one block, or one part of the index, holds, and has an end: it is sought in steps that double.
-func (t *Table) passOver(from uint64, keysOnly bool, as *vfs.CorruptError) (n uint64, before []byte) {
+// measureHole returns the number of entries, starting at ordinal from, that fail with the same
+// corruption, and the key after them. The run corresponds to one block or index partition, so it is
+// contiguous, and its end is found by exponential search.
+func (t *Table) measureHole(from uint64, keysOnly bool, as *vfs.CorruptError) (n uint64, before []byte) {
 	same := func(at uint64) bool {
 		_, err := t.At(at, keysOnly)
 		var corrupt *vfs.CorruptError

@@ -8,8 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// surveyed walks a damaged table: each ordinal is visited, rightly, or is in exactly one hole, in order.
-func surveyed(t *testing.T, m *model, table *Table) (holes []Hole) {
+// surveyTable surveys a table and checks that each ordinal, in order, is either visited with the
+// right entry or in exactly one hole.
+func surveyTable(t *testing.T, m *model, table *Table) (holes []Hole) {
 	t.Helper()
 	next := uint64(0)
 	err := table.Survey(ScanOptions{}, func(ordinal uint64, e *Entry) error {
@@ -37,7 +38,7 @@ func surveyed(t *testing.T, m *model, table *Table) (holes []Hole) {
 	return holes
 }
 
-// TestSurvey flips bits of the data blocks: what can be read is read, and nothing else is given up.
+// TestSurvey flips bits in the data blocks and checks that only unreadable entries are skipped.
 func TestSurvey(t *testing.T) {
 	for name, c := range map[string]struct {
 		m    *model
@@ -50,7 +51,7 @@ func TestSurvey(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			file, _ := c.m.build(t, c.opts)
 			whole := open(t, file, Options{})
-			if holes := surveyed(t, c.m, whole); len(holes) > 0 {
+			if holes := surveyTable(t, c.m, whole); len(holes) > 0 {
 				t.Fatalf("holes in a whole segment: %+v", holes)
 			}
 			for at := 0; at < int(whole.file.MetaOffset()); at += c.step {
@@ -59,7 +60,7 @@ func TestSurvey(t *testing.T) {
 				if err != nil {
 					t.Fatalf("byte %d: %v", at, err)
 				}
-				holes := surveyed(t, c.m, table)
+				holes := surveyTable(t, c.m, table)
 				if len(holes) != 1 {
 					t.Fatalf("byte %d: %d holes: %+v", at, len(holes), holes)
 				}
@@ -74,7 +75,7 @@ func TestSurvey(t *testing.T) {
 	}
 }
 
-// TestBlocks: the blocks that are listed hold all entries, and a damaged one is told.
+// TestBlocks checks that the listed blocks cover all entries and that a corrupt one is reported.
 func TestBlocks(t *testing.T) {
 	m := tiledModel()
 	file, _ := m.build(t, WriterOptions{BlockBytes: 500})

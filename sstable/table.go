@@ -10,48 +10,51 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Options of Open. The zero value is the documented default.
+// Options configures Open. Zero fields take their defaults.
 type Options struct {
-	// ResidentBytes bounds the index and the filters that a table keeps in memory from Open on; default 64 MiB, about
-	// 40 million entries of some hundred bytes. A larger segment's partitions are read when they are needed, through
-	// the cache: a point read then asks the cache twice. Negative keeps none.
+	// ResidentBytes limits the size of the index and filters that Open loads into memory. The
+	// default is 64 MiB, enough for about 40 million entries of a few hundred bytes. A larger
+	// segment reads its partitions on demand through the cache, so a point read takes two cache
+	// lookups. A negative value keeps none in memory.
 	ResidentBytes int64
-	Cache         *BlockCache // shared between tables; default none: every read decodes its block
-	Expect        *Info       // what the manifest says of the segment (Bytes 0 is not compared); nil skips the cross-check
+	Cache         *BlockCache // shared between tables; if nil, every read decodes its block
+	// the manifest's record of the segment, or nil to skip the check; a zero Bytes is ignored
+	Expect *Info
 }
 
 const defaultResidentBytes = 64 << 20
 
-// Table reads one sealed segment. It is immutable and safe for concurrent use by any number of goroutines. It holds
-// no file: the caller closes the source once no call is under way.
+// A Table reads one sealed segment. It is immutable and safe for concurrent use. It does not own
+// its source; the caller closes that once no calls are in progress.
 //
-// Entries it returns alias immutable decoded blocks on the heap: they stay valid for good, and must not be modified.
-// One that is kept for long should be copied: it keeps its whole block in memory. Leaf is zero unless a method says
-// otherwise.
+// Returned entries alias immutable heap blocks. They remain valid indefinitely and must not be
+// modified. Copy an entry to keep it for long, because it pins its whole block. Leaf is zero unless
+// a method documents otherwise.
 type Table struct {
-	src    segfile.Source
-	file   *segfile.Reader
-	ahead  segfile.Prefetcher // src, when it reads ahead
-	props  properties
-	top    *topIndex
-	parts  []*partition // all of them; nil when they are too large to keep
-	upper  *merkle.Upper
-	edge   *merkle.Edge
-	leaves tileArray
-	seqs   tileArray
-	cache  *BlockCache
-	number uint64 // in cache
+	src        segfile.Source
+	file       *segfile.Reader
+	prefetcher segfile.Prefetcher // src, if it supports prefetching
+	props      properties
+	top        *topIndex
+	parts      []*partition // all partitions, or nil if they are not resident
+	upper      *merkle.Upper
+	edge       *merkle.Edge
+	leaves     tileArray
+	seqs       tileArray
+	cache      *BlockCache
+	number     uint64 // identifies the table in cache keys
 }
 
-// Open checks the footer, the section table and every section that searches rely on, and cross-checks them with
-// opts.Expect. Damage, or another segment than the expected one, is a *vfs.CorruptError.
+// Open validates the footer, the section table and the sections needed for lookups, and checks them
+// against opts.Expect. It returns a *vfs.CorruptError if the file is corrupt or is not the expected
+// segment.
 func Open(src segfile.Source, opts Options) (*Table, error) {
 	file, err := segfile.Open(src)
 	if err != nil {
 		return nil, err
 	}
 	t := &Table{src: src, file: file, cache: opts.Cache, number: opts.Cache.newTable()}
-	t.ahead, _ = src.(segfile.Prefetcher)
+	t.prefetcher, _ = src.(segfile.Prefetcher)
 	for _, s := range []struct {
 		kind  uint32
 		parse func([]byte) error
@@ -66,27 +69,27 @@ func Open(src segfile.Source, opts Options) (*Table, error) {
 		}
 		if err := s.parse(b); err != nil {
 			at, _ := file.SectionAt(s.kind)
-			return nil, t.corrupt(at.Offset, err)
+			return nil, t.corruptError(at.Offset, err)
 		}
 	}
-	if err := t.expect(opts.Expect); err != nil {
-		return nil, t.corrupt(0, err)
+	if err := t.checkExpected(opts.Expect); err != nil {
+		return nil, t.corruptError(0, err)
 	}
 	resident := opts.ResidentBytes
 	if resident == 0 {
 		resident = defaultResidentBytes
 	}
 	if resident > 0 && t.top.bytes <= uint64(resident) {
-		if err := t.keepPartitions(); err != nil {
+		if err := t.loadAllPartitions(); err != nil {
 			return nil, err
 		}
 	}
-	// The root ties the upper part, and the last tile's leaves, to the properties.
-	if t.edge, err = merkle.NewEdge(t.props.Entries, t.nodes()); err != nil {
+	// Checking the root ties the upper tree and the last tile's leaves to the properties.
+	if t.edge, err = merkle.NewEdge(t.props.Entries, t.treeNodes()); err != nil {
 		return nil, err
 	}
 	if root := t.edge.Root(); root != t.props.Root {
-		return nil, t.corrupt(0, fmt.Errorf("root is %s, computed %s", t.props.Root, root))
+		return nil, t.corruptError(0, fmt.Errorf("root is %s, computed %s", t.props.Root, root))
 	}
 	return t, nil
 }
@@ -97,17 +100,17 @@ func (t *Table) parseProperties(b []byte) (err error) {
 	}
 	t.props.Bytes = t.file.Size()
 	if t.file.Salt() != saltOf(t.props.ID) {
-		return fmt.Errorf("file's salt is not that of segment %s", t.props.ID)
+		return fmt.Errorf("file's salt does not match segment %s", t.props.ID)
 	}
 	t.leaves, t.seqs = tileArrays(t.file.MetaOffset(), t.props.Entries)
-	if t.seqs.end() > t.file.BlocksEnd() {
-		return fmt.Errorf("tiles of %d entries end at %d, behind %d", t.props.Entries, t.seqs.end(), t.file.BlocksEnd())
+	if t.seqs.endOffset() > t.file.BlocksEnd() {
+		return fmt.Errorf("tiles of %d entries end at %d, beyond the last block at %d", t.props.Entries, t.seqs.endOffset(), t.file.BlocksEnd())
 	}
 	return nil
 }
 
 func (t *Table) parseTop(b []byte) (err error) {
-	t.top, err = parseTop(b, t.props.Entries, t.props.segments, t.seqs.end(), t.file.BlocksEnd(), t.file.MetaOffset())
+	t.top, err = parseTop(b, t.props.Entries, t.props.segments, t.seqs.endOffset(), t.file.BlocksEnd(), t.file.MetaOffset())
 	return err
 }
 
@@ -115,12 +118,12 @@ func (t *Table) parseUpper(b []byte) error {
 	if uint64(len(b)) != t.props.Entries/merkle.TileWidth*merkle.HashSize {
 		return fmt.Errorf("upper tree of %d bytes for %d entries", len(b), t.props.Entries)
 	}
-	t.upper = merkle.NewUpper(hashes(b))
+	t.upper = merkle.NewUpper(splitHashes(b))
 	return nil
 }
 
-// expect compares what the file says of itself with what the manifest does.
-func (t *Table) expect(want *Info) error {
+// checkExpected compares the file's properties with the manifest's record.
+func (t *Table) checkExpected(want *Info) error {
 	got := &t.props.Info
 	switch {
 	case want == nil:
@@ -140,12 +143,13 @@ func (t *Table) expect(want *Info) error {
 // Info describes the segment.
 func (t *Table) Info() Info { return t.props.Info }
 
-// SegmentEntries is how many OpSegment entries the segment holds; theirs are the ordinals below it.
+// SegmentEntries returns the number of OpSegment entries. They occupy the ordinals below that
+// number.
 func (t *Table) SegmentEntries() uint64 { return t.props.segments }
 
-// Keys is how many distinct keys the segment's puts and deletes have.
+// Keys returns the number of distinct keys among the segment's puts and deletes.
 func (t *Table) Keys() uint64 { return t.props.keys }
 
-func (t *Table) corrupt(offset uint64, reason error) error {
+func (t *Table) corruptError(offset uint64, reason error) error {
 	return &vfs.CorruptError{File: t.file.Name(), Offset: int64(min(offset, math.MaxInt64)), Reason: reason.Error()}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// drawWriterOptions makes blocks small, so that few entries make many blocks and large values.
+// drawWriterOptions draws small sizes, so that few entries produce many blocks and large values.
 func drawWriterOptions(t *rapid.T) WriterOptions {
 	methods := []segfile.Compression{segfile.NoCompression, segfile.S2, segfile.Zstd}
 	return WriterOptions{

@@ -8,38 +8,39 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// The top level of the index says where partitions are, and which one to look into. It is small (some 50 bytes for
-// about 8 MiB of data) and always in memory.
+// The top level of the index locates the partitions and selects the one to search. It is small,
+// about 50 bytes per 8 MiB of data, and is always in memory.
 //
 //	count u32
-//	per partition: end of its data blocks u64 · first ordinal u32 · data blocks u32 · index length u32
-//	             · filter length u32 (0: no filter) · end of its separator u32 (top bit: it has a seq)
+//	per partition: end of its data blocks u64 · first ordinal u32 · data blocks u32
+//	             · index length u32 · filter length u32 (0: no filter)
+//	             · end of its separator u32 (top bit: it has a seq)
 //	separators
 //
-// The blocks of the partitions follow the seq tiles without a gap, of each its index, then its filter; lengths are
-// those of the stored blocks. The separator is that of the partition's first data block; the first partition of keys,
-// and those before it, have empty ones.
+// The partitions' blocks directly follow the seq tiles, each index followed by its filter. Lengths
+// are those of the stored blocks. A partition's separator is that of its first data block. It is
+// empty for the first partition of keys and all earlier ones.
 const (
 	topRecordLen = 28
 
 	maxPartitionBlocks = 1024    // data blocks
-	maxPartitionKeys   = 1 << 16 // distinct keys: what a filter is built over
+	maxPartitionKeys   = 1 << 16 // distinct keys in one filter
 	maxPartitionBytes  = 96 << 10
 )
 
 type partitionRef struct {
 	indexBounds
 	index  segfile.Handle
-	filter segfile.Handle // Length 0: none
+	filter segfile.Handle // Length is 0 if there is no filter
 }
 
 type topIndex struct {
 	parts []partitionRef
-	keyed int // the first partition of puts and deletes; len(parts) when there is none
+	keyed int // first partition of puts and deletes, or len(parts) if there is none
 	bytes uint64
 }
 
-// topBuilder gathers the top level while partitions are closed.
+// A topBuilder accumulates the top level as partitions are closed.
 type topBuilder struct {
 	records    []byte
 	separators []byte
@@ -64,8 +65,9 @@ func (b *topBuilder) finish() []byte {
 	return append(append(dst, b.records...), b.separators...)
 }
 
-// parseTop reads and checks the top level. The partitions' own blocks lie in [at, end), data blocks in [0, dataEnd).
-// Its errors are reasons for a *vfs.CorruptError. It keeps b.
+// parseTop decodes and validates the top level. The index and filter blocks occupy [at, end), and
+// the data blocks [0, dataEnd). The result retains b. The caller wraps errors in a
+// *vfs.CorruptError.
 func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, error) {
 	if len(b) < 4 {
 		return nil, fmt.Errorf("top index of %d bytes", len(b))
@@ -110,7 +112,7 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 			return nil, fmt.Errorf("separator of partition %d has %d bytes", i, next-sepEnd)
 		}
 		if i > t.keyed {
-			if last := t.parts[i-1].separator; !p.separator.after(last.key, last.seq) {
+			if last := t.parts[i-1].separator; !p.separator.isAfter(last.key, last.seq) {
 				return nil, fmt.Errorf("separator of partition %d is out of order", i)
 			}
 			t.parts[i-1].nextSep = p.separator
@@ -130,12 +132,12 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 	return t, nil
 }
 
-// search returns the partition that (key, seq) belongs to. There must be one of keys.
+// search returns the partition for (key, seq). The table must have at least one key.
 func (t *topIndex) search(key []byte, seq uint64) int {
 	lo, hi := t.keyed+1, len(t.parts)
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
-		if t.parts[mid].separator.after(key, seq) {
+		if t.parts[mid].separator.isAfter(key, seq) {
 			hi = mid
 		} else {
 			lo = mid + 1
@@ -144,20 +146,21 @@ func (t *topIndex) search(key []byte, seq uint64) int {
 	return lo - 1
 }
 
-// byOrdinal returns the partition that holds an ordinal, which must be below the number of entries.
+// byOrdinal returns the partition that contains ordinal, which must be less than the number of
+// entries.
 func (t *topIndex) byOrdinal(ordinal uint64) int {
 	return sort.Search(len(t.parts), func(i int) bool { return t.parts[i].first > ordinal }) - 1
 }
 
-// nextSeparator is the separator of the block behind block i of partition p; false when there is none.
+// nextSeparator returns the separator of the block after block i, and reports whether there is one.
 func (p *partition) nextSeparator(i int) (separator, bool) {
 	if i+1 < p.count {
-		return p.separator(i + 1), true
+		return p.separatorAt(i + 1), true
 	}
 	return p.ref.nextSep, len(p.ref.nextSep.key) > 0
 }
 
-// partition is a partition as it is searched. It is immutable.
+// A partition is a loaded index partition and its filter. It is immutable.
 type partition struct {
 	*blockIndex
 	number int
@@ -166,10 +169,10 @@ type partition struct {
 	memory int
 }
 
-// separatorOf is the separator of block i, wherever it is kept.
+// separatorOf returns the separator of block i, taking the first block's from the top level.
 func (p *partition) separatorOf(i int) separator {
 	if i == 0 {
 		return separator{p.ref.separator.key, p.ref.separator.seq}
 	}
-	return p.separator(i)
+	return p.separatorAt(i)
 }

@@ -6,13 +6,13 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// hashes cuts b, which is hashes joined.
-func hashes(b []byte) []merkle.Hash {
-	return appendCut(make([]merkle.Hash, 0, len(b)/merkle.HashSize), b)
+// splitHashes splits b, a concatenation of hashes.
+func splitHashes(b []byte) []merkle.Hash {
+	return appendSplitHashes(make([]merkle.Hash, 0, len(b)/merkle.HashSize), b)
 }
 
-// appendCut appends what hashes returns.
-func appendCut(dst []merkle.Hash, b []byte) []merkle.Hash {
+// appendSplitHashes appends the hashes concatenated in b to dst.
+func appendSplitHashes(dst []merkle.Hash, b []byte) []merkle.Hash {
 	for ; len(b) >= merkle.HashSize; b = b[merkle.HashSize:] {
 		dst = append(dst, merkle.Hash(b))
 	}
@@ -26,16 +26,16 @@ func appendHashes(dst []byte, hashes []merkle.Hash) []byte {
 	return dst
 }
 
-// nodes gives the nodes of the segment tree, for one proof.
-func (t *Table) nodes() merkle.NodeFunc { return t.upper.NodesBy(treeTiles{t}, t.props.Entries) }
+// treeNodes returns a source of segment tree nodes for one proof.
+func (t *Table) treeNodes() merkle.NodeFunc { return t.upper.NodesBy(treeTiles{t}, t.props.Entries) }
 
-// treeTiles gives proofs the leaf tiles of a table, whose inner nodes are kept in the cache.
+// treeTiles supplies a table's leaf tiles to proofs and caches their inner nodes.
 type treeTiles struct{ t *Table }
 
 // Inner implements merkle.TileReader.
 func (r treeTiles) Inner(tile uint64) (*merkle.Inner, []merkle.Hash, error) {
-	t, at := r.t, r.t.leaves.handle(tile).Offset
-	key := cacheKey{t.number, at + 1} // inside the tile, where no other block begins
+	t, at := r.t, r.t.leaves.tileHandle(tile).Offset
+	key := cacheKey{t.number, at + 1} // an offset inside the tile, so it cannot collide with a block's key
 	if c, ok := t.cache.get(key); ok {
 		return c.inner, nil, nil
 	}
@@ -43,14 +43,14 @@ func (r treeTiles) Inner(tile uint64) (*merkle.Inner, []merkle.Hash, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	leaves := hashes(b)
+	leaves := splitHashes(b)
 	in := merkle.InnerOf(leaves)
 	if tile < t.upper.Tiles() {
 		if got, want := in.Root(), t.upper.Level8()[tile]; got != want {
-			return nil, nil, t.corrupt(at, fmt.Errorf("leaf tile %d gives %s, and the tree above it has %s", tile, got, want))
+			return nil, nil, t.corruptError(at, fmt.Errorf("leaf tile %d hashes to %s, but the upper tree has %s", tile, got, want))
 		}
 	}
-	t.cache.put(key, cached{inner: in})
+	t.cache.put(key, cacheValue{inner: in})
 	return in, leaves, nil
 }
 
@@ -61,7 +61,7 @@ func (r treeTiles) Leaves(first uint64, n int) ([]merkle.Hash, error) {
 		return nil, err
 	}
 	from := first % merkle.TileWidth * merkle.HashSize
-	return hashes(b[from : from+uint64(n)*merkle.HashSize]), nil
+	return splitHashes(b[from : from+uint64(n)*merkle.HashSize]), nil
 }
 
 // Leaf returns the leaf hash at an ordinal.
@@ -72,7 +72,7 @@ func (t *Table) Leaf(ordinal uint64) (merkle.Hash, error) {
 	return new(leafReader).read(t, ordinal, true)
 }
 
-// leafReader reads leaf hashes and holds the last tile, for walks that mostly go on in it.
+// A leafReader reads leaf hashes, keeping the last tile to speed up sequential access.
 type leafReader struct {
 	tile []byte
 	at   uint64
@@ -89,7 +89,8 @@ func (r *leafReader) read(t *Table, ordinal uint64, fill bool) (merkle.Hash, err
 	return merkle.Hash(r.tile[ordinal%merkle.TileWidth*merkle.HashSize:][:merkle.HashSize]), nil
 }
 
-// Leaves fills dst with the leaf hashes of the seqs first, first+1, …, all of which must be the segment's.
+// Leaves fills dst with the leaf hashes of consecutive seqs starting at first, all of which must be
+// in the segment.
 func (t *Table) Leaves(first uint64, dst []merkle.Hash) error {
 	var leaves leafReader
 	var ordinals ordinalReader
@@ -105,15 +106,17 @@ func (t *Table) Leaves(first uint64, dst []merkle.Hash) error {
 	return nil
 }
 
-// Inclusion proves the entry at ordinal under Info.Root (RFC 6962 §2.1.1), leaf to root.
+// Inclusion returns the inclusion proof for the entry at ordinal under Info.Root, ordered from leaf
+// to root (RFC 6962 §2.1.1).
 func (t *Table) Inclusion(ordinal uint64) ([]merkle.Hash, error) {
 	if err := t.checkOrdinal(ordinal); err != nil {
 		return nil, err
 	}
-	return t.edge.InclusionProof(ordinal, t.nodes())
+	return t.edge.InclusionProof(ordinal, t.treeNodes())
 }
 
-// LedgerNodes returns what Writer.SetLedgerNodes was given. They are read from the source, not held in memory.
+// LedgerNodes returns the nodes that were passed to Writer.SetLedgerNodes. It reads them from the
+// source on each call.
 func (t *Table) LedgerNodes() ([]merkle.Hash, error) {
 	b, err := t.file.Section(sectionLedgerNodes)
 	if err != nil {
@@ -121,14 +124,14 @@ func (t *Table) LedgerNodes() ([]merkle.Hash, error) {
 	}
 	if len(b)%merkle.HashSize != 0 {
 		at, _ := t.file.SectionAt(sectionLedgerNodes)
-		return nil, t.corrupt(at.Offset, fmt.Errorf("ledger nodes of %d bytes", len(b)))
+		return nil, t.corruptError(at.Offset, fmt.Errorf("ledger nodes of %d bytes", len(b)))
 	}
-	return hashes(b), nil
+	return splitHashes(b), nil
 }
 
 func (t *Table) checkOrdinal(ordinal uint64) error {
 	if ordinal >= t.props.Entries {
-		return fmt.Errorf("sstable: ordinal %d of segment %s, which has %d entries", ordinal, t.props.ID, t.props.Entries)
+		return fmt.Errorf("sstable: ordinal %d is out of range for segment %s, which has %d entries", ordinal, t.props.ID, t.props.Entries)
 	}
 	return nil
 }

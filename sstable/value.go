@@ -8,25 +8,25 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// Value is a handle on one value, read by range. It reads from the table's source: the table must stay open while a
-// call is under way. It is safe for concurrent use.
+// A Value provides random access to one value. It reads from the table's source, which must stay
+// open during each call. It is safe for concurrent use.
 //
-// It holds one piece of a large value (segfile.PieceBytes), and passes the block cache by.
+// It buffers one piece of a large value (segfile.PieceBytes) and bypasses the block cache.
 type Value struct {
 	size  uint64
 	hash  merkle.Hash
-	small []byte       // of a small value
-	run   *segfile.Run // of a large one
+	small []byte       // set for a small value
+	run   *segfile.Run // set for a large value
 
 	mu    sync.Mutex
-	piece []byte // the one read last. Guarded by mu.
-	at    int    // which one. Guarded by mu.
+	piece []byte // last piece read; guarded by mu
+	at    int    // index of that piece; guarded by mu
 }
 
-// OpenValue returns a handle on the value of the entry with this seq, which must be the segment's. It reads the entry's
-// block and where the value lies, not the value.
+// OpenValue returns a handle for the value of the entry with the given seq, which must be in the
+// segment. It reads the entry's block and the value's directory, but not the value.
 func (t *Table) OpenValue(seq uint64) (*Value, error) {
-	b, i, err := t.locate(seq, true)
+	b, i, err := t.locateSeq(seq, true)
 	if err != nil {
 		return nil, err
 	}
@@ -36,23 +36,23 @@ func (t *Table) OpenValue(seq uint64) (*Value, error) {
 func (t *Table) openValue(b *dataBlock, i int) (*Value, error) {
 	v := &Value{size: b.valueSize(i), hash: b.valueHash(i)}
 	if !b.isLarge(i) {
-		v.small = b.stored(i)
+		v.small = b.storedValue(i)
 		return v, nil
 	}
-	large := b.large(i)
+	large := b.largeRef(i)
 	var err error
 	v.run, err = t.file.OpenRun(large.at, large.size)
 	return v, err
 }
 
-// Size is the value's length in bytes.
+// Size returns the value's length in bytes.
 func (v *Value) Size() uint64 { return v.size }
 
-// Hash is the value's SHA-256.
+// Hash returns the value's SHA-256.
 func (v *Value) Hash() merkle.Hash { return v.hash }
 
-// ReadAt follows io.ReaderAt. It reads the pieces that p touches; what it returns was verified against their checksums.
-// Damage is a *vfs.CorruptError.
+// ReadAt implements io.ReaderAt. It reads and verifies the pieces that overlap p, and reports
+// corruption as a *vfs.CorruptError.
 func (v *Value) ReadAt(p []byte, off int64) (int, error) {
 	if off < 0 || uint64(off) >= v.size {
 		return 0, io.EOF

@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// noise is n bytes that no compression shrinks.
+// noise returns n incompressible bytes.
 func noise(n int) []byte {
 	b := make([]byte, n)
 	rng := rand.NewChaCha8([32]byte{1})
@@ -20,7 +20,7 @@ func noise(n int) []byte {
 	return b
 }
 
-// TestValueReadAt reads ranges of small and large values beside a bytes.Reader.
+// TestValueReadAt compares range reads of small and large values with a bytes.Reader.
 func TestValueReadAt(t *testing.T) {
 	const piece = segfile.PieceBytes
 	values := [][]byte{nil, []byte("small"), noise(40 << 10), noise(piece), noise(piece + 1),
@@ -58,7 +58,8 @@ func TestValueReadAt(t *testing.T) {
 	}
 }
 
-// TestValueReadsOnlyItsPieces damages one piece: ranges beside it are not harmed, and cost no read of it.
+// TestValueReadsOnlyItsPieces corrupts one piece and checks that other ranges neither read it nor
+// fail.
 func TestValueReadsOnlyItsPieces(t *testing.T) {
 	value := noise(4 * segfile.PieceBytes)
 	m := newModel(0, []Entry{put("v", value)})
@@ -95,8 +96,8 @@ func TestValueReadsOnlyItsPieces(t *testing.T) {
 	}
 }
 
-// TestMergeCopiesValues builds a segment anew from its own walk, as a merge does.
-func TestMergeCopiesValues(t *testing.T) {
+// TestCompactionCopiesValues rebuilds a segment from a scan of it, as compaction does.
+func TestCompactionCopiesValues(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m, table := drawTable(rt, t)
 		var out bytes.Buffer
@@ -133,8 +134,8 @@ func TestMergeCopiesValues(t *testing.T) {
 	})
 }
 
-// TestMergeHoldsOnePiece copies a value much larger than what it may allocate.
-func TestMergeHoldsOnePiece(t *testing.T) {
+// TestCompactionBuffersOnePiece copies a value that is much larger than the allowed allocation.
+func TestCompactionBuffersOnePiece(t *testing.T) {
 	m := newModel(0, []Entry{put("v", noise(16<<20)), put("w", nil)})
 	file, _ := m.build(t, WriterOptions{})
 	table := open(t, file, Options{})
@@ -162,8 +163,8 @@ func TestMergeHoldsOnePiece(t *testing.T) {
 	}
 }
 
-// TestMergeMeetsDamage stops a copy at the damaged piece, and the writer with it.
-func TestMergeMeetsDamage(t *testing.T) {
+// TestCompactionStopsAtCorruption checks that a corrupt piece fails the copy and the writer.
+func TestCompactionStopsAtCorruption(t *testing.T) {
 	m := newModel(0, []Entry{put("v", noise(3*segfile.PieceBytes))})
 	file, _ := m.build(t, WriterOptions{})
 	file[segfile.PieceBytes+100] ^= 1
@@ -180,7 +181,7 @@ func TestMergeMeetsDamage(t *testing.T) {
 	}
 }
 
-// TestDeclaredSizeAllocatesNothing: a reference of a few bytes to 64 MiB.
+// TestDeclaredSizeAllocatesNothing uses a tiny reference that claims a 64 MiB value.
 func TestDeclaredSizeAllocatesNothing(t *testing.T) {
 	m := newModel(0, []Entry{put("v", noise(200))})
 	var file bytes.Buffer
@@ -197,7 +198,7 @@ func TestDeclaredSizeAllocatesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	table := open(t, file.Bytes(), Options{})
-	bounded(t, file.Len(), func() {
+	checkAllocBound(t, file.Len(), func() {
 		if _, _, err := table.Get([]byte("v"), 0, GetOptions{}); !isCorrupt(err) {
 			t.Errorf("Get: %v", err)
 		}

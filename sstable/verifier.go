@@ -10,92 +10,93 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// verifier walks one piece of a table in segment order. It is for one goroutine, and for one piece after the other.
+// A verifier checks one piece of a table in segment order. It can be reused for further pieces, but
+// is not safe for concurrent use.
 type verifier struct {
-	of     *Verification
-	t      *Table
-	leaf   func(*Entry) merkle.Hash
-	ahead  readAhead
-	leaves []byte // as computed, of the tile being gathered, or as much of it as is in the piece
-	// offset is behind the last block seen.
+	verification *Verification
+	t            *Table
+	leaf         func(*Entry) merkle.Hash
+	ahead        readAhead
+	leaves       []byte // computed leaves of the current tile that belong to this piece
+	// offset is the end of the last block checked.
 	offset, ordinal uint64
-	lastKey         []byte // a copy: what follows is used again
+	lastKey         []byte // a copy, because the buffers below are reused
 	sums            pieceSums
 	edge            pieceEdge
 
-	own      dataBlock // the block that is looked at
-	e        Entry     // of it
+	own      dataBlock // current block
+	e        Entry     // current entry
 	keyArena keyArena
-	tile     []byte // that was read last
+	tile     []byte // last tile read
 	hashes   []merkle.Hash
 	hasher   merkle.Hasher
 }
 
-func (w *verifier) begin(v *Verification, p *partition, leaf func(*Entry) merkle.Hash) {
-	w.of, w.leaf, w.ahead = v, leaf, readAhead{}
+func (w *verifier) startPiece(v *Verification, p *partition, leaf func(*Entry) merkle.Hash) {
+	w.verification, w.leaf, w.ahead = v, leaf, readAhead{}
 	w.offset, w.ordinal = p.ref.dataAt, p.ref.first
 	w.leaves, w.lastKey, w.sums, w.edge = w.leaves[:0], w.lastKey[:0], pieceSums{}, pieceEdge{}
 }
 
-// block checks a data block, and the values that belong to it, which stand before it.
-func (w *verifier) block(at blockAt) error {
+// verifyBlock checks a data block and its large values, which are stored before it.
+func (w *verifier) verifyBlock(at blockRef) error {
 	t, h := w.t, at.handle()
-	b, err := t.blockInto(at, &w.own) // it has no cache
+	b, err := t.readBlockInto(at, &w.own) // the table has no cache
 	if err != nil {
 		return err
 	}
 	w.sums.blocks++
 	for i := range b.count {
 		if b.isLarge(i) {
-			large := b.large(i).at
+			large := b.largeRef(i).at
 			if large.Offset != w.offset || large.Length > h.Offset-w.offset {
-				return t.corrupt(h.Offset, fmt.Errorf("value of entry %d is at %d, not at %d", b.seq(i), large.Offset, w.offset))
+				return t.corruptError(h.Offset, fmt.Errorf("value of entry %d is at %d, not at %d", b.seq(i), large.Offset, w.offset))
 			}
 			w.offset += large.Length
 		}
 		e := &w.e
-		if err := t.entry(e, b, i, true, &w.keyArena); err != nil {
+		if err := t.fillEntry(e, b, i, true, &w.keyArena); err != nil {
 			return err
 		}
 		if !b.isLarge(i) {
-			e.Value = b.stored(i)
+			e.Value = b.storedValue(i)
 		}
-		if e.ValueHash, err = w.value(b, i); err != nil {
+		if e.ValueHash, err = w.hashValue(b, i); err != nil {
 			return err
 		}
-		if err := w.entry(e, at.p, h.Offset); err != nil {
+		if err := w.verifyEntry(e, at.p, h.Offset); err != nil {
 			return err
 		}
 	}
 	if w.offset != h.Offset {
-		return t.corrupt(w.offset, fmt.Errorf("%d bytes that belong to no block", h.Offset-w.offset))
+		return t.corruptError(w.offset, fmt.Errorf("%d bytes that belong to no block", h.Offset-w.offset))
 	}
 	w.offset += h.Length
 	return nil
 }
 
-// entry checks one entry of the block at an offset. That entries are in order is known of each block, and of the blocks by
-// their separators.
-func (w *verifier) entry(e *Entry, p *partition, block uint64) error {
+// verifyEntry checks one entry of the block at the given offset. Order has already been checked,
+// within blocks by decode and between blocks by their separators.
+func (w *verifier) verifyEntry(e *Entry, p *partition, block uint64) error {
 	t := w.t
 	leaf := w.leaf(e)
 	w.leaves = append(w.leaves, leaf[:]...)
-	w.sums.seqs += pairSum(w.of.seed, e.Seq, w.ordinal)
+	w.sums.seqs += pairSum(w.verification.seed, e.Seq, w.ordinal)
 	w.ordinal++
 	if w.ordinal%merkle.TileWidth == 0 {
-		if err := w.leafTile(); err != nil {
+		if err := w.verifyLeafTile(); err != nil {
 			return err
 		}
 	}
 	if e.Seq == t.props.FirstSeq && e.Time != t.props.FirstTime || e.Seq == t.props.LastSeq && e.Time != t.props.LastTime {
-		return t.corrupt(block, fmt.Errorf("time %d of entry %d is not the segment's", e.Time, e.Seq))
+		return t.corruptError(block, fmt.Errorf("time %d of entry %d does not match the segment's properties", e.Time, e.Seq))
 	}
 	if e.Op != tlog.OpSegment {
 		if !p.filter.mayContain(HashKey(e.Key)) {
-			return t.corrupt(block, fmt.Errorf("filter denies the key of entry %d", e.Seq))
+			return t.corruptError(block, fmt.Errorf("the key of entry %d is missing from the filter", e.Seq))
 		}
 		if w.sums.keys == 0 {
-			w.edge.first = maphash.Bytes(w.of.seed, e.Key)
+			w.edge.first = maphash.Bytes(w.verification.seed, e.Key)
 		}
 		if w.sums.keys == 0 || !bytes.Equal(e.Key, w.lastKey) {
 			w.sums.keys++
@@ -107,9 +108,9 @@ func (w *verifier) entry(e *Entry, p *partition, block uint64) error {
 	return nil
 }
 
-// leafTile compares the leaves gathered with those in the file's tile. A tile that goes over the edge of a piece is compared in two
-// parts, and hashed with the last one.
-func (w *verifier) leafTile() error {
+// verifyLeafTile compares the computed leaves with the stored tile. A tile that spans two pieces is
+// compared in two parts and hashed with the second.
+func (w *verifier) verifyLeafTile() error {
 	if len(w.leaves) == 0 {
 		return nil
 	}
@@ -121,26 +122,26 @@ func (w *verifier) leafTile() error {
 	w.tile = b
 	end := int(w.ordinal-i*merkle.TileWidth) * merkle.HashSize
 	if !bytes.Equal(b[end-len(w.leaves):end], w.leaves) {
-		return t.corrupt(t.leaves.handle(i).Offset, fmt.Errorf("leaf tile %d is not that of the entries", i))
+		return t.corruptError(t.leaves.tileHandle(i).Offset, fmt.Errorf("leaf tile %d does not match the entries", i))
 	}
 	w.leaves = w.leaves[:0]
-	if end < leafTileBytes || w.of.OwnTree {
+	if end < leafTileBytes || w.verification.OwnTree {
 		return nil
 	}
-	w.hashes = appendCut(w.hashes[:0], b)
+	w.hashes = appendSplitHashes(w.hashes[:0], b)
 	if got, want := w.hasher.Root(w.hashes), t.upper.Level8()[i]; got != want {
 		at, _ := t.file.SectionAt(sectionUpper)
-		return t.corrupt(at.Offset+i*merkle.HashSize, fmt.Errorf("node %d of level 8 is %s, computed %s", i, want, got))
+		return t.corruptError(at.Offset+i*merkle.HashSize, fmt.Errorf("node %d of level 8 is %s, computed %s", i, want, got))
 	}
 	return nil
 }
 
-// value reads a value, a large one by pieces, and returns its hash.
-func (w *verifier) value(b *dataBlock, i int) (sum merkle.Hash, err error) {
+// hashValue returns the hash of a value, reading a large one piece by piece.
+func (w *verifier) hashValue(b *dataBlock, i int) (sum merkle.Hash, err error) {
 	if !b.isLarge(i) {
-		return w.hasher.Sum(b.stored(i)), nil
+		return w.hasher.Sum(b.storedValue(i)), nil
 	}
-	large := b.large(i)
+	large := b.largeRef(i)
 	run, err := w.t.file.OpenRun(large.at, large.size)
 	if err != nil {
 		return sum, err
@@ -153,7 +154,7 @@ func (w *verifier) value(b *dataBlock, i int) (sum merkle.Hash, err error) {
 		digest.Write(piece)
 	}
 	if digest.Sum(sum[:0]); sum != large.hash {
-		return sum, w.t.corrupt(large.at.Offset, fmt.Errorf("value of entry %d hashes to %s, not to %s", b.seq(i), sum,
+		return sum, w.t.corruptError(large.at.Offset, fmt.Errorf("value of entry %d hashes to %s, not to %s", b.seq(i), sum,
 			large.hash))
 	}
 	return sum, nil

@@ -9,10 +9,12 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// Verify reads the whole segment from its source again: every byte is checked against its checksum, order and
-// coverage of seqs and keys against index, filter and seq index, every leaf is computed again by leaf, and the root
-// from them. The first difference is a *vfs.CorruptError. leaf gets entries with ValueHash, and with their values but for
-// large ones, and must not keep them, nor anything of them; nil stands for the canonical record's leaf hash.
+// Verify rereads and verifies the whole segment. It checks every checksum, checks the order and
+// coverage of seqs and keys against the index, filters and seq index, and recomputes every leaf and
+// the root. It returns a *vfs.CorruptError for the first mismatch.
+//
+// leaf computes an entry's leaf hash; nil selects the canonical record hash. Its argument has
+// ValueHash, and has Value unless the value is large. leaf must not retain the entry or its slices.
 func (t *Table) Verify(ctx context.Context, leaf func(*Entry) merkle.Hash) error {
 	v, err := t.Verification()
 	if err != nil {
@@ -26,44 +28,47 @@ func (t *Table) Verify(ctx context.Context, leaf func(*Entry) merkle.Hash) error
 	return v.Finish(ctx)
 }
 
-// Verification is Verify in pieces, for those who verify with several goroutines. Each piece is to be read once, in any order
-// and at the same time as others, then Finish is called. Its memory does not grow with the segment.
+// A Verification is a Verify that is split into pieces, so that it can run on several goroutines.
+// Verify each piece once, in any order or concurrently, and then call Finish. Its memory use does
+// not grow with the segment.
 type Verification struct {
-	// OwnTree says that the caller computes the root from the leaves, and compares it with Info.Root: no node is hashed here.
+	// OwnTree indicates that the caller computes the root from the leaves and compares it with
+	// Info.Root, so the Verification hashes no inner nodes.
 	OwnTree bool
 
-	t *Table // opened afresh and without a cache, so nothing is trusted that was read before
-	// The seq index is in another order than the entries. Both are maps from seqs to ordinals, so they are compared as
-	// sets: each has the sum of a hash over its pairs, under a seed of this run. Two sets that differ have the same sum
-	// with probability 2^-64.
+	t *Table // reopened without a cache, so that no earlier read is trusted
+	// The seq index and the entries both map seqs to ordinals, but in different orders. They are
+	// compared as sets, by summing a hash of each pair under a random seed. Different sets have
+	// equal sums with probability 2^-64.
 	seed maphash.Seed
-	idle sync.Pool // of *verifier, whose memory is used again
+	idle sync.Pool // reusable *verifier values
 
 	mu    sync.Mutex
-	sums  pieceSums   // of all pieces that were read. Guarded by mu.
-	edges []pieceEdge // by piece. Guarded by mu.
+	sums  pieceSums   // totals of the pieces verified so far; guarded by mu
+	edges []pieceEdge // indexed by piece; guarded by mu
 }
 
-// pieceSums are what a piece adds to the figures of the whole segment.
+// pieceSums holds a piece's contribution to the segment's totals.
 type pieceSums struct {
 	keys, blocks, keyBytes, valueBytes uint64
 	seqs                               uint64
 }
 
-// pieceEdge has the hashes of the first and the last key of a piece: a key whose versions go over an edge counts once.
+// A pieceEdge holds the hashes of a piece's first and last keys, so that a key spanning two pieces
+// is counted once.
 type pieceEdge struct{ first, last uint64 }
 
-// Verification begins one.
+// Verification starts a new Verification of the table.
 func (t *Table) Verification() (*Verification, error) {
-	fresh, err := t.reopened()
+	fresh, err := t.reopenUncached()
 	if err != nil {
 		return nil, err
 	}
 	return &Verification{t: fresh, seed: maphash.MakeSeed(), edges: make([]pieceEdge, len(fresh.top.parts))}, nil
 }
 
-// reopened is the table opened afresh and without a cache, which trusts nothing that was read before.
-func (t *Table) reopened() (*Table, error) {
+// reopenUncached reopens the table without a cache, so that no earlier read is trusted.
+func (t *Table) reopenUncached() (*Table, error) {
 	info := t.props.Info
 	fresh, err := Open(t.src, Options{Expect: &info, ResidentBytes: -1})
 	if err != nil {
@@ -73,16 +78,17 @@ func (t *Table) reopened() (*Table, error) {
 	return fresh, err
 }
 
-// Pieces is how many there are: one for some 8 MiB, in segment order.
+// Pieces returns the number of pieces. Each covers about 8 MiB, in segment order.
 func (v *Verification) Pieces() int { return len(v.t.top.parts) }
 
-// Ordinals is the range of the entries of a piece.
+// Ordinals returns the ordinals [first, end) of a piece.
 func (v *Verification) Ordinals(piece int) (first, end uint64) {
 	p := &v.t.top.parts[piece]
 	return p.first, p.end
 }
 
-// Piece verifies the entries of a piece, and what belongs to them. leaf is as in Verify, and called in segment order.
+// Piece verifies the entries of piece n and their metadata. leaf is as in Verify and is called in
+// segment order.
 func (v *Verification) Piece(ctx context.Context, n int, leaf func(*Entry) merkle.Hash) error {
 	if leaf == nil {
 		leaf = func(e *Entry) merkle.Hash { return e.LeafHash() }
@@ -93,23 +99,23 @@ func (v *Verification) Piece(ctx context.Context, n int, leaf func(*Entry) merkl
 	}
 	w, _ := v.idle.Get().(*verifier)
 	if w == nil {
-		w = &verifier{t: v.t, keyArena: keyArena{again: true}}
+		w = &verifier{t: v.t, keyArena: keyArena{reuse: true}}
 	}
 	defer v.idle.Put(w)
-	w.begin(v, p, leaf)
+	w.startPiece(v, p, leaf)
 	for i := range p.count {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		w.ahead.moving(v.t, blockAt{p, i})
-		if err := w.block(blockAt{p, i}); err != nil {
+		w.ahead.beforeRead(v.t, blockRef{p, i})
+		if err := w.verifyBlock(blockRef{p, i}); err != nil {
 			return err
 		}
 	}
 	if w.offset != p.ref.dataEnd {
-		return v.t.corrupt(w.offset, fmt.Errorf("%d bytes that belong to no block", p.ref.dataEnd-w.offset))
+		return v.t.corruptError(w.offset, fmt.Errorf("%d bytes that belong to no block", p.ref.dataEnd-w.offset))
 	}
-	if err := w.leafTile(); err != nil {
+	if err := w.verifyLeafTile(); err != nil {
 		return err
 	}
 	w.edge.last = maphash.Bytes(v.seed, w.lastKey)
@@ -125,8 +131,9 @@ func (s *pieceSums) add(o *pieceSums) {
 	s.keyBytes, s.valueBytes = s.keyBytes+o.keyBytes, s.valueBytes+o.valueBytes
 }
 
-// Finish compares what the pieces came to with the meta tail. Seqs are all there then: as many pairs of seq and ordinal as there
-// are entries, with all ordinals, are those of the seq index, which has all seqs.
+// Finish compares the totals of all pieces with the meta tail. This also proves that every seq is
+// present: the entries' (seq, ordinal) pairs cover all ordinals and equal those of the seq index,
+// which covers all seqs.
 func (v *Verification) Finish(ctx context.Context) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -138,18 +145,18 @@ func (v *Verification) Finish(ctx context.Context) error {
 	}
 	if s.keys != t.props.keys || s.blocks != t.props.blocks || s.keyBytes != t.props.keyBytes || s.valueBytes != t.props.valueBytes {
 		at, _ := t.file.SectionAt(sectionProperties)
-		return t.corrupt(at.Offset, fmt.Errorf("segment has %d keys in %d blocks, %d bytes of keys, %d of values; "+
-			"its properties say %d, %d, %d, %d", s.keys, s.blocks, s.keyBytes, s.valueBytes, t.props.keys, t.props.blocks,
+		return t.corruptError(at.Offset, fmt.Errorf("segment has %d keys in %d blocks, %d key bytes and %d value bytes, but its properties "+
+			"record %d, %d, %d and %d", s.keys, s.blocks, s.keyBytes, s.valueBytes, t.props.keys, t.props.blocks,
 			t.props.keyBytes, t.props.valueBytes))
 	}
-	// Open has computed the root from the upper part and the last tile.
+	// Open has verified the root against the upper tree and the last tile.
 	return v.compareSeqs(ctx)
 }
 
 // compareSeqs compares the seq index with the entries.
 func (v *Verification) compareSeqs(ctx context.Context) error {
 	t, sum, tile := v.t, uint64(0), []byte(nil)
-	for i := range t.seqs.tiles() {
+	for i := range t.seqs.tileCount() {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -158,11 +165,11 @@ func (v *Verification) compareSeqs(ctx context.Context) error {
 			return err
 		}
 		for k := range uint64(len(tile)) / t.seqs.itemBytes {
-			sum += pairSum(v.seed, t.props.FirstSeq+i*seqTileWidth+k, t.seqs.item(tile, k))
+			sum += pairSum(v.seed, t.props.FirstSeq+i*seqTileWidth+k, t.seqs.itemAt(tile, k))
 		}
 	}
 	if v.sums.seqs != sum {
-		return t.corrupt(t.seqs.base, fmt.Errorf("the seq index is not that of the entries"))
+		return t.corruptError(t.seqs.base, fmt.Errorf("the seq index does not match the entries"))
 	}
 	return nil
 }

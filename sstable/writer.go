@@ -11,27 +11,28 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// WriterOptions tune a Writer. The zero value is the documented default. None of them changes the root.
+// WriterOptions configures a Writer. Zero fields take their defaults. No option affects the root.
 type WriterOptions struct {
 	Compression     segfile.Compression
-	BlockBytes      int // data bytes gathered before a block is closed; default DefaultBlockBytes, more than MaxBlockBytes is that
-	LargeValueBytes int // values longer than this get blocks of their own; default 32 KiB, at most 128 KiB
-	BufferBytes     int // gathered before the output is written; default 256 KiB
-	// PartitionBlocks is how many data blocks share a partition of the index; default and at most 1024.
+	BlockBytes      int // target block size; default DefaultBlockBytes, capped at MaxBlockBytes
+	LargeValueBytes int // longer values are stored in separate blocks; default 32 KiB, at most 128 KiB
+	BufferBytes     int // output buffer size; default 256 KiB
+	// PartitionBlocks is the number of data blocks per index partition. The default and maximum is 1024.
 	PartitionBlocks int
-	// Scratch takes what the meta tail will say until Finish: about 38 bytes an entry, from offset 0 on. It is read and
-	// written at any place, never synced, and worth nothing afterwards. The caller makes it, empty, and removes it.
-	// Without one it is held in memory, and a segment may have [MaxEntriesInMemory].
+	// Scratch holds the contents of the meta tail until Finish, about 38 bytes per entry starting
+	// at offset 0. It is accessed randomly, is never synced, and can be discarded afterward. The
+	// caller creates it empty and removes it. If it is nil, the data is kept in memory and the
+	// segment is limited to [MaxEntriesInMemory].
 	Scratch Scratch
 }
 
-// Scratch is a temporary file for one Writer. A vfs.File is one.
+// Scratch is a temporary file for one Writer. vfs.File implements it.
 type Scratch interface {
 	io.ReaderAt
 	io.WriterAt
 }
 
-// MaxEntriesInMemory bounds a segment whose Writer has no Scratch.
+// MaxEntriesInMemory is the maximum number of entries for a Writer without a Scratch.
 const MaxEntriesInMemory = 4 << 20
 
 func (o *WriterOptions) partitionBlocks() int {
@@ -42,19 +43,21 @@ func (o *WriterOptions) partitionBlocks() int {
 }
 
 const (
-	// DefaultBlockBytes is small because a point read that finds no block cached pays for a whole one: it takes 0.6 of the
-	// time that it takes with 16 KiB, for 2 to 5 % more bytes (BenchmarkBlockBytes).
+	// DefaultBlockBytes is small because an uncached point read decodes a whole block. Compared
+	// with 16 KiB blocks, such a read takes 0.6 times as long, and the file is 2 to 5% larger (see
+	// BenchmarkBlockBytes).
 	DefaultBlockBytes = 8 << 10
-	// MaxBlockBytes leaves room for the entry that ends a block, whatever it is.
+	// MaxBlockBytes is the largest target size. It leaves space for any final entry.
 	MaxBlockBytes = 64 << 10
 
 	defaultLargeValueBytes = 32 << 10
-	maxLargeValueBytes     = 128 << 10 // with MaxBlockBytes, a longest key and the columns it stays below segfile.MaxBlockBytes
+	// plus MaxBlockBytes, the longest key and the columns, this stays below segfile.MaxBlockBytes
+	maxLargeValueBytes = 128 << 10
 )
 
-// Writer builds one segment from entries that come in segment order. It is for one goroutine. After an error it is
-// of no further use and repeats that error. What grows with the entries is in its Scratch: it holds itself a fifth of a
-// byte an entry, and the partition of the index that is being gathered.
+// A Writer builds one segment from entries in segment order. It is not safe for concurrent use.
+// After an error, all calls return that error. It keeps the current index partition and a fifth of
+// a byte per entry in memory, and everything else in its Scratch.
 type Writer struct {
 	out   *segfile.Writer
 	opts  WriterOptions
@@ -62,13 +65,13 @@ type Writer struct {
 
 	block      blockBuilder
 	blockFirst uint64    // ordinal of the block's first entry
-	blockSep   separator // of the block being gathered
+	blockSep   separator // separator of the current block
 	scratch    []byte
 
-	index     indexBuilder // of the partition being gathered
+	index     indexBuilder // index of the current partition
 	filter    filterBuilder
 	partFirst uint64    // ordinal of the partition's first entry
-	partSep   separator // of the partition being gathered
+	partSep   separator // separator of the current partition
 	top       topBuilder
 
 	lastOp  tlog.Op
@@ -81,15 +84,15 @@ type Writer struct {
 	err         error
 }
 
-// NewWriter begins a segment that will cover exactly the seqs [first, last]. It appends to out and never seeks; the
-// caller syncs the file and makes its name durable after Finish.
+// NewWriter starts a segment that covers exactly the seqs [first, last]. It writes to out
+// sequentially. After Finish, the caller syncs the file and its directory.
 func NewWriter(out io.Writer, first, last uint64, opts WriterOptions) (*Writer, error) {
 	if first > last || last-first >= MaxEntries {
-		return nil, fmt.Errorf("sstable: a segment of the seqs %d to %d; 1 to %d of them fit", first, last, uint64(MaxEntries))
+		return nil, fmt.Errorf("sstable: invalid seq range %d to %d: a segment holds 1 to %d entries", first, last, uint64(MaxEntries))
 	}
 	entries := last - first + 1
 	if opts.Scratch == nil && entries > MaxEntriesInMemory {
-		return nil, fmt.Errorf("sstable: a segment of %d entries without a scratch file; %d at most", entries,
+		return nil, fmt.Errorf("sstable: a segment of %d entries needs a scratch file; the limit without one is %d", entries,
 			MaxEntriesInMemory)
 	}
 	if opts.BlockBytes <= 0 {
@@ -108,8 +111,9 @@ func NewWriter(out io.Writer, first, last uint64, opts WriterOptions) (*Writer, 
 	return w, err
 }
 
-// Add appends the next entry. Entries come in segment order: OpSegment entries by seq ascending, then all others by
-// key ascending (bytewise), within a key by seq descending. Leaf and ValueHash must be set. Nothing of e is kept.
+// Add appends an entry. Entries must be added in segment order: OpSegment entries by ascending seq,
+// then all others by ascending key (bytewise) and descending seq. Leaf and ValueHash must be set.
+// Add does not retain e.
 func (w *Writer) Add(e *Entry) error {
 	if w.err == nil {
 		w.err = w.add(e, nil)
@@ -117,9 +121,9 @@ func (w *Writer) Add(e *Entry) error {
 	return w.err
 }
 
-// AddFrom is Add for the entry that it stands on, whose leaf must be there. It is what merges use: with
-// ScanOptions.LeaveLarge a large value is copied piece by piece, as it is stored. Of a small one whose hash the source
-// does not store, none is needed.
+// AddFrom adds the iterator's current entry, whose Leaf must be set. Compaction uses it: with
+// ScanOptions.LeaveLarge, a large value is copied piece by piece without decompression. A small
+// value's hash need not be set.
 func (w *Writer) AddFrom(it *ScanIter) error {
 	if w.err != nil {
 		return w.err
@@ -137,20 +141,20 @@ func (w *Writer) AddFrom(it *ScanIter) error {
 		if e.ValueSize == 0 || len(e.Value) > w.opts.LargeValueBytes {
 			e.Sum()
 		} else {
-			e.ValueHash = e.Leaf // stands in for it in the checks; the hash of a small value is not stored
+			e.ValueHash = e.Leaf // placeholder for validation; the hash of a small value is not stored
 		}
 	}
 	w.err = w.add(&e, run)
 	return w.err
 }
 
-// add appends e, whose value is e.Value, or run if that is not nil.
+// add appends e. Its value is run if that is non-nil, and e.Value otherwise.
 func (w *Writer) add(e *Entry, run *segfile.Run) error {
 	size := uint64(len(e.Value))
 	if run != nil {
 		size = run.Size()
 	}
-	if err := w.check(e, size); err != nil {
+	if err := w.checkEntry(e, size); err != nil {
 		return err
 	}
 	newKey := e.Op != tlog.OpSegment && (w.lastOp == tlog.OpSegment || !bytes.Equal(e.Key, w.lastKey))
@@ -159,7 +163,7 @@ func (w *Writer) add(e *Entry, run *segfile.Run) error {
 	if run != nil || stored > w.opts.LargeValueBytes {
 		stored = largeValueBytes
 	}
-	if w.block.count() > 0 && (lastOfSegments || w.block.full() || !w.block.takes(e, stored, w.opts.BlockBytes)) {
+	if w.block.count() > 0 && (lastOfSegments || w.block.isFull() || !w.block.canAdd(e, stored, w.opts.BlockBytes)) {
 		if err := w.closeBlock(lastOfSegments); err != nil {
 			return err
 		}
@@ -172,25 +176,25 @@ func (w *Writer) add(e *Entry, run *segfile.Run) error {
 		return err
 	}
 	w.block.add(e, large)
-	return w.note(e, newKey)
+	return w.recordMetadata(e, newKey)
 }
 
-// beginBlock notes where the block that e begins starts, and the partition that the block begins.
+// beginBlock records the start of a block whose first entry is e, and of a new partition if needed.
 func (w *Writer) beginBlock(e *Entry) {
 	w.blockFirst, w.blockSep = w.count, separator{}
 	if w.lastOp != tlog.OpSegment && w.count > 0 {
-		w.blockSep = separate(w.lastKey, w.lastSeq, e.Key).clone()
+		w.blockSep = separatorBetween(w.lastKey, w.lastSeq, e.Key).clone()
 	}
 	if w.index.count() == 0 {
 		w.partFirst, w.partSep = w.count, w.blockSep
 		w.blockSep = separator{}
 		if w.lastOp != tlog.OpSegment && w.count > 0 && bytes.Equal(w.lastKey, e.Key) {
-			w.filter.add(e.Key) // its versions go on from the partition before
+			w.filter.add(e.Key) // the key's versions continue from the previous partition
 		}
 	}
 }
 
-// storeLarge writes a value that gets blocks of its own; nil for others.
+// storeLarge writes a large value to separate blocks. It returns nil for a small value.
 func (w *Writer) storeLarge(e *Entry, run *segfile.Run) (*largeValue, error) {
 	if run == nil && len(e.Value) <= w.opts.LargeValueBytes {
 		return nil, nil
@@ -205,16 +209,16 @@ func (w *Writer) storeLarge(e *Entry, run *segfile.Run) (*largeValue, error) {
 	return &v, err
 }
 
-// check refuses an entry that breaks the order, the coverage or a limit.
-func (w *Writer) check(e *Entry, size uint64) error {
+// checkEntry rejects an entry that is out of order, out of range or over a limit.
+func (w *Writer) checkEntry(e *Entry, size uint64) error {
 	if err := e.Check(); err != nil {
 		return fmt.Errorf("sstable: entry %d: %w", e.Seq, err)
 	}
 	switch {
 	case e.Seq < w.props.FirstSeq || e.Seq > w.props.LastSeq:
-		return fmt.Errorf("sstable: entry %d is not of segment %s", e.Seq, w.props.ID)
+		return fmt.Errorf("sstable: entry %d is not in segment %s", e.Seq, w.props.ID)
 	case size != e.ValueSize || e.ValueSize > MaxValueBytes:
-		return fmt.Errorf("sstable: entry %d has a value of %d bytes, of %d", e.Seq, size, e.ValueSize)
+		return fmt.Errorf("sstable: entry %d has a value of %d bytes, but declares %d", e.Seq, size, e.ValueSize)
 	case e.Leaf == (merkle.Hash{}):
 		return fmt.Errorf("sstable: entry %d has no leaf hash", e.Seq)
 	}
@@ -228,16 +232,16 @@ func (w *Writer) check(e *Entry, size uint64) error {
 	case w.lastOp == tlog.OpSegment:
 		ordered = true
 	default:
-		ordered = compare(w.lastKey, w.lastSeq, e.Key, e.Seq) < 0
+		ordered = compareKeySeq(w.lastKey, w.lastSeq, e.Key, e.Seq) < 0
 	}
 	if !ordered {
-		return fmt.Errorf("sstable: entry %d is out of order behind entry %d", e.Seq, w.lastSeq)
+		return fmt.Errorf("sstable: entry %d is out of order after entry %d", e.Seq, w.lastSeq)
 	}
 	return nil
 }
 
-// note takes down what the meta tail will say of e.
-func (w *Writer) note(e *Entry, newKey bool) error {
+// recordMetadata updates the meta tail state for e.
+func (w *Writer) recordMetadata(e *Entry, newKey bool) error {
 	if err := w.spill.add(e.Leaf, e.Seq-w.props.FirstSeq); err != nil {
 		return err
 	}
@@ -264,7 +268,7 @@ func (w *Writer) note(e *Entry, newKey bool) error {
 	return nil
 }
 
-// closeBlock writes the block being gathered, and the partition with it when that has become large enough, or last.
+// closeBlock writes the current block. It also closes the partition if that is full or last is set.
 func (w *Writer) closeBlock(last bool) error {
 	w.scratch = w.block.finish(w.scratch[:0])
 	h, err := w.out.AppendBlock(w.scratch)
@@ -296,11 +300,12 @@ func (w *Writer) closePartition() error {
 	return nil
 }
 
-// SetLedgerNodes gives the level-8 nodes of the ledger tree that this segment's entries complete. They are stored as
-// given, for Table.LedgerNodes. The slice is kept until Finish.
+// SetLedgerNodes sets the level-8 ledger tree nodes that this segment's entries complete. They are
+// stored verbatim for Table.LedgerNodes. The Writer retains the slice until Finish.
 func (w *Writer) SetLedgerNodes(nodes []merkle.Hash) { w.ledgerNodes = nodes }
 
-// Finish writes the meta tail and says what was built. It fails when a seq of [first, last] was not added.
+// Finish writes the meta tail and returns the segment's Info. It fails if any seq in [first, last]
+// was not added.
 func (w *Writer) Finish() (Info, error) {
 	if w.err != nil {
 		return Info{}, w.err

@@ -13,8 +13,8 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-func TestWriterRefuses(t *testing.T) {
-	m := smallModel() // in order: one segment entry, then keys
+func TestWriterRejectsInvalidEntries(t *testing.T) {
+	m := smallModel() // one OpSegment entry, then keys
 	for name, change := range map[string]func([]Entry) []Entry{
 		"a missing entry":            func(e []Entry) []Entry { return e[1:] },
 		"a missing last entry":       func(e []Entry) []Entry { return e[:len(e)-1] },
@@ -51,7 +51,7 @@ func TestWriterRefuses(t *testing.T) {
 	}
 }
 
-func TestWriterPassesErrorsOn(t *testing.T) {
+func TestWriterPropagatesErrors(t *testing.T) {
 	m := smallModel()
 	full := errors.New("disk full")
 	file, _ := m.build(t, smallOptions)
@@ -73,18 +73,18 @@ func TestWriterPassesErrorsOn(t *testing.T) {
 }
 
 type limitedWriter struct {
-	room int
-	err  error
+	remaining int
+	err       error
 }
 
 func (w *limitedWriter) Write(p []byte) (int, error) {
-	if w.room -= len(p); w.room < 0 {
+	if w.remaining -= len(p); w.remaining < 0 {
 		return 0, w.err
 	}
 	return len(p), nil
 }
 
-// TestRootIgnoresOptions builds one segment in several ways.
+// TestRootIgnoresOptions builds the same segment with different options.
 func TestRootIgnoresOptions(t *testing.T) {
 	m := tiledModel()
 	_, want := m.build(t, WriterOptions{})
@@ -97,10 +97,10 @@ func TestRootIgnoresOptions(t *testing.T) {
 	}
 }
 
-var update = flag.Bool("update", false, "write golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
-// TestGolden holds the format still: the bytes of a small segment, uncompressed so that they do not depend on a
-// library's version.
+// TestGolden checks the bytes of a small segment. It is uncompressed so that they do not depend on
+// a library version.
 func TestGolden(t *testing.T) {
 	m := smallModel()
 	opts := smallOptions
@@ -124,7 +124,7 @@ func TestGolden(t *testing.T) {
 		t.Errorf("root is %s, not %s", info.Root, root)
 	}
 	table := open(t, want, Options{Expect: &info})
-	agrees(t, m, table)
+	checkAnswersOrCorrupt(t, m, table)
 	if err := table.Verify(t.Context(), nil); err != nil {
 		t.Error(err)
 	}

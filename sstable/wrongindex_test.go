@@ -10,12 +10,12 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// TestWrongBlockIsNotCached swaps two blocks of one length, whose checksums are right for their places. They are sound
-// blocks, and not those that the index speaks of: a read says so every time, the second one too, when the first could have
-// left them in the cache.
+// TestWrongBlockIsNotCached swaps two equally long blocks and recomputes their checksums. They are
+// valid but do not match the index. Every read must report that, including a second read that could
+// have hit the cache.
 func TestWrongBlockIsNotCached(t *testing.T) {
 	m := tiledModel()
-	p := takeApart(t, m)
+	p := disassemble(t, m)
 	swapped := 0
 	for i := range p.blocks {
 		for j := range i {
@@ -29,7 +29,7 @@ func TestWrongBlockIsNotCached(t *testing.T) {
 		t.Fatal("no two blocks have one length")
 	}
 	table := open(t, p.assemble(t), Options{Cache: NewBlockCache(1 << 20)})
-	refused := 0
+	rejected := 0
 	for i := range m.entries {
 		want := &m.entries[i]
 		if want.Op == tlog.OpSegment {
@@ -39,23 +39,23 @@ func TestWrongBlockIsNotCached(t *testing.T) {
 			got, found, err := table.Get(want.Key, want.Seq, GetOptions{})
 			switch {
 			case isCorrupt(err):
-				refused++
+				rejected++
 			case err != nil:
 				t.Fatal(err)
 			case !found || got.Seq != want.Seq:
-				t.Fatalf("entry %d, read %d: found %v, entry %d, and no damage is told of", want.Seq, again+1, found, got.Seq)
+				t.Fatalf("entry %d, read %d: found %v, entry %d, and no corruption was reported", want.Seq, again+1, found, got.Seq)
 			}
 		}
 	}
-	if refused == 0 || refused%2 != 0 {
-		t.Fatalf("%d reads were refused, of two of each entry", refused)
+	if rejected == 0 || rejected%2 != 0 {
+		t.Fatalf("%d reads were refused, of two of each entry", rejected)
 	}
 }
 
-// TestOverlappingBlocks: an index in which a block begins where the one before it does is refused.
+// TestOverlappingBlocks checks that an index with two blocks at the same offset is rejected.
 func TestOverlappingBlocks(t *testing.T) {
 	m := tiledModel()
-	p := takeApart(t, m)
+	p := disassemble(t, m)
 	le := binary.LittleEndian
 	first, second := p.parts[0][4:], p.parts[0][4+indexRecordLen:]
 	le.PutUint64(second, le.Uint64(first))
@@ -64,11 +64,11 @@ func TestOverlappingBlocks(t *testing.T) {
 	}
 }
 
-// TestGetLeavesTheSeqIndex: a key is found by its place in key order, whether its value is large or not. A seq index that leads
-// elsewhere is damage to those who read by seq, and nobody else's entry.
-func TestGetLeavesTheSeqIndex(t *testing.T) {
+// TestGetIgnoresSeqIndex checks that Get finds keys by key order alone, for small and large values,
+// so a wrong seq index cannot make it return another entry.
+func TestGetIgnoresSeqIndex(t *testing.T) {
 	m := smallModel()
-	p := takeApart(t, m)
+	p := disassemble(t, m)
 	ordinals := p.tiles[len(m.entries)*merkle.HashSize:]
 	slices.Reverse(ordinals)
 	table := open(t, p.assemble(t), Options{})

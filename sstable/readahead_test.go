@@ -7,23 +7,23 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// fullSource has no room for a while.
+// fullSource rejects the first prefetch requests.
 type fullSource struct {
 	*segfile.BytesSource
-	asked  [][2]int64 // all ranges
-	refuse int        // so many of them
+	requests [][2]int64 // all requested ranges
+	reject   int        // number of requests to reject
 }
 
 func (s *fullSource) Prefetch(off, n int64) bool {
-	s.asked = append(s.asked, [2]int64{off, n})
-	return len(s.asked) > s.refuse
+	s.requests = append(s.requests, [2]int64{off, n})
+	return len(s.requests) > s.reject
 }
 
 func (s *fullSource) Coming(int64) bool { return true }
 
-// TestReadAheadWithoutRoom: a walk that got no room asks for less, goes on, and asks from where it is, not for what is behind
-// it.
-func TestReadAheadWithoutRoom(t *testing.T) {
+// TestReadAheadWhenSourceIsFull checks that a scan with rejected requests continues, requests less,
+// and requests from its current position.
+func TestReadAheadWhenSourceIsFull(t *testing.T) {
 	var entries []Entry
 	for i := range 3000 {
 		entries = append(entries, put(fmt.Sprintf("%06d", i), noise(1000)))
@@ -31,7 +31,7 @@ func TestReadAheadWithoutRoom(t *testing.T) {
 	m := newModel(0, entries)
 	file, _ := m.build(t, WriterOptions{BlockBytes: 4000})
 	for _, back := range []bool{false, true} {
-		src := &fullSource{BytesSource: segfile.NewBytesSource("f", file), refuse: 40}
+		src := &fullSource{BytesSource: segfile.NewBytesSource("f", file), reject: 40}
 		table, err := Open(src, Options{})
 		if err != nil {
 			t.Fatal(err)
@@ -43,16 +43,16 @@ func TestReadAheadWithoutRoom(t *testing.T) {
 		}
 		seen, taken := 0, 0
 		for move() {
-			at := int64(it.at.at.handle().Offset)
-			for ; seen < len(src.asked); seen++ {
-				r := src.asked[seen]
-				if !back && r[0] < at || back && r[0]+r[1] > at+int64(it.at.at.handle().Length) {
+			at := int64(it.cursor.at.handle().Offset)
+			for ; seen < len(src.requests); seen++ {
+				r := src.requests[seen]
+				if !back && r[0] < at || back && r[0]+r[1] > at+int64(it.cursor.at.handle().Length) {
 					t.Fatalf("back %v: asks for [%d, %d) when it is at %d", back, r[0], r[0]+r[1], at)
 				}
-				if seen < src.refuse && r[1] > 4*firstAhead {
-					t.Errorf("asks for %d bytes once more when it got none", r[1])
+				if seen < src.reject && r[1] > 4*minReadAhead {
+					t.Errorf("requested %d bytes after a rejection", r[1])
 				}
-				if seen >= src.refuse {
+				if seen >= src.reject {
 					taken++
 				}
 			}

@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// smallModel has a bit of everything in a few hundred bytes.
+// smallModel returns a segment of a few hundred bytes that uses every format feature.
 func smallModel() *model {
 	typed := put("k/typed", []byte("<p>"))
 	typed.ContentType, typed.Principal = "text/html", "someone"
@@ -24,7 +24,7 @@ func smallModel() *model {
 
 var smallOptions = WriterOptions{BlockBytes: 30, LargeValueBytes: 100}
 
-// tiledModel has more entries than one leaf tile takes.
+// tiledModel returns a segment that needs more than one leaf tile.
 func tiledModel() *model {
 	var entries []Entry
 	for i := range 270 {
@@ -33,8 +33,9 @@ func tiledModel() *model {
 	return newModel(1<<40, entries)
 }
 
-// agrees asks a damaged table for everything. Each answer must be the model's or a *vfs.CorruptError.
-func agrees(t *testing.T, m *model, table *Table) {
+// checkAnswersOrCorrupt performs every kind of read. Each must match the model or return a
+// *vfs.CorruptError.
+func checkAnswersOrCorrupt(t *testing.T, m *model, table *Table) {
 	t.Helper()
 	for i := range m.entries {
 		want := &m.entries[i]
@@ -64,7 +65,7 @@ func agrees(t *testing.T, m *model, table *Table) {
 	}
 }
 
-// TestFlippedBits flips three bits of every byte of a small segment file, and a bit of every byte of one with two leaf tiles.
+// TestFlippedBits flips bits throughout a small segment file and one with two leaf tiles.
 func TestFlippedBits(t *testing.T) {
 	zstd := smallOptions
 	zstd.Compression = segfile.Zstd
@@ -93,7 +94,7 @@ func TestFlippedBits(t *testing.T) {
 							t.Fatalf("bit %d of byte %d of %d: Verify: %v", bit, at, len(file), err)
 						}
 						if c.step == 1 {
-							agrees(t, c.m, table)
+							checkAnswersOrCorrupt(t, c.m, table)
 						}
 					}
 					file[at] ^= 1 << bit
@@ -115,7 +116,7 @@ func TestTruncation(t *testing.T) {
 	}
 }
 
-// TestMovedBytes puts valid bytes where they do not belong: checksums alone would pass.
+// TestMovedBytes moves valid blocks to other positions, where unseeded checksums would still pass.
 func TestMovedBytes(t *testing.T) {
 	value := func(b byte) []byte { return bytes.Repeat([]byte{b}, 200) }
 	opts := WriterOptions{LargeValueBytes: 100, Compression: segfile.NoCompression}
@@ -130,8 +131,8 @@ func TestMovedBytes(t *testing.T) {
 	copy(swapped[blockLen:], file[:blockLen])
 	foreign := slices.Clone(file)
 	copy(foreign, other[:blockLen])
-	for name, damaged := range map[string][]byte{"swapped": swapped, "foreign": foreign} {
-		table := open(t, damaged, Options{})
+	for name, corrupted := range map[string][]byte{"swapped": swapped, "foreign": foreign} {
+		table := open(t, corrupted, Options{})
 		if e, _, err := table.Get([]byte("a"), 1, GetOptions{}); !isCorrupt(err) {
 			t.Errorf("%s: %.10q, %v", name, e.Value, err)
 		}
@@ -141,7 +142,7 @@ func TestMovedBytes(t *testing.T) {
 	}
 }
 
-// TestVerifyFindsWrongContent writes well what is wrong: all checksums hold.
+// TestVerifyFindsWrongContent writes wrong content with valid checksums.
 func TestVerifyFindsWrongContent(t *testing.T) {
 	for name, spoil := range map[string]func(w *Writer){
 		"leaf":        func(w *Writer) { w.spill.tile[3*merkle.HashSize] ^= 1 },

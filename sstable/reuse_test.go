@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// TestSlicesOfAWalkStayValid keeps keys and values of a walk until its end.
-func TestSlicesOfAWalkStayValid(t *testing.T) {
+// TestScanSlicesStayValid retains the keys and values of a scan until its end.
+func TestScanSlicesStayValid(t *testing.T) {
 	var entries []Entry
 	for i := range 500 {
 		entries = append(entries, put(fmt.Sprintf("prefix/%04d", i), fmt.Appendf(nil, "value %d", i)))
@@ -31,9 +31,9 @@ func TestSlicesOfAWalkStayValid(t *testing.T) {
 	}
 }
 
-// TestReusedWalk: a long walk whose slices need not stay puts a quarter of the cache's size into it and reads the rest
-// into one block's memory; a short one finds all its blocks there the next time.
-func TestReusedWalk(t *testing.T) {
+// TestScanWithReuse checks that a long scan with Reuse fills a quarter of the cache and reads the
+// rest into one block's memory, and that a short one is fully cached the second time.
+func TestScanWithReuse(t *testing.T) {
 	var entries []Entry
 	for i := range 2000 {
 		entries = append(entries, put(fmt.Sprintf("prefix/%04d", i), fmt.Appendf(nil, "value %d, %048d", i, i)))
@@ -41,7 +41,7 @@ func TestReusedWalk(t *testing.T) {
 	m := newModel(0, entries)
 	file, _ := m.build(t, WriterOptions{BlockBytes: 1000})
 	walk := func(table *Table) (blocks map[*byte]bool) {
-		blocks = make(map[*byte]bool) // the memory of values
+		blocks = make(map[*byte]bool) // addresses of the values
 		n := 0
 		for it := table.Iter(IterOptions{Reuse: true}); it.Next(); n++ {
 			if !bytes.Equal(it.Entry().Key, m.entries[n].Key) || !bytes.Equal(it.Entry().Value, m.entries[n].Value) {
@@ -73,7 +73,7 @@ func TestReusedWalk(t *testing.T) {
 	}
 }
 
-// TestBackOverManyVersions has to get past more versions, too new to show, than a walk steps over one by one.
+// TestBackOverManyVersions skips more too-new versions than the iterator steps over individually.
 func TestBackOverManyVersions(t *testing.T) {
 	entries := []Entry{put("a", nil), put("b", []byte("oldest"))}
 	for range 40 {
@@ -95,7 +95,8 @@ func TestBackOverManyVersions(t *testing.T) {
 	}
 }
 
-// TestVerifyComparesAStoredHash has a large value, its leaf and all checksums right, but for the hash beside it.
+// TestVerifyComparesAStoredHash writes a large value whose leaf and checksums are correct but whose
+// stored hash is not.
 func TestVerifyComparesAStoredHash(t *testing.T) {
 	m := newModel(0, []Entry{put("v", noise(200))})
 	var file bytes.Buffer
