@@ -1,14 +1,14 @@
 package vfs
 
-// startSyncBytes is how much of a file is written before the device is told to begin with it. The log's syncs would have to
-// wait for what piles up in the page cache.
+// startSyncBytes is the number of bytes written before writeback is started. Otherwise the log's
+// syncs would have to wait for the data that accumulates in the page cache.
 const startSyncBytes = 1 << 20
 
-// Appender writes a file from its beginning.
+// An Appender writes a file sequentially from its beginning.
 type Appender struct {
 	File    File
 	off     int64
-	started int64 // the device was told to write all bytes below
+	started int64 // writeback has been started for all bytes below this offset
 }
 
 func (a *Appender) Write(p []byte) (int, error) {

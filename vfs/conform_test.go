@@ -34,12 +34,12 @@ func wantError(t testing.TB, what string, err, want error) {
 	}
 }
 
-// create makes a file that holds data and is open until the test ends.
+// create creates a file containing data and keeps it open until the test ends.
 func create(t testing.TB, fsys vfs.FS, name string, data []byte) vfs.File {
 	t.Helper()
 	f, err := fsys.Create(name)
 	must(t, err)
-	t.Cleanup(func() { _ = f.Close() }) // closed by the test, perhaps
+	t.Cleanup(func() { _ = f.Close() }) // the test may have closed it already
 	if len(data) > 0 {
 		_, err = f.WriteAt(data, 0)
 		must(t, err)
@@ -78,7 +78,7 @@ func TestNames(t *testing.T) {
 		if names, err := fsys.List(dir); err != nil || !slices.Equal(names, []string{"a", "b"}) {
 			t.Errorf("List = %v, %v", names, err)
 		}
-		must(t, fsys.Rename(b, a)) // b is open meanwhile
+		must(t, fsys.Rename(b, a)) // b is still open
 		if got := content(t, fsys, a); string(got) != "two!" {
 			t.Errorf("after Rename the file holds %q", got)
 		}
@@ -275,7 +275,7 @@ func TestMapping(t *testing.T) {
 				t.Errorf("Sync(%d, %d) succeeded", bad[0], bad[1])
 			}
 		}
-		must(t, f.Close()) // the mappings live on
+		must(t, f.Close()) // the mappings remain valid
 		copy(w.Bytes()[length-3:], "end")
 		must(t, w.Close())
 		wantError(t, "second Close of a mapping", w.Close(), fs.ErrClosed)
@@ -287,7 +287,7 @@ func TestMapping(t *testing.T) {
 	})
 }
 
-// A file may grow while it is mapped; the mapping goes on to show its part.
+// A file may grow while it is mapped, and the mapping continues to show its range.
 func TestGrowMapped(t *testing.T) {
 	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		f := create(t, fsys, path.Join(dir, "f"), bytes.Repeat([]byte("a"), 6000))
@@ -329,7 +329,7 @@ func TestLock(t *testing.T) {
 	})
 }
 
-// Many goroutines write their own parts of one file; the race detector watches.
+// Goroutines write disjoint parts of one file. This test is meant for the race detector.
 func TestConcurrentUse(t *testing.T) {
 	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		const part, parts = 3000, 8

@@ -1,22 +1,28 @@
-// Package vfs is the only package that makes file system calls. It has one interface, FS, and three implementations:
+// Package vfs abstracts the file system and is the only package that makes file system calls. The
+// FS interface has three implementations:
 //
-//   - OS makes the real calls: fdatasync, fallocate, mmap, msync, flock.
-//   - Mem keeps files in memory and knows which of their bytes a power cut would take. CrashClone gives the file
-//     system as it may stand after one.
-//   - Inject wraps either and lets a test fail any call, or look at the state just before it.
+//   - OS makes the real calls: fdatasync, fallocate, mmap, msync and flock.
+//   - Mem keeps files in memory and tracks which bytes a power failure could lose. CrashClone
+//     returns a possible state after one.
+//   - Inject wraps another FS so that a test can fail any call or inspect the state just before it.
 //
-// What callers can rely on:
+// Callers can rely on the following:
 //
-//   - Durability is explicit. Data is durable after File.Sync or Mapping.Sync returned nil, a name after SyncDir of its
-//     directory returned nil. Mem takes everything else away when asked to; it is harsher than ext4, which often keeps
-//     more than it promised.
-//   - Space is explicit. After Preallocate returned nil, a store into a mapping of that range cannot meet a full disk,
-//     unless the file system copies on write (DisableCopyOnWrite).
-//   - Mapping.Sync makes bytes durable, not the file's size. A file that grew needs File.Sync once before it is mapped.
+//   - Durability is explicit. Data is durable once File.Sync or Mapping.Sync returns nil, and a
+//     name once SyncDir of its directory returns nil. Mem can discard everything else, so it is
+//     stricter than ext4, which often keeps more than it guarantees.
+//   - Space is explicit. Once Preallocate returns nil, a store into a mapping of that range cannot
+//     fail for lack of space, unless the file system is copy-on-write (see DisableCopyOnWrite).
+//   - Mapping.Sync makes bytes durable, but not the file's size. A file that has grown needs one
+//     File.Sync before it is mapped.
 //
-// What callers must not do: retry a failed Sync and trust the second answer (the kernel may have dropped the pages);
-// touch the bytes of a Mapping after its Close; truncate a file below a live mapping; write to a file while Preallocate
-// runs on it.
+// Callers must not:
 //
-// The package starts no goroutine. A File may be used by many goroutines at once; whoever opened it closes it.
+//   - retry a failed Sync and trust the result, because the kernel may have dropped the dirty
+//     pages;
+//   - access a Mapping's bytes after closing it;
+//   - truncate a file below a live mapping;
+//   - write to a file while Preallocate is running on it.
+//
+// The package starts no goroutines. A File is safe for concurrent use and is closed by its opener.
 package vfs

@@ -5,8 +5,9 @@ import (
 	"sync/atomic"
 )
 
-// Fault is a ready-made hook that fails one operation, or all from one on. It counts only the operations that pass its
-// filters, from 0; without filters its count is Op.N. Set it up before its first use.
+// A Fault is a hook that fails one operation, or all operations from some point on. It counts only
+// operations that pass its filters, starting at 0; without filters the count equals Op.N. Configure
+// it before first use.
 type Fault struct {
 	n       int64
 	forever bool
@@ -16,11 +17,12 @@ type Fault struct {
 	kinds   []OpKind
 	named   func(name string) bool
 
-	seen  int64        // operations that passed the filters; guarded by the Inject's lock
-	fired atomic.Int64 // operations failed
+	seen  int64        // number of operations that passed the filters; guarded by the Inject's lock
+	fired atomic.Int64 // number of operations failed
 }
 
-// FailOnce fails the n-th operation; a nil err means ErrInjected.
+// FailOnce returns a Fault that fails the n'th operation with err, or with ErrInjected if err is
+// nil.
 func FailOnce(n int64, err error) *Fault {
 	if err == nil {
 		err = ErrInjected
@@ -28,42 +30,43 @@ func FailOnce(n int64, err error) *Fault {
 	return &Fault{n: n, err: err}
 }
 
-// FailFrom fails the n-th operation and all that follow.
+// FailFrom is like FailOnce but also fails all later operations.
 func FailFrom(n int64, err error) *Fault {
 	f := FailOnce(n, err)
 	f.forever = true
 	return f
 }
 
-// Kinds lets the fault see these kinds of operations only.
+// Kinds restricts the fault to the given kinds of operation.
 func (f *Fault) Kinds(kinds ...OpKind) *Fault {
 	f.kinds = kinds
 	return f
 }
 
-// Named lets the fault see operations only on names that match says yes to; of a rename, either name counts.
+// Named restricts the fault to names for which match returns true. For a rename, either name may
+// match.
 func (f *Fault) Named(match func(name string) bool) *Fault {
 	f.named = match
 	return f
 }
 
-// Persisted makes the fault fail operations after doing them.
+// Persisted makes the fault perform each operation before reporting its failure.
 func (f *Fault) Persisted() *Fault {
 	f.done = true
 	return f
 }
 
-// ShortWrite makes a failing write put down its first n bytes.
+// ShortWrite makes a failing write store its first n bytes.
 func (f *Fault) ShortWrite(n int64) *Fault {
 	f.short = n
 	return f
 }
 
-// Fired returns how many operations the fault has failed. A test that goes through n = 0, 1, 2, … is through when it
-// stays 0.
+// Fired returns the number of operations that the fault has failed. A test that iterates over n =
+// 0, 1, 2, ... is done when it stays 0.
 func (f *Fault) Fired() int64 { return f.fired.Load() }
 
-// Hook is the fault as a Hook: NewInject(inner, fault.Hook).
+// Hook implements the fault. Use it as NewInject(inner, fault.Hook).
 func (f *Fault) Hook(op Op) Decision {
 	if len(f.kinds) > 0 && !slices.Contains(f.kinds, op.Kind) {
 		return Decision{}
@@ -80,16 +83,16 @@ func (f *Fault) Hook(op Op) Decision {
 	return Decision{Err: f.err, Done: f.done, Short: f.short}
 }
 
-// OnOp is a hook that shows every operation to look and lets it go on. A crash test takes a Mem's CrashClone there, and
-// so has the state before each operation.
-func OnOp(look func(Op)) Hook {
+// OnOp returns a hook that calls observe for every operation and lets it proceed. A crash test can
+// call Mem.CrashClone there to get the state before each operation.
+func OnOp(observe func(Op)) Hook {
 	return func(op Op) Decision {
-		look(op)
+		observe(op)
 		return Decision{}
 	}
 }
 
-// Hooks is a hook that asks several; all are asked, and the first that fails the operation decides.
+// Hooks combines several hooks. All are called, and the first failure takes effect.
 func Hooks(hooks ...Hook) Hook {
 	return func(op Op) Decision {
 		var decision Decision

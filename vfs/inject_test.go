@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// everyOp makes each kind of operation once and returns the errors by kind.
+// everyOp performs each kind of operation once and returns the errors by kind.
 func everyOp(fsys vfs.FS) map[vfs.OpKind]error {
 	errs := map[vfs.OpKind]error{}
 	errs[vfs.OpMkdirAll] = fsys.MkdirAll("d")
@@ -57,7 +57,7 @@ func everyOp(fsys vfs.FS) map[vfs.OpKind]error {
 	return errs
 }
 
-// stage is a Mem on which everyOp succeeds.
+// stage returns a Mem on which everyOp succeeds.
 func stage(t *testing.T) *vfs.Mem {
 	m := vfs.NewMem()
 	for _, name := range []string{"f", "from", "gone"} {
@@ -94,7 +94,8 @@ func TestInjectSeesEveryKind(t *testing.T) {
 	}
 }
 
-// Each kind of operation, failed by its filter, fails with the error given, and only it and what it opens.
+// A fault filtered by kind fails only that kind of operation and those that depend on it, with the
+// given error.
 func TestFaultByKind(t *testing.T) {
 	for kind := vfs.OpCreate; !strings.HasPrefix(kind.String(), "operation "); kind++ {
 		for _, persisted := range []bool{false, true} {
@@ -148,7 +149,8 @@ func TestFailedAndPersisted(t *testing.T) {
 	}
 }
 
-// A sync that failed without being done leaves nothing durable; one that was done and then failed leaves all.
+// A failed sync makes nothing durable, unless it is Persisted, in which case it makes everything
+// durable.
 func TestFailedSync(t *testing.T) {
 	for _, persisted := range []bool{false, true} {
 		m := vfs.NewMem()
@@ -164,7 +166,7 @@ func TestFailedSync(t *testing.T) {
 		if persisted {
 			want = "data"
 		}
-		if got := content(t, none(m), "f"); string(got) != want {
+		if got := content(t, crashKeepNone(m), "f"); string(got) != want {
 			t.Errorf("persisted %v: %q survives", persisted, got)
 		}
 		must(t, f.Sync())
@@ -222,7 +224,7 @@ func TestFaultCounts(t *testing.T) {
 	}
 }
 
-// Closing goes through even when its answer is a failure; else every fault test would leak files and locks.
+// A failed close still closes. Otherwise every fault test would leak files and locks.
 func TestFailedCloseCloses(t *testing.T) {
 	m := vfs.NewMem()
 	x := vfs.NewInject(m, vfs.FailFrom(0, nil).Kinds(vfs.OpClose, vfs.OpUnlock, vfs.OpUnmap).Hook)
@@ -242,7 +244,7 @@ func TestFailedCloseCloses(t *testing.T) {
 	}
 }
 
-// What a failed but persisted opening made is closed, not leaked.
+// A file or lock opened by a Persisted failure is closed, not leaked.
 func TestPersistedOpenIsClosed(t *testing.T) {
 	m := vfs.NewMem()
 	create(t, m, "f", []byte("x")).Close()
@@ -271,12 +273,12 @@ func TestHooks(t *testing.T) {
 	}
 }
 
-// Operations that Mutates says no to change nothing that a crash could show; a crash test may pass over them.
+// Operations for which Mutates is false do not affect crash states, so crash tests may skip them.
 func TestMutates(t *testing.T) {
 	m := stage(t)
 	must(t, m.SyncDir("/"))
 	state := func() (s string) {
-		for _, clone := range []*vfs.Mem{none(m), all(m)} {
+		for _, clone := range []*vfs.Mem{crashKeepNone(m), crashKeepAll(m)} {
 			names, err := clone.List("/")
 			must(t, err)
 			for _, name := range names {

@@ -11,32 +11,34 @@ import (
 	"syscall"
 )
 
-// Mem is a file system in memory that knows what a power cut would take.
+// Mem is an in-memory file system that models power failures.
 //
-// Every file has volatile and durable content. What is unsynced is the set of 512-byte sectors in which the two differ,
-// so a store through a writable Mapping and a WriteAt are alike; the file's size is unsynced metadata beside them.
-// Every directory has durable entries and a list of pending changes that SyncDir ends. CrashClone makes the state after
-// a power cut; it keeps no order between sectors. What it cannot show is a sector's older unsynced content: take clones
-// at every operation for that (see Inject).
+// Every file has volatile and durable contents. The unsynced data is the set of 512-byte sectors in
+// which they differ, so stores through a writable Mapping and WriteAt are treated alike. The file
+// size is separate unsynced metadata. Every directory has durable entries and a list of pending
+// changes, which SyncDir makes durable. CrashClone produces a state after a power failure, with no
+// ordering between sectors. It cannot produce an older unsynced version of a sector; to cover
+// those, clone at every operation (see Inject).
 //
-// Its answers depend on the calls alone, never on map order or the clock.
+// Mem is deterministic: its results never depend on map order or the clock.
 type Mem struct {
 	ops atomic.Uint64
 
-	mu    sync.RWMutex // guards everything below, in every node too
+	mu    sync.RWMutex // guards the fields below and all nodes
 	root  *memNode
-	limit int64 // bytes of blocks that may be allocated; 0 means no limit
-	used  int64 // bytes of blocks of files that have a name or a handle
+	limit int64 // maximum bytes allocated; 0 means no limit
+	used  int64 // bytes allocated to files that have a name or a handle
 }
 
 var _ FS = (*Mem)(nil)
 
-// NewMem returns an empty file system that has a root directory. Names mean the same with and without a leading slash.
+// NewMem returns an empty file system with a root directory. A leading slash in names is optional.
 func NewMem() *Mem {
 	return &Mem{root: newMemDir()}
 }
 
-// Ops returns how many FS, File and Mapping calls were made, failed ones included. Name and Bytes do not count.
+// Ops returns the number of FS, File and Mapping calls made, including failed ones. Name and Bytes
+// are not counted.
 func (m *Mem) Ops() uint64 { return m.ops.Load() }
 
 // lock counts a call and takes the lock for writing.
@@ -55,15 +57,15 @@ func (m *Mem) rlock() {
 func (m *Mem) Create(name string) (File, error) {
 	m.lock()
 	defer m.mu.Unlock()
-	n, err := m.create(name)
+	n, err := m.createNode(name)
 	if err != nil {
 		return nil, pathError("create", name, err)
 	}
-	return m.open(n, name, true), nil
+	return m.newHandle(n, name, true), nil
 }
 
-func (m *Mem) create(name string) (*memNode, error) {
-	dir, base, err := m.parent(name)
+func (m *Mem) createNode(name string) (*memNode, error) {
+	dir, base, err := m.lookupParent(name)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +76,7 @@ func (m *Mem) create(name string) (*memNode, error) {
 		return nil, syscall.ENOSPC
 	}
 	n := &memNode{}
-	m.change(dir, &dirChange{set: base, node: n})
+	m.changeDir(dir, &dirChange{set: base, node: n})
 	return n, nil
 }
 
@@ -94,10 +96,10 @@ func (m *Mem) openExisting(name string, writable bool) (File, error) {
 	if err != nil {
 		return nil, pathError("open", name, err)
 	}
-	return m.open(n, name, writable), nil
+	return m.newHandle(n, name, writable), nil
 }
 
-func (m *Mem) open(n *memNode, name string, writable bool) *memFile {
+func (m *Mem) newHandle(n *memNode, name string, writable bool) *memFile {
 	n.handles++
 	return &memFile{mem: m, node: n, name: name, writable: writable}
 }
@@ -106,7 +108,7 @@ func (m *Mem) open(n *memNode, name string, writable bool) *memFile {
 func (m *Mem) Remove(name string) error {
 	m.lock()
 	defer m.mu.Unlock()
-	dir, base, err := m.parent(name)
+	dir, base, err := m.lookupParent(name)
 	if err == nil {
 		switch n := dir.entries[base]; {
 		case n == nil:
@@ -114,25 +116,25 @@ func (m *Mem) Remove(name string) error {
 		case n.dir != nil:
 			err = syscall.EISDIR
 		default:
-			m.change(dir, &dirChange{del: base})
+			m.changeDir(dir, &dirChange{del: base})
 		}
 	}
 	return pathError("remove", name, err)
 }
 
-// Rename implements FS. Only files are renamed.
+// Rename implements FS. It does not support directories.
 func (m *Mem) Rename(oldName, newName string) error {
 	m.lock()
 	defer m.mu.Unlock()
-	return pathError("rename", oldName, m.rename(oldName, newName))
+	return pathError("rename", oldName, m.renameFile(oldName, newName))
 }
 
-func (m *Mem) rename(oldName, newName string) error {
-	from, oldBase, err := m.parent(oldName)
+func (m *Mem) renameFile(oldName, newName string) error {
+	from, oldBase, err := m.lookupParent(oldName)
 	if err != nil {
 		return err
 	}
-	to, newBase, err := m.parent(newName)
+	to, newBase, err := m.lookupParent(newName)
 	if err != nil {
 		return err
 	}
@@ -148,16 +150,16 @@ func (m *Mem) rename(oldName, newName string) error {
 		return syscall.EEXIST
 	}
 	if from == to {
-		m.change(from, &dirChange{del: oldBase, set: newBase, node: n})
+		m.changeDir(from, &dirChange{del: oldBase, set: newBase, node: n})
 		return nil
 	}
 	arrival := &dirChange{set: newBase, node: n, in: to}
-	m.change(to, arrival)
-	m.change(from, &dirChange{del: oldBase, needs: arrival})
+	m.changeDir(to, arrival)
+	m.changeDir(from, &dirChange{del: oldBase, needs: arrival})
 	return nil
 }
 
-// Link implements FS. Only files get second names.
+// Link implements FS. It does not support directories.
 func (m *Mem) Link(oldName, newName string) error {
 	m.lock()
 	defer m.mu.Unlock()
@@ -168,12 +170,12 @@ func (m *Mem) Link(oldName, newName string) error {
 	if err != nil {
 		return pathError("link", oldName, err)
 	}
-	to, base, err := m.parent(newName)
+	to, base, err := m.lookupParent(newName)
 	if err == nil && to.entries[base] != nil {
 		err = syscall.EEXIST
 	}
 	if err == nil {
-		m.change(to, &dirChange{set: base, node: n})
+		m.changeDir(to, &dirChange{set: base, node: n})
 	}
 	return pathError("link", newName, err)
 }
@@ -187,7 +189,7 @@ func (m *Mem) MkdirAll(dir string) error {
 		n := at.entries[base]
 		if n == nil {
 			n = newMemDir()
-			m.change(at, &dirChange{set: base, node: n})
+			m.changeDir(at, &dirChange{set: base, node: n})
 			at.sync()
 		}
 		if n.dir == nil {
@@ -235,13 +237,13 @@ func (m *Mem) SyncDir(dir string) error {
 	return nil
 }
 
-// Lock implements FS. Locks hold among the users of one Mem; a CrashClone has none.
+// Lock implements FS. Locks apply within one Mem and are not inherited by a CrashClone.
 func (m *Mem) Lock(name string) (io.Closer, error) {
 	m.lock()
 	defer m.mu.Unlock()
 	n, err := m.lookup(name)
 	if errors.Is(err, syscall.ENOENT) {
-		n, err = m.create(name)
+		n, err = m.createNode(name)
 	}
 	if err == nil && n.dir != nil {
 		err = syscall.EISDIR
@@ -274,7 +276,7 @@ func (l *memLock) Close() error {
 	l.closed = true
 	l.node.locked = false
 	l.node.handles--
-	l.mem.reap(l.node)
+	l.mem.freeIfUnused(l.node)
 	return nil
 }
 

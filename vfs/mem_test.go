@@ -16,7 +16,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// outcome is what a call said, for comparing two file systems.
+// outcome classifies an error, for comparing two file systems.
 func outcome(err error) string {
 	switch {
 	case err == nil:
@@ -28,29 +28,29 @@ func outcome(err error) string {
 	case errors.Is(err, fs.ErrExist):
 		return "there"
 	}
-	return "failed" // of two things that are wrong with one call, either may be named
+	return "failed" // if a call has two problems, either may be reported
 }
 
-// pair is one state on two file systems.
+// A pair runs the same operations on two file systems.
 type pair struct {
 	fsys [2]vfs.FS
 	dir  [2]string
 	open [2]vfs.File
 }
 
-// both does a call on each and fails when they answer differently.
+// both runs call on each file system and fails if the results differ.
 func (p *pair) both(t *rapid.T, what string, call func(i int) string) string {
-	var said [2]string
-	for i := range said {
-		said[i] = call(i)
+	var results [2]string
+	for i := range results {
+		results[i] = call(i)
 	}
-	if said[0] != said[1] {
-		t.Fatalf("%s: the real file system says %q, the one in memory %q", what, said[0], said[1])
+	if results[0] != results[1] {
+		t.Fatalf("%s: the real file system says %q, the one in memory %q", what, results[0], results[1])
 	}
-	return said[0]
+	return results[0]
 }
 
-// Property: without crashes, Mem behaves as the real file system does.
+// Without crashes, Mem behaves like the real file system.
 func TestMemIsLikeOS(t *testing.T) {
 	base := t.TempDir()
 	rapid.Check(t, func(t *rapid.T) {
@@ -141,7 +141,7 @@ func TestMemIsLikeOS(t *testing.T) {
 				return func(f vfs.File) string { return outcome(f.Truncate(n)) }
 			}),
 			"preallocate": filing(func(t *rapid.T, n int64) func(vfs.File) string {
-				if n == 0 { // asks nothing of the real file system, not even whether the file is open
+				if n == 0 { // makes no system call, so it does not even check that the file is open
 					t.Skip()
 				}
 				return func(f vfs.File) string { return outcome(f.Preallocate(n)) }
@@ -190,14 +190,14 @@ func TestFullDisk(t *testing.T) {
 	if _, err = g.WriteAt([]byte("x"), 6*memPage); !vfs.IsNoSpace(err) {
 		t.Errorf("WriteAt on a full disk: %v", err)
 	}
-	// What was reserved can be written, through either way.
+	// Preallocated space can be written, both directly and through a mapping.
 	_, err = f.WriteAt(make([]byte, memPage), 3*memPage)
 	must(t, err)
 	w, err := f.Map(4*memPage, true)
 	must(t, err)
 	must(t, w.Close())
 
-	must(t, m.Remove("g")) // open still: its blocks stay
+	must(t, m.Remove("g")) // still open, so its blocks stay allocated
 	if s, _ := m.Space("/"); s.Free != 0 {
 		t.Errorf("Space = %+v while the removed file is open", s)
 	}
@@ -217,15 +217,15 @@ func TestFullDisk(t *testing.T) {
 	}
 	must(t, h.Sync())
 	must(t, m.SyncDir("/"))
-	if used := none(m).Used(); used != memPage {
+	if used := crashKeepNone(m).Used(); used != memPage {
 		t.Errorf("Used = %d after a crash", used)
 	}
 	m.SetLimit(0)
 	must(t, h.Preallocate(100*memPage))
 }
 
-// A sparse file that is mapped for stores is a SIGBUS in waiting, so Mem refuses it at once.
-func TestMemRefusesSparseStores(t *testing.T) {
+// A writable mapping of a sparse file risks SIGBUS, so Mem rejects it.
+func TestMemRejectsSparseStores(t *testing.T) {
 	m := vfs.NewMem()
 	f := create(t, m, "f", nil)
 	must(t, f.Truncate(2*memPage))
@@ -238,7 +238,7 @@ func TestMemRefusesSparseStores(t *testing.T) {
 	must(t, f.Preallocate(2*memPage))
 	w, err := f.Map(2*memPage, true)
 	must(t, err)
-	// The memory of a live mapping cannot move, so none may reach further.
+	// The memory of a live mapping cannot move, so a longer mapping is rejected.
 	must(t, f.Preallocate(4*memPage))
 	if _, err := f.Map(4*memPage, true); err == nil {
 		t.Error("a longer Map beside a live one succeeded")
@@ -281,7 +281,7 @@ func TestMemCountsOps(t *testing.T) {
 	if n := m.Ops(); n != 7 {
 		t.Errorf("Ops = %d, want 7", n)
 	}
-	if n := none(m).Ops(); n != 0 {
+	if n := crashKeepNone(m).Ops(); n != 0 {
 		t.Errorf("Ops of a clone = %d", n)
 	}
 }

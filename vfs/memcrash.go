@@ -2,24 +2,26 @@ package vfs
 
 import "math/rand/v2"
 
-// Keep says how much of what was not synced outlives a power cut.
+// Keep selects how much unsynced data survives a power failure.
 type Keep uint8
 
 const (
-	KeepNone   Keep = iota // only what was synced
-	KeepAll                // everything, as after the end of the process alone
-	KeepRandom             // any subset of sectors, sizes between old and new, a prefix of each directory's changes
+	KeepNone Keep = iota // only synced data
+	KeepAll              // everything, as after a process crash
+	// any subset of sectors, a size between old and new, and a prefix of each directory's changes
+	KeepRandom
 )
 
-// CrashOptions says what CrashClone keeps.
+// CrashOptions configures CrashClone.
 type CrashOptions struct {
 	Keep Keep
 	Rand *rand.Rand // for KeepRandom; nil means a fixed seed
 }
 
-// CrashClone returns the file system as it may stand after a power cut at this moment. The receiver, its open files and
-// its mappings are untouched and share nothing with the clone that either could change. All that survives in the clone
-// is durable there; it has no open files and no locks, and counts its operations from 0.
+// CrashClone returns a state that the file system could be in after a power failure at this moment.
+// The receiver, its open files and its mappings are unaffected and share no mutable state with the
+// clone. Everything in the clone is durable. It has no open files or locks, and its operation count
+// starts at 0.
 func (m *Mem) CrashClone(opts CrashOptions) *Mem {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -27,28 +29,28 @@ func (m *Mem) CrashClone(opts CrashOptions) *Mem {
 		opts.Rand = rand.New(rand.NewPCG(0, 0))
 	}
 	c := crash{keep: opts.Keep, rand: opts.Rand, survived: map[*dirChange]bool{}, clones: map[*memNode]*memNode{}}
-	c.choose(m.root.dir)
+	c.chooseDirChanges(m.root.dir)
 	clone := &Mem{limit: m.limit}
-	clone.root = c.node(m.root, clone)
+	clone.root = c.cloneNode(m.root, clone)
 	return clone
 }
 
-// crash is one power cut in the making. Everything in it is visited in an order that the calls alone determine.
+// A crash holds the state of one CrashClone call. It visits everything in a deterministic order.
 type crash struct {
 	keep     Keep
 	rand     *rand.Rand
-	dirs     []*memDir           // that have pending changes
-	survived map[*dirChange]bool // of the pending changes
+	dirs     []*memDir           // directories with pending changes
+	survived map[*dirChange]bool // pending changes that survive
 	clones   map[*memNode]*memNode
 }
 
-// choose decides which pending directory changes survive: a prefix per directory, cut where a change needs one of
-// another directory that did not survive.
-func (c *crash) choose(root *memDir) {
+// chooseDirChanges selects the pending directory changes that survive. It keeps a prefix for each
+// directory, shortened where a change depends on a lost change in another directory.
+func (c *crash) chooseDirChanges(root *memDir) {
 	if c.keep == KeepNone {
 		return
 	}
-	c.collect(root)
+	c.collectDirs(root)
 	kept := make([]int, len(c.dirs))
 	for i, d := range c.dirs {
 		kept[i] = len(d.pending)
@@ -59,7 +61,7 @@ func (c *crash) choose(root *memDir) {
 			c.survived[ch] = true
 		}
 	}
-	for changed := true; changed; { // a cut may take away what another directory's change needs
+	for changed := true; changed; { // shortening one prefix may remove a dependency of another
 		changed = false
 		for i, d := range c.dirs {
 			for j, ch := range d.pending[:kept[i]] {
@@ -76,35 +78,36 @@ func (c *crash) choose(root *memDir) {
 	}
 }
 
-// collect lists the directories below d. A directory is durable from its making on, so the durable view has them all.
-func (c *crash) collect(d *memDir) {
+// collectDirs records d and its descendants that have pending changes. Directories are durable on
+// creation, so the durable view contains all of them.
+func (c *crash) collectDirs(d *memDir) {
 	if len(d.pending) > 0 {
 		c.dirs = append(c.dirs, d)
 	}
 	for _, name := range sortedNames(d.durable) {
 		if child := d.durable[name]; child.dir != nil {
-			c.collect(child.dir)
+			c.collectDirs(child.dir)
 		}
 	}
 }
 
-// node returns the clone of a node; a file with two names has one clone.
-func (c *crash) node(n *memNode, into *Mem) *memNode {
+// cloneNode returns the clone of n. A file with two names has one clone.
+func (c *crash) cloneNode(n *memNode, into *Mem) *memNode {
 	if clone := c.clones[n]; clone != nil {
 		return clone
 	}
 	var clone *memNode
 	if n.dir != nil {
-		clone = &memNode{dir: c.directory(n.dir, into)}
+		clone = &memNode{dir: c.cloneDir(n.dir, into)}
 	} else {
-		clone = c.file(n)
+		clone = c.cloneFile(n)
 		into.used += clone.alloc
 	}
 	c.clones[n] = clone
 	return clone
 }
 
-func (c *crash) directory(d *memDir, into *Mem) *memDir {
+func (c *crash) cloneDir(d *memDir, into *Mem) *memDir {
 	left := make(map[string]*memNode, len(d.durable))
 	for name, n := range d.durable {
 		left[name] = n
@@ -116,7 +119,7 @@ func (c *crash) directory(d *memDir, into *Mem) *memDir {
 	}
 	clone := newMemDir().dir
 	for _, name := range sortedNames(left) {
-		n := c.node(left[name], into)
+		n := c.cloneNode(left[name], into)
 		n.links++
 		clone.entries[name] = n
 		clone.durable[name] = n
@@ -124,17 +127,17 @@ func (c *crash) directory(d *memDir, into *Mem) *memDir {
 	return clone
 }
 
-func (c *crash) file(n *memNode) *memNode {
-	size := c.size(n)
+func (c *crash) cloneFile(n *memNode) *memNode {
+	size := c.chooseSize(n)
 	pages := make([]*memPage, pagesFor(size))
 	copy(pages, n.dur)
 	if c.keep != KeepNone {
-		c.sectors(n, pages)
+		c.chooseSectors(n, pages)
 	}
 	clone := &memNode{
 		vol: make([]*memPage, len(pages)), dur: pages,
 		size: size, durSize: size,
-		alloc: c.blocks(n, size),
+		alloc: c.allocatedBytes(n, size),
 	}
 	clone.durAlloc = clone.alloc
 	if rest := size % memPageBytes; rest != 0 && pages[len(pages)-1] != nil {
@@ -146,8 +149,9 @@ func (c *crash) file(n *memNode) *memNode {
 	return clone
 }
 
-// size picks the surviving size: the old, the new, or, as a file grows while pages are written back, one between.
-func (c *crash) size(n *memNode) int64 {
+// chooseSize picks the surviving size: the old one, the new one, or one in between, because a file
+// grows as its pages are written back.
+func (c *crash) chooseSize(n *memNode) int64 {
 	switch {
 	case c.keep == KeepNone || n.size == n.durSize:
 		return n.durSize
@@ -165,8 +169,8 @@ func (c *crash) size(n *memNode) int64 {
 	return max(lo, between)
 }
 
-// blocks says how many bytes of blocks go with a surviving size.
-func (c *crash) blocks(n *memNode, size int64) int64 {
+// allocatedBytes returns the allocation that corresponds to a surviving size.
+func (c *crash) allocatedBytes(n *memNode, size int64) int64 {
 	switch {
 	case c.keep == KeepAll, size == n.size && size != n.durSize:
 		return n.alloc
@@ -176,25 +180,26 @@ func (c *crash) blocks(n *memNode, size int64) int64 {
 	return min(max(n.alloc, n.durAlloc), roundUp(size, memBlockBytes))
 }
 
-// sectors puts the surviving unsynced sectors into pages, the clone's page table. How many survive is drawn anew for
-// each file, so that "all but one" is as likely as "half".
-func (c *crash) sectors(n *memNode, pages []*memPage) {
+// chooseSectors copies the surviving unsynced sectors into pages, the clone's page table. The
+// survival rate is drawn per file, so that "all but one" is as likely as "half".
+func (c *crash) chooseSectors(n *memNode, pages []*memPage) {
 	share := 1.0
 	if c.keep == KeepRandom {
 		share = c.rand.Float64()
 	}
 	for i := range min(len(pages), pagesFor(n.size)) {
-		if !n.unsynced(i) {
+		if !n.isUnsynced(i) {
 			continue
 		}
 		var v memPage
-		readPage(&v, pageAt(n.vol, i)) // once, since a mapping may store meanwhile
+		readPage(&v, pageAt(n.vol, i)) // read once, because a mapping may store concurrently
 		d := pageAt(n.dur, i)
 		if v == *d || c.keep == KeepRandom && c.rand.Float64() >= share {
 			continue
 		}
 		out := copyPage(d)
-		end := min(memPageBytes, n.size-int64(i)*memPageBytes) // what lies behind was cut off, not written
+		// bytes beyond the size were truncated, not written
+		end := min(memPageBytes, n.size-int64(i)*memPageBytes)
 		copy(out[:end], v[:])
 		pages[i] = out
 	}

@@ -15,20 +15,20 @@ import (
 const (
 	sector   = 512
 	memPage  = 4096
-	diskFile = 12 * memPage // as long as files of the model get
+	diskFile = 12 * memPage // maximum file size in the model
 )
 
-func none(m *vfs.Mem) *vfs.Mem { return m.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone}) }
-func all(m *vfs.Mem) *vfs.Mem  { return m.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}) }
-func some(m *vfs.Mem, seed uint64) *vfs.Mem {
+func crashKeepNone(m *vfs.Mem) *vfs.Mem { return m.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone}) }
+func crashKeepAll(m *vfs.Mem) *vfs.Mem  { return m.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}) }
+func crashKeepRandom(m *vfs.Mem, seed uint64) *vfs.Mem {
 	return m.CrashClone(vfs.CrashOptions{Keep: vfs.KeepRandom, Rand: rand.New(rand.NewPCG(seed, 1))})
 }
 
-// diskModel says what one file holds and what of it is durable, byte by byte.
+// diskModel tracks the volatile and durable contents of one file, byte by byte.
 type diskModel struct {
 	vol, dur         [diskFile]byte
 	size, durSize    int64
-	mapped, writable int64 // lengths of the live mappings, 0 without
+	mapped, writable int64 // lengths of the live mappings, or 0
 }
 
 func (d *diskModel) crashed(t *rapid.T, what string, m *vfs.Mem, size int64, data *[diskFile]byte) {
@@ -54,11 +54,12 @@ func readModelFile(t *rapid.T, m *vfs.Mem) []byte {
 	return data
 }
 
-// check compares crash clones with the model: none and all exactly, random ones sector by sector.
+// check compares crash clones with the model: exactly for KeepNone and KeepAll, and by sector for
+// KeepRandom.
 func (d *diskModel) check(t *rapid.T, m *vfs.Mem, seed uint64) {
-	d.crashed(t, "none", none(m), d.durSize, &d.dur)
-	d.crashed(t, "all", all(m), d.size, &d.vol)
-	clone := some(m, seed)
+	d.crashed(t, "none", crashKeepNone(m), d.durSize, &d.dur)
+	d.crashed(t, "all", crashKeepAll(m), d.size, &d.vol)
+	clone := crashKeepRandom(m, seed)
 	got := readModelFile(t, clone)
 	size := int64(len(got))
 	if size < min(d.size, d.durSize) || size > max(d.size, d.durSize) {
@@ -67,21 +68,21 @@ func (d *diskModel) check(t *rapid.T, m *vfs.Mem, seed uint64) {
 	for lo := int64(0); lo < size; lo += sector {
 		hi := min(lo+sector, size)
 		old := d.dur[lo:hi]
-		fresh := slices.Clone(old) // what lies behind the volatile end was cut, not written
+		fresh := slices.Clone(old) // bytes beyond the volatile size were truncated, not written
 		copy(fresh, d.vol[lo:max(lo, min(hi, d.size))])
 		if s := got[lo:hi]; !bytes.Equal(s, old) && !bytes.Equal(s, fresh) {
 			t.Fatalf("random: sector at %d is neither its durable nor its latest content", lo)
 		}
 	}
-	if again := readModelFile(t, none(clone)); !bytes.Equal(again, got) {
+	if again := readModelFile(t, crashKeepNone(clone)); !bytes.Equal(again, got) {
 		t.Fatal("what survived one crash does not survive the next")
 	}
-	if again := readModelFile(t, some(m, seed)); !bytes.Equal(again, got) {
+	if again := readModelFile(t, crashKeepRandom(m, seed)); !bytes.Equal(again, got) {
 		t.Fatal("two clones with one seed differ")
 	}
 }
 
-// Property: a file after a crash holds its synced bytes, and of the others whole sectors.
+// After a crash, a file has all its synced bytes and only whole sectors of the others.
 func TestCrashContent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := vfs.NewMem()
@@ -191,8 +192,8 @@ func TestCrashContent(t *testing.T) {
 				ok(w.Close())
 				w, d.writable = nil, 0
 			},
-			"crash": func(t *rapid.T) { // and go on with what is left
-				m = some(m, rapid.Uint64().Draw(t, "seed"))
+			"crash": func(t *rapid.T) { // continue with the surviving state
+				m = crashKeepRandom(m, rapid.Uint64().Draw(t, "seed"))
 				data := readModelFile(t, m)
 				f, err = m.OpenRW("f")
 				ok(err)
@@ -211,8 +212,8 @@ func TestCrashContent(t *testing.T) {
 	})
 }
 
-// Random crashes reach the extremes and what lies between, in sizes and in sectors; a test that clones a few times must
-// not see one kind only.
+// Random crashes produce both extremes and intermediate results, for sizes and for sectors, so a
+// test with few clones sees a variety.
 func TestRandomCrashesVary(t *testing.T) {
 	const size = 40 * sector
 	m := vfs.NewMem()
@@ -222,7 +223,7 @@ func TestRandomCrashesVary(t *testing.T) {
 	must(t, err)
 	seen := map[string]int{}
 	for seed := range uint64(300) {
-		got := content(t, some(m, seed), "f")
+		got := content(t, crashKeepRandom(m, seed), "f")
 		kept := bytes.Count(got, []byte("a"))
 		switch len(got) {
 		case 0:
@@ -252,13 +253,13 @@ func TestRandomCrashesVary(t *testing.T) {
 	}
 }
 
-// A clone and its origin share pages; neither may see the other's writes, through whatever path they come.
-func TestCloneIsApart(t *testing.T) {
+// A clone shares pages with its origin, but neither may see the other's writes.
+func TestCloneIsIndependent(t *testing.T) {
 	m := vfs.NewMem()
 	f := create(t, m, "f", bytes.Repeat([]byte("a"), 2*memPage))
 	must(t, f.Sync())
 	must(t, m.SyncDir("/"))
-	clone := none(m)
+	clone := crashKeepNone(m)
 	_, err := f.WriteAt([]byte("origin"), 0)
 	must(t, err)
 	must(t, f.Sync())
@@ -287,14 +288,14 @@ func TestCloneIsApart(t *testing.T) {
 	l, err := m.Lock("LOCK")
 	must(t, err)
 	defer l.Close()
-	if _, err := all(m).Lock("LOCK"); err != nil {
+	if _, err := crashKeepAll(m).Lock("LOCK"); err != nil {
 		t.Errorf("a lock outlives a crash: %v", err)
 	}
 }
 
-// Clones are taken while another goroutine stores through a mapping; the race detector must stay silent, since the
-// package promises that this is allowed.
-func TestCloneBesideStores(t *testing.T) {
+// Cloning while another goroutine stores through a mapping is allowed, so the race detector must
+// stay silent.
+func TestCloneDuringStores(t *testing.T) {
 	m := vfs.NewMem()
 	f := create(t, m, "f", nil)
 	must(t, f.Preallocate(8*memPage))
@@ -314,8 +315,8 @@ func TestCloneBesideStores(t *testing.T) {
 		}
 	})
 	for seed := range uint64(200) {
-		some(m, seed)
-		all(m)
+		crashKeepRandom(m, seed)
+		crashKeepAll(m)
 		if err := f.Sync(); err != nil {
 			t.Error(err)
 		}
@@ -323,7 +324,8 @@ func TestCloneBesideStores(t *testing.T) {
 	wg.Wait()
 }
 
-// BenchmarkCrashClone clones 16 files of 16 KiB with some unsynced pages, and one mapped log of 1 MiB.
+// BenchmarkCrashClone clones 16 files of 16 KiB with some unsynced pages, and one mapped log of 1
+// MiB.
 func BenchmarkCrashClone(b *testing.B) {
 	m := vfs.NewMem()
 	for i := range 16 {
@@ -349,7 +351,7 @@ func BenchmarkCrashClone(b *testing.B) {
 	}
 }
 
-// A mapping syncs whole blocks, also what lies in the last one behind the mapping's end.
+// Mapping.Sync syncs whole blocks, including the part of the last block beyond the mapping.
 func TestMappingSyncsBlocks(t *testing.T) {
 	m := vfs.NewMem()
 	f, err := m.Create("f")
@@ -357,7 +359,7 @@ func TestMappingSyncsBlocks(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	const at = 3000 // in another sector than the mapping's end, in the same block
+	const at = 3000 // in the same block as the mapping's end, but a different sector
 	for _, err := range []error{f.Preallocate(8192), f.Sync(), m.SyncDir("/")} {
 		if err != nil {
 			t.Fatal(err)
@@ -376,7 +378,7 @@ func TestMappingSyncsBlocks(t *testing.T) {
 	if err := p.Sync(0, 1000); err != nil {
 		t.Fatal(err)
 	}
-	b, err := vfs.ReadFile(none(m), "f", 8192)
+	b, err := vfs.ReadFile(crashKeepNone(m), "f", 8192)
 	if err != nil || len(b) != 8192 || b[at] != 'x' || b[4096] != 0 {
 		t.Fatalf("%v, %d bytes; the first block is not durable, or more is", err, len(b))
 	}

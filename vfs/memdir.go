@@ -6,24 +6,24 @@ import (
 	"syscall"
 )
 
-// memDir is a directory: what stands in it, what would stand in it after a power cut, and the changes between the two,
-// oldest first.
+// A memDir is a directory: its current entries, its durable entries, and the pending changes
+// between them, oldest first.
 type memDir struct {
 	entries map[string]*memNode
 	durable map[string]*memNode
 	pending []*dirChange
 }
 
-// dirChange is one change to a directory, which survives a power cut as a whole or not at all. del names an entry that
-// goes, set one that comes or is replaced by node; a rename within a directory has both.
+// A dirChange is an atomic change to a directory. del names an entry to remove, and set an entry to
+// create or replace with node. A rename within a directory has both.
 //
-// A rename between directories is two changes. The one in the old directory needs the one in the new: a journal may
-// leave the file under both names, but it never loses it.
+// A rename between directories is two changes, and the removal depends on the addition. A crash may
+// leave the file under both names but never loses it.
 type dirChange struct {
 	del, set string
 	node     *memNode
 	needs    *dirChange
-	in       *memDir // the directory of the change; set where another change may need this one
+	in       *memDir // the directory being changed; set if another change may depend on this one
 	durable  bool
 }
 
@@ -31,7 +31,7 @@ func newMemDir() *memNode {
 	return &memNode{dir: &memDir{entries: map[string]*memNode{}, durable: map[string]*memNode{}}}
 }
 
-// apply makes the change in one of the directory's two views.
+// apply applies the change to the volatile or durable entries.
 func (c *dirChange) apply(entries map[string]*memNode) {
 	if c.del != "" {
 		delete(entries, c.del)
@@ -41,8 +41,8 @@ func (c *dirChange) apply(entries map[string]*memNode) {
 	}
 }
 
-// change makes c in d's volatile view, notes it as pending, and keeps the count of names of the files concerned.
-func (m *Mem) change(d *memDir, c *dirChange) {
+// changeDir applies c to d's volatile view, records it as pending, and updates the link counts.
+func (m *Mem) changeDir(d *memDir, c *dirChange) {
 	var gone []*memNode
 	for _, base := range []string{c.del, c.set} {
 		if n := d.entries[base]; base != "" && n != nil {
@@ -56,14 +56,15 @@ func (m *Mem) change(d *memDir, c *dirChange) {
 	c.apply(d.entries)
 	d.pending = append(d.pending, c)
 	for _, n := range gone {
-		m.reap(n)
+		m.freeIfUnused(n)
 	}
 }
 
-// sync makes the pending changes durable, and first those in other directories that one of them needs.
+// sync makes the pending changes durable, after any changes in other directories that they depend
+// on.
 func (d *memDir) sync() {
 	pending := d.pending
-	d.pending = nil // before the recursion, which may come back here: each change is applied once
+	d.pending = nil // cleared before recursing, which may return here, so that each change is applied once
 	for _, c := range pending {
 		if c.needs != nil && !c.needs.durable {
 			c.needs.in.sync()
@@ -73,7 +74,7 @@ func (d *memDir) sync() {
 	}
 }
 
-// splitPath returns the elements of a name below the root.
+// splitPath returns the components of a name, relative to the root.
 func splitPath(name string) []string {
 	name = strings.TrimPrefix(path.Clean("/"+name), "/")
 	if name == "" {
@@ -107,8 +108,8 @@ func (m *Mem) lookupDir(name string) (*memDir, error) {
 	return n.dir, nil
 }
 
-// parent finds the directory that holds, or would hold, name.
-func (m *Mem) parent(name string) (*memDir, string, error) {
+// lookupParent returns the directory that contains, or would contain, name.
+func (m *Mem) lookupParent(name string) (*memDir, string, error) {
 	elements := splitPath(name)
 	if len(elements) == 0 {
 		return nil, "", syscall.EISDIR

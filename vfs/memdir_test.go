@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// listing is a directory's names with what their files hold, as one string.
+// listing returns a directory's names and file contents as one string.
 func listing(t *rapid.T, m *vfs.Mem, dir string) string {
 	names, err := m.List(dir)
 	if err != nil {
@@ -27,7 +27,8 @@ func listing(t *rapid.T, m *vfs.Mem, dir string) string {
 	return s
 }
 
-// Property: a directory after a crash is as it was at some moment since its last SyncDir; none and all are the ends.
+// After a crash, a directory is in a state that it had at some point since its last SyncDir.
+// KeepNone and KeepAll give the first and last.
 func TestCrashDirectory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := vfs.NewMem()
@@ -47,12 +48,14 @@ func TestCrashDirectory(t *testing.T) {
 				if _, err := f.WriteAt(fmt.Appendf(nil, "%d", next), 0); err != nil {
 					t.Fatal(err)
 				}
-				if err := f.Sync(); err != nil { // the content is safe; only the name is not
+				if err := f.Sync(); err != nil { // the content is durable, but the name is not
 					t.Fatal(err)
 				}
 			},
-			"remove": func(t *rapid.T) { _ = m.Remove(name.Draw(t, "name")) },                     // may not be there
-			"rename": func(t *rapid.T) { _ = m.Rename(name.Draw(t, "old"), name.Draw(t, "new")) }, // likewise
+			// may not exist
+			"remove": func(t *rapid.T) { _ = m.Remove(name.Draw(t, "name")) },
+			// may not exist
+			"rename": func(t *rapid.T) { _ = m.Rename(name.Draw(t, "old"), name.Draw(t, "new")) },
 			"link":   func(t *rapid.T) { _ = m.Link(name.Draw(t, "old"), name.Draw(t, "new")) },
 			"sync": func(t *rapid.T) {
 				if err := m.SyncDir("d"); err != nil {
@@ -62,13 +65,13 @@ func TestCrashDirectory(t *testing.T) {
 			},
 			"": func(t *rapid.T) {
 				history = append(history, listing(t, m, "d"))
-				if got := listing(t, none(m), "d"); got != history[0] {
+				if got := listing(t, crashKeepNone(m), "d"); got != history[0] {
 					t.Fatalf("none: %q, want %q", got, history[0])
 				}
-				if got := listing(t, all(m), "d"); got != history[len(history)-1] {
+				if got := listing(t, crashKeepAll(m), "d"); got != history[len(history)-1] {
 					t.Fatalf("all: %q, want %q", got, history[len(history)-1])
 				}
-				if got := listing(t, some(m, rapid.Uint64().Draw(t, "seed")), "d"); !slices.Contains(history, got) {
+				if got := listing(t, crashKeepRandom(m, rapid.Uint64().Draw(t, "seed")), "d"); !slices.Contains(history, got) {
 					t.Fatalf("random: %q was never so; it was %q", got, history)
 				}
 			},
@@ -76,7 +79,7 @@ func TestCrashDirectory(t *testing.T) {
 	})
 }
 
-// Property: files that move between directories may be seen twice after a crash, but are never lost.
+// A file moved between directories may appear twice after a crash, but is never lost.
 func TestCrashMove(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := vfs.NewMem()
@@ -119,7 +122,7 @@ func TestCrashMove(t *testing.T) {
 				}
 			},
 			"": func(t *rapid.T) {
-				for _, clone := range []*vfs.Mem{none(m), all(m), some(m, rapid.Uint64().Draw(t, "seed"))} {
+				for _, clone := range []*vfs.Mem{crashKeepNone(m), crashKeepAll(m), crashKeepRandom(m, rapid.Uint64().Draw(t, "seed"))} {
 					for _, file := range files {
 						found := 0
 						for _, dir := range dirs {
@@ -144,18 +147,18 @@ func TestRenameUndone(t *testing.T) {
 	}
 	must(t, m.SyncDir("/"))
 	must(t, m.Rename("new", "old"))
-	if got := content(t, none(m), "old"); string(got) != "old" {
-		t.Errorf("a rename without SyncDir stands: %q", got)
+	if got := content(t, crashKeepNone(m), "old"); string(got) != "old" {
+		t.Errorf("a rename survived without SyncDir: %q", got)
 	}
 	seen := map[string]bool{}
 	for seed := range uint64(50) {
-		seen[string(content(t, some(m, seed), "old"))] = true
+		seen[string(content(t, crashKeepRandom(m, seed), "old"))] = true
 	}
 	if !seen["old"] || !seen["new"] {
-		t.Errorf("of random crashes only %v come", seen)
+		t.Errorf("random crashes produced only %v", seen)
 	}
 	must(t, m.SyncDir("/"))
-	clone := none(m)
+	clone := crashKeepNone(m)
 	if got := content(t, clone, "old"); string(got) != "new" {
 		t.Errorf("a rename with SyncDir is gone: %q", got)
 	}
@@ -166,11 +169,11 @@ func TestRenameUndone(t *testing.T) {
 func TestFileWithoutNameIsGone(t *testing.T) {
 	m := vfs.NewMem()
 	must(t, create(t, m, "f", []byte("synced")).Sync())
-	_, err := none(m).Stat("f")
+	_, err := crashKeepNone(m).Stat("f")
 	wantError(t, "Stat of a file that no SyncDir named", err, fs.ErrNotExist)
 	must(t, m.SyncDir("/"))
 	must(t, m.Remove("f"))
-	if got := content(t, none(m), "f"); string(got) != "synced" {
+	if got := content(t, crashKeepNone(m), "f"); string(got) != "synced" {
 		t.Errorf("a removal without SyncDir leaves %q", got)
 	}
 }

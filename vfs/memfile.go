@@ -18,8 +18,9 @@ type memFile struct {
 
 func (f *memFile) Name() string { return f.name }
 
-// usable returns why the handle cannot be used. mem.mu is held.
-func (f *memFile) usable(write bool) error {
+// checkUsable returns an error if the handle is closed, or is read-only and write is set. The
+// caller must hold mem.mu.
+func (f *memFile) checkUsable(write bool) error {
 	if f.closed {
 		return fs.ErrClosed
 	}
@@ -32,7 +33,7 @@ func (f *memFile) usable(write bool) error {
 func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 	f.mem.rlock()
 	defer f.mem.mu.RUnlock()
-	err := f.usable(false)
+	err := f.checkUsable(false)
 	if err == nil && off < 0 {
 		err = syscall.EINVAL
 	}
@@ -56,7 +57,7 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 	f.mem.lock()
 	defer f.mem.mu.Unlock()
-	err := f.usable(true)
+	err := f.checkUsable(true)
 	if err == nil && off < 0 {
 		err = syscall.EINVAL
 	}
@@ -70,13 +71,13 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 		return 0, nil
 	}
 	n := len(p)
-	if err = f.mem.allocate(f.node, off+int64(n)); err != nil {
-		// As pwrite(2): what fits is written, the next byte fails.
-		n = int(max(0, min(int64(n), f.mem.writable(f.node)-off)))
+	if err = f.mem.allocateBlocks(f.node, off+int64(n)); err != nil {
+		// Like pwrite(2), write the bytes that fit and then fail.
+		n = int(max(0, min(int64(n), f.mem.maxWritableSize(f.node)-off)))
 		if n == 0 {
 			return 0, pathError("write", f.name, err)
 		}
-		if aerr := f.mem.allocate(f.node, off+int64(n)); aerr != nil {
+		if aerr := f.mem.allocateBlocks(f.node, off+int64(n)); aerr != nil {
 			return 0, pathError("write", f.name, aerr)
 		}
 	}
@@ -87,7 +88,7 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 func (f *memFile) Size() (int64, error) {
 	f.mem.rlock()
 	defer f.mem.mu.RUnlock()
-	if err := f.usable(false); err != nil {
+	if err := f.checkUsable(false); err != nil {
 		return 0, pathError("stat", f.name, err)
 	}
 	return f.node.size, nil
@@ -96,7 +97,7 @@ func (f *memFile) Size() (int64, error) {
 func (f *memFile) Truncate(size int64) error {
 	f.mem.lock()
 	defer f.mem.mu.Unlock()
-	err := f.usable(true)
+	err := f.checkUsable(true)
 	switch {
 	case err != nil:
 	case size < 0:
@@ -116,12 +117,12 @@ func (f *memFile) Truncate(size int64) error {
 func (f *memFile) Preallocate(size int64) error {
 	f.mem.lock()
 	defer f.mem.mu.Unlock()
-	err := f.usable(true)
+	err := f.checkUsable(true)
 	if err == nil && size < 0 {
 		err = syscall.EINVAL
 	}
 	if err == nil {
-		err = f.mem.allocate(f.node, size)
+		err = f.mem.allocateBlocks(f.node, size)
 	}
 	if err != nil {
 		return pathError("fallocate", f.name, err)
@@ -133,34 +134,34 @@ func (f *memFile) Preallocate(size int64) error {
 func (f *memFile) Sync() error {
 	f.mem.lock()
 	defer f.mem.mu.Unlock()
-	if err := f.usable(false); err != nil {
+	if err := f.checkUsable(false); err != nil {
 		return pathError("fdatasync", f.name, err)
 	}
 	f.node.sync()
 	return nil
 }
 
-// StartSync makes nothing durable: Mem keeps no promise that was not made.
+// StartSync makes nothing durable, because the real call guarantees nothing.
 func (f *memFile) StartSync(int64, int64) error {
 	f.mem.rlock()
 	defer f.mem.mu.RUnlock()
-	return pathError("sync_file_range", f.name, f.usable(false))
+	return pathError("sync_file_range", f.name, f.checkUsable(false))
 }
 
-// DropCache has nothing to drop: Mem reads what was written last, as a healthy disk does.
+// DropCache does nothing. Mem always returns the latest data, like a healthy disk.
 func (f *memFile) DropCache() error {
 	f.mem.rlock()
 	defer f.mem.mu.RUnlock()
-	return pathError("fadvise", f.name, f.usable(false))
+	return pathError("fadvise", f.name, f.checkUsable(false))
 }
 
-// Map implements File. It is stricter than mmap(2) in two ways: a writable mapping over bytes that have no blocks is
-// refused, since a store there may meet a full disk (SIGBUS); and so is one that reaches further than a live mapping of
-// the same file, whose memory cannot move.
+// Map implements File. It is stricter than mmap(2) in two ways. It rejects a writable mapping of
+// unallocated bytes, because a store there could raise SIGBUS on a full disk. It also rejects a
+// mapping that is longer than a live mapping of the same file, whose memory cannot move.
 func (f *memFile) Map(length int64, writable bool) (Mapping, error) {
 	f.mem.lock()
 	defer f.mem.mu.Unlock()
-	if err := f.mapping(length, writable); err != nil {
+	if err := f.prepareMapping(length, writable); err != nil {
 		return nil, pathError("mmap", f.name, err)
 	}
 	n := f.node
@@ -172,8 +173,8 @@ func (f *memFile) Map(length int64, writable bool) (Mapping, error) {
 	return &memMapping{mem: f.mem, node: n, name: f.name, data: n.arena[:length:length], writable: writable}, nil
 }
 
-func (f *memFile) mapping(length int64, writable bool) error {
-	if err := f.usable(false); err != nil {
+func (f *memFile) prepareMapping(length int64, writable bool) error {
+	if err := f.checkUsable(false); err != nil {
 		return err
 	}
 	if writable && !f.writable {
@@ -185,7 +186,7 @@ func (f *memFile) mapping(length int64, writable bool) error {
 	if writable && f.node.alloc < length {
 		return fmt.Errorf("%w: writable mapping of a sparse file; Preallocate it first", syscall.EINVAL)
 	}
-	return f.node.pin(length)
+	return f.node.pinPages(length)
 }
 
 func (f *memFile) Close() error {
@@ -196,11 +197,11 @@ func (f *memFile) Close() error {
 	}
 	f.closed = true
 	f.node.handles--
-	f.mem.reap(f.node)
+	f.mem.freeIfUnused(f.node)
 	return nil
 }
 
-// memMapping is a mapping of a file of Mem: a piece of the file's arena.
+// A memMapping is a mapping of a Mem file: a slice of the file's arena.
 type memMapping struct {
 	mem      *Mem
 	node     *memNode
@@ -212,14 +213,14 @@ type memMapping struct {
 
 func (m *memMapping) Bytes() []byte { return m.data }
 
-// Sync makes the range durable, widened to pages, but not the file's size.
+// Sync makes the range durable, rounded out to whole blocks. It does not sync the file's size.
 func (m *memMapping) Sync(off, n int64) error {
 	m.mem.lock()
 	defer m.mem.mu.Unlock()
 	if m.closed {
 		return pathError("msync", m.name, fs.ErrClosed)
 	}
-	lo, hi, err := widen(off, n, int64(len(m.data)), memBlockBytes)
+	lo, hi, err := alignToPages(off, n, int64(len(m.data)), memBlockBytes)
 	if err != nil {
 		return pathError("msync", m.name, err)
 	}
@@ -229,7 +230,7 @@ func (m *memMapping) Sync(off, n int64) error {
 	return nil
 }
 
-// Close implements Mapping. What was stored stays in the file, so from here on only dirty tells of it.
+// Close implements Mapping. Stored data stays in the file, so the pages are marked dirty.
 func (m *memMapping) Close() error {
 	m.mem.lock()
 	defer m.mem.mu.Unlock()
@@ -246,6 +247,6 @@ func (m *memMapping) Close() error {
 	}
 	n.mappings--
 	n.handles--
-	m.mem.reap(n)
+	m.mem.freeIfUnused(n)
 	return nil
 }

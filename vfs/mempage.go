@@ -6,46 +6,48 @@ import (
 )
 
 const (
-	memBlockBytes  = 4096 // what a disk allocates, and a mapping syncs, as a whole
-	memSectorBytes = 512  // what a disk writes as a whole
+	memBlockBytes  = 4096 // unit of allocation and of Mapping.Sync
+	memSectorBytes = 512  // unit of atomic writes
 )
 
-// memPage is a sector: the least that can differ between what reads see and what a power cut leaves, so that little is
-// copied where little changes.
+// A memPage is one sector, the smallest unit in which volatile and durable contents can differ.
+// Small pages keep copying cheap.
 type memPage [memSectorBytes]byte
 
 const memPageBytes = memSectorBytes
 
 var zeroPage memPage // read only
 
-// memNode is a directory (dir is set) or a file. Mem.mu guards it.
+// A memNode is a directory (if dir is set) or a file. It is guarded by Mem.mu.
 //
-// A file is two page tables, vol for what reads see and dur for what a power cut leaves; a nil page is zeros. The pages
-// are shared wherever the two agree, and between a Mem and its crash clones, so a clone costs two small slices:
+// A file has two page tables: vol for reads and dur for what survives a power failure. A nil page
+// is all zeros. Pages are shared wherever the tables agree, and between a Mem and its crash clones,
+// so a clone costs only two small slices.
 //
-//   - A page in dur never changes; it is replaced.
-//   - An unpinned page of vol is either the page of dur at its place, and then clean and not to be written, or the
-//     node's own, and then unsynced.
-//   - A pinned page lies in arena, where mappings see it; it never moves and is never in dur. Whether it is unsynced is
-//     known only by comparing, which is saved where dirty says that nobody can have written.
+//   - A page in dur is never modified, only replaced.
+//   - An unpinned page in vol is either shared with dur, and then clean and read-only, or private
+//     to the node, and then unsynced.
+//   - A pinned page is in arena, where mappings can see it. It never moves and is never in dur.
+//     Only a comparison reveals whether it is unsynced, which dirty avoids for pages that cannot
+//     have been written.
 //
-// The bytes of vol beyond size are zeros.
+// The bytes of vol beyond size are zero.
 type memNode struct {
 	dir *memDir
 
 	vol, dur         []*memPage
 	size, durSize    int64
-	alloc, durAlloc  int64 // bytes of blocks, from offset 0
+	alloc, durAlloc  int64 // bytes allocated, from offset 0
 	links, handles   int   // names in the volatile view; open files, mappings and locks
 	locked           bool
-	arena            []byte // whole pages; the memory of the first pages of vol once the file was mapped
-	dirty            []bool // per pinned page: written since it last equalled dur
-	mappings, stores int    // live mappings, and those of them that are writable
+	arena            []byte // backs the first pages of vol once the file has been mapped
+	dirty            []bool // per pinned page: written since it last equaled dur
+	mappings, stores int    // number of live mappings, and of writable ones
 }
 
 func pagesFor(size int64) int { return int(roundUp(size, memPageBytes) / memPageBytes) }
 
-// pageAt returns a page table's page at i as bytes to read.
+// pageAt returns page i of a page table, for reading.
 func pageAt(table []*memPage, i int) *memPage {
 	if i < len(table) && table[i] != nil {
 		return table[i]
@@ -53,8 +55,8 @@ func pageAt(table []*memPage, i int) *memPage {
 	return &zeroPage
 }
 
-// own returns vol's page at i, ready to be written.
-func (n *memNode) own(i int) *memPage {
+// writablePage returns page i of vol, copying it first if it is shared.
+func (n *memNode) writablePage(i int) *memPage {
 	if i < len(n.dirty) {
 		n.dirty[i] = true
 		return n.vol[i]
@@ -75,8 +77,8 @@ func (n *memNode) own(i int) *memPage {
 	return p
 }
 
-// fresh makes the pages from lo to hi that are missing, in one piece of memory.
-func (n *memNode) fresh(lo, hi int) {
+// allocPages allocates the missing pages in [lo, hi) with a single allocation.
+func (n *memNode) allocPages(lo, hi int) {
 	lo = max(lo, len(n.dirty))
 	if hi > len(n.vol) {
 		n.vol = append(n.vol, make([]*memPage, hi-len(n.vol))...)
@@ -98,8 +100,8 @@ func (n *memNode) fresh(lo, hi int) {
 	}
 }
 
-// unsynced says whether vol and dur differ at page i.
-func (n *memNode) unsynced(i int) bool {
+// isUnsynced reports whether vol and dur differ at page i.
+func (n *memNode) isUnsynced(i int) bool {
 	v, d := pageAt(n.vol, i), pageAt(n.dur, i)
 	if v == d {
 		return false
@@ -110,9 +112,10 @@ func (n *memNode) unsynced(i int) bool {
 	return !samePage(v, d)
 }
 
-// syncPage makes vol's page at i durable. A pinned page stays suspect while a writable mapping lives.
+// syncPage makes page i of vol durable. A pinned page must still be compared while a writable
+// mapping exists.
 func (n *memNode) syncPage(i int) {
-	if n.unsynced(i) {
+	if n.isUnsynced(i) {
 		if i >= len(n.dur) {
 			n.dur = append(n.dur, make([]*memPage, i+1-len(n.dur))...)
 		}
@@ -129,7 +132,7 @@ func (n *memNode) syncPage(i int) {
 	}
 }
 
-// sync makes the whole file durable, its size and blocks too.
+// sync makes the file's contents, size and allocation durable.
 func (n *memNode) sync() {
 	pages := pagesFor(n.size)
 	for i := range pages {
@@ -142,7 +145,7 @@ func (n *memNode) sync() {
 	n.durSize, n.durAlloc = n.size, n.alloc
 }
 
-// read copies from vol at off, which with p ends inside the file.
+// read copies from vol at off into p. The range must be within the file.
 func (n *memNode) read(p []byte, off int64) {
 	for len(p) > 0 {
 		k := copy(p, pageAt(n.vol, int(off/memPageBytes))[off%memPageBytes:])
@@ -150,25 +153,25 @@ func (n *memNode) read(p []byte, off int64) {
 	}
 }
 
-// write copies into vol at off and grows the file. The blocks must be allocated.
+// write copies p into vol at off, growing the file. The blocks must already be allocated.
 func (n *memNode) write(p []byte, off int64) {
-	n.fresh(int(off/memPageBytes), pagesFor(off+int64(len(p))))
+	n.allocPages(int(off/memPageBytes), pagesFor(off+int64(len(p))))
 	for len(p) > 0 {
-		k := copy(n.own(int(off / memPageBytes))[off%memPageBytes:], p)
+		k := copy(n.writablePage(int(off / memPageBytes))[off%memPageBytes:], p)
 		p, off = p[k:], off+int64(k)
 	}
 	n.size = max(n.size, off)
 }
 
-// truncate sets the size. Growing makes a hole; shrinking gives back the blocks behind the end.
+// truncate sets the size. Growing creates a hole, and shrinking discards the pages beyond the end.
 func (n *memNode) truncate(size int64) {
 	if size < n.size {
 		pages := pagesFor(size)
 		if rest := size % memPageBytes; rest != 0 && pageAt(n.vol, pages-1) != &zeroPage {
-			clear(n.own(pages - 1)[rest:])
+			clear(n.writablePage(pages - 1)[rest:])
 		}
 		for i := pages; i < len(n.dirty); i++ {
-			clear(n.own(i)[:])
+			clear(n.writablePage(i)[:])
 		}
 		if keep := max(pages, len(n.dirty)); len(n.vol) > keep {
 			clear(n.vol[keep:])
@@ -178,13 +181,13 @@ func (n *memNode) truncate(size int64) {
 	n.size = size
 }
 
-// pin moves the first length bytes into one piece of memory that a mapping can show.
-func (n *memNode) pin(length int64) error {
+// pinPages moves the first length bytes into contiguous memory that can back a mapping.
+func (n *memNode) pinPages(length int64) error {
 	if length <= int64(len(n.arena)) {
 		return nil
 	}
 	if n.mappings > 0 {
-		return syscall.EBUSY // the memory of the live mappings cannot move
+		return syscall.EBUSY // the memory of live mappings cannot move
 	}
 	pages := pagesFor(max(length, n.size))
 	arena := make([]byte, pages*memPageBytes)
@@ -192,7 +195,7 @@ func (n *memNode) pin(length int64) error {
 	vol := make([]*memPage, max(pages, len(n.vol)))
 	copy(vol, n.vol)
 	for i := range pages {
-		dirty[i] = n.unsynced(i)
+		dirty[i] = n.isUnsynced(i)
 		vol[i] = (*memPage)(arena[i*memPageBytes:])
 		if p := pageAt(n.vol, i); p != &zeroPage {
 			*vol[i] = *p
@@ -205,8 +208,9 @@ func (n *memNode) pin(length int64) error {
 // memWords is a page as machine words.
 type memWords [memPageBytes / 8]uint64
 
-// samePage compares without telling the race detector: another goroutine may store through a mapping meanwhile, as it
-// may while a disk controller reads the page. Comparing the arrays with == would tell it, whatever the directive says.
+// samePage compares two pages without race instrumentation. Another goroutine may store through a
+// mapping concurrently, just as it may while a disk controller reads the page. Comparing the arrays
+// with == would be instrumented despite the directive.
 //
 //go:norace
 //go:noinline
@@ -220,7 +224,7 @@ func samePage(a, b *memPage) bool {
 	return true
 }
 
-// readPage copies likewise.
+// readPage copies a page without race instrumentation.
 //
 //go:norace
 //go:noinline

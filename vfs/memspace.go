@@ -6,21 +6,23 @@ import (
 )
 
 const (
-	// memMaxFileBytes bounds a file of Mem, so that a wild offset is an error and not an allocation of its size.
+	// memMaxFileBytes limits the size of a Mem file, so that a wild offset causes an error instead
+	// of a huge allocation.
 	memMaxFileBytes = 4 << 30
-	// memUnlimited is how large the disk says it is while no limit is set, and all of it is free.
+	// memUnlimited is the total and free space reported when no limit is set.
 	memUnlimited = 1 << 40
 )
 
-// SetLimit makes the disk hold at most this many bytes, in blocks of 4 KiB; 0 takes the limit off. Below what is
-// already used the disk is simply full. A full disk fails Create, Preallocate, and WriteAt outside allocated blocks.
+// SetLimit limits the disk to the given number of bytes, allocated in 4 KiB blocks. Zero removes
+// the limit. A limit below the current usage makes the disk full. On a full disk, Create,
+// Preallocate, and WriteAt outside allocated blocks fail.
 func (m *Mem) SetLimit(bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.limit = bytes
 }
 
-// Used returns the bytes of all allocated blocks.
+// Used returns the number of bytes allocated.
 func (m *Mem) Used() int64 {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -40,8 +42,8 @@ func (m *Mem) Space(dir string) (Space, error) {
 	return Space{Free: uint64(max(0, m.limit-m.used)), Total: uint64(m.limit)}, nil
 }
 
-// allocate charges blocks for the first upTo bytes of n, all of them or none.
-func (m *Mem) allocate(n *memNode, upTo int64) error {
+// allocateBlocks allocates blocks for the first upTo bytes of n, either all or none.
+func (m *Mem) allocateBlocks(n *memNode, upTo int64) error {
 	if upTo <= n.alloc {
 		return nil
 	}
@@ -57,17 +59,17 @@ func (m *Mem) allocate(n *memNode, upTo int64) error {
 	return nil
 }
 
-// writable returns how far from offset 0 n could be written before the disk is full.
-func (m *Mem) writable(n *memNode) int64 {
+// maxWritableSize returns the size to which n can grow before the disk is full.
+func (m *Mem) maxWritableSize(n *memNode) int64 {
 	if m.limit == 0 {
 		return math.MaxInt64
 	}
-	room := max(0, m.limit-m.used)
-	return n.alloc + room - room%memBlockBytes
+	free := max(0, m.limit-m.used)
+	return n.alloc + free - free%memBlockBytes
 }
 
-// reap gives back the blocks of a file that has neither a name nor a handle.
-func (m *Mem) reap(n *memNode) {
+// freeIfUnused frees the blocks of a file that has neither a name nor a handle.
+func (m *Mem) freeIfUnused(n *memNode) {
 	if n.links == 0 && n.handles == 0 && n.dir == nil {
 		m.used -= n.alloc
 		n.alloc = 0

@@ -2,10 +2,10 @@ package vfs
 
 import "fmt"
 
-// OpKind is a call of FS, File or Mapping, as Inject shows it to its hook.
+// An OpKind identifies an FS, File or Mapping method for a Hook.
 type OpKind uint8
 
-// The kinds of operations, every call that can fail.
+// The operation kinds. There is one for every call that can fail.
 const (
 	OpCreate OpKind = iota + 1
 	OpOpen
@@ -71,8 +71,8 @@ func (k OpKind) String() string {
 	return fmt.Sprintf("operation %d", uint8(k))
 }
 
-// Mutates says whether the operation can change what is stored or what is durable; a crash before any other leaves the
-// same states as a crash before the next that does.
+// Mutates reports whether the operation can change the stored or durable state. A crash before any
+// other operation is equivalent to a crash before the next mutating one.
 func (k OpKind) Mutates() bool {
 	switch k {
 	case OpCreate, OpRemove, OpRename, OpLink, OpMkdirAll, OpSyncDir, OpLock, OpWriteAt, OpTruncate, OpPreallocate,
@@ -82,7 +82,7 @@ func (k OpKind) Mutates() bool {
 	return false
 }
 
-// Opens says whether the operation needs a file descriptor.
+// Opens reports whether the operation needs a new file descriptor.
 func (k OpKind) Opens() bool {
 	switch k {
 	case OpCreate, OpOpen, OpOpenRW, OpMkdirAll, OpList, OpSyncDir, OpLock:
@@ -91,14 +91,14 @@ func (k OpKind) Opens() bool {
 	return false
 }
 
-// Op is one operation about to be done.
+// An Op describes an operation that is about to be performed.
 type Op struct {
-	N       int64 // how many came before it
+	N       int64 // number of earlier operations
 	Kind    OpKind
-	Name    string // the file's or directory's name, as it was opened
-	NewName string // of a rename or link
-	Off     int64  // of a read, write or mapping sync
-	Len     int64  // bytes of these; the size given to Truncate, Preallocate and Map
+	Name    string // name of the file or directory, as opened
+	NewName string // target of a rename or link
+	Off     int64  // offset of a read, write or mapping sync
+	Len     int64  // length of those, or the size passed to Truncate, Preallocate or Map
 }
 
 func (o Op) String() string {
@@ -114,13 +114,14 @@ func (o Op) String() string {
 	return s
 }
 
-// Decision is what becomes of an operation. The zero Decision lets it go on.
+// A Decision is a hook's verdict on an operation. The zero Decision lets it proceed.
 type Decision struct {
-	Err   error // reported to the caller; nil goes on
-	Done  bool  // the operation is tried all the same before Err is reported: failed but persisted
-	Short int64 // a write that is not Done writes this many of its bytes before it fails
+	Err   error // returned to the caller; nil lets the operation proceed
+	Done  bool  // perform the operation before returning Err
+	Short int64 // number of bytes to write before failing, if Done is not set
 }
 
-// Hook decides about an operation before it is done. Inject calls it for one operation at a time, in the order of Op.N.
-// It must not use the Inject that calls it; the file system below is free to use, so a Mem's CrashClone is too.
+// A Hook decides the outcome of an operation before it is performed. Inject calls it for one
+// operation at a time, in Op.N order. It must not use the calling Inject, but may use the
+// underlying file system, for example Mem.CrashClone.
 type Hook func(Op) Decision

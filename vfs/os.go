@@ -10,13 +10,13 @@ import (
 	"syscall"
 )
 
-// Files and directories belong to the server's user alone: values may be secret.
+// Files and directories are private to the server's user, because values may be secret.
 const (
 	fileMode = 0o600
 	dirMode  = 0o700
 )
 
-// OS is the real file system. It has no state, so the zero value is ready.
+// OS is the real file system. The zero value is ready to use.
 type OS struct{}
 
 var _ FS = OS{}
@@ -35,7 +35,7 @@ func (OS) Open(name string) (File, error) { return openOS(name, os.O_RDONLY) }
 // OpenRW implements FS.
 func (OS) OpenRW(name string) (File, error) { return openOS(name, os.O_RDWR) }
 
-// openOS refuses directories, which open(2) would hand out for reading.
+// openOS opens a file. It rejects directories, which open(2) would allow for reading.
 func openOS(name string, flags int) (File, error) {
 	f, err := os.OpenFile(name, flags, fileMode)
 	if err != nil {
@@ -51,7 +51,7 @@ func openOS(name string, flags int) (File, error) {
 	return &osFile{f: f}, nil
 }
 
-// Remove implements FS. It is unlink(2), so a directory is refused.
+// Remove implements FS with unlink(2), so it fails for a directory.
 func (OS) Remove(name string) error {
 	return pathError("remove", name, retryEINTR(func() error { return unlink(name) }))
 }
@@ -62,12 +62,12 @@ func (OS) Rename(oldName, newName string) error { return os.Rename(oldName, newN
 // Link implements FS.
 func (OS) Link(oldName, newName string) error { return os.Link(oldName, newName) }
 
-// MkdirAll implements FS. Each directory it makes is synced into its parent before the next is made, so that no crash
-// leaves a durable child whose parent is not. When dir is there already it is synced into its parent as well: an
-// earlier process may have made it and come no further.
+// MkdirAll implements FS. It syncs each new directory into its parent before creating the next, so
+// a crash cannot leave a durable child without its parent. If dir already exists, it is synced into
+// its parent too, because an earlier process may have crashed right after creating it.
 func (o OS) MkdirAll(dir string) error { return makeAll(filepath.Clean(dir), o.SyncDir) }
 
-// makeAll is MkdirAll, with what syncs a directory.
+// makeAll implements MkdirAll, using sync to sync directories.
 func makeAll(dir string, sync func(dir string) error) error {
 	parent := filepath.Dir(dir)
 	switch st, err := os.Stat(dir); {
@@ -92,8 +92,9 @@ func makeAll(dir string, sync func(dir string) error) error {
 	return sync(parent)
 }
 
-// cannotSync says that a directory is not this process's to sync, or on a file system where that means nothing (one
-// that is read-only, below a mount point). What stands in it was not made by the likes of this process.
+// cannotSync reports whether err means that this process may not sync the directory, or that its
+// file system does not support it (for example a read-only one containing a mount point). A process
+// like this one cannot have created the directory's entries.
 func cannotSync(err error) bool {
 	return errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EINVAL) ||
 		errors.Is(err, syscall.ENOTSUP)
@@ -147,7 +148,7 @@ func (OS) SyncDir(dir string) error {
 // DisableCopyOnWrite implements FS.
 func (OS) DisableCopyOnWrite(name string) bool { return disableCopyOnWrite(name) }
 
-// SyncReachesDisk is false for a directory whose syncs are known to leave data in the drive's cache.
+// SyncReachesDisk returns false if syncs in dir are known to leave data in the drive's cache.
 func (OS) SyncReachesDisk(dir string) bool { return syncReachesDisk(dir) }
 
 // Space implements FS.
@@ -160,7 +161,7 @@ func (OS) Space(dir string) (Space, error) {
 	return s, pathError("statfs", dir, err)
 }
 
-// pathError wraps err with its operation and name, and keeps nil nil.
+// pathError wraps err with the operation and name. It returns nil if err is nil.
 func pathError(op, name string, err error) error {
 	if err == nil {
 		return nil
@@ -168,7 +169,8 @@ func pathError(op, name string, err error) error {
 	return &fs.PathError{Op: op, Path: name, Err: err}
 }
 
-// retryEINTR repeats call while a signal interrupts it; the Go runtime preempts with signals, so it happens.
+// retryEINTR retries call while it is interrupted by a signal, which the Go runtime uses for
+// preemption.
 func retryEINTR(call func() error) error {
 	for {
 		if err := call(); !errors.Is(err, syscall.EINTR) {
@@ -177,7 +179,8 @@ func retryEINTR(call func() error) error {
 	}
 }
 
-// Background lowers the claim of the calling goroutine on processor and disk, for good: for work that is large and in no
-// hurry, such as hashing files. The goroutine keeps its thread to itself from then on. It is a wish, and has no error. It is
-// for work that is rare, since a busy machine may leave such a thread waiting while it holds what others need.
-func Background() { background() }
+// Background permanently lowers the CPU and I/O priority of the calling goroutine and locks it to
+// its thread. It is best effort and is meant for large, non-urgent work such as hashing files. Use
+// it only for infrequent work, because a busy machine may stall the thread while it holds resources
+// that others need.
+func Background() { lowerThreadPriority() }

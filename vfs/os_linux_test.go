@@ -10,14 +10,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestBackground: the thread that asked for it yields, and only that one.
+// TestBackground checks that only the calling thread's priority is lowered.
 func TestBackground(t *testing.T) {
 	nice := func() int {
 		n, err := unix.Getpriority(unix.PRIO_PROCESS, unix.Gettid())
 		if err != nil {
 			t.Error(err)
 		}
-		return 20 - n // as the system call has it: 20 for nice 0, so that it is never negative
+		return 20 - n // the system call returns 20 - nice, so that the result is never negative
 	}
 	before := nice()
 	asked := make(chan int)
@@ -33,8 +33,8 @@ func TestBackground(t *testing.T) {
 	}
 }
 
-// TestMapSyncWaits: when Sync is back, no page of the range is dirty any more. An asynchronous msync does nothing on
-// Linux (msync(2)), and only a power cut would tell.
+// TestMapSyncWaits checks that no page of the range is dirty after Sync. An asynchronous msync does
+// nothing on Linux (see msync(2)), which otherwise only a power failure would reveal.
 func TestMapSyncWaits(t *testing.T) {
 	const size = 1 << 20
 	name := filepath.Join(t.TempDir(), "file")
@@ -65,7 +65,7 @@ func TestMapSyncWaits(t *testing.T) {
 	}
 }
 
-// inMemory says whether a file is on a file system that has no disk to write to.
+// inMemory reports whether the file is on tmpfs.
 func inMemory(t *testing.T, name string) bool {
 	var st unix.Statfs_t
 	if err := unix.Statfs(name, &st); err != nil {
@@ -74,7 +74,7 @@ func inMemory(t *testing.T, name string) bool {
 	return st.Type == unix.TMPFS_MAGIC
 }
 
-// dirtyKiB is how much of a mapped file is dirty, as /proc/self/smaps says (proc(5)).
+// dirtyKiB returns the dirty size of a mapped file according to /proc/self/smaps (see proc(5)).
 func dirtyKiB(t *testing.T, name string) (sum int) {
 	b, err := os.ReadFile("/proc/self/smaps")
 	if err != nil {
@@ -83,7 +83,7 @@ func dirtyKiB(t *testing.T, name string) (sum int) {
 	inside := false
 	for line := range strings.Lines(string(b)) {
 		fields := strings.Fields(line)
-		if !strings.HasSuffix(fields[0], ":") { // a mapping begins
+		if !strings.HasSuffix(fields[0], ":") { // start of a mapping
 			inside = fields[len(fields)-1] == name
 		}
 		if inside && (fields[0] == "Shared_Dirty:" || fields[0] == "Private_Dirty:") {

@@ -29,7 +29,7 @@ func blocks(t *testing.T, f *os.File) int64 {
 	return st.Blocks * 512
 }
 
-// newSparse makes a file of data with holes around it.
+// newSparse creates a file containing data surrounded by holes.
 func newSparse(t *testing.T, size, at int64, data []byte) *osFile {
 	t.Helper()
 	f, err := NewOS().Create(filepath.Join(t.TempDir(), "f"))
@@ -46,7 +46,7 @@ func newSparse(t *testing.T, size, at int64, data []byte) *osFile {
 	return f.(*osFile)
 }
 
-// Preallocate and what stands in for it must leave no hole and change no byte, in a file that had holes too.
+// Preallocate and its fallback must leave no holes and change no bytes, even in a sparse file.
 func TestPreallocateLeavesNoHole(t *testing.T) {
 	const size, at, had = 5<<20 + 17, 2<<20 + 11, 3 << 20
 	data := bytes.Repeat([]byte("ledger"), 1000)
@@ -77,7 +77,7 @@ func TestPreallocateLeavesNoHole(t *testing.T) {
 	}
 }
 
-// interruptedOnce is fallocate behind one EINTR.
+// interruptedOnce returns a fallocate that fails with EINTR the first time.
 func interruptedOnce() func(fd int, size int64) error {
 	calls := 0
 	return func(fd int, size int64) error {
@@ -117,13 +117,13 @@ const (
 	lockHelperFullEnv = "SCRIBE_VFS_TEST_LOCK_FULL"
 )
 
-// TestLockHelper is no test: it is what the other process of TestLockAcrossProcesses runs.
+// TestLockHelper is not a test. It is the child process of TestLockAcrossProcesses.
 func TestLockHelper(t *testing.T) {
 	name := os.Getenv(lockHelperEnv)
 	if name == "" {
-		return // this is not that process
+		return // not running as the child
 	}
-	if os.Getenv(lockHelperFullEnv) != "" { // the system answers EFBIG where a full disk answers ENOSPC
+	if os.Getenv(lockHelperFullEnv) != "" { // simulate a full disk with EFBIG instead of ENOSPC
 		signal.Ignore(unix.SIGXFSZ)
 		if err := unix.Setrlimit(unix.RLIMIT_FSIZE, &unix.Rlimit{Max: math.MaxUint64}); err != nil {
 			t.Fatal(err)
@@ -135,7 +135,8 @@ func TestLockHelper(t *testing.T) {
 		return
 	}
 	fmt.Println("locked")
-	if _, err := os.Stdin.Read(make([]byte, 1)); err == nil { // until the parent lets go or kills us
+	// block until the parent closes stdin or kills this process
+	if _, err := os.Stdin.Read(make([]byte, 1)); err == nil {
 		l.Close()
 	}
 }
@@ -197,7 +198,8 @@ func TestLockAcrossProcesses(t *testing.T) {
 	}
 }
 
-// TestLockOnFullDisk: a lock is had although who has it cannot be noted, and no note of an earlier holder stays.
+// TestLockOnFullDisk checks that locking succeeds when the holder cannot be recorded, and that the
+// previous holder's ID is removed.
 func TestLockOnFullDisk(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "LOCK")
 	if err := os.WriteFile(name, []byte("1\n"), 0o600); err != nil {
@@ -205,7 +207,7 @@ func TestLockOnFullDisk(t *testing.T) {
 	}
 	cmd := exec.Command(os.Args[0], "-test.run=^TestLockHelper$")
 	cmd.Env = append(os.Environ(), lockHelperEnv+"="+name, lockHelperFullEnv+"=1")
-	out, err := cmd.Output() // its input is empty, so it lets go at once
+	out, err := cmd.Output() // stdin is empty, so the child exits immediately
 	if err != nil || !strings.HasPrefix(string(out), "locked\n") {
 		t.Errorf("the other process says %q, %v", out, err)
 	}
@@ -214,8 +216,8 @@ func TestLockOnFullDisk(t *testing.T) {
 	}
 }
 
-// TestMkdirAllSyncs: every directory that is made is synced into its parent, and so is the last one when it stands
-// there already; where that cannot be done it is let pass.
+// TestMkdirAllSyncs checks that each new directory is synced into its parent. So is an existing
+// final directory, unless syncing it is not permitted or supported.
 func TestMkdirAllSyncs(t *testing.T) {
 	dir := t.TempDir()
 	deep := filepath.Join(dir, "a", "b")
@@ -247,13 +249,13 @@ func TestMkdirAllSyncs(t *testing.T) {
 	}
 }
 
-// BenchmarkSync measures pwrite + fdatasync into a preallocated file, whose extents are unwritten (fallocate) or
-// written (zeros): the first touch of an unwritten extent costs a journal commit.
+// BenchmarkSync measures pwrite + fdatasync into a preallocated file, whose extents are unwritten
+// (fallocate) or written (zeros): the first touch of an unwritten extent costs a journal commit.
 func BenchmarkSync(b *testing.B) {
 	const size = 32 << 20
 	for name, reserve := range map[string]func(*osFile) error{
 		"fallocate": func(f *osFile) error { return f.Preallocate(size) },
-		"zeros":     func(f *osFile) error { return f.fill(size) },
+		"zeros":     func(f *osFile) error { return f.fillBlocks(size) },
 	} {
 		for _, piece := range []int{4 << 10, 64 << 10, 1 << 20} {
 			b.Run(fmt.Sprintf("%s/%dKiB", name, piece>>10), func(b *testing.B) {

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// zeroFillBytes is the piece in which a file is filled where the file system cannot reserve blocks.
+// zeroFillBytes is the write size for filling a file when the file system cannot preallocate.
 const zeroFillBytes = 1 << 20
 
 // osFile is an open file of OS. os.File guards the descriptor against use after close.
@@ -31,15 +31,15 @@ func (f *osFile) Size() (int64, error) {
 }
 
 func (f *osFile) Sync() error {
-	return f.control("fdatasync", fdatasync)
+	return f.withFD("fdatasync", fdatasync)
 }
 
 func (f *osFile) StartSync(off, n int64) error {
-	return f.control("sync_file_range", func(fd int) error { return startSync(fd, off, n) })
+	return f.withFD("sync_file_range", func(fd int) error { return startSync(fd, off, n) })
 }
 
 func (f *osFile) DropCache() error {
-	return f.control("fadvise", dropCache)
+	return f.withFD("fadvise", dropCache)
 }
 
 // Preallocate implements File with fallocate(2).
@@ -47,8 +47,9 @@ func (f *osFile) Preallocate(size int64) error {
 	return f.preallocate(size, fallocate)
 }
 
-// preallocate calls reserve, and where that is unsupported, or answers yes and reserves less, fills the range by
-// writing: a sparse file would turn a full disk into SIGBUS at the first store into its mapping.
+// preallocate calls reserve. If that is unsupported or allocates less than requested, it fills the
+// range by writing, because a sparse file would turn a full disk into SIGBUS on the first store to
+// its mapping.
 func (f *osFile) preallocate(size int64, reserve func(fd int, size int64) error) error {
 	if size < 0 {
 		return pathError("fallocate", f.Name(), syscall.EINVAL)
@@ -56,36 +57,37 @@ func (f *osFile) preallocate(size int64, reserve func(fd int, size int64) error)
 	if size == 0 {
 		return nil
 	}
-	err := f.control("fallocate", func(fd int) error { return reserve(fd, size) })
+	err := f.withFD("fallocate", func(fd int) error { return reserve(fd, size) })
 	if errors.Is(err, syscall.EOPNOTSUPP) || errors.Is(err, syscall.ENOSYS) {
-		return f.fill(size)
+		return f.fillBlocks(size)
 	}
 	if err != nil {
 		return err
 	}
-	length, reserved, err := f.reserved()
+	length, reserved, err := f.statAllocation()
 	if err != nil {
 		return err
 	}
 	if length < size || reserved < size {
-		return f.fill(size)
+		return f.fillBlocks(size)
 	}
 	return nil
 }
 
-// reserved returns the file's length and the bytes of its blocks.
-func (f *osFile) reserved() (length, bytes int64, err error) {
-	err = f.control("fstat", func(fd int) (err error) {
+// statAllocation returns the file's length and its allocated bytes.
+func (f *osFile) statAllocation() (length, bytes int64, err error) {
+	err = f.withFD("fstat", func(fd int) (err error) {
 		length, bytes, err = blocksOf(fd)
 		return err
 	})
 	return length, bytes, err
 }
 
-// fill gives every block of [0, size) real bytes: what is there is written back over itself where it has holes, the
-// rest becomes zeros. A file system that compresses zeros away still keeps no promise; there is no call that makes it.
-func (f *osFile) fill(size int64) error {
-	length, reserved, err := f.reserved()
+// fillBlocks writes every block in [0, size). If the existing contents have holes, it rewrites them
+// in place; the rest is filled with zeros. This guarantees nothing on a file system that compresses
+// zeros, where no call can.
+func (f *osFile) fillBlocks(size int64) error {
+	length, reserved, err := f.statAllocation()
 	if err != nil {
 		return err
 	}
@@ -114,8 +116,8 @@ func (f *osFile) fill(size int64) error {
 	return nil
 }
 
-// control runs a system call on the descriptor, which stays open until the call is back.
-func (f *osFile) control(op string, call func(fd int) error) error {
+// withFD runs a system call on the descriptor, keeping it open for the duration.
+func (f *osFile) withFD(op string, call func(fd int) error) error {
 	raw, err := f.f.SyscallConn()
 	if err != nil {
 		return err
@@ -124,7 +126,7 @@ func (f *osFile) control(op string, call func(fd int) error) error {
 	if err := raw.Control(func(fd uintptr) {
 		callErr = retryEINTR(func() error { return call(int(fd)) })
 	}); err != nil {
-		callErr = fs.ErrClosed // the only reason Control has to refuse
+		callErr = fs.ErrClosed // the only reason that Control fails
 	}
 	return pathError(op, f.Name(), callErr)
 }

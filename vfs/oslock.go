@@ -10,9 +10,9 @@ import (
 	"syscall"
 )
 
-// Lock implements FS with flock(2), which the kernel lets go of when the process ends, however it ends. The file holds
-// the owner's process id as text, for the error message only: a full disk, which cannot take it, keeps nobody from the
-// lock. The file is never removed: a lock on an unlinked file excludes nobody.
+// Lock implements FS with flock(2), which the kernel releases however the process exits. The file
+// contains the holder's process ID, but only for error messages, so a full disk does not prevent
+// locking. The file is never removed, because a lock on an unlinked file excludes no one.
 func (OS) Lock(name string) (io.Closer, error) {
 	lock, err := flock(name, os.O_RDWR|os.O_CREATE, true)
 	if err != nil {
@@ -22,9 +22,9 @@ func (OS) Lock(name string) (io.Closer, error) {
 	return lock, nil
 }
 
-// LockShared takes a shared lock on the file name, which must be there: while it is held nobody gets Lock, and it is
-// refused with ErrLocked while somebody has that. It changes nothing, so it is for those who only read. fs.ErrNotExist
-// when there is no such file.
+// LockShared takes a shared lock on an existing file, which excludes Lock. It modifies nothing and
+// is meant for read-only tools. It returns ErrLocked if the exclusive lock is held, and
+// fs.ErrNotExist if the file does not exist.
 func (OS) LockShared(name string) (io.Closer, error) {
 	lock, err := flock(name, os.O_RDONLY, false)
 	if err != nil {
@@ -33,16 +33,16 @@ func (OS) LockShared(name string) (io.Closer, error) {
 	return lock, nil
 }
 
-// flock opens a file and locks it, without waiting for whoever has it: that is ErrLocked.
+// flock opens and locks a file without blocking. It returns ErrLocked if the lock is held.
 func flock(name string, openFlags int, exclusive bool) (*osFile, error) {
 	f, err := os.OpenFile(name, openFlags, fileMode)
 	if err != nil {
 		return nil, err
 	}
 	lock := &osFile{f: f}
-	err = lock.control("flock", func(fd int) error { return lockFile(fd, exclusive) })
+	err = lock.withFD("flock", func(fd int) error { return lockFile(fd, exclusive) })
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		err = fmt.Errorf("%w: %s, %s", ErrLocked, name, lock.holder())
+		err = fmt.Errorf("%w: %s, %s", ErrLocked, name, lock.describeHolder())
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -50,18 +50,19 @@ func flock(name string, openFlags int, exclusive bool) (*osFile, error) {
 	return lock, nil
 }
 
-// writeHolder notes who has the lock, or where that fails leaves no note: an old one would name somebody else. It
-// writes over the old note first, for which a full disk has space.
+// writeHolder records this process as the lock holder. On failure it empties the file, because a
+// stale ID would be misleading. It overwrites before truncating, which works on a full disk.
 func (f *osFile) writeHolder() {
 	n, err := f.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
 	if err != nil {
 		n = 0
 	}
-	_ = f.Truncate(int64(n)) // the lock is held whatever its file says
+	_ = f.Truncate(int64(n)) // the lock is held regardless of the file's contents
 }
 
-// holder reads who has the lock, as well as that can be known: the holder may be between writing and truncating.
-func (f *osFile) holder() string {
+// describeHolder describes the lock holder on a best-effort basis. The holder may be between
+// writing and truncating.
+func (f *osFile) describeHolder() string {
 	buf := make([]byte, 20)
 	n, err := f.ReadAt(buf, 0)
 	if err != nil && !errors.Is(err, io.EOF) {

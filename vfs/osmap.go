@@ -11,13 +11,14 @@ import (
 // osMapping is a shared mapping of a file.
 type osMapping struct {
 	name string
-	data []byte // never changes, so that Bytes needs no lock
+	data []byte // immutable, so Bytes needs no lock
 
-	mu     sync.RWMutex // held for reading by Sync, so that Close waits for it
+	mu     sync.RWMutex // read-locked by Sync, so that Close waits for it
 	closed bool
 }
 
-// Map implements File. A length beyond the file's end is refused: touching such a page is SIGBUS.
+// Map implements File. It rejects a length beyond the end of the file, because accessing such a
+// page raises SIGBUS.
 func (f *osFile) Map(length int64, writable bool) (Mapping, error) {
 	size, err := f.Size()
 	if err != nil {
@@ -27,7 +28,7 @@ func (f *osFile) Map(length int64, writable bool) (Mapping, error) {
 		return nil, pathError("mmap", f.Name(), err)
 	}
 	var data []byte
-	err = f.control("mmap", func(fd int) (err error) {
+	err = f.withFD("mmap", func(fd int) (err error) {
 		data, err = mmap(fd, int(length), writable)
 		return err
 	})
@@ -37,7 +38,7 @@ func (f *osFile) Map(length int64, writable bool) (Mapping, error) {
 	return &osMapping{name: f.Name(), data: data}, nil
 }
 
-// checkMapLength says why a file of size bytes cannot be mapped to length.
+// checkMapLength returns an error if length bytes of a file of the given size cannot be mapped.
 func checkMapLength(length, size int64) error {
 	if length <= 0 || int64(int(length)) != length {
 		return fmt.Errorf("%w: mapping of %d bytes", syscall.EINVAL, length)
@@ -57,7 +58,7 @@ func (m *osMapping) Sync(off, n int64) error {
 	if m.closed {
 		return pathError("msync", m.name, fs.ErrClosed)
 	}
-	lo, hi, err := widen(off, n, int64(len(m.data)), int64(os.Getpagesize()))
+	lo, hi, err := alignToPages(off, n, int64(len(m.data)), int64(os.Getpagesize()))
 	if err != nil {
 		return pathError("msync", m.name, err)
 	}
@@ -67,8 +68,9 @@ func (m *osMapping) Sync(off, n int64) error {
 	return pathError("msync", m.name, retryEINTR(func() error { return msync(m.data[lo:hi]) }))
 }
 
-// widen grows [off, off+n) to whole pages inside [0, length): msync refuses an unaligned start.
-func widen(off, n, length, page int64) (lo, hi int64, err error) {
+// alignToPages expands [off, off+n) to whole pages within [0, length), because msync requires an
+// aligned start.
+func alignToPages(off, n, length, page int64) (lo, hi int64, err error) {
 	if off < 0 || n < 0 || off > length || n > length-off {
 		return 0, 0, fmt.Errorf("%w: range [%d, +%d) of a mapping of %d bytes", syscall.EINVAL, off, n, length)
 	}
@@ -83,8 +85,8 @@ func widen(off, n, length, page int64) (lo, hi int64, err error) {
 	return lo, min(hi, length), nil
 }
 
-// Close implements Mapping. The second Close reports fs.ErrClosed and touches nothing: the address range may be
-// someone else's by then.
+// Close implements Mapping. A second Close returns fs.ErrClosed without unmapping, because the
+// address range may have been reused.
 func (m *osMapping) Close() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

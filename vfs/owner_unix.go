@@ -9,8 +9,9 @@ import (
 	"syscall"
 )
 
-// KeepOwner gives what root has made in another user's directory to that user, whose node could not open it otherwise. It does
-// nothing unless this process is root's. Links are not followed, and a file that has a second name keeps its owner.
+// KeepOwner transfers root-owned files in another user's directory to that user, whose node could
+// not otherwise open them. It does nothing unless the process runs as root. It does not follow
+// symbolic links and skips files with several hard links.
 func KeepOwner(dir string) error {
 	if os.Geteuid() != 0 {
 		return nil
@@ -34,7 +35,7 @@ func KeepOwner(dir string) error {
 		if err != nil || !entry.IsDir() && !entry.Type().IsRegular() {
 			return err
 		}
-		f, err := root.Open(name) // so that the check and the change are of one file
+		f, err := root.Open(name) // check and change the same file
 		if err != nil {
 			return err
 		}

@@ -1,9 +1,10 @@
 package vfs
 
-// Wait pauses after a call that found no file descriptor, and says whether to repeat the call. A nil Wait repeats nothing.
+// A Wait pauses after a call has run out of file descriptors and reports whether to retry. A nil
+// Wait never retries.
 type Wait func(error) (again bool)
 
-// Retry repeats call while it fails for want of a file descriptor.
+// Retry retries call while it fails for lack of a file descriptor.
 func (w Wait) Retry(call func() error) error {
 	for {
 		if err := call(); !IsNoDescriptor(err) || w == nil || !w(err) {
@@ -12,11 +13,12 @@ func (w Wait) Retry(call func() error) error {
 	}
 }
 
-// RetrySyncs returns a file system whose syncs of directories wait for a file descriptor. Such a sync follows a change of names, which
-// the caller can neither take back nor rely on.
+// RetrySyncs returns an FS whose directory syncs wait for a file descriptor. Such a sync follows a
+// directory change that the caller can neither undo nor rely on without it.
 func RetrySyncs(fsys FS, wait Wait) FS { return syncRetrier{fsys, wait} }
 
-// RetryOpens is RetrySyncs, and its opens and listings wait too: for work that cannot be left half done.
+// RetryOpens is like RetrySyncs, but opens and listings wait too. It is meant for work that cannot
+// be left half done.
 func RetryOpens(fsys FS, wait Wait) FS { return openRetrier{syncRetrier{fsys, wait}} }
 
 type syncRetrier struct {

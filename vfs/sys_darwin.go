@@ -2,7 +2,8 @@ package vfs
 
 import "golang.org/x/sys/unix"
 
-// fdatasync empties the drive's cache too, which fsync(2) does not on macOS. A network file system may have only the latter.
+// fdatasync also flushes the drive's cache, which fsync(2) does not do on macOS. A network file
+// system may support only fsync.
 func fdatasync(fd int) error {
 	if supported, err := fullSync(fd); supported {
 		return err
@@ -25,7 +26,7 @@ func syncReachesDisk(dir string) bool {
 	return supported
 }
 
-// disableCopyOnWrite has nothing to set: APFS has no such flag.
+// disableCopyOnWrite only reports the state, because APFS has no flag to disable copy-on-write.
 func disableCopyOnWrite(name string) bool {
 	var st unix.Statfs_t
 	return unix.Statfs(name, &st) != nil || unix.ByteSliceToString(st.Fstypename[:]) != "apfs"

@@ -6,15 +6,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// backgroundNice is what a background thread adds to its nice value, and backgroundIO its class and level for the disk:
-// the lowest of best effort (ioprio_set(2)), so that it is slow and not starved, since others may wait for a lock of its.
+// backgroundNice is the nice value of a background thread. backgroundIO is its I/O priority, the
+// lowest best-effort level (see ioprio_set(2)). The thread must not starve, because others may be
+// waiting for a lock that it holds.
 const (
 	backgroundNice = 10
 	backgroundIO   = 2<<13 | 7
 )
 
-func background() {
-	// The thread is the goroutine's from now on, and ends with it.
+func lowerThreadPriority() {
+	// The thread now belongs to this goroutine and exits with it.
 	runtime.LockOSThread()
 	tid := unix.Gettid()
 	_ = unix.Setpriority(unix.PRIO_PROCESS, tid, backgroundNice)
@@ -24,22 +25,24 @@ func background() {
 
 func fdatasync(fd int) error { return unix.Fdatasync(fd) }
 
-// startSync begins the writing of dirty pages and waits for none (sync_file_range(2)).
+// startSync starts writeback of dirty pages without waiting (see sync_file_range(2)).
 func startSync(fd int, off, n int64) error {
 	err := unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE)
 	if err == unix.ENOSYS {
-		return nil // the sync does it all
+		return nil // the later sync does all the work
 	}
 	return err
 }
 
-// fallocate in mode 0 reserves blocks and grows the file; ext4 marks them unwritten, so they read as zeros.
+// fallocate allocates blocks and grows the file (mode 0). ext4 marks the blocks unwritten, so they
+// read as zeros.
 func fallocate(fd int, size int64) error { return unix.Fallocate(fd, 0, 0, size) }
 
-// dropCache drops clean, unmapped pages only: call it after Sync and before Map.
+// dropCache drops only clean, unmapped pages, so call it after Sync and before Map.
 func dropCache(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) }
 
-// statfsSpace counts in fragments: f_bsize is only the preferred transfer size (statfs(2)).
+// statfsSpace uses the fragment size, because f_bsize is only the preferred transfer size (see
+// statfs(2)).
 func statfsSpace(st *unix.Statfs_t) Space {
 	unit := st.Frsize
 	if unit == 0 {
@@ -69,7 +72,7 @@ func disableCopyOnWrite(name string) bool {
 	return true
 }
 
-// setNoCOW reads the flag back, because btrfs ignores it without an error for a file that has data.
+// setNoCOW sets the flag and reads it back, because btrfs silently ignores it for a non-empty file.
 func setNoCOW(name string) bool {
 	fd, err := unix.Open(name, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {

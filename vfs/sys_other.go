@@ -4,14 +4,15 @@ package vfs
 
 import "golang.org/x/sys/unix"
 
-// These stand in where the Linux calls are missing, so that the tree builds and tests run on a developer's machine.
+// These are fallbacks for the Linux calls, so that the code builds and the tests run on developer
+// machines.
 
 // fallocate is unsupported, so Preallocate writes zeros.
 func fallocate(int, int64) error { return unix.EOPNOTSUPP }
 
-func background() {}
+func lowerThreadPriority() {}
 
-func startSync(int, int64, int64) error { return nil } // the sync does it all
+func startSync(int, int64, int64) error { return nil } // the later sync does all the work
 
 func dropCache(int) error { return nil }
 

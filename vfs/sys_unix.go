@@ -20,13 +20,13 @@ func spaceOf(dir string) (Space, error) {
 	return statfsSpace(&st), nil
 }
 
-// blocksOf returns a file's length and the bytes of its blocks.
+// blocksOf returns a file's length and its allocated bytes.
 func blocksOf(fd int) (length, bytes int64, err error) {
 	var st unix.Stat_t
 	if err := unix.Fstat(fd, &st); err != nil {
 		return 0, 0, err
 	}
-	return st.Size, st.Blocks * 512, nil // st_blocks counts 512-byte units whatever the block size
+	return st.Size, st.Blocks * 512, nil // st_blocks is in 512-byte units, regardless of the block size
 }
 
 func mmap(fd, length int, writable bool) ([]byte, error) {
@@ -41,7 +41,7 @@ func msync(data []byte) error { return unix.Msync(data, unix.MS_SYNC) }
 
 func munmap(data []byte) error { return unix.Munmap(data) }
 
-// lockFile does not wait: EWOULDBLOCK says that another has the lock.
+// lockFile does not block. It returns EWOULDBLOCK if the lock is held.
 func lockFile(fd int, exclusive bool) error {
 	how := unix.LOCK_SH
 	if exclusive {

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// These are what the command-line client needs on Windows, where no node runs: reading the files of one, and writing a few
-// small files of its own.
+// Nodes do not run on Windows. These functions cover what the command-line client needs there:
+// reading a node's files and writing a few small ones of its own.
 
 func unlink(name string) error {
 	p, err := windows.UTF16PtrFromString(name)
@@ -19,7 +19,7 @@ func unlink(name string) error {
 	return windows.DeleteFile(p)
 }
 
-// syncDir has nothing to do: NTFS journals names.
+// syncDir does nothing, because NTFS journals directory changes.
 func syncDir(*os.File) error { return nil }
 
 func fdatasync(fd int) error { return windows.FlushFileBuffers(windows.Handle(fd)) }
@@ -27,9 +27,9 @@ func fdatasync(fd int) error { return windows.FlushFileBuffers(windows.Handle(fd
 // fallocate is unsupported, so Preallocate writes zeros.
 func fallocate(int, int64) error { return syscall.EOPNOTSUPP }
 
-func background() {}
+func lowerThreadPriority() {}
 
-func startSync(int, int64, int64) error { return nil } // the sync does it all
+func startSync(int, int64, int64) error { return nil } // the later sync does all the work
 
 func dropCache(int) error { return nil }
 
@@ -43,7 +43,8 @@ func spaceOf(dir string) (Space, error) {
 	return s, err
 }
 
-// blocksOf takes a file for one without holes, which it is unless somebody asked for them.
+// blocksOf assumes that the file is not sparse, which holds unless sparseness was explicitly
+// requested.
 func blocksOf(fd int) (length, bytes int64, err error) {
 	var st windows.ByHandleFileInformation
 	if err := windows.GetFileInformationByHandle(windows.Handle(fd), &st); err != nil {
@@ -53,7 +54,7 @@ func blocksOf(fd int) (length, bytes int64, err error) {
 	return length, length, nil
 }
 
-// mmap reads the file into memory: that is as good for who only reads it, and only a node writes to a mapping.
+// mmap reads the file into memory. That suffices for readers, and only a node writes to a mapping.
 func mmap(fd, length int, writable bool) ([]byte, error) {
 	if writable {
 		return nil, syscall.ENOTSUP
@@ -74,8 +75,8 @@ func msync([]byte) error { return nil }
 
 func munmap([]byte) error { return nil }
 
-// lockFile does not wait: EWOULDBLOCK says that another has the lock. It locks a byte far behind the end, since others may
-// not read what is locked, and the file says who has it.
+// lockFile does not block. It returns EWOULDBLOCK if the lock is held. It locks a byte far beyond
+// the end, because other processes cannot read a locked range and the file identifies the holder.
 func lockFile(fd int, exclusive bool) error {
 	flags := uint32(windows.LOCKFILE_FAIL_IMMEDIATELY)
 	if exclusive {
@@ -92,5 +93,5 @@ func syncReachesDisk(string) bool { return true }
 
 func disableCopyOnWrite(string) bool { return true }
 
-// KeepOwner has nothing to do: files inherit the rights of their directory.
+// KeepOwner does nothing, because files inherit the permissions of their directory.
 func KeepOwner(string) error { return nil }

@@ -7,35 +7,39 @@ import (
 	"io/fs"
 )
 
-// FS is the set of file system calls the project makes. Names are slash-separated paths. All methods are safe for
-// concurrent use. A change to a directory (Create, Remove, Rename, Link) is durable only after SyncDir of that directory.
+// FS is the set of file system calls that the project makes. Names are slash-separated paths. All
+// methods are safe for concurrent use. A directory change (Create, Remove, Rename, Link) is durable
+// only after SyncDir of that directory.
 type FS interface {
-	// Create makes a new, empty file for reading and writing. It fails with fs.ErrExist when the name is taken.
+	// Create creates an empty file for reading and writing. It returns fs.ErrExist if the name
+	// exists.
 	Create(name string) (File, error)
-	// Open opens an existing file for reading only. It fails with fs.ErrNotExist when there is none.
+	// Open opens a file read-only. It returns fs.ErrNotExist if the file does not exist.
 	Open(name string) (File, error)
 	// OpenRW opens an existing file for reading and writing.
 	OpenRW(name string) (File, error)
 	// Remove deletes a file.
 	Remove(name string) error
-	// Rename moves a file, replacing one that stands at newName.
+	// Rename renames a file, replacing any file at newName.
 	Rename(oldName, newName string) error
-	// Link gives a file a second name, at once and whole. It fails with fs.ErrExist when newName is taken.
+	// Link atomically creates a hard link. It returns fs.ErrExist if newName exists.
 	Link(oldName, newName string) error
-	// MkdirAll makes a directory and its parents, and makes them durable.
+	// MkdirAll durably creates a directory and its parents.
 	MkdirAll(dir string) error
 	// List returns the base names in dir, sorted.
 	List(dir string) ([]string, error)
-	// Stat describes a file; fs.ErrNotExist when there is none.
+	// Stat describes a file. It returns fs.ErrNotExist if the file does not exist.
 	Stat(name string) (Info, error)
 	// SyncDir makes the directory's entries durable.
 	SyncDir(dir string) error
-	// Lock takes an exclusive lock on the file name, making it if need be. ErrLocked when another holder has it.
+	// Lock takes an exclusive lock on the named file, creating it if needed. It returns ErrLocked
+	// if the lock is held.
 	Lock(name string) (io.Closer, error)
-	// DisableCopyOnWrite asks that a file, or those that are made in a directory from now on, be overwritten in place. False says that
-	// it is known not to be: a write into a preallocated range may then meet a full disk.
+	// DisableCopyOnWrite requests in-place overwrites for a file, or for files later created in a
+	// directory. It returns false if that is known to be impossible, in which case a write to a
+	// preallocated range can fail for lack of space.
 	DisableCopyOnWrite(name string) bool
-	// Space returns how much of dir's file system is free, and how large it is.
+	// Space returns the free and total space of dir's file system.
 	Space(dir string) (Space, error)
 }
 
@@ -49,7 +53,7 @@ type Space struct {
 type Info struct {
 	Size  int64
 	IsDir bool
-	Perm  fs.FileMode // who may read and write a file; 0 for a directory, and on systems where that is told in other ways
+	Perm  fs.FileMode // permission bits; 0 for directories and on systems that do not use them
 }
 
 // File is an open file. Reads and writes are positional; concurrent use follows pread and pwrite.
@@ -60,24 +64,29 @@ type File interface {
 	Name() string
 	Size() (int64, error)
 	Truncate(size int64) error
-	// Preallocate reserves real blocks for [0, size) and grows the file to at least size, so that a later store into
-	// its mapping cannot meet a full disk. An error for which IsNoSpace holds leaves the file usable, perhaps longer.
+	// Preallocate allocates blocks for [0, size) and grows the file to at least size, so that later
+	// stores to its mapping cannot fail for lack of space. After an error that satisfies IsNoSpace,
+	// the file is usable but may have grown.
 	Preallocate(size int64) error
-	// Sync makes the file's data and size durable (fdatasync). After an error nothing is known of the unsynced data.
+	// Sync makes the file's data and size durable (fdatasync). After an error, the state of
+	// unsynced data is unknown.
 	Sync() error
-	// Map maps [0, length) shared. The file must be at least that long. Stores are allowed only when writable.
+	// Map creates a shared mapping of [0, length). The file must be at least that long. Stores are
+	// allowed only if writable is set.
 	Map(length int64, writable bool) (Mapping, error)
-	// StartSync asks that [off, off+n) be on its way to the device, so that a later Sync finds less to do. It promises
-	// nothing; after an error the file's content is in doubt.
+	// StartSync starts writeback of [off, off+n), so that a later Sync has less to do. It
+	// guarantees nothing. After an error, the file's contents are unknown.
 	StartSync(off, n int64) error
-	// DropCache asks that later reads come from the device, not from cached pages.
+	// DropCache requests that later reads come from the device instead of the page cache.
 	DropCache() error
 }
 
-// Mapping is a mapped file. Bytes stays valid until Close, also after the File is closed; touching it later faults.
+// A Mapping is a memory-mapped file. Bytes stays valid until Close, even if the File is closed
+// first. Accessing it afterward faults.
 type Mapping interface {
 	Bytes() []byte
-	// Sync makes stores into [off, off+n) durable (synchronous msync; the range is widened to pages).
+	// Sync makes stores to [off, off+n) durable with a synchronous msync. The range is rounded out
+	// to whole pages.
 	Sync(off, n int64) error
 	Close() error
 }
@@ -85,12 +94,12 @@ type Mapping interface {
 // ErrLocked is returned by Lock when another process or holder has the lock.
 var ErrLocked = errors.New("vfs: lock is held by another process")
 
-// CorruptError says that bytes on disk failed their checksum or broke their format. It is the only type for this in
-// the project; match it with errors.As.
+// A CorruptError reports on-disk bytes that fail their checksum or violate their format. It is the
+// project's only corruption error type; match it with errors.As.
 type CorruptError struct {
 	File   string // path as opened
-	Offset int64  // where in the file, in bytes
-	Reason string // what was found, what it should be, what is lost, what to do
+	Offset int64  // byte offset in the file
+	Reason string // the problem, the expected state, the lost data and the remedy
 }
 
 func (e *CorruptError) Error() string {

@@ -8,10 +8,10 @@ import (
 	"path"
 )
 
-// WriteFileAtomic makes the file name in dir hold data, durably, or leaves what stood there: it writes a temporary file
-// beside it, syncs it, renames it and syncs the directory. The temporary file, name + ".tmp", is removed on failure,
-// and one that a crash left is replaced. When only the last sync fails the new content is in place but may not outlive
-// a power cut. Two calls for one name must not run at once.
+// WriteFileAtomic durably replaces the named file in dir with data, or leaves it unchanged. It
+// writes and syncs name + ".tmp", renames it and syncs the directory. The temporary file is removed
+// on failure, and one left by a crash is replaced. If only the final sync fails, the new content is
+// in place but may not survive a power failure. Calls for the same name must not run concurrently.
 func WriteFileAtomic(fsys FS, dir, name string, data []byte) error {
 	tmp := path.Join(dir, name+".tmp")
 	if err := fsys.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -45,7 +45,7 @@ func writeSynced(fsys FS, name string, data []byte) error {
 	return err
 }
 
-// ReadFile returns the content of a file of at most limit bytes; for a longer one the error is ErrTooLarge.
+// ReadFile returns the contents of a file. It returns ErrTooLarge if the file exceeds limit bytes.
 func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
 	f, err := fsys.Open(name)
 	if err != nil {
@@ -64,7 +64,7 @@ func readAll(f File, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if size > limit {
-		return nil, fmt.Errorf("%w: %s has %d bytes, at most %d are read", ErrTooLarge, f.Name(), size, limit)
+		return nil, fmt.Errorf("%w: %s has %d bytes, the limit is %d", ErrTooLarge, f.Name(), size, limit)
 	}
 	data := make([]byte, size)
 	n, err := f.ReadAt(data, 0)
@@ -72,7 +72,7 @@ func readAll(f File, limit int64) ([]byte, error) {
 		return data, nil
 	}
 	if errors.Is(err, io.EOF) {
-		err = io.ErrUnexpectedEOF // it was cut while it was read
+		err = io.ErrUnexpectedEOF // the file was truncated during the read
 	}
 	return nil, fmt.Errorf("read %s: %w", f.Name(), err)
 }

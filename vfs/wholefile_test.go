@@ -24,21 +24,21 @@ func TestWriteFileAtomic(t *testing.T) {
 	})
 }
 
-// atomicStage is a Mem whose file MANIFEST durably holds "old".
+// atomicStage returns a Mem whose file MANIFEST durably contains "old".
 func atomicStage(t *testing.T) *vfs.Mem {
 	m := vfs.NewMem()
 	must(t, vfs.WriteFileAtomic(m, "/", "MANIFEST", []byte("old")))
 	return m
 }
 
-// At every operation a crash leaves the old content or the new, and after success the new.
+// A crash at any operation leaves the old or the new content, and after success only the new.
 func TestWriteFileAtomicCrash(t *testing.T) {
 	m := atomicStage(t)
 	states := map[string]bool{}
 	check := func(op vfs.Op) {
-		clones := []*vfs.Mem{none(m), all(m)}
+		clones := []*vfs.Mem{crashKeepNone(m), crashKeepAll(m)}
 		for seed := range uint64(20) {
-			clones = append(clones, some(m, seed))
+			clones = append(clones, crashKeepRandom(m, seed))
 		}
 		for _, clone := range clones {
 			got := string(content(t, clone, "MANIFEST"))
@@ -53,13 +53,13 @@ func TestWriteFileAtomicCrash(t *testing.T) {
 	if !states["old"] || !states["new"] {
 		t.Errorf("of the crash states only %v came up", states)
 	}
-	if got := content(t, none(m), "MANIFEST"); string(got) != "new" {
+	if got := content(t, crashKeepNone(m), "MANIFEST"); string(got) != "new" {
 		t.Errorf("after success a crash leaves %q", got)
 	}
 }
 
-// Every operation failing once, forever, or after being done: an error, the old content or the new, and, unless
-// removing is what fails, no temporary file.
+// Failing any operation, once, permanently or after performing it, yields an error and the old or
+// the new content. No temporary file remains unless its removal fails.
 func TestWriteFileAtomicFailure(t *testing.T) {
 	for mode, fail := range map[string]func(n int64) *vfs.Fault{
 		"once":                func(n int64) *vfs.Fault { return vfs.FailOnce(n, nil) },
