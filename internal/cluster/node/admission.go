@@ -41,7 +41,8 @@ func (a *admission) check() (wait bool, rejection *nodeapi.Unavailable) {
 	case full && vfs.IsNoDescriptor(cause):
 		return false, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: a.descriptors.describeFault()}
 	case full && cause != nil:
-		return false, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "segments cannot be written: " + cause.Error()}
+		return false, &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
+			Detail: "segments cannot be written: " + cause.Error()}
 	}
 	return full, nil
 }
@@ -85,7 +86,8 @@ func (a *admission) checkLogSpace(size, count int) *nodeapi.Unavailable {
 	if err != nil {
 		detail = err.Error()
 	}
-	return &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: "the disk is full: " + detail + "; free space and retry"}
+	return &nodeapi.Unavailable{Reason: nodeapi.DiskFull,
+		Detail: "the disk is full: " + detail + "; free space and retry"}
 }
 
 // lowDiskFault returns the reason why this leader rejects writes because its own disk or those of a

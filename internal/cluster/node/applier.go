@@ -119,7 +119,8 @@ func (a *applier) step() (worked bool, err error) {
 				return true, nil
 			}
 			a.applyQueue.pushFront(applyBatch{entries: left})
-			a.opts.Logger.Warn("apply is waiting for a segment from the object store", "error", err, "retry_in", spaceRetry)
+			a.opts.Logger.Warn("apply is waiting for a segment from the object store", "error", err,
+				"retry_in", spaceRetry)
 			return len(left) < len(b.entries), ErrBlocked
 		}
 	}

@@ -128,7 +128,8 @@ func (a *authState) checkFresh(keys *access.Table) error {
 		case a.newestRevision.Load() > 0, a.identity.mayHoldKeys.Load() && !a.lifecycle.caughtUp.Load():
 			return reject(nodeapi.NotReady, "the ledger is protected, but this node does not have its access keys yet")
 		case a.justJoined.Load() && !a.lifecycle.caughtUp.Load():
-			return reject(nodeapi.NotReady, "this node has just joined and does not know yet whether the ledger is protected")
+			return reject(nodeapi.NotReady,
+				"this node has just joined and does not know yet whether the ledger is protected")
 		}
 		return nil
 	}
@@ -136,11 +137,14 @@ func (a *authState) checkFresh(keys *access.Table) error {
 	lags := keys.Basis() < a.newestRevision.Load()
 	switch {
 	case a.failover.Fenced() != nil:
-		return reject(nodeapi.NotReady, "this node is fenced: the ledger failed over to other members; see /health for their addresses")
+		return reject(nodeapi.NotReady,
+			"this node is fenced: the ledger failed over to other members; see /health for their addresses")
 	case leaderSeen == 0:
-		return reject(nodeapi.NoLeader, "this node has had no contact with a leader since it started, so its access keys may be outdated")
+		return reject(nodeapi.NoLeader,
+			"this node has had no contact with a leader since it started, so its access keys may be outdated")
 	case now-leaderSeen > int64(a.opts.OfflineGrace):
-		return reject(nodeapi.NoLeader, "this node has had no contact with a leader for %s, so its access keys may be outdated",
+		return reject(nodeapi.NoLeader,
+			"this node has had no contact with a leader for %s, so its access keys may be outdated",
 			time.Duration(now-leaderSeen).Round(time.Second))
 	case lags && (!a.lifecycle.caughtUp.Load() || laggingSince != 0 && now-laggingSince > int64(maxKeyLag)):
 		return reject(nodeapi.NotReady, "this node is lagging and does not have the newest access keys yet")

@@ -97,8 +97,8 @@ func TestKeysWaitForLastMember(t *testing.T) {
 	c.levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: levelKeys - 1}
 	c.leader()
 	c.tick(50)
-	var refusal *nodeapi.Unavailable
-	if err := c.addKey(c.node(1), "", "root", access.Admin); !errors.As(err, &refusal) || !strings.Contains(refusal.Detail, "node 3") {
+	var rejection *nodeapi.Unavailable
+	if err := c.addKey(c.node(1), "", "root", access.Admin); !errors.As(err, &rejection) || !strings.Contains(rejection.Detail, "node 3") {
 		t.Errorf("with a member of an older version: %v", err)
 	}
 	op := ledger.WriteOp{Op: tlog.OpPut, Key: []byte("p/keys/x")}
@@ -112,7 +112,7 @@ func TestKeysWaitForLastMember(t *testing.T) {
 		if err := n.submitter.enqueue(p.write); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.awaitOutcome(p); !errors.As(err, &refusal) || n.ledger.Access().Protected() {
+		if _, err := c.awaitOutcome(p); !errors.As(err, &rejection) || n.ledger.Access().Protected() {
 			t.Errorf("proposed through node %d: %v", n.opts.NodeID, err)
 		}
 	}
@@ -133,7 +133,7 @@ func TestKeysExpireWithoutLeader(t *testing.T) {
 	serves := func(when string, want bool) {
 		t.Helper()
 		keys, err := c.node(id).Access()
-		if refusal := (*nodeapi.Unavailable)(nil); want != (err == nil) || want != keys.Protected() || !want && !errors.As(err, &refusal) {
+		if rejection := (*nodeapi.Unavailable)(nil); want != (err == nil) || want != keys.Protected() || !want && !errors.As(err, &rejection) {
 			t.Errorf("%s: %v, %v", when, keys.Keys(), err)
 		}
 	}
@@ -200,7 +200,7 @@ func TestNeverTreatedAsUnprotected(t *testing.T) {
 	// The leader rejects a removal that was requested on a node that still saw an unprotected
 	// ledger.
 	gone := c.node(id).BeginLeave(lead.opts.NodeID, c.now.Add(10*time.Second))
-	if refusal := (*nodeapi.Unavailable)(nil); !errors.As(c.awaitChange(gone), &refusal) || len(lead.Status().Members) != 3 {
+	if rejection := (*nodeapi.Unavailable)(nil); !errors.As(c.awaitChange(gone), &rejection) || len(lead.Status().Members) != 3 {
 		t.Errorf("a member was removed without a key: %+v", lead.Status().Members)
 	}
 

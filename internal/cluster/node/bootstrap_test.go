@@ -20,8 +20,8 @@ func TestInitialMembersMustMatch(t *testing.T) {
 	}
 	for _, other := range [][]Founder{{{NodeID: 1, RaftAddr: "b:1"}}, {{NodeID: 1, RaftAddr: "a:1"}, {NodeID: 2, RaftAddr: "b:1"}}} {
 		opts.Initial = other
-		var refused *RefusedError
-		if n, err := Open(opts); !errors.As(err, &refused) {
+		var rejected *RefusedError
+		if n, err := Open(opts); !errors.As(err, &rejected) {
 			t.Errorf("%v: %v, %v", other, n, err)
 		} else if strings.Contains(err.Error(), "--initial-absent 2") != (len(other) == 2) {
 			t.Errorf("%v: %v", other, err)

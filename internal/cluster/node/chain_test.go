@@ -65,8 +65,8 @@ func TestChainIsNotRetried(t *testing.T) {
 	}
 	for i, p := range chain {
 		c.until("an outcome", func() bool { return len(p.done) > 0 })
-		var refused *nodeapi.Unavailable
-		if o := <-p.done; !errors.As(o.err, &refused) || refused.Reason != nodeapi.NoLeader {
+		var rejected *nodeapi.Unavailable
+		if o := <-p.done; !errors.As(o.err, &rejected) || rejected.Reason != nodeapi.NoLeader {
 			t.Errorf("write %d: %+v", i, o)
 		}
 	}

@@ -50,8 +50,8 @@ func TestWriteDisplacedAfterDeadlineIsResolved(t *testing.T) {
 	c.member(id).suspended["tick"] = true
 	c.tick(30)
 	c.lost = nil
-	var refusal *nodeapi.Unavailable
-	if _, err := c.awaitOutcome(p); !errors.As(err, &refusal) || refusal.Reason != nodeapi.NoLeader {
+	var rejection *nodeapi.Unavailable
+	if _, err := c.awaitOutcome(p); !errors.As(err, &rejection) || rejection.Reason != nodeapi.NoLeader {
 		t.Fatal(err)
 	}
 }

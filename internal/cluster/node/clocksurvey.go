@@ -41,7 +41,8 @@ func (m clockMessage) encode() []byte {
 func parseClockMessage(b []byte) (clockMessage, error) {
 	r := newRequestReader(b)
 	r.FailIf(requestKind(r.U8()) != requestClock)
-	m := clockMessage{isResponse: r.Bool(), incarnation: r.BE64(), sentAt: time.Duration(r.BE64()), wall: int64(r.BE64())}
+	m := clockMessage{isResponse: r.Bool(), incarnation: r.BE64(), sentAt: time.Duration(r.BE64()),
+		wall: int64(r.BE64())}
 	return m, r.end(requestClock)
 }
 

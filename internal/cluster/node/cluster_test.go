@@ -109,13 +109,13 @@ func (w *testNetwork) SendBulk(to uint64, payload []byte) bool {
 func newCluster(t *testing.T, size int, edit func(*Options)) *cluster {
 	t.Helper()
 	c := &cluster{t: t, now: time.Unix(1_800_000_000, 0)}
-	var founders []Founder
+	var initial []Founder
 	for id := uint64(1); id <= uint64(size); id++ {
-		founders = append(founders, Founder{NodeID: id, RaftAddr: raftAddr(id)})
+		initial = append(initial, Founder{NodeID: id, RaftAddr: raftAddr(id)})
 	}
-	for _, f := range founders {
+	for _, f := range initial {
 		m := c.addMachine(f.NodeID)
-		m.opts.Initial = founders
+		m.opts.Initial = initial
 		if edit != nil {
 			edit(&m.opts)
 		}

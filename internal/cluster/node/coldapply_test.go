@@ -207,8 +207,8 @@ func testStuckApply(t *testing.T, breakStore func(*fakeCold)) {
 	breakStore(s)
 	clear(c.member(id).suspended)
 	c.tick(1000)
-	if _, damage := behind.ledger.ApplyStuck(); damage == nil || behind.Err() != nil || behind.copier.Progress() != "asking for the manifest" {
-		t.Fatalf("%v, %v, %q", damage, behind.Err(), behind.copier.Progress())
+	if _, corruption := behind.ledger.ApplyStuck(); corruption == nil || behind.Err() != nil || behind.copier.Progress() != "asking for the manifest" {
+		t.Fatalf("%v, %v, %q", corruption, behind.Err(), behind.copier.Progress())
 	}
 	for i := range 3 {
 		c.mustWrite(lead, "b", string(rune('0'+i)))

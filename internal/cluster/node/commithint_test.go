@@ -64,8 +64,8 @@ func TestUndecidedWritesAfterPowerLoss(t *testing.T) {
 		if x.end == "" {
 			end = nil
 		}
-		var refusal *nodeapi.Unavailable
-		if err := n.Undecided([]byte(x.start), end); errors.As(err, &refusal) != x.undecided {
+		var rejection *nodeapi.Unavailable
+		if err := n.Undecided([]byte(x.start), end); errors.As(err, &rejection) != x.undecided {
 			t.Errorf("[%q, %q): %v", x.start, x.end, err)
 		}
 	}

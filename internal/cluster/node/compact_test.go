@@ -52,8 +52,8 @@ func TestCompact(t *testing.T) {
 	gone, end := context.WithCancel(ctx)
 	end()
 	n.manualMaintenance.compacting <- struct{}{}
-	var refused *nodeapi.Unavailable
-	if _, err := n.Compact(gone, true); !errors.As(err, &refused) || refused.Reason != nodeapi.Overloaded {
+	var rejected *nodeapi.Unavailable
+	if _, err := n.Compact(gone, true); !errors.As(err, &rejected) || rejected.Reason != nodeapi.Overloaded {
 		t.Fatalf("concurrent compaction: %v", err)
 	}
 	<-n.manualMaintenance.compacting

@@ -67,7 +67,8 @@ func (cc *confChanger) addLocal(changes []*confChange) {
 // addChange queues c, or rejects it if too many changes are waiting.
 func (cc *confChanger) addChange(c *confChange) {
 	if len(cc.waiting) >= maxChanges {
-		cc.finishChange(c, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many cluster changes are pending"})
+		cc.finishChange(c, &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
+			Detail: "too many cluster changes are pending"})
 		return
 	}
 	if c.deadline == 0 {
@@ -149,9 +150,11 @@ func (cc *confChanger) expire() {
 		if now <= c.deadline && !noLeader {
 			return false
 		}
-		rejection := &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "no leader was found in time to change the cluster"}
+		rejection := &nodeapi.Unavailable{Reason: nodeapi.NoLeader,
+			Detail: "no leader was found in time to change the cluster"}
 		if c.tried {
-			rejection = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the cluster change was not confirmed in time"}
+			rejection = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+				Detail: "the cluster change was not confirmed in time"}
 		}
 		cc.finishChange(c, rejection)
 		return true
@@ -161,7 +164,8 @@ func (cc *confChanger) expire() {
 // step advances the requested changes and, on the leader, proposes automatic ones.
 func (cc *confChanger) step() error {
 	known := cc.raft.core.SoftState()
-	if len(cc.waiting) == 0 && (known.Role != raft.Leader || (len(cc.introducer.received) == 0 && cc.promoteAt > cc.raft.ticks)) {
+	if len(cc.waiting) == 0 &&
+		(known.Role != raft.Leader || (len(cc.introducer.received) == 0 && cc.promoteAt > cc.raft.ticks)) {
 		return nil
 	}
 	st := cc.raft.core.Status()
@@ -174,7 +178,8 @@ func (cc *confChanger) step() error {
 		if !c.tried && now > c.deadline {
 			// A process that was paused for a long time may find an outdated request. For example,
 			// the node to remove may have joined again.
-			cc.finishChange(c, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the cluster change was not started before its deadline"})
+			cc.finishChange(c, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+				Detail: "the cluster change was not started before its deadline"})
 			return true
 		}
 		finished, err := cc.advanceChange(c, &st)
@@ -257,7 +262,8 @@ func (cc *confChanger) authorizeChange(c *confChange, st *raft.Status) (wait boo
 	case cc.applied.term.Load() != st.Term:
 		return true, nil
 	case cc.ledger.Access().Protected():
-		return false, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node that received the request did not know yet that the ledger is protected; retry with an access key"}
+		return false, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+			Detail: "the node that received the request did not know yet that the ledger is protected; retry with an access key"}
 	}
 	c.authorized = true
 	return false, nil
@@ -275,13 +281,16 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 	case c.started && st.Transferee != 0:
 		return false, nil
 	case c.started:
-		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "the leadership transfer was aborted: the other node did not take over in time"}
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
+			Reason: "the leadership transfer was aborted: the other node did not take over in time"}
 	case c.NodeID == 0 && st.Members.SoleVoter(cc.opts.NodeID):
-		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "there is no other voter to transfer leadership to"}
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
+			Reason: "there is no other voter to transfer leadership to"}
 	case c.NodeID != 0 && !ok:
 		return true, membership.Unknown(c.NodeID)
 	case c.NodeID != 0 && !st.Members.IsVoter(c.NodeID):
-		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: fmt.Sprintf("node %d is a %s and cannot be the leader", c.NodeID, m.Role)}
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
+			Reason: fmt.Sprintf("node %d is a %s and cannot be the leader", c.NodeID, m.Role)}
 	}
 	switch err := cc.raft.core.Transfer(cmp.Or(c.NodeID, cc.regions.Successor(st))); {
 	case err == nil:
@@ -333,7 +342,8 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		cc.logReplacement(replaced)
 		*st = cc.raft.core.Status()
 		cc.publisher.publish()
-	case errors.Is(err, raft.ErrMembershipPending), errors.Is(err, raft.ErrOverloaded), errors.Is(err, raft.ErrNotLeader):
+	case errors.Is(err, raft.ErrMembershipPending), errors.Is(err, raft.ErrOverloaded),
+		errors.Is(err, raft.ErrNotLeader):
 	default:
 		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: err.Error()}
 	}
@@ -372,8 +382,8 @@ func (cc *confChanger) proposeAutomatic() error {
 		cc.logReplacement(replaced)
 		cc.publisher.publish()
 		return nil
-	case errors.Is(err, raft.ErrMembershipPending), errors.Is(err, raft.ErrOverloaded), errors.Is(err, raft.ErrNotLeader),
-		errors.Is(err, raft.ErrUnsupported):
+	case errors.Is(err, raft.ErrMembershipPending), errors.Is(err, raft.ErrOverloaded),
+		errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrUnsupported):
 		return nil
 	}
 	return err

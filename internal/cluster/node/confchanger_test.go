@@ -38,17 +38,17 @@ func TestChangeWithoutLeader(t *testing.T) {
 // expired change. Another node may have the ID by then.
 func TestChangePastDeadline(t *testing.T) {
 	c := newCluster(t, 3, nil)
-	for _, asked := range []*Node{c.leader(), c.follower()} {
-		before := asked.Probe().Members
-		p := asked.BeginLeave(before.Members[0].ID, c.now.Add(time.Second))
+	for _, through := range []*Node{c.leader(), c.follower()} {
+		before := through.Probe().Members
+		p := through.BeginLeave(before.Members[0].ID, c.now.Add(time.Second))
 		c.now = c.now.Add(time.Minute)
 		var unavailable *nodeapi.Unavailable
 		if err := c.awaitChange(p); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NotReady {
-			t.Fatalf("node %d: %v", asked.opts.NodeID, err)
+			t.Fatalf("node %d: %v", through.opts.NodeID, err)
 		}
 		c.tick(20)
-		if after := asked.Probe().Members; !after.Equal(before) {
-			t.Errorf("node %d: %+v, before %+v", asked.opts.NodeID, after, before)
+		if after := through.Probe().Members; !after.Equal(before) {
+			t.Errorf("node %d: %+v, before %+v", through.opts.NodeID, after, before)
 		}
 	}
 }

@@ -68,7 +68,8 @@ func checkDirectory(id *identity.Record, opts Options, names []string) error {
 		return id.Check(opts.Dir, opts.NodeID, opts.Initial)
 	}
 	if opts.Restore == nil && slices.ContainsFunc(names, ledger.IsOfInstallation) {
-		return &RefusedError{Dir: opts.Dir, Reason: "a restore into it was interrupted; run the restore again, or use an empty directory"}
+		return &RefusedError{Dir: opts.Dir,
+			Reason: "a restore into it was interrupted; run the restore again, or use an empty directory"}
 	}
 	return identity.CheckNew(opts.FS, opts.Dir)
 }
@@ -96,10 +97,12 @@ func (d *dirOpener) initDirectory() (*identity.Record, error) {
 	}
 	switch existing := d.log.Owner(); {
 	case existing.Node != owner.Node:
-		return nil, &RefusedError{Dir: d.opts.Dir, Reason: fmt.Sprintf("it belongs to node %d, but this is node %d; use another directory or node ID %d", existing.Node, owner.Node, existing.Node)}
+		return nil, &RefusedError{Dir: d.opts.Dir,
+			Reason: fmt.Sprintf("it belongs to node %d, but this is node %d; use another directory or node ID %d", existing.Node, owner.Node, existing.Node)}
 	case existing.Cluster != owner.Cluster && !d.opts.bootstrapsAlone():
-		return nil, &RefusedError{Dir: d.opts.Dir, Reason: fmt.Sprintf("an interrupted start initialized it for cluster %s, but this node belongs to cluster "+
-			"%s; use an empty directory", existing.Cluster, owner.Cluster)}
+		return nil, &RefusedError{Dir: d.opts.Dir,
+			Reason: fmt.Sprintf("an interrupted start initialized it for cluster %s, but this node belongs to cluster "+
+				"%s; use an empty directory", existing.Cluster, owner.Cluster)}
 	default:
 		id.ClusterID = existing.Cluster.String()
 	}
@@ -116,7 +119,8 @@ func (d *dirOpener) initDirectory() (*identity.Record, error) {
 // initial members, or of the only initial member.
 func (d *dirOpener) newIdentity() (*identity.Record, error) {
 	opts := d.opts
-	id := &identity.Record{Format: identity.FormatOf(0), NodeID: opts.NodeID, Instance: identity.DrawInstance(d.rand), Founding: []identity.Member{}}
+	id := &identity.Record{Format: identity.FormatOf(0), NodeID: opts.NodeID,
+		Instance: identity.DrawInstance(d.rand), Founding: []identity.Member{}}
 	switch {
 	case opts.Join != nil:
 		cluster, err := raft.ParseClusterID(opts.Join.ClusterID)
@@ -146,7 +150,8 @@ func (d *dirOpener) newIdentity() (*identity.Record, error) {
 			}
 		}
 		id.ClusterID = cluster.String()
-		id.Founding = append(id.Founding, identity.Member{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr, HTTPAddr: opts.HTTPAddr})
+		id.Founding = append(id.Founding,
+			identity.Member{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr, HTTPAddr: opts.HTTPAddr})
 	}
 	return id, nil
 }
@@ -201,8 +206,9 @@ func (d *dirOpener) openLog(id *identity.Record) error {
 		return err
 	}
 	if !has {
-		return &RefusedError{Dir: d.opts.Dir, Reason: "its log directory " + identity.LogDir + " is missing, along with the entries " +
-			"that were not in segments yet; restore it, or rebuild the whole directory from a backup or the other members"}
+		return &RefusedError{Dir: d.opts.Dir,
+			Reason: "its log directory " + identity.LogDir + " is missing, along with the entries " +
+				"that were not in segments yet; restore it, or rebuild the whole directory from a backup or the other members"}
 	}
 	owner, err := id.LogOwner()
 	if err != nil {
@@ -211,7 +217,8 @@ func (d *dirOpener) openLog(id *identity.Record) error {
 	err = d.openLogAs(owner, false)
 	var foreign *wal.OwnerError
 	if errors.As(err, &foreign) {
-		return &RefusedError{Dir: d.opts.Dir, Reason: fmt.Sprintf("its log directory %s belongs to %s, but %s specifies %s; restore the correct log", identity.LogDir, foreign.Has, identity.FileName, foreign.Want)}
+		return &RefusedError{Dir: d.opts.Dir,
+			Reason: fmt.Sprintf("its log directory %s belongs to %s, but %s specifies %s; restore the correct log", identity.LogDir, foreign.Has, identity.FileName, foreign.Want)}
 	}
 	return err
 }
@@ -257,6 +264,7 @@ func checkOrigin(opts *Options, l *ledger.Ledger, id *identity.Record) error {
 	if want == "" || sign.Descends(got, want) || unknown {
 		return nil
 	}
-	return &RefusedError{Dir: opts.Dir, Reason: fmt.Sprintf("its ledger has the permanent origin %q, but the configuration specifies %q; use the "+
-		"ledger's origin or omit signing.origin", got, want)}
+	return &RefusedError{Dir: opts.Dir,
+		Reason: fmt.Sprintf("its ledger has the permanent origin %q, but the configuration specifies %q; use the "+
+			"ledger's origin or omit signing.origin", got, want)}
 }

@@ -62,8 +62,8 @@ func mustReject(t *testing.T, opts Options, words ...string) {
 		n.Close()
 		t.Fatal("the directory was accepted")
 	}
-	var refused *RefusedError
-	if !errors.As(err, &refused) {
+	var rejected *RefusedError
+	if !errors.As(err, &rejected) {
 		t.Fatalf("got %v, want a RefusedError", err)
 	}
 	for _, word := range words {

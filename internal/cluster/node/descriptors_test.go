@@ -38,12 +38,12 @@ func TestDescriptorShortageRejectsWrites(t *testing.T) {
 	for err == nil {
 		_, err = c.write(n, "key", "v")
 	}
-	var refused *nodeapi.Unavailable
-	if !errors.As(err, &refused) || refused.Reason != nodeapi.Overloaded || !strings.Contains(refused.Detail, "ulimit -n") {
+	var rejected *nodeapi.Unavailable
+	if !errors.As(err, &rejected) || rejected.Reason != nodeapi.Overloaded || !strings.Contains(rejected.Detail, "ulimit -n") {
 		t.Fatalf("the write: %v", err)
 	}
 	c.tick(30)
-	if st := n.Status(); st.WritesFault != refused.Detail || st.Warning != refused.Detail || st.Fault != "" || n.disk.logFull.Load() {
+	if st := n.Status(); st.WritesFault != rejected.Detail || st.Warning != rejected.Detail || st.Fault != "" || n.disk.logFull.Load() {
 		t.Errorf("the status: %+v; disk full: %t", st, n.disk.logFull.Load())
 	}
 	if got, err := c.read(n, "key"); err != nil || got != "v" {

@@ -52,7 +52,8 @@ type diskSpace struct {
 
 // isStale reports whether the estimate needs a refresh.
 func (s *diskSpace) isStale(now time.Time) bool {
-	return !s.refreshed || now.Sub(s.refreshedAt) >= spaceRefreshInterval || now.Before(s.refreshedAt) || s.hasOutgrownEstimate()
+	return !s.refreshed || now.Sub(s.refreshedAt) >= spaceRefreshInterval ||
+		now.Before(s.refreshedAt) || s.hasOutgrownEstimate()
 }
 
 // hasOutgrownEstimate reports whether the log has grown enough to require a refresh.
@@ -115,7 +116,8 @@ func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
 		d.opts.Logger.Error("this node is low on disk space", "dir", d.opts.Dir, "free_bytes", free,
 			"reserve_bytes", need)
 	} else {
-		d.opts.Logger.Info("this node has disk space again", "dir", d.opts.Dir, "free_bytes", free, "reserve_bytes", need)
+		d.opts.Logger.Info("this node has disk space again", "dir", d.opts.Dir, "free_bytes", free,
+			"reserve_bytes", need)
 	}
 }
 
@@ -154,7 +156,8 @@ func (d *diskMonitor) describeLowDisk() string {
 // logBytesNeeded returns the log space needed for a batch of count client commands with a total of
 // size bytes, plus everything that is not durable yet.
 func (d *diskMonitor) logBytesNeeded(size, count int) int64 {
-	return d.unpersistedBytes.Load() + d.proposedBytes.Load() + int64(size) + int64(count+1)*logOverheadBytes + ownCommandBytes
+	return d.unpersistedBytes.Load() + d.proposedBytes.Load() + int64(size) +
+		int64(count+1)*logOverheadBytes + ownCommandBytes
 }
 
 // fitsInLog reports whether a batch fits in the log without allocating a file. The last
@@ -162,7 +165,8 @@ func (d *diskMonitor) logBytesNeeded(size, count int) int64 {
 // one and may find no other space.
 func (d *diskMonitor) fitsInLog(size, count int) bool {
 	need := d.logBytesNeeded(size, count)
-	return need <= d.log.Rest() || need <= d.log.Room() && (d.log.Spares() > 1 || d.checkSpaceForFile(d.log.FileBytes()) == nil)
+	return need <= d.log.Rest() || need <= d.log.Room() &&
+		(d.log.Spares() > 1 || d.checkSpaceForFile(d.log.FileBytes()) == nil)
 }
 
 // checkSpaceForFile returns an error if a log file of the given size would leave too little space

@@ -32,8 +32,8 @@ func (l *loggedLines) count(text string) (n int) {
 }
 
 func isDiskFull(err error) bool {
-	var refused *nodeapi.Unavailable
-	return errors.As(err, &refused) && refused.Reason == nodeapi.DiskFull
+	var rejected *nodeapi.Unavailable
+	return errors.As(err, &rejected) && rejected.Reason == nodeapi.DiskFull
 }
 
 // TestReserveIsKept writes until writes are rejected. The reserve and the space for the memtables
@@ -220,7 +220,7 @@ func TestFollowerWithFullDisk(t *testing.T) {
 		t.Errorf("the leader rejects writes: %s", st.WritesFault)
 	}
 
-	refused := func(what string, names ...uint64) {
+	rejected := func(what string, names ...uint64) {
 		t.Helper()
 		_, err := c.write(lead, "key", "value")
 		if !isDiskFull(err) {
@@ -234,14 +234,14 @@ func TestFollowerWithFullDisk(t *testing.T) {
 	}
 	c.fillDisk(b)
 	c.tick(20)
-	refused("two full disks", a, b)
+	rejected("two full disks", a, b)
 	c.freeDisk(b)
 	c.tick(20)
 	c.mustWrite(lead, "key", "value")
 	c.pause(b)
 	c.tick(8) // the leader sees the node as inactive but has not stepped down yet
 	if lead.status.Load().Leader == lead.opts.NodeID {
-		refused("one full disk, and one node down", a)
+		rejected("one full disk, and one node down", a)
 	}
 	c.resume(b)
 	c.freeDisk(a)

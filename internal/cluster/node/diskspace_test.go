@@ -51,14 +51,14 @@ func TestWritesRejectedBeforeLogIsFull(t *testing.T) {
 		}
 		_, err = n.Write(ctx, put("key", value))
 	}
-	var refused *nodeapi.Unavailable
-	if !errors.As(err, &refused) || refused.Reason != nodeapi.DiskFull {
+	var rejected *nodeapi.Unavailable
+	if !errors.As(err, &rejected) || rejected.Reason != nodeapi.DiskFull {
 		t.Fatalf("on a full disk: %v", err)
 	}
 	size, _ := n.Ledger().Root()
 	fsys.SetLimit(0)
 	r, err := n.Write(ctx, put("key", value))
-	for errors.As(err, &refused) && refused.Reason == nodeapi.DiskFull {
+	for errors.As(err, &rejected) && rejected.Reason == nodeapi.DiskFull {
 		r, err = n.Write(ctx, put("key", value))
 	}
 	if err != nil || r.FirstSeq != size {
@@ -89,8 +89,8 @@ func TestFullDiskInStatus(t *testing.T) {
 			if err == nil && i < 1000 {
 				continue
 			}
-			var refused *nodeapi.Unavailable
-			if !errors.As(err, &refused) || refused.Reason != nodeapi.DiskFull {
+			var rejected *nodeapi.Unavailable
+			if !errors.As(err, &rejected) || rejected.Reason != nodeapi.DiskFull {
 				t.Fatalf("on a full disk: %v", err)
 			}
 			break
@@ -130,7 +130,7 @@ func TestLogLeavesSpaceForSegments(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	cmd := put("key", strings.Repeat("x", 256<<10))
-	var refused *nodeapi.Unavailable
+	var rejected *nodeapi.Unavailable
 	var err error
 	for _, cmd := range []*ledger.Command{cmd, put("key", strings.Repeat("x", 4<<10)), put("key", "")} {
 		for i := 0; ; i++ {
@@ -141,7 +141,7 @@ func TestLogLeavesSpaceForSegments(t *testing.T) {
 				break
 			}
 		}
-		if !errors.As(err, &refused) || refused.Reason != nodeapi.DiskFull {
+		if !errors.As(err, &rejected) || rejected.Reason != nodeapi.DiskFull {
 			t.Fatalf("on a full disk: %v", err)
 		}
 	}
@@ -160,7 +160,7 @@ func TestLogLeavesSpaceForSegments(t *testing.T) {
 			t.Fatalf("flush: %v", err)
 		}
 	}
-	for errors.As(err, &refused) {
+	for errors.As(err, &rejected) {
 		_, err = n.Write(ctx, cmd)
 	}
 	if err != nil {

@@ -161,7 +161,8 @@ func (p *statusPublisher) publish() {
 		p.opts.Logger.Warn("this node was removed from the cluster; it no longer serves requests, and its data can be deleted")
 		// A removed node never learns the outcome of its uncommitted entries.
 		p.queue.returnForwarded()
-		p.queue.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node was removed from the cluster; the write was not proposed"})
+		p.queue.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.NotReady,
+			Detail: "this node was removed from the cluster; the write was not proposed"})
 		p.waiters.rejectAfter(st.Commit, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
 			Detail: "this node was removed from the cluster before the write was confirmed"})
 	}

@@ -23,7 +23,8 @@ func (n *Node) LogEnd() (index, term uint64, members raft.Membership, err error)
 // 0 for a ledger without regions.
 func (n *Node) Generation() uint64 {
 	generation := n.ledger.Signing().Generation(n.ClusterID())
-	if generation == 0 || !slices.ContainsFunc(n.status.Load().Members.Members, func(m raft.Member) bool { return m.Region != "" }) {
+	if generation == 0 || !slices.ContainsFunc(n.status.Load().Members.Members,
+		func(m raft.Member) bool { return m.Region != "" }) {
 		return 0
 	}
 	return generation

@@ -26,7 +26,7 @@ func (c *cluster) beginWrite(n *Node, key string) trackedWrite {
 // checkWrites compares the clients' outcomes with the ledger. An acknowledged write must be present
 // once, at its seq. A rejected write must be absent. Any other write, including one that has no
 // outcome because its node crashed, must be present at most once.
-func (c *cluster) checkWrites(all []trackedWrite) (acked, refused, unknown int) {
+func (c *cluster) checkWrites(all []trackedWrite) (acked, rejected, unknown int) {
 	c.t.Helper()
 	c.awaitEqualLedgers()
 	l := c.leader().Ledger()
@@ -55,7 +55,7 @@ func (c *cluster) checkWrites(all []trackedWrite) (acked, refused, unknown int) 
 				c.t.Errorf("%s was acknowledged at seq %d, but has %d versions, the last at seq %d", w.key, r.FirstSeq, versions, seq)
 			}
 		case errors.As(err, &u):
-			refused++
+			rejected++
 			if versions > 0 {
 				c.t.Errorf("%s was rejected (%v), but is at seq %d", w.key, err, seq)
 			}
@@ -63,7 +63,7 @@ func (c *cluster) checkWrites(all []trackedWrite) (acked, refused, unknown int) 
 			c.t.Errorf("%s: error %v does not indicate an outcome", w.key, err)
 		}
 	}
-	return acked, refused, unknown
+	return acked, rejected, unknown
 }
 
 func isForward(p packet) bool {
@@ -239,7 +239,7 @@ func TestOutcomesUnderFaults(t *testing.T) {
 	if testing.Short() {
 		seeds = 10
 	}
-	var acked, refused, unknown int
+	var acked, rejected, unknown int
 	for seed := range seeds {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		c := newCluster(t, 3, nil)
@@ -288,13 +288,13 @@ func TestOutcomesUnderFaults(t *testing.T) {
 		c.tick(60)
 		c.mustWrite(c.leader(), "last", "")
 		a, r, u := c.checkWrites(all)
-		acked, refused, unknown = acked+a, refused+r, unknown+u
+		acked, rejected, unknown = acked+a, rejected+r, unknown+u
 		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
 	}
-	t.Logf("%d acknowledged, %d rejected, %d unknown", acked, refused, unknown)
-	if acked < refused+unknown {
+	t.Logf("%d acknowledged, %d rejected, %d unknown", acked, rejected, unknown)
+	if acked < rejected+unknown {
 		t.Error("too few writes succeeded for a meaningful test")
 	}
 }

@@ -64,7 +64,7 @@ func TestForwardOverBrokenConnection(t *testing.T) {
 	if _, err, done := w.p.Outcome(); !done || err != nil {
 		t.Fatalf("%v, %v", done, err)
 	}
-	if acked, refused, unknown := c.checkWrites(all); acked != 2 || refused != 0 || unknown != 1 {
-		t.Errorf("%d acknowledged, %d rejected, %d unknown", acked, refused, unknown)
+	if acked, rejected, unknown := c.checkWrites(all); acked != 2 || rejected != 0 || unknown != 1 {
+		t.Errorf("%d acknowledged, %d rejected, %d unknown", acked, rejected, unknown)
 	}
 }

@@ -106,7 +106,8 @@ func (fw *forwarder) sendBatch(to raft.SoftState, batch []*proposal) bool {
 			p.deadline = now + instant(maxForwardWait)
 		}
 		left := (p.deadline - now + instant(time.Millisecond) - 1) / instant(time.Millisecond)
-		f.commands = append(f.commands, forwardCommand{remainingMillis: uint32(min(max(left, 1), math.MaxUint32)), data: p.data})
+		f.commands = append(f.commands,
+			forwardCommand{remainingMillis: uint32(min(max(left, 1), math.MaxUint32)), data: p.data})
 	}
 	large := f.size() >= raft.LargeBytes
 	if large {
@@ -163,7 +164,8 @@ func (fw *forwarder) handleResponses(from uint64, payload []byte) error {
 // removeWrite removes and returns the write that a response refers to, and the leader that it was
 // sent to. The write is nil if it is no longer awaited.
 func (fw *forwarder) removeWrite(from, id uint64, ordinal uint32) (*proposal, raft.SoftState) {
-	i, ok := slices.BinarySearchFunc(fw.inFlight, id, func(s *sentBatch, id uint64) int { return cmp.Compare(s.id, id) })
+	i, ok := slices.BinarySearchFunc(fw.inFlight, id,
+		func(s *sentBatch, id uint64) int { return cmp.Compare(s.id, id) })
 	if !ok || fw.inFlight[i].to.Leader != from || uint64(ordinal) >= uint64(len(fw.inFlight[i].batch)) {
 		return nil, raft.SoftState{}
 	}
@@ -194,7 +196,8 @@ func (fw *forwarder) markBroken(peers []uint64) {
 func (fw *forwarder) expireInFlight(now instant) {
 	known := fw.raft.core.SoftState()
 	for _, s := range fw.inFlight {
-		replaced := fw.health.removed.Load() || known.Leader != 0 && (s.to.Leader != known.Leader || s.to.Term != known.Term)
+		replaced := fw.health.removed.Load() ||
+			known.Leader != 0 && (s.to.Leader != known.Leader || s.to.Term != known.Term)
 		if replaced || s.broken {
 			s.stale++
 		}

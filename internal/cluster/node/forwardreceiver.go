@@ -43,13 +43,15 @@ func (fr *forwardReceiver) handleBatch(from uint64, payload []byte) error {
 	var rejection *nodeapi.Unavailable // applies to the rest of the batch, which may be a chain
 	for i, c := range f.commands {
 		p := &proposals[i]
-		origins[i] = forwardOrigin{responses: fr.responses, to: from, incarnation: f.incarnation, id: f.id, ordinal: uint32(i)}
+		origins[i] = forwardOrigin{responses: fr.responses, to: from, incarnation: f.incarnation,
+			id: f.id, ordinal: uint32(i)}
 		p.data, p.queuedAt, p.remote = c.data, fr.raft.ticks, &origins[i]
 		if c.remainingMillis != 0 {
 			p.deadline = now + instant(c.remainingMillis)*instant(time.Millisecond)
 		}
 		if err := command.CheckForwarded(c.data); err != nil {
-			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the leader does not support the command: " + err.Error()}})
+			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+				Detail: "the leader does not support the command: " + err.Error()}})
 			continue
 		}
 		if rejection == nil {

@@ -104,7 +104,8 @@ func (in *introducer) reset() {
 func (in *introducer) introduce() {
 	leader := in.raft.core.SoftState().Leader
 	members := in.status.Load().Members
-	self := introduction{in.identity.instance(), in.opts.RaftAddr, in.opts.HTTPAddr, in.opts.Region}.forLevel(members.Level)
+	self := introduction{in.identity.instance(), in.opts.RaftAddr, in.opts.HTTPAddr,
+		in.opts.Region}.forLevel(members.Level)
 	m, ok := members.Get(in.opts.NodeID)
 	if ok && leader != 0 && self.matches(m) && in.raft.ticks >= in.rolledBackUntil {
 		in.health.rejection.Store(nil)
@@ -126,7 +127,8 @@ func (in *introducer) introduce() {
 
 // remember stores a member's introduction, replacing its previous one.
 func (in *introducer) remember(x memberIntroduction) {
-	at, ok := slices.BinarySearchFunc(in.received, x.id, func(x memberIntroduction, id uint64) int { return cmp.Compare(x.id, id) })
+	at, ok := slices.BinarySearchFunc(in.received, x.id,
+		func(x memberIntroduction, id uint64) int { return cmp.Compare(x.id, id) })
 	if ok {
 		in.received[at] = x
 	} else {
@@ -162,7 +164,8 @@ func (in *introducer) withIntroductions(members raft.Membership) raft.Membership
 	out := members
 	in.received = slices.DeleteFunc(in.received, func(x memberIntroduction) bool {
 		at := slices.IndexFunc(members.Members, func(m raft.Member) bool { return m.ID == x.id })
-		if at < 0 || x.matches(members.Members[at]) || (members.Members[at].Instance != 0 && members.Members[at].Instance != x.instance) {
+		if at < 0 || x.matches(members.Members[at]) ||
+			(members.Members[at].Instance != 0 && members.Members[at].Instance != x.instance) {
 			return true // already recorded, or obsolete
 		}
 		if &out.Members[0] == &members.Members[0] {

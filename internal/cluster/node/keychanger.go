@@ -92,7 +92,8 @@ func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, ch
 		}
 		if err := kc.reads.barrier(ctx); err != nil {
 			// The leader has applied the change, but this node may be a follower.
-			return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the access keys were changed, but this node did not apply the change in time: " + err.Error()}
+			return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+				Detail: "the access keys were changed, but this node did not apply the change in time: " + err.Error()}
 		}
 		return nil
 	}
@@ -100,7 +101,8 @@ func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, ch
 
 // beginAccessKeyChange implements [Node.BeginKeys].
 func (kc *keyChanger) beginAccessKeyChange(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
-	if _, reason := kc.net.levels().KeepsBack(kc.status.Load().Members, levelKeys); kc.status.Load().Members.Level < levelKeys {
+	if _, reason := kc.net.levels().KeepsBack(kc.status.Load().Members,
+		levelKeys); kc.status.Load().Members.Level < levelKeys {
 		return &Pending{done: true, err: keysUnsupportedError(reason)}
 	}
 	p, err := kc.prepareChange(principal, change)
@@ -181,7 +183,8 @@ func (kc *keyChanger) writeAuditEntry(ctx context.Context, principal, name strin
 	if access.Concerns(keys.Prefix(), key) {
 		return fmt.Errorf("node: %s is an access key entry, not an audit trail entry", key)
 	}
-	p, err := newReservedProposal(principal, access.Change{Prefix: keys.Prefix(), Key: key, Value: append([]byte{}, value...)})
+	p, err := newReservedProposal(principal,
+		access.Change{Prefix: keys.Prefix(), Key: key, Value: append([]byte{}, value...)})
 	if err != nil {
 		return err
 	}
@@ -217,7 +220,8 @@ func (kc *keyChanger) replaceSigningKey(ctx context.Context, principal string, r
 		case result.Err != nil:
 			return out, result.Err
 		}
-		out = nodeapi.ReplacedKey{Key: key.Verifier(), Seq: result.Receipt.FirstSeq, PreviousUntil: kc.clock.timeOfDay()}
+		out = nodeapi.ReplacedKey{Key: key.Verifier(), Seq: result.Receipt.FirstSeq,
+			PreviousUntil: kc.clock.timeOfDay()}
 		for _, k := range c.Keys[1:] {
 			if until := time.UnixMicro(k.Until); until.After(out.PreviousUntil) {
 				out.PreviousUntil = until
@@ -225,9 +229,11 @@ func (kc *keyChanger) replaceSigningKey(ctx context.Context, principal string, r
 		}
 		if err := kc.reads.barrier(ctx); err != nil {
 			// The leader has applied the change, but this node may be a follower.
-			return out, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the signing key was replaced, but this node did not apply the change in time: " + err.Error()}
+			return out, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+				Detail: "the signing key was replaced, but this node did not apply the change in time: " + err.Error()}
 		}
-		kc.opts.Logger.Info("replaced the ledger's signing key", "key", key, "reason", c.Reason, "by", principal, "previous_until", out.PreviousUntil)
+		kc.opts.Logger.Info("replaced the ledger's signing key", "key", key, "reason", c.Reason, "by",
+			principal, "previous_until", out.PreviousUntil)
 		return out, nil
 	}
 }
@@ -249,5 +255,6 @@ func newReservedProposal(principal string, c access.Change) (*proposal, error) {
 // keysUnsupportedError returns the error for a cluster in which a member does not support access
 // keys.
 func keysUnsupportedError(reason string) error {
-	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "access keys require a version that every member supports: " + reason}
+	return &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+		Detail: "access keys require a version that every member supports: " + reason}
 }

@@ -124,7 +124,8 @@ func (n *Node) Steps() map[string]uint64 {
 		return nil
 	}
 	steps := make(map[string]uint64)
-	for name, loop := range map[string]*stepCounter{"raft loop": &p.raft, "log writer": &p.writer, "apply loop": &p.applier} {
+	for name, loop := range map[string]*stepCounter{"raft loop": &p.raft, "log writer": &p.writer,
+		"apply loop": &p.applier} {
 		if count := loop.count.Load(); count%2 == 1 && !(loop == &p.applier && n.ledger.ApplyMayWait()) {
 			steps[name] = count
 		}

@@ -58,15 +58,15 @@ func (l link) SendBulk(to uint64, payload []byte) bool {
 	return n != nil
 }
 
-func (h *hub) open(t *testing.T, id uint64, fsys vfs.FS, founders []Founder) *Node {
+func (h *hub) open(t *testing.T, id uint64, fsys vfs.FS, initial []Founder) *Node {
 	t.Helper()
-	return h.openWith(t, id, fsys, founders, func(*Options) {})
+	return h.openWith(t, id, fsys, initial, func(*Options) {})
 }
 
-func (h *hub) openWith(t *testing.T, id uint64, fsys vfs.FS, founders []Founder, edit func(*Options)) *Node {
+func (h *hub) openWith(t *testing.T, id uint64, fsys vfs.FS, initial []Founder, edit func(*Options)) *Node {
 	t.Helper()
 	opts := testOptions(fsys)
-	opts.NodeID, opts.Initial, opts.Network = id, founders, link{h, id}
+	opts.NodeID, opts.Initial, opts.Network = id, initial, link{h, id}
 	opts.RaftAddr, opts.HTTPAddr, opts.Heartbeat = raftAddr(id), httpAddr(id), 10*time.Millisecond
 	edit(&opts)
 	writeAgreement(t, opts.FS, opts)
@@ -97,13 +97,13 @@ func (h *hub) close(t *testing.T, id uint64) {
 func TestRollingRestart(t *testing.T) {
 	h := &hub{nodes: make(map[uint64]*Node)}
 	disks := make(map[uint64]vfs.FS)
-	var founders []Founder
+	var initial []Founder
 	for id := uint64(1); id <= 3; id++ {
 		disks[id] = vfs.NewMem()
-		founders = append(founders, Founder{NodeID: id, RaftAddr: raftAddr(id)})
+		initial = append(initial, Founder{NodeID: id, RaftAddr: raftAddr(id)})
 	}
-	for _, f := range founders {
-		h.open(t, f.NodeID, disks[f.NodeID], founders)
+	for _, f := range initial {
+		h.open(t, f.NodeID, disks[f.NodeID], initial)
 	}
 	var stop atomic.Bool
 	var wg sync.WaitGroup
@@ -119,7 +119,7 @@ func TestRollingRestart(t *testing.T) {
 			t.Errorf("node %d is still the leader after Retire", id)
 		}
 		h.close(t, id)
-		h.open(t, id, disks[id], founders)
+		h.open(t, id, disks[id], initial)
 	}
 	h.awaitReady(t)
 	stop.Store(true)

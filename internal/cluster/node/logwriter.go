@@ -119,7 +119,8 @@ func (w *logWriter) pop() (out writeGroup, ok bool) {
 func (w *logWriter) hasPendingSnapshot() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.current.install != nil || slices.ContainsFunc(w.queue, func(rd raft.Ready) bool { return rd.Install != nil })
+	return w.current.install != nil ||
+		slices.ContainsFunc(w.queue, func(rd raft.Ready) bool { return rd.Install != nil })
 }
 
 // isAwaitingInstall reports whether the next Ready has a snapshot that the apply loop has not
@@ -266,7 +267,8 @@ func (w *logWriter) resetLog(snap raft.Snapshot, hs raft.HardState, keepsLog boo
 func (w *logWriter) checkFollowerSpace(g *writeGroup) error {
 	need := wal.BatchBytes(g.entries)
 	if need <= w.log.Room() || w.status.Load().Role == raft.Leader ||
-		!slices.ContainsFunc(g.entries, func(e raft.Entry) bool { return e.Kind == raft.EntryNormal && command.IsWrite(e.Data) }) {
+		!slices.ContainsFunc(g.entries,
+			func(e raft.Entry) bool { return e.Kind == raft.EntryNormal && command.IsWrite(e.Data) }) {
 		return nil
 	}
 	return w.disk.checkSpaceForFile(max(need, w.log.FileBytes()))

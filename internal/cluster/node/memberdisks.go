@@ -124,7 +124,8 @@ func (d *memberDisks) updateQuorum() {
 		low[p.ID] = r.low
 		votes[p.ID] = p.Active && !r.low
 		if m, ok := st.Members.Get(p.ID); r.low && ok && !m.Role.Learns() {
-			details = append(details, fmt.Sprintf("%d bytes are free on the disk of node %d, which reserves %d for segments and its log", r.free, p.ID, r.reserve))
+			details = append(details,
+				fmt.Sprintf("%d bytes are free on the disk of node %d, which reserves %d for segments and its log", r.free, p.ID, r.reserve))
 		}
 	}
 	d.low.Store(&low)
@@ -142,7 +143,8 @@ func (d *memberDisks) pickTransferee(st *raft.Status) (id uint64) {
 	for _, p := range st.Peers {
 		m, ok := st.Members.Get(p.ID)
 		r, reported := d.reports[p.ID]
-		if !ok || m.Role.Learns() || m.Role == raft.LeavingVoter || m.Role == raft.DemotedVoter || !p.Active || !reported || r.low {
+		if !ok || m.Role.Learns() || m.Role == raft.LeavingVoter || m.Role == raft.DemotedVoter ||
+			!p.Active || !reported || r.low {
 			continue
 		}
 		if id == 0 || p.Match > match {

@@ -34,11 +34,11 @@ func TestFreeIDs(t *testing.T) {
 		t.Fatalf("with an old leader: %v", err)
 	}
 	c.upgradeAll()
-	var asked []*PendingChange
+	var joins []*PendingChange
 	for i := range 12 {
-		asked = append(asked, ask(c.nodes[i%3].node, uint64(100+i%4)))
+		joins = append(joins, ask(c.nodes[i%3].node, uint64(100+i%4)))
 	}
-	for _, p := range asked {
+	for _, p := range joins {
 		err := c.awaitChange(p)
 		if m, _ := c.leader().Probe().Members.Get(p.change.IDIn(p.change.members)); err != nil || m.Instance != p.change.Instance {
 			t.Errorf("instance %d was given the ID of %+v, %v", p.change.Instance, m, err)

@@ -21,9 +21,11 @@ func (n *Node) Join(ctx context.Context, r nodeapi.JoinRequest) (nodeapi.JoinRes
 	if err := n.changeSubmitter.submit(ctx, c); err != nil {
 		return nodeapi.JoinResult{}, err
 	}
-	out := nodeapi.JoinResult{NodeID: c.IDIn(c.members), ClusterID: n.identity.record.ClusterID, LedgerID: n.identity.record.LedgerID()}
+	out := nodeapi.JoinResult{NodeID: c.IDIn(c.members), ClusterID: n.identity.record.ClusterID,
+		LedgerID: n.identity.record.LedgerID()}
 	if out.NodeID == 0 {
-		return out, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "the node joined but has since been removed"}
+		return out, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
+			Reason: "the node joined but has since been removed"}
 	}
 	for _, m := range c.members.Members {
 		out.Members = append(out.Members, memberView(m))
@@ -89,7 +91,8 @@ type confChange struct {
 }
 
 func newChange(op membership.Op, id uint64) *confChange {
-	return &confChange{Change: membership.Change{Op: op, JoinRequest: nodeapi.JoinRequest{NodeID: id}}, done: make(chan error, 1)}
+	return &confChange{Change: membership.Change{Op: op, JoinRequest: nodeapi.JoinRequest{NodeID: id}},
+		done: make(chan error, 1)}
 }
 
 func newJoin(r nodeapi.JoinRequest) *confChange {
@@ -121,9 +124,11 @@ func (s *changeSubmitter) submit(ctx context.Context, c *confChange) error {
 	case err := <-c.done:
 		return err
 	case <-ctx.Done():
-		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the cluster change was not confirmed in time"}
+		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+			Detail: "the cluster change was not confirmed in time"}
 	case <-s.lifecycle.ended:
-		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the node stopped before the cluster change was confirmed"}
+		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+			Detail: "the node stopped before the cluster change was confirmed"}
 	}
 }
 
@@ -143,7 +148,8 @@ func (s *changeSubmitter) enqueue(c *confChange) error {
 		return err
 	}
 	if s.health.fault() != "" {
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot change the cluster: " + s.health.fault()}
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+			Detail: "this node cannot change the cluster: " + s.health.fault()}
 	}
 	c.Keyed = s.ledger.Access().Protected()
 	if !s.inbox.addChange(c) {

@@ -106,11 +106,11 @@ func TestNoPromotionBeforeResponse(t *testing.T) {
 // the same ID.
 func TestLateLeave(t *testing.T) {
 	c := newCluster(t, 3, nil)
-	lead, asked := c.leader(), c.follower()
+	lead, through := c.leader(), c.follower()
 	c.awaitIntroductions()
 	var gone uint64
 	for _, m := range c.nodes {
-		if m.node != lead && m.node != asked {
+		if m.node != lead && m.node != through {
 			gone = m.id
 		}
 	}
@@ -121,7 +121,7 @@ func TestLateLeave(t *testing.T) {
 		}
 		return p
 	}
-	if err := c.awaitChange(asked.BeginLeave(gone, c.now.Add(10*time.Second))); err != nil || late == nil {
+	if err := c.awaitChange(through.BeginLeave(gone, c.now.Add(10*time.Second))); err != nil || late == nil {
 		t.Fatal(err)
 	}
 	c.edit = nil
@@ -129,7 +129,7 @@ func TestLateLeave(t *testing.T) {
 	if err := c.awaitChange(p); err != nil {
 		t.Fatal(err)
 	}
-	if err := lead.loop.router.handleRequest(asked.opts.NodeID, late); err != nil {
+	if err := lead.loop.router.handleRequest(through.opts.NodeID, late); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(30)
@@ -184,8 +184,8 @@ func TestGrowAndShrink(t *testing.T) {
 	if got := voters(c.leader()); len(got) != 3 {
 		t.Fatalf("voters %v", got)
 	}
-	acked, refused, unknown := c.checkWrites(all)
-	t.Logf("%d acknowledged, %d rejected, %d unknown", acked, refused, unknown)
+	acked, rejected, unknown := c.checkWrites(all)
+	t.Logf("%d acknowledged, %d rejected, %d unknown", acked, rejected, unknown)
 	c.tick(5)
 	// the contacts let a node rebuild when the rest of its directory is lost
 	for _, id := range voters(c.leader()) {
@@ -226,8 +226,8 @@ func TestChangesAreIdempotent(t *testing.T) {
 			{"transfer to the leader", through.BeginTransfer(lead.opts.NodeID, deadline), 0},
 		} {
 			err := c.awaitChange(x.p)
-			var refused *nodeapi.ChangeError
-			if x.want == 0 && err != nil || x.want != 0 && (!errors.As(err, &refused) || refused.Problem != x.want) {
+			var rejected *nodeapi.ChangeError
+			if x.want == 0 && err != nil || x.want != 0 && (!errors.As(err, &rejected) || rejected.Problem != x.want) {
 				t.Errorf("%s through node %d: %v, want problem %d", x.name, through.opts.NodeID, err, x.want)
 			}
 		}
@@ -243,11 +243,11 @@ func TestChangesAreIdempotent(t *testing.T) {
 func TestLastVoterStays(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	n := c.leader()
-	var refused *nodeapi.ChangeError
-	if err := c.awaitChange(n.BeginLeave(1, c.now.Add(time.Second))); !errors.As(err, &refused) || refused.Problem != nodeapi.Conflict {
+	var rejected *nodeapi.ChangeError
+	if err := c.awaitChange(n.BeginLeave(1, c.now.Add(time.Second))); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict {
 		t.Errorf("remove the last voter: %v", err)
 	}
-	if err := c.awaitChange(n.BeginTransfer(0, c.now.Add(time.Second))); !errors.As(err, &refused) || refused.Problem != nodeapi.Conflict {
+	if err := c.awaitChange(n.BeginTransfer(0, c.now.Add(time.Second))); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict {
 		t.Errorf("transfer from the only voter: %v", err)
 	}
 }
@@ -324,9 +324,9 @@ func TestWipedInitialMember(t *testing.T) {
 	c.kill(wiped)
 	m := c.member(wiped)
 	m.fsys = vfs.NewMem()
-	told := false
+	notified := false
 	c.lost = func(p packet) bool {
-		told = told || p.to == wiped && len(p.request) > 0 && requestKind(p.request[0]) == requestRejection
+		notified = notified || p.to == wiped && len(p.request) > 0 && requestKind(p.request[0]) == requestRejection
 		return false
 	}
 	if err := c.tryOpen(m); !errors.As(err, new(*RefusedError)) {
@@ -352,7 +352,7 @@ func TestWipedInitialMember(t *testing.T) {
 	if st := m.node.Status(); st.Ready || st.TreeSize > 0 || !strings.Contains(st.Fault, "join it again") {
 		t.Fatalf("the wiped node was accepted: %+v", st)
 	}
-	if !told {
+	if !notified {
 		t.Error("the wiped node received no rejection")
 	}
 	c.lost = nil

@@ -48,8 +48,10 @@ func newMetrics() *metrics {
 			"member, or were out of range.")
 	m.diskRejections = counter("scribe_node_disk_refused_writes_total",
 		"Writes that this node rejected as the leader for lack of disk space.")
-	m.replaced = counter("scribe_members_replaced_total", "Removals of dead members that this node proposed because of cluster.replace_after.")
-	m.regionTransfers = counter("scribe_region_transfers_total", "Leadership transfers that this node started because of regions.preferred.")
+	m.replaced = counter("scribe_members_replaced_total",
+		"Removals of dead members that this node proposed because of cluster.replace_after.")
+	m.regionTransfers = counter("scribe_region_transfers_total",
+		"Leadership transfers that this node started because of regions.preferred.")
 	return m
 }
 
@@ -73,7 +75,8 @@ func (n *Node) registerMetrics() {
 		return float64(n.applied.index.Load())
 	})
 	gauge("scribe_node_term", "Current Raft term.", func() float64 { return float64(n.status.Load().Term) })
-	gauge("scribe_node_relay", "ID of the member that relays entries to this node, or 0 if the leader sends them directly.",
+	gauge("scribe_node_relay",
+		"ID of the member that relays entries to this node, or 0 if the leader sends them directly.",
 		func() float64 { return float64(n.status.Load().Relay) })
 	m.set.Add(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "scribe_node_relayed_entries_total",
 		Help: "Log entries that this node has relayed within its region."}, func() float64 { return float64(n.status.Load().Relayed) }))
@@ -90,17 +93,20 @@ func (n *Node) registerMetrics() {
 			}
 			return 0
 		})
-	gauge("scribe_node_out_of_descriptors", "1 while the node cannot open files because too many are open.", func() float64 {
-		if n.descriptors.exhausted.Load() {
-			return 1
-		}
-		return 0
-	})
-	gauge("scribe_node_disk_free_bytes", "Free bytes on the data directory's file system, measured about once per second.",
+	gauge("scribe_node_out_of_descriptors",
+		"1 while the node cannot open files because too many are open.", func() float64 {
+			if n.descriptors.exhausted.Load() {
+				return 1
+			}
+			return 0
+		})
+	gauge("scribe_node_disk_free_bytes",
+		"Free bytes on the data directory's file system, measured about once per second.",
 		func() float64 { return float64(n.space.free.Load()) })
 	gauge("scribe_node_disk_reserve_bytes", "Bytes that must be free for client writes to be accepted.",
 		func() float64 { return float64(n.space.reserve.Load()) })
-	gauge("scribe_clock_offset_seconds", "How far this node's clock is ahead of the cluster's time; 0 while they agree.",
+	gauge("scribe_clock_offset_seconds",
+		"How far this node's clock is ahead of the cluster's time; 0 while they agree.",
 		func() float64 { return n.Clock().Offset().Seconds() })
 	gauge("scribe_clock_ledger_ahead_seconds", "How far the time of the newest entry is ahead of the cluster's time.",
 		func() float64 { return n.Clock().LedgerAhead().Seconds() })

@@ -130,7 +130,8 @@ func (n *Node) fail(err error) {
 		n.rebuilder.markIfCorrupt(err)
 		close(n.lifecycle.failed)
 		n.cancelWaits()
-		n.waiters.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the node failed before the write was confirmed"})
+		n.waiters.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+			Detail: "the node failed before the write was confirmed"})
 	})
 }
 
@@ -189,7 +190,8 @@ func (n *Node) Close() error {
 		n.health.localReads.Store(false)
 		n.commitHint.writtenAt = time.Time{} // bypass the rate limit
 		n.writer.updateCommitHint()
-		n.waiters.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the node was stopped before the write was confirmed"})
+		n.waiters.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+			Detail: "the node was stopped before the write was confirmed"})
 		n.lifecycle.closeErr = n.closeResources()
 	})
 	return n.lifecycle.closeErr

@@ -41,7 +41,8 @@ func (p *leaderPlacement) tickRegions(now instant) {
 	if st.Removed || !st.Members.HasRegions() {
 		return
 	}
-	self := regions.Self{Healthy: p.lifecycle.caughtUp.Load() && p.health.fault()+p.admission.writesFault()+p.admission.warning() == "", Heard: p.detector.Contacts()}
+	self := regions.Self{Healthy: p.lifecycle.caughtUp.Load() &&
+		p.health.fault()+p.admission.writesFault()+p.admission.warning() == "", Heard: p.detector.Contacts()}
 	if size, at := p.signer.LastSigned(); !at.IsZero() {
 		self.Checkpoint = regions.Checkpoint{Seen: true, Size: size, Age: p.opts.Now().Sub(at)}
 	}
@@ -67,7 +68,8 @@ const diskTransferTimeouts = 10
 func (p *leaderPlacement) transferLeadershipIfDiskLow() {
 	st := p.status.Load()
 	if st.Role != raft.Leader || st.Members.SoleVoter(st.ID) || p.raft.ticks < p.nextDiskTransferAt ||
-		(!p.space.low.Load() && !p.disk.logFull.Load() && !p.descriptors.exhausted.Load() && p.admission.spaceFault() == "") {
+		(!p.space.low.Load() && !p.disk.logFull.Load() && !p.descriptors.exhausted.Load() &&
+			p.admission.spaceFault() == "") {
 		return
 	}
 	to := p.memberDisks.pickTransferee(st)

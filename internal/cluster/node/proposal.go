@@ -81,5 +81,6 @@ func firstChain(pending []*proposal) (count, size int) {
 
 // brokenChain returns the outcome of a chained write that the leader did not accept.
 func brokenChain() outcome {
-	return outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "the leader has changed; the write was not applied"}}
+	return outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NoLeader,
+		Detail: "the leader has changed; the write was not applied"}}
 }

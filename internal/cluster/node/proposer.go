@@ -84,7 +84,8 @@ func (pr *proposer) rejectUnsupported() {
 	}
 	pr.queue.filter(func(p *proposal) bool {
 		if isUnsupported(p) {
-			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "not all members support access keys yet"}})
+			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+				Detail: "not all members support access keys yet"}})
 		}
 		return !isUnsupported(p)
 	})

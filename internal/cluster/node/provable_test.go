@@ -60,8 +60,8 @@ func TestProvable(t *testing.T) {
 	n.manualMaintenance.sealing <- struct{}{} // simulate a seal in progress
 	gone, cancel := context.WithCancel(ctx)
 	cancel()
-	var refused *nodeapi.Unavailable
-	if err := n.Provable(gone, []byte("a"), nil, 0); !errors.As(err, &refused) {
+	var rejected *nodeapi.Unavailable
+	if err := n.Provable(gone, []byte("a"), nil, 0); !errors.As(err, &rejected) {
 		t.Errorf("with a canceled context: %v", err)
 	}
 	<-n.manualMaintenance.sealing

@@ -38,7 +38,8 @@ func (q *proposalQueue) reserve(p *proposal) *nodeapi.Unavailable {
 		return nil
 	}
 	q.release(p)
-	return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: fmt.Sprintf("the write queue is full, with %d writes of %d bytes", count-1, bytes-size)}
+	return &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
+		Detail: fmt.Sprintf("the write queue is full, with %d writes of %d bytes", count-1, bytes-size)}
 }
 
 // release reverts reserve.
@@ -126,11 +127,14 @@ func (q *proposalQueue) expire(now instant) {
 		case p.state.Load() == proposalWithdrawn:
 			return false
 		case p.isExpired(now) && q.raft.soft.Leader == 0:
-			rejection = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "no leader is known; the write was not proposed"}
+			rejection = &nodeapi.Unavailable{Reason: nodeapi.NoLeader,
+				Detail: "no leader is known; the write was not proposed"}
 		case p.isExpired(now):
-			rejection = &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "the write timed out in the queue and was not proposed"}
+			rejection = &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
+				Detail: "the write timed out in the queue and was not proposed"}
 		case q.raft.leaderWaitExpired(p.queuedAt):
-			rejection = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "no leader was found in time; the write was not proposed"}
+			rejection = &nodeapi.Unavailable{Reason: nodeapi.NoLeader,
+				Detail: "no leader was found in time; the write was not proposed"}
 		default:
 			return true
 		}

@@ -17,21 +17,21 @@ func TestQueueIsBounded(t *testing.T) {
 	n := c.node(1)
 	overloaded := func(p *Pending) bool {
 		_, err, done := p.Outcome()
-		var refusal *nodeapi.Unavailable
-		return done && errors.As(err, &refusal) && refusal.Reason == nodeapi.Overloaded
+		var rejection *nodeapi.Unavailable
+		return done && errors.As(err, &rejection) && rejection.Reason == nodeapi.Overloaded
 	}
 	for i := range 2 * few {
-		if refused := overloaded(n.Begin(put("key", "value"), time.Time{})); refused != (i >= few) {
-			t.Errorf("write %d with a limit of %d: rejected=%t", i+1, few, refused)
+		if rejected := overloaded(n.Begin(put("key", "value"), time.Time{})); rejected != (i >= few) {
+			t.Errorf("write %d with a limit of %d: rejected=%t", i+1, few, rejected)
 		}
-		if refused := overloaded(n.BeginBarrier(time.Time{})); refused != (i >= few) {
-			t.Errorf("read %d with a limit of %d: rejected=%t", i+1, few, refused)
+		if rejected := overloaded(n.BeginBarrier(time.Time{})); rejected != (i >= few) {
+			t.Errorf("read %d with a limit of %d: rejected=%t", i+1, few, rejected)
 		}
 	}
 	n = c.node(2)
 	for i, size := range []int{2 * bytes, 1} {
-		if refused := overloaded(n.Begin(put("key", strings.Repeat("x", size)), time.Time{})); refused != (i > 0) {
-			t.Errorf("write %d of %d bytes: rejected=%t", i+1, size, refused)
+		if rejected := overloaded(n.Begin(put("key", strings.Repeat("x", size)), time.Time{})); rejected != (i > 0) {
+			t.Errorf("write %d of %d bytes: rejected=%t", i+1, size, rejected)
 		}
 	}
 }

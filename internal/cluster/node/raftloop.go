@@ -265,8 +265,10 @@ func (l *raftLoop) withdrawIfHalted() {
 	clear(l.batch.frames)
 	l.batch.frames = l.batch.frames[:0]
 	l.forwarder.markBroken(memberIDs(l.peers.current))
-	l.queue.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot accept writes: " + l.failover.Fault()})
-	l.waiters.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "a failover started before the write was confirmed"})
+	l.queue.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.NotReady,
+		Detail: "this node cannot accept writes: " + l.failover.Fault()})
+	l.waiters.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+		Detail: "a failover started before the write was confirmed"})
 }
 
 // advanceCore reports the progress of the log writer and the apply loop to the core. It reports

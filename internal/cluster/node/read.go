@@ -224,15 +224,18 @@ func (ri *readIndexer) expire(now instant) {
 		if r.deadline == 0 || now <= r.deadline {
 			return false
 		}
-		ri.resolve([]*readRequest{r}, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the read could not be confirmed in time"})
+		ri.resolve([]*readRequest{r},
+			&nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the read could not be confirmed in time"})
 		return true
 	}
 	// A leader without a failover lease does not respond.
 	unconfirmed := func(r *readRequest) bool {
-		if lease := ri.opts.Failover.FenceAfter; lease == 0 || time.Duration(ri.raft.ticks-r.queuedAt)*ri.opts.Heartbeat <= lease {
+		if lease := ri.opts.Failover.FenceAfter; lease == 0 ||
+			time.Duration(ri.raft.ticks-r.queuedAt)*ri.opts.Heartbeat <= lease {
 			return expired(r)
 		}
-		ri.resolve([]*readRequest{r}, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the read was not confirmed within regions.fence_after"})
+		ri.resolve([]*readRequest{r}, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+			Detail: "the read was not confirmed within regions.fence_after"})
 		return true
 	}
 	for i := range ri.inFlight {
@@ -246,7 +249,8 @@ func (ri *readIndexer) expire(now instant) {
 		if !ri.raft.leaderWaitExpired(r.queuedAt) {
 			return false
 		}
-		ri.resolve([]*readRequest{r}, &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "no leader was found in time to confirm the read"})
+		ri.resolve([]*readRequest{r}, &nodeapi.Unavailable{Reason: nodeapi.NoLeader,
+			Detail: "no leader was found in time to confirm the read"})
 		return true
 	})
 }

@@ -105,7 +105,8 @@ func (r *rebuilder) readMarker() (reason string, minIndex uint64, err error) {
 	reason, rest, _ := strings.Cut(strings.TrimSpace(string(b)), "\n")
 	if index, ok := strings.CutPrefix(rest, minIndexPrefix); ok {
 		if minIndex, err = strconv.ParseUint(index, 10, 64); err != nil {
-			return "", 0, &vfs.CorruptError{File: path.Join(r.opts.Dir, identity.RebuildName), Offset: int64(len(reason)), Reason: err.Error()}
+			return "", 0, &vfs.CorruptError{File: path.Join(r.opts.Dir, identity.RebuildName),
+				Offset: int64(len(reason)), Reason: err.Error()}
 		}
 	}
 	return "noted: " + reason, minIndex, nil
@@ -200,7 +201,8 @@ func (r *rebuilder) lastKnownMembers() []raft.Member {
 			}
 		}
 	}
-	if m, err := r.identity.record.Membership(); err == nil && len(m.Members) > 0 && len(r.identity.record.Contacts) == 0 {
+	if m, err := r.identity.record.Membership(); err == nil && len(m.Members) > 0 &&
+		len(r.identity.record.Contacts) == 0 {
 		return m.Members
 	}
 	out := make([]raft.Member, 0, len(r.identity.record.Contacts))

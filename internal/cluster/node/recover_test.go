@@ -73,18 +73,18 @@ func TestRecoverSingleSurvivor(t *testing.T) {
 	c.mustWrite(n, "after", "the recovery")
 
 	c.restart(2) // from its old directory
-	refused := 0
+	rejected := 0
 	c.edit = func(p packet) packet {
 		if p.message.ClusterID != (raft.ClusterID{}) && p.to == 1 {
 			if err := n.raft.core.Step(p.message); errors.Is(err, raft.ErrRefused) {
-				refused++
+				rejected++
 			}
 		}
 		return p
 	}
 	c.tick(30)
-	if st := old.node.Status(); st.Leader != 0 || refused == 0 || n.Status().Leader != 1 {
-		t.Errorf("the old member has leader %d and was rejected %d times", st.Leader, refused)
+	if st := old.node.Status(); st.Leader != 0 || rejected == 0 || n.Status().Leader != 1 {
+		t.Errorf("the old member has leader %d and was rejected %d times", st.Leader, rejected)
 	}
 	c.edit = nil
 	c.kill(2)

@@ -112,7 +112,8 @@ func TakeArchive(ctx context.Context, opts Options) (Options, error) {
 	if opts.Tier.Backup {
 		return opts, nil
 	}
-	latest, err := archive.TakeOver(ctx, opts.Tier.Store, func(archive.Latest) string { return opts.BootstrapClusterID })
+	latest, err := archive.TakeOver(ctx, opts.Tier.Store,
+		func(archive.Latest) string { return opts.BootstrapClusterID })
 	if err == nil && latest.Version != p.Version {
 		p, err = archive.ReadVersion(ctx, opts.Tier.Store, latest)
 	}

@@ -339,7 +339,7 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	check("without a crash", n)
-	refused, empty := 0, 0
+	rejected, empty := 0, 0
 	for i, disk := range disks {
 		when := fmt.Sprintf("crash %d", i)
 		n, err := Open(options(disk.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), true))
@@ -354,10 +354,10 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 			began = began || name != "LOCK"
 		}
 		n, err = Open(options(untouched, false))
-		var refusal *RefusedError
+		var rejection *RefusedError
 		switch {
-		case errors.As(err, &refusal) && began:
-			refused++
+		case errors.As(err, &rejection) && began:
+			rejected++
 		case err != nil:
 			t.Fatalf("%s, without Options.Restore: %v", when, err)
 		case !began && n.ledger.NextSeq() == 0: // the restore had written nothing
@@ -367,8 +367,8 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 			check(when+", without Options.Restore", n)
 		}
 	}
-	if refused < 10 || empty == len(disks) || len(disks) < 60 {
-		t.Errorf("of %d crashes, %d were rejected and %d started empty", len(disks), refused, empty)
+	if rejected < 10 || empty == len(disks) || len(disks) < 60 {
+		t.Errorf("of %d crashes, %d were rejected and %d started empty", len(disks), rejected, empty)
 	}
 }
 
@@ -388,13 +388,13 @@ func TestRestoreRejected(t *testing.T) {
 		}
 		return err
 	}
-	var refused *RefusedError
+	var rejected *RefusedError
 	for name, edit := range map[string]func(*Options){
 		"no store":       func(o *Options) { o.Ledger.Cold = nil },
 		"another origin": func(o *Options) { o.Ledger.Origin = "other" },
 		"a join":         func(o *Options) { o.Join = &JoinInfo{ClusterID: raft.ClusterID{1}.String()} },
 	} {
-		if err := try(edit); !errors.As(err, &refused) {
+		if err := try(edit); !errors.As(err, &rejected) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -66,7 +66,8 @@ func (in *introducer) sendRollbackNotices() {
 					"once the other voters form a quorum", "node", p.ID)
 			}
 			if in.supportsRollbackNotice(p.ID) {
-				in.net.SendRequest(p.ID, rollbackNotice{p.Instance, m.Role == raft.Joining && !st.MembersPending}.encode())
+				in.net.SendRequest(p.ID,
+					rollbackNotice{p.Instance, m.Role == raft.Joining && !st.MembersPending}.encode())
 			}
 		}
 	}
@@ -144,7 +145,8 @@ func hasIntactQuorum(st *raft.Status) bool {
 // reclaimID asks the leader to assign the joining member m to this node. The membership still
 // records the instance that this node had before the rollback.
 func (in *introducer) reclaimID(leader uint64, m raft.Member) {
-	c := newJoin(nodeapi.JoinRequest{NodeID: m.ID, Instance: in.identity.instance(), RaftAddr: in.opts.RaftAddr, HTTPAddr: in.opts.HTTPAddr})
+	c := newJoin(nodeapi.JoinRequest{NodeID: m.ID, Instance: in.identity.instance(),
+		RaftAddr: in.opts.RaftAddr, HTTPAddr: in.opts.HTTPAddr})
 	c.Life, c.Keyed = in.raft.incarnation, true // not a client request, so it needs no access key
 	in.net.SendRequest(leader, c.Encode(in.net.effectiveLevel(leader, in.status.Load().Members)))
 }

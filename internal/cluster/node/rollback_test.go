@@ -56,14 +56,14 @@ func TestRollback(t *testing.T) {
 	lead, m := c.rollBack()
 	before := m.node.Instance()
 
-	var leaderSays, itSays bool
+	var leaderReports, memberReports bool
 	c.until("the node is reopened", func() bool {
-		leaderSays = leaderSays || strings.Contains(c.statusOf(lead, m.id).Detail, "put back")
-		itSays = itSays || strings.Contains(m.node.Status().Fault, "put back")
+		leaderReports = leaderReports || strings.Contains(c.statusOf(lead, m.id).Detail, "put back")
+		memberReports = memberReports || strings.Contains(m.node.Status().Fault, "put back")
 		return c.reopen(m)
 	})
-	if !leaderSays || !itSays {
-		t.Errorf("reported by the leader: %v, by the member: %v", leaderSays, itSays)
+	if !leaderReports || !memberReports {
+		t.Errorf("reported by the leader: %v, by the member: %v", leaderReports, memberReports)
 	}
 	if m.node.Instance() == before {
 		t.Error("the node kept its old instance")
@@ -134,14 +134,14 @@ func TestRollbackWaitsForDemotion(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead, m := c.rollBack()
 
-	told := 0
+	notified := 0
 	c.lost = func(p packet) bool {
 		if p.to == m.id && len(p.request) > 0 && requestKind(p.request[0]) == requestRollback && p.request[len(p.request)-1] == 1 {
-			told++
+			notified++
 		}
 		return p.to == m.id && p.message.Kind == raft.MsgAppend
 	}
-	c.until("the node is told to change its instance", func() bool { return c.reopen(m) || told > 2 })
+	c.until("the node is told to change its instance", func() bool { return c.reopen(m) || notified > 2 })
 	c.lost = nil
 	c.until("the node is a voter again", func() bool {
 		x, ok := lead.status.Load().Members.Get(m.id)

@@ -11,9 +11,10 @@ import (
 
 func isRoots(p packet) bool { return len(p.request) > 0 && requestKind(p.request[0]) == requestRoots }
 
-// tamperRoots flips a bit of every root in p, if p is a root report from a node that say selects.
-func tamperRoots(p packet, say func(from uint64) bool) packet {
-	if !isRoots(p) || !say(p.from) {
+// tamperRoots flips a bit of every root in p, if p is a root report from a node for which selects
+// returns true.
+func tamperRoots(p packet, selects func(from uint64) bool) packet {
+	if !isRoots(p) || !selects(p.from) {
 		return p
 	}
 	r, err := parseRootReport(slices.Clone(p.request))

@@ -104,7 +104,8 @@ func (r *frameRouter) handleRequest(from uint64, payload []byte) error {
 	case requestRollback:
 		return r.introducer.handleRollbackNotice(from, payload)
 	}
-	if kind := requestKind(payload[0]); kind >= firstSigningRequest && kind <= lastSigningRequest || clock.IsFreshnessKind(payload[0]) {
+	if kind := requestKind(payload[0]); kind >= firstSigningRequest && kind <= lastSigningRequest ||
+		clock.IsFreshnessKind(payload[0]) {
 		return r.signer.Take(from, payload)
 	}
 	return fmt.Errorf("%w: kind %d", errMalformedRequest, payload[0])

@@ -240,8 +240,8 @@ func TestScrubSingleNode(t *testing.T) {
 		t.Errorf("the status lists %+v", d)
 	}
 	gets := 0
-	c.onRequest = func(_ *machine, r objstore.Request, answered bool) {
-		if r.Op == objstore.OpGet && r.Key == object && !answered {
+	c.onRequest = func(_ *machine, r objstore.Request, responded bool) {
+		if r.Op == objstore.OpGet && r.Key == object && !responded {
 			gets++
 		}
 	}
@@ -459,19 +459,19 @@ func TestScrubDeletesNothingOverFaultyLink(t *testing.T) {
 	if f := c.scrubOneFinding(n); f.Repaired || deleted() || !strings.Contains(f.Reason, "on the way") {
 		t.Fatalf("%+v", f)
 	}
-	rehearsals := 0
+	trialUploads := 0
 	with(func(r objstore.Request) objstore.Fault {
 		switch {
 		case r.Op == objstore.OpPut && strings.HasPrefix(r.Key, objstore.ScratchPrefix+"mend-"):
-			rehearsals++
+			trialUploads++
 		case r.Op == objstore.OpDelete && r.Key == o.Name:
 			return objstore.Fault{Kind: objstore.Overloaded}
 		}
 		return objstore.Fault{}
 	})
 	for range 3 {
-		if f := c.scrubOneFinding(n); f.Repaired || rehearsals > 1 {
-			t.Fatalf("%+v, %d trial uploads", f, rehearsals)
+		if f := c.scrubOneFinding(n); f.Repaired || trialUploads > 1 {
+			t.Fatalf("%+v, %d trial uploads", f, trialUploads)
 		}
 	}
 	with(func(objstore.Request) objstore.Fault { return objstore.Fault{} })
@@ -659,10 +659,10 @@ func TestScrubReportsLockedObject(t *testing.T) {
 	n := c.node(1)
 	name := n.ledger.Objects()[0].Object.Name
 	c.store.Tamper(name, func(b []byte) []byte { b[50] ^= 4; return b })
-	rehearsals := 0
+	trialUploads := 0
 	c.faults = func(r objstore.Request) objstore.Fault {
 		if r.Op == objstore.OpPut && strings.HasPrefix(r.Key, objstore.ScratchPrefix+"mend-") {
-			rehearsals++
+			trialUploads++
 		}
 		return objstore.Fault{}
 	}
@@ -670,8 +670,8 @@ func TestScrubReportsLockedObject(t *testing.T) {
 	for range 3 { // only one trial upload, because it may be locked as well
 		f = c.scrubOneFinding(n)
 		if f.Repaired || !strings.Contains(f.Reason, objstore.ErrLocked.Error()) || !strings.Contains(f.Reason, "retention") ||
-			rehearsals != 1 {
-			t.Fatalf("%+v after %d trial uploads", f, rehearsals)
+			trialUploads != 1 {
+			t.Fatalf("%+v after %d trial uploads", f, trialUploads)
 		}
 	}
 	if got := c.objects(); !slices.Contains(got, name) || !n.scrubber.HasDamagedObject(f.Segment) {

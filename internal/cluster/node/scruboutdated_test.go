@@ -16,8 +16,8 @@ import (
 // a peer. Corruption in transit must not trigger a rebuild.
 func TestLaggingCompactionWithoutInputs(t *testing.T) {
 	for _, test := range []struct {
-		name  string
-		spoil func(s *objstore.Mem, object string)
+		name    string
+		corrupt func(s *objstore.Mem, object string)
 	}{
 		{"damaged", func(s *objstore.Mem, object string) {
 			s.Tamper(object, func(b []byte) []byte { b[50] ^= 4; return b })
@@ -72,7 +72,7 @@ func TestLaggingCompactionWithoutInputs(t *testing.T) {
 			}
 			c.faults = putting
 
-			test.spoil(c.store, outdated.Object.Name)
+			test.corrupt(c.store, outdated.Object.Name)
 			c.until("the node fails", func() bool {
 				if behind.Err() == nil {
 					behind.ScrubStep()

@@ -15,7 +15,7 @@ func TestFollowerDetectsRepair(t *testing.T) {
 	n := c.follower()
 	object := n.ledger.Objects()[0]
 	flip := func() { c.store.Tamper(object.Object.Name, func(b []byte) []byte { b[50] ^= 4; return b }) }
-	damagedAfter := func(d time.Duration) bool {
+	isCorruptAfter := func(d time.Duration) bool {
 		c.now = c.now.Add(d)
 		for range 5 {
 			if _, err := n.ScrubStep(); err != nil {
@@ -27,10 +27,10 @@ func TestFollowerDetectsRepair(t *testing.T) {
 	}
 	flip()
 	n.scrubber.ObjectDamaged(&ledger.ColdError{Segment: segmentID(object)})
-	if !damagedAfter(0) || !damagedAfter(7*time.Hour) {
+	if !isCorruptAfter(0) || !isCorruptAfter(7*time.Hour) {
 		t.Fatal("the corruption was not detected")
 	}
-	if flip(); damagedAfter(7 * time.Hour) {
+	if flip(); isCorruptAfter(7 * time.Hour) {
 		t.Fatal("the intact object is still marked as corrupt")
 	}
 	c.evictAll(n)

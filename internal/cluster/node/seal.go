@@ -38,7 +38,8 @@ func (n *Node) Provable(ctx context.Context, start, end []byte, size uint64) err
 // the node is rebuilding.
 func (n *Node) Scrub(ctx context.Context) (nodeapi.ScrubResult, error) {
 	if n.rebuilding.Load() {
-		return nodeapi.ScrubResult{}, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is being rebuilt, and verifies all data as it fetches it"}
+		return nodeapi.ScrubResult{}, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+			Detail: "this node is being rebuilt, and verifies all data as it fetches it"}
 	}
 	return n.scrubber.Pass(ctx)
 }
@@ -165,10 +166,12 @@ func (m *manualMaintenance) acquire(ctx context.Context, semaphore chan struct{}
 	case semaphore <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "another " + operation + " is still in progress"}
+		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
+			Detail: "another " + operation + " is still in progress"}
 	case <-m.lifecycle.ended:
 		if m.lifecycle.err() != nil {
-			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node has failed and cannot start a " + operation}
+			return &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+				Detail: "this node has failed and cannot start a " + operation}
 		}
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node is stopping"}
 	}

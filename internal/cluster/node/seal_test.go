@@ -13,11 +13,11 @@ import (
 // done or the node is closed.
 func TestSealWaitsForItsTurn(t *testing.T) {
 	n := openNode(t, testOptions(vfs.NewMem()))
-	mustRefuseSeal := func(ctx context.Context, want nodeapi.Reason) {
+	mustRejectSeal := func(ctx context.Context, want nodeapi.Reason) {
 		t.Helper()
 		_, err := n.Seal(ctx)
-		var refused *nodeapi.Unavailable
-		if !errors.As(err, &refused) || refused.Reason != want {
+		var rejected *nodeapi.Unavailable
+		if !errors.As(err, &rejected) || rejected.Reason != want {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
@@ -28,7 +28,7 @@ func TestSealWaitsForItsTurn(t *testing.T) {
 	n.manualMaintenance.sealing <- struct{}{} // simulate a seal in progress
 	gone, cancel := context.WithCancel(ctx)
 	cancel()
-	mustRefuseSeal(gone, nodeapi.Overloaded)
+	mustRejectSeal(gone, nodeapi.Overloaded)
 	<-n.manualMaintenance.sealing
 	if r, err := n.Seal(ctx); err != nil || len(r.Segments) == 0 {
 		t.Fatalf("%+v, %v", r, err)
@@ -36,7 +36,7 @@ func TestSealWaitsForItsTurn(t *testing.T) {
 	n.manualMaintenance.sealing <- struct{}{}
 	closed := make(chan error)
 	go func() { closed <- n.Close() }()
-	mustRefuseSeal(ctx, nodeapi.NotReady)
+	mustRejectSeal(ctx, nodeapi.NotReady)
 	if err := <-closed; err != nil {
 		t.Fatal(err)
 	}

@@ -128,12 +128,12 @@ func (currentLevelLink) PeerLevel(uint64) (uint16, bool) { return identity.Level
 // it. Once that member is gone, the ledger can get a new key that the previous key has not signed.
 func TestReplaceKeyElsewhere(t *testing.T) {
 	h := &hub{nodes: make(map[uint64]*Node)}
-	var founders []Founder
+	var initial []Founder
 	for id := uint64(1); id <= 3; id++ {
-		founders = append(founders, Founder{NodeID: id, RaftAddr: raftAddr(id)})
+		initial = append(initial, Founder{NodeID: id, RaftAddr: raftAddr(id)})
 	}
-	for _, f := range founders {
-		n := h.openWith(t, f.NodeID, vfs.NewMem(), founders, func(o *Options) {
+	for _, f := range initial {
+		n := h.openWith(t, f.NodeID, vfs.NewMem(), initial, func(o *Options) {
 			o.Network = currentLevelLink{link{h, o.NodeID}}
 			withMemoryKeys(o)
 		})

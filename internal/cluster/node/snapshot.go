@@ -95,5 +95,6 @@ func (si *snapshotInstaller) failIfStuckBefore(snap raft.Snapshot) {
 		corrupt = &vfs.CorruptError{File: cold.Object, Reason: cold.Err.Error()}
 	}
 	si.rebuilder.minIndex.Store(snap.Index) // another member's state may be just as far behind
-	si.fail(&vfs.CorruptError{File: corrupt.File, Offset: corrupt.Offset, Reason: fmt.Sprintf("a committed write cannot be applied without this file, and another member's state includes that write: %s", corrupt.Reason)})
+	si.fail(&vfs.CorruptError{File: corrupt.File, Offset: corrupt.Offset,
+		Reason: fmt.Sprintf("a committed write cannot be applied without this file, and another member's state includes that write: %s", corrupt.Reason)})
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // newStaleLogCluster returns a three-node cluster in which a partitioned leader appended many
-// unreplicated entries and then installed a snapshot whose index lies among them. Its log still
+// unreplicated entries and then installed a snapshot whose index is among them. Its log still
 // holds the stale entries after the snapshot, the log cleaner has trimmed those up to the snapshot,
 // and each entry is in its own log file.
 func newStaleLogCluster(t *testing.T) (c *cluster, id uint64) {

@@ -70,7 +70,8 @@ func TestSnapshotSparesLeader(t *testing.T) {
 		c, lag := newLaggingTierCluster(t, 3, nil)
 		lead, given := c.leader().opts.NodeID, c.countServedBytes()
 		c.restartAndCatchUp(lag)
-		if len(given) != 1 && (given[lead] > 4000 || len(given) != 2) || stored(lag) != 0 { // the last segment has no object yet
+		// the last segment has no object yet
+		if len(given) != 1 && (given[lead] > 4000 || len(given) != 2) || stored(lag) != 0 {
 			t.Fatalf("members served %v, the store %d segments", given, stored(lag))
 		}
 	})

@@ -151,7 +151,8 @@ func (r *statusReporter) listCorruptions() []nodeapi.Damage {
 
 // memberView returns the parts of a member's status that follow from the membership.
 func memberView(m raft.Member) nodeapi.View {
-	out := nodeapi.View{NodeID: m.ID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region, Voter: !m.Role.Learns(), Role: "follower"}
+	out := nodeapi.View{NodeID: m.ID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region,
+		Voter: !m.Role.Learns(), Role: "follower"}
 	if m.Role.Learns() {
 		out.Role, out.Standby = "learner", m.Role == raft.Joining
 	}

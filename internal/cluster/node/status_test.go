@@ -56,15 +56,15 @@ func TestFlushFailureInStatus(t *testing.T) {
 		}
 		_, err = n.Write(ctx, put("key", strings.Repeat("x", 10<<10)))
 	}
-	var refused *nodeapi.Unavailable
-	if !errors.As(err, &refused) || refused.Reason != nodeapi.Overloaded || !strings.Contains(refused.Detail, cause) {
+	var rejected *nodeapi.Unavailable
+	if !errors.As(err, &rejected) || rejected.Reason != nodeapi.Overloaded || !strings.Contains(rejected.Detail, cause) {
 		t.Errorf("with too much to flush: %v", err)
 	}
 	if st := n.Status(); !strings.Contains(st.WritesFault, cause) {
 		t.Errorf("fault while writes are rejected: %q", st.WritesFault)
 	}
 	fail.Store(false)
-	for errors.As(err, &refused) {
+	for errors.As(err, &rejected) {
 		_, err = n.Write(ctx, put("key", "value"))
 	}
 	if err != nil {

@@ -99,8 +99,8 @@ func TestTierRoundWithoutLeader(t *testing.T) {
 		}
 	}
 	_, err := c.runRound(n, false)
-	var refused *nodeapi.Unavailable
-	if !errors.As(err, &refused) || refused.Reason != nodeapi.NoLeader && refused.Reason != nodeapi.OutcomeUnknown {
+	var rejected *nodeapi.Unavailable
+	if !errors.As(err, &rejected) || rejected.Reason != nodeapi.NoLeader && rejected.Reason != nodeapi.OutcomeUnknown {
 		t.Fatal(err)
 	}
 }
@@ -119,10 +119,10 @@ func TestTierRoundAfterLosingLeadership(t *testing.T) {
 	if err := lead.loop.tierMessenger.handleRequest(from, ask); err != nil {
 		t.Fatal(err)
 	}
-	answered := ""
+	response := ""
 	c.full = func(p packet) bool {
 		if p.from == lead.opts.NodeID && p.request[0] == tier.KindAnswer {
-			answered = string(p.request)
+			response = string(p.request)
 		}
 		return false
 	}
@@ -134,9 +134,9 @@ func TestTierRoundAfterLosingLeadership(t *testing.T) {
 	c.until("there is no leader", func() bool { return lead.Status().Leader == 0 })
 	c.tick(300)
 	clear(m.suspended)
-	c.until("a response", func() bool { return answered != "" })
-	if !strings.HasSuffix(answered, "does not lead any more") {
-		t.Fatalf("%q", answered)
+	c.until("a response", func() bool { return response != "" })
+	if !strings.HasSuffix(response, "does not lead any more") {
+		t.Fatalf("%q", response)
 	}
 }
 
@@ -336,7 +336,7 @@ func TestTierDiverged(t *testing.T) {
 
 // TestTierIsDeterministic checks that two runs in manual mode send the same requests to the store.
 func TestTierIsDeterministic(t *testing.T) {
-	run := func() (asked []objstore.Request) {
+	run := func() (requests []objstore.Request) {
 		c := newTierCluster(t, 3, func(o *tier.Options) { o.MaxLocalBytes = 20 << 10 }, func(o *Options) {
 			o.Ledger.CompactFanIn = 2
 		})
@@ -346,14 +346,14 @@ func TestTierIsDeterministic(t *testing.T) {
 			if strings.HasPrefix(r.Key, objstore.ScratchPrefix) {
 				return objstore.Fault{}
 			}
-			asked = append(asked, r)
+			requests = append(requests, r)
 			return faults(r)
 		}
 		for range 6 {
 			c.writeSome(30)
 			c.tick(30)
 		}
-		return asked
+		return requests
 	}
 	first, second := run(), run()
 	for i := range first {

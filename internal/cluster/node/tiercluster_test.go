@@ -32,7 +32,7 @@ type tierCluster struct {
 	faults func(objstore.Request) objstore.Fault
 	// onRequest is called before and after each store request of a node. It may cut the node's
 	// power.
-	onRequest func(m *machine, r objstore.Request, answered bool)
+	onRequest func(m *machine, r objstore.Request, responded bool)
 	wrote     map[string]string // the acknowledged writes
 	// published holds the objects that the newest published state refers to.
 	published map[string]bool
@@ -54,13 +54,13 @@ func newTierCluster(t *testing.T, size int, tune func(*tier.Options), edit func(
 			}
 			return c.faults(r)
 		}})
-	var founders []Founder
+	var initial []Founder
 	for id := uint64(1); id <= uint64(size); id++ {
-		founders = append(founders, Founder{NodeID: id, RaftAddr: raftAddr(id)})
+		initial = append(initial, Founder{NodeID: id, RaftAddr: raftAddr(id)})
 	}
-	for _, f := range founders {
+	for _, f := range initial {
 		m := c.addMachine(f.NodeID)
-		m.opts.Initial = founders
+		m.opts.Initial = initial
 		m.opts.Ledger.CompactFanIn = -1
 		store := &nodeStore{c.store, c, m}
 		o := tier.Options{Store: store, Ranges: objstore.NewRanges(store, objstore.RangesOptions{Inline: true, HedgeShare: -1,
@@ -186,22 +186,22 @@ type nodeStore struct {
 
 func relayRequest[T any](s *nodeStore, r objstore.Request, do func() (T, error)) (T, error) {
 	var none T
-	for _, answered := range []bool{false, true} {
+	for _, responded := range []bool{false, true} {
 		if s.m.down {
 			return none, &objstore.Error{Op: r.Op.String(), Key: r.Key, Err: errPowerCut}
 		}
 		var out T
 		var err error
-		if answered {
+		if responded {
 			out, err = do()
 		}
 		if s.c.onRequest != nil {
-			s.c.onRequest(s.m, r, answered)
+			s.c.onRequest(s.m, r, responded)
 		}
-		if answered && r.Key == objstore.LatestName && (r.Op == objstore.OpPut || r.Op == objstore.OpReplace) {
+		if responded && r.Key == objstore.LatestName && (r.Op == objstore.OpPut || r.Op == objstore.OpReplace) {
 			s.c.readPublished()
 		}
-		if answered && !s.m.down {
+		if responded && !s.m.down {
 			return out, err
 		}
 	}

@@ -51,8 +51,8 @@ func TestTierCorruptFile(t *testing.T) {
 func TestTierReadsBack(t *testing.T) {
 	c := newTierCluster(t, 3, func(o *tier.Options) { o.MaxLocalBytes = 1 }, nil)
 	corrupted, puts, wrong := "", 0, byte(0)
-	c.onRequest = func(_ *machine, r objstore.Request, answered bool) {
-		if !answered || r.Op != objstore.OpPut || !strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
+	c.onRequest = func(_ *machine, r objstore.Request, responded bool) {
+		if !responded || r.Op != objstore.OpPut || !strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
 			return
 		}
 		if corrupted == "" {
@@ -152,10 +152,10 @@ func TestTierImpostorObject(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := &placed[0]
-	says := objstore.SegmentMetadata{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Entries: g.Entries, Root: g.Root,
+	claimed := objstore.SegmentMetadata{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Entries: g.Entries, Root: g.Root,
 		MetaOffset: int64(len(other) / 2), MinKey: g.MinKey, MaxKey: g.MaxKey}
 	name := objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root)
-	if _, err := c.store.Put(context.Background(), name, objstore.BytesBody(other), objstore.PutOptions{Metadata: says.Metadata()}); err != nil {
+	if _, err := c.store.Put(context.Background(), name, objstore.BytesBody(other), objstore.PutOptions{Metadata: claimed.Metadata()}); err != nil {
 		t.Fatal(err)
 	}
 	clear(m.suspended)

@@ -44,21 +44,21 @@ func (s *stepper) reach(step string, m *machine) {
 }
 
 func (s *stepper) watch() {
-	s.c.onRequest = func(m *machine, r objstore.Request, answered bool) {
+	s.c.onRequest = func(m *machine, r objstore.Request, responded bool) {
 		if m.id != s.lead || !strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
 			return
 		}
 		whole := r.Op == objstore.OpGet && r.Off == 0
 		switch {
-		case r.Op == objstore.OpPut && !answered:
+		case r.Op == objstore.OpPut && !responded:
 			s.reach("upload begins", m)
 		case r.Op == objstore.OpPut:
 			s.reach("upload is done", m)
-		case whole && !answered:
+		case whole && !responded:
 			s.reach("read-back begins", m)
 		case whole:
 			s.reach("read-back is answered", m)
-		case r.Op == objstore.OpGet && !answered:
+		case r.Op == objstore.OpGet && !responded:
 			s.reach("meta tail is asked for", m)
 		}
 	}

@@ -71,23 +71,23 @@ func TestTierFaults(t *testing.T) {
 // once per minute.
 func TestUploadsBackOff(t *testing.T) {
 	c := newTierCluster(t, 1, nil, nil)
-	asked := 0
+	requests := 0
 	c.faults = func(r objstore.Request) objstore.Fault {
 		if r.Op != objstore.OpPut && r.Op != objstore.OpBegin || !strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
 			return objstore.Fault{}
 		}
-		if asked++; asked > 1000 {
+		if requests++; requests > 1000 {
 			t.Fatal("the upload is retried without backoff")
 		}
 		return objstore.Fault{Kind: objstore.Overloaded}
 	}
 	c.fill(1)
 	for minute := range 10 {
-		before := asked
+		before := requests
 		for range 60 {
 			c.tick(10)
 		}
-		if n := asked - before; n == 0 || n > 60 || minute > 2 && n > 18 { // six attempts per upload
+		if n := requests - before; n == 0 || n > 60 || minute > 2 && n > 18 { // six attempts per upload
 			t.Errorf("minute %d: %d attempts", minute, n)
 		}
 	}
@@ -120,12 +120,12 @@ func (c *tierCluster) checkNoScratch() {
 // are deleted once they are old enough.
 func TestTierSweepsCompactionInputs(t *testing.T) {
 	c := newTierCluster(t, 3, nil, func(o *Options) { o.Ledger.CompactFanIn = 2 })
-	var refused func(objstore.Request) bool
+	var rejected func(objstore.Request) bool
 	c.faults = func(r objstore.Request) objstore.Fault {
 		if r.Op == objstore.OpDelete && strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
 			c.checkDeletion(r.Key)
 		}
-		if refused != nil && refused(r) {
+		if rejected != nil && rejected(r) {
 			return objstore.Fault{Kind: objstore.Refused}
 		}
 		return objstore.Fault{}
@@ -143,14 +143,14 @@ func TestTierSweepsCompactionInputs(t *testing.T) {
 	of := func(op objstore.Op, prefix string) func(objstore.Request) bool {
 		return func(r objstore.Request) bool { return r.Op == op && strings.HasPrefix(r.Key, prefix) }
 	}
-	for _, refused = range []func(objstore.Request) bool{
+	for _, rejected = range []func(objstore.Request) bool{
 		nil, of(objstore.OpPut, objstore.SegmentPrefix), nil, of(objstore.OpPut, objstore.ManifestPrefix), nil, of(objstore.OpGet, objstore.SegmentPrefix), nil,
 	} {
 		for range 16 {
 			c.writeSome(8)
 		}
 		hours(1)
-		if refused == nil {
+		if rejected == nil {
 			c.until("objects", c.allUploaded)
 			continue
 		}

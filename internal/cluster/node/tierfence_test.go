@@ -104,8 +104,8 @@ func TestArchiveTakenOver(t *testing.T) {
 				t.Fatalf("%+v, %v", r, err)
 			}
 			taken := false
-			c.onRequest = func(_ *machine, r objstore.Request, answered bool) {
-				if when.at != nil && !taken && !answered && when.at(r) {
+			c.onRequest = func(_ *machine, r objstore.Request, responded bool) {
+				if when.at != nil && !taken && !responded && when.at(r) {
 					taken = true
 					c.takeOver("another")
 				}
@@ -187,8 +187,8 @@ func TestFollowerChecksOwner(t *testing.T) {
 	for _, m := range c.nodes {
 		m.node.tier.ScheduleRound(c.now.Add(100 * time.Hour))
 	}
-	c.onRequest = func(m *machine, r objstore.Request, answered bool) { // after the leader has finished
-		if m.node == n && r.Key == objstore.LatestName && !answered {
+	c.onRequest = func(m *machine, r objstore.Request, responded bool) { // after the leader has finished
+		if m.node == n && r.Key == objstore.LatestName && !responded {
 			c.onRequest = nil
 			c.takeOver("another")
 		}

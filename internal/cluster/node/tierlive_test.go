@@ -18,11 +18,11 @@ import (
 )
 
 // openTiered opens a member that runs with its goroutines and shares store with the other members.
-func (h *hub) openTiered(t *testing.T, id uint64, founders []Founder, store objstore.Store) *Node {
+func (h *hub) openTiered(t *testing.T, id uint64, initial []Founder, store objstore.Store) *Node {
 	t.Helper()
 	ranges := objstore.NewRanges(store, objstore.RangesOptions{Deadline: 2 * time.Second})
 	opts := testOptions(vfs.NewMem())
-	opts.NodeID, opts.Initial, opts.Network = id, founders, link{h, id}
+	opts.NodeID, opts.Initial, opts.Network = id, initial, link{h, id}
 	opts.RaftAddr, opts.HTTPAddr, opts.Heartbeat = raftAddr(id), httpAddr(id), 10*time.Millisecond
 	writeAgreement(t, opts.FS, opts)
 	opts.Ledger.SealBytes = 16 << 10
@@ -53,13 +53,13 @@ func TestTierLive(t *testing.T) {
 		return objstore.Fault{}
 	}})
 	h := &hub{nodes: make(map[uint64]*Node)}
-	var founders []Founder
+	var initial []Founder
 	for id := uint64(1); id <= 3; id++ {
-		founders = append(founders, Founder{NodeID: id, RaftAddr: raftAddr(id)})
+		initial = append(initial, Founder{NodeID: id, RaftAddr: raftAddr(id)})
 	}
 	var nodes []*Node
-	for _, f := range founders {
-		nodes = append(nodes, h.openTiered(t, f.NodeID, founders, store))
+	for _, f := range initial {
+		nodes = append(nodes, h.openTiered(t, f.NodeID, initial, store))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

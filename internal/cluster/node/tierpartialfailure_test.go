@@ -168,7 +168,7 @@ func TestScrubPastUnreadableObjects(t *testing.T) {
 		data, _, err := objstore.ReadAll(context.Background(), c.store, r.Object.Name, 1<<30)
 		return err == nil && uint64(len(data)) == r.Object.Bytes
 	}
-	spoil := func(r manifest.Recorded) {
+	corrupt := func(r manifest.Recorded) {
 		c.store.Tamper(r.Object.Name, func(b []byte) []byte { b[77] ^= 1; return b })
 	}
 	scrub := func(d time.Duration) {
@@ -185,7 +185,7 @@ func TestScrubPastUnreadableObjects(t *testing.T) {
 	c.failRequests(objstore.OpGet, names...)
 	scrub(time.Hour)
 	for _, r := range []manifest.Recorded{objects[0], objects[8]} {
-		if spoil(r); good(r) {
+		if corrupt(r); good(r) {
 			t.Fatal("test setup: the corruption is not detectable")
 		}
 	}
@@ -193,13 +193,13 @@ func TestScrubPastUnreadableObjects(t *testing.T) {
 	if !good(objects[0]) || !good(objects[8]) {
 		t.Error("corruption was not repaired after an hour, with a scrub interval of 10 minutes")
 	}
-	spoil(objects[7])
+	corrupt(objects[7])
 	r := c.scrub(n)
 	if r.Objects != 3 || len(r.Findings) != 1+len(names) || !r.Findings[0].Repaired || r.Findings[1].Repaired ||
 		!strings.Contains(r.Findings[1].Reason, "cannot be read") {
 		t.Errorf("%+v", r)
 	}
-	spoil(objects[1])
+	corrupt(objects[1])
 	c.faults = nil
 	if scrub(time.Hour + 10*time.Minute); !good(objects[1]) {
 		t.Error("a previously unreadable object was not scrubbed again")
@@ -236,13 +236,13 @@ func TestSweepReportsFailures(t *testing.T) {
 // TestScrubRepairsCorruptTrailer corrupts the trailer of an object in a folder store. The object
 // must be recreated from the segment's file.
 func TestScrubRepairsCorruptTrailer(t *testing.T) {
-	disk, rehearsed := vfs.NewMem(), 0
+	disk, trialUploads := vfs.NewMem(), 0
 	c := newScrubCluster(t, 1, 2, func(o *tier.Options) {
 		dir, err := objstore.NewDir(disk, "store", objstore.DirOptions{Now: func() time.Time { return time.Unix(1_800_000_000, 0) }})
 		if err != nil {
 			t.Fatal(err)
 		}
-		o.Store, o.Ranges = trialUploadCounter{dir, &rehearsed}, objstore.NewRanges(dir, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1})
+		o.Store, o.Ranges = trialUploadCounter{dir, &trialUploads}, objstore.NewRanges(dir, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1})
 	}, nil)
 	n := c.leader()
 	object := n.ledger.Objects()[0].Object
@@ -253,8 +253,8 @@ func TestScrubRepairsCorruptTrailer(t *testing.T) {
 			t.Errorf("corruption %d bytes into the trailer: %+v", behind, f)
 		}
 	}
-	if rehearsed != 5 {
-		t.Errorf("%d of 5 repairs made a trial upload before the delete", rehearsed)
+	if trialUploads != 5 {
+		t.Errorf("%d of 5 repairs made a trial upload before the delete", trialUploads)
 	}
 	c.expectCleanScrub()
 }

@@ -47,10 +47,10 @@ func TestPrivateStore(t *testing.T) {
 		}
 	}
 	withheld("with two members")
-	var asked []objstore.Request
-	c.onRequest = func(_ *machine, r objstore.Request, answered bool) {
-		if answered && r.Op != objstore.OpGet {
-			asked = append(asked, r)
+	var requests []objstore.Request
+	c.onRequest = func(_ *machine, r objstore.Request, responded bool) {
+		if responded && r.Op != objstore.OpGet {
+			requests = append(requests, r)
 		}
 	}
 	objects := c.objects()
@@ -68,8 +68,8 @@ func TestPrivateStore(t *testing.T) {
 	}
 	c.until("the other member is the leader", func() bool { return c.leader() == second.node })
 	withheld("as a follower")
-	if len(asked) != 0 || !slices.Equal(c.objects(), objects) {
-		t.Fatalf("the store was changed: %v", asked)
+	if len(requests) != 0 || !slices.Equal(c.objects(), objects) {
+		t.Fatalf("the store was changed: %v", requests)
 	}
 	c.onRequest = nil // the following code sends requests from several goroutines
 	c.checkAll()

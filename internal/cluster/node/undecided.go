@@ -55,9 +55,10 @@ func (u *undecidedWrites) checkRange(start, end []byte) error {
 	if !u.all && (i == len(u.keys) || end != nil && bytes.Compare(u.keys[i], end) >= 0) {
 		return nil
 	}
-	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node has restarted and does not know yet whether the last writes in its log are " +
-		"committed, and one of them may affect this read; retry once a majority of the members " +
-		"is running"}
+	return &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+		Detail: "this node has restarted and does not know yet whether the last writes in its log are " +
+			"committed, and one of them may affect this read; retry once a majority of the members " +
+			"is running"}
 }
 
 // loadKeys reads the keys of the undecided writes from the log.

@@ -94,7 +94,8 @@ func (w *waiters) expire(now instant) {
 	for _, list := range [][]waiter{w.queue, w.displaced} {
 		for _, x := range list {
 			if x.p.isExpired(now) && x.p.remote == nil {
-				x.p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the write was not confirmed in time"}})
+				x.p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+					Detail: "the write was not confirmed in time"}})
 			}
 		}
 	}

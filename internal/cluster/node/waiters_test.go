@@ -90,8 +90,8 @@ func TestWaitersRejectAfter(t *testing.T) {
 	w.add(raft.Position{Index: 6, Term: 2}, []*proposal{late}) // displaces the third
 	w.rejectAfter(5, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown})
 	for i, p := range append(batch, late) {
-		if answered := len(p.done) == 1; answered != (i >= 2) {
-			t.Errorf("proposal %d: resolved = %v", i, answered)
+		if resolved := len(p.done) == 1; resolved != (i >= 2) {
+			t.Errorf("proposal %d: resolved = %v", i, resolved)
 		}
 	}
 	if p, _ := w.pop(raft.Position{Index: 4, Term: 1}); p != batch[0] {

@@ -249,7 +249,8 @@ func (n *Node) openTier() {
 		Failed:           n.Err,
 		Fail:             n.fail,
 	}
-	scrub := tier.ScrubOptions{BytesPerSecond: o.ScrubBytesPerSecond, Interval: o.ScrubInterval, ObjectsInterval: o.ScrubObjectsInterval}
+	scrub := tier.ScrubOptions{BytesPerSecond: o.ScrubBytesPerSecond, Interval: o.ScrubInterval,
+		ObjectsInterval: o.ScrubObjectsInterval}
 	if o.Tier != nil {
 		n.tier = tier.New(n.tierHost, *o.Tier, n.rand.Uint64(), n.rand.Uint64())
 		scrub.Store = o.Tier.Store

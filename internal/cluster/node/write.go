@@ -77,7 +77,8 @@ func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledg
 		case i == len(chain):
 			err = rejection
 		default:
-			err = &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the write was not proposed because an earlier write in the chain was not"}
+			err = &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+				Detail: "the write was not proposed because an earlier write in the chain was not"}
 		}
 		out[i].Err = cmp.Or(err, out[i].Err)
 	}
@@ -110,7 +111,8 @@ func (s *submitter) enqueueChain(ctx context.Context, cmds []*ledger.Command) (c
 // forwarded.
 func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command) (*proposal, error) {
 	if s.rebuilding.Load() {
-		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is being rebuilt from the other members"}
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+			Detail: "this node is being rebuilt from the other members"}
 	}
 	found, err := s.ledger.Check(ctx, cmd)
 	if err != nil {
@@ -220,7 +222,8 @@ func (s *submitter) finishProposal(p *proposal, o outcome) (ledger.Result, error
 // and unknown otherwise.
 func (s *submitter) abandonProposal(p *proposal, reason string) (ledger.Result, error) {
 	if p.state.CompareAndSwap(proposalQueued, proposalWithdrawn) {
-		return ledger.Result{}, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: reason + "; it was not proposed"}
+		return ledger.Result{}, &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
+			Detail: reason + "; it was not proposed"}
 	}
 	select {
 	case o := <-p.done: // resolved concurrently
