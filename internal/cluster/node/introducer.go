@@ -104,8 +104,8 @@ func (in *introducer) reset() {
 func (in *introducer) introduce() {
 	leader := in.raft.core.SoftState().Leader
 	members := in.status.Load().Members
-	self := introduction{in.identity.instance(), in.opts.RaftAddr, in.opts.HTTPAddr,
-		in.opts.Region}.forLevel(members.Level)
+	self := introduction{in.identity.instance(), in.opts.RaftAddr, in.opts.HTTPAddr, in.opts.Region}
+	self = self.forLevel(members.Level)
 	m, ok := members.Get(in.opts.NodeID)
 	if ok && leader != 0 && self.matches(m) && in.raft.ticks >= in.rolledBackUntil {
 		in.health.rejection.Store(nil)

@@ -101,8 +101,8 @@ func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, ch
 
 // beginAccessKeyChange implements [Node.BeginKeys].
 func (kc *keyChanger) beginAccessKeyChange(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
-	if _, reason := kc.net.levels().KeepsBack(kc.status.Load().Members,
-		levelKeys); kc.status.Load().Members.Level < levelKeys {
+	_, reason := kc.net.levels().KeepsBack(kc.status.Load().Members, levelKeys)
+	if kc.status.Load().Members.Level < levelKeys {
 		return &Pending{done: true, err: keysUnsupportedError(reason)}
 	}
 	p, err := kc.prepareChange(principal, change)
@@ -232,8 +232,8 @@ func (kc *keyChanger) replaceSigningKey(ctx context.Context, principal string, r
 			return out, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
 				Detail: "the signing key was replaced, but this node did not apply the change in time: " + err.Error()}
 		}
-		kc.opts.Logger.Info("replaced the ledger's signing key", "key", key, "reason", c.Reason, "by",
-			principal, "previous_until", out.PreviousUntil)
+		kc.opts.Logger.Info("replaced the ledger's signing key", "key", key, "reason", c.Reason,
+			"by", principal, "previous_until", out.PreviousUntil)
 		return out, nil
 	}
 }

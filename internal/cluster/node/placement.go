@@ -41,8 +41,9 @@ func (p *leaderPlacement) tickRegions(now instant) {
 	if st.Removed || !st.Members.HasRegions() {
 		return
 	}
-	self := regions.Self{Healthy: p.lifecycle.caughtUp.Load() &&
-		p.health.fault()+p.admission.writesFault()+p.admission.warning() == "", Heard: p.detector.Contacts()}
+	healthy := p.lifecycle.caughtUp.Load() &&
+		p.health.fault()+p.admission.writesFault()+p.admission.warning() == ""
+	self := regions.Self{Healthy: healthy, Heard: p.detector.Contacts()}
 	if size, at := p.signer.LastSigned(); !at.IsZero() {
 		self.Checkpoint = regions.Checkpoint{Seen: true, Size: size, Age: p.opts.Now().Sub(at)}
 	}

@@ -164,9 +164,8 @@ func (ra *rootAgreement) agreedCommands() (cmds []ledger.Want, err error) {
 			func(c ledger.RootCheck) uint64 { return c.Size })
 		switch {
 		case agreed && root != c:
-			return nil, &ledger.DivergedError{What: fmt.Sprintf("the ledger's first %d entries",
-				c.Size), Detail: fmt.Sprintf(
-				"a quorum has root %v, but the local root is %v", root.Root, c.Root)}
+			return nil, &ledger.DivergedError{What: fmt.Sprintf("the ledger's first %d entries", c.Size),
+				Detail: fmt.Sprintf("a quorum has root %v, but the local root is %v", root.Root, c.Root)}
 		case agreed: // this check covers the earlier ones
 			return append(cmds, ledger.CheckWant(c)), nil
 		}
