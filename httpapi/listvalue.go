@@ -87,11 +87,11 @@ func (w *listWriter) addValue() error {
 }
 
 func (w *listWriter) encodeValue(v []byte, text bool) error {
-	for piece := range slices.Chunk(v, valueChunkSize) {
+	for chunk := range slices.Chunk(v, valueChunkSize) {
 		if text {
-			w.buf = appendEscaped(w.buf, piece)
+			w.buf = appendEscaped(w.buf, chunk)
 		} else {
-			w.buf = base64.StdEncoding.AppendEncode(w.buf, piece)
+			w.buf = base64.StdEncoding.AppendEncode(w.buf, chunk)
 		}
 		if err := w.flushIfFull(); err != nil {
 			return err

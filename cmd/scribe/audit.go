@@ -191,8 +191,8 @@ func auditScratch() (audit.Scratch, error) {
 // auditOnce runs one audit. A source that is too corrupt to open also produces a report.
 func auditOnce(ctx context.Context, from auditSource, auditor *audit.Auditor) (*audit.Report, error) {
 	r, err := from.auditStep(ctx, auditor)
-	if damaged := audit.Damaged(err); damaged != nil {
-		return damaged, nil
+	if corrupt := audit.Damaged(err); corrupt != nil {
+		return corrupt, nil
 	}
 	return r, err
 }

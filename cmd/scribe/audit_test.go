@@ -78,7 +78,7 @@ func TestAudit(t *testing.T) {
 		t.Errorf("%+v, %v", doc, err)
 	}
 	l.size = 7
-	if code, _, stderr := c.run("audit", "--state", state); code != exitFailure || !strings.Contains(stderr, "lags") {
+	if code, _, stderr := c.run("audit", "--state", state); code != exitFailure || !strings.Contains(stderr, "is lagging") {
 		t.Errorf("lagging node: exit %d, %q", code, stderr)
 	}
 	before, err := os.ReadFile(state)

@@ -93,14 +93,14 @@ func (d *prefixDelete) sendBatches(ctx context.Context, ops []client.BatchOp) er
 	for len(ops) > 0 {
 		n := min(len(ops), d.batchSize)
 		_, err := d.c.Batch(ctx, ops[:n], "")
-		refusal, _ := errors.AsType[*client.Error](err)
+		rejection, _ := errors.AsType[*client.Error](err)
 		switch {
 		case err == nil:
 			d.Deleted, ops = d.Deleted+n, ops[n:]
 		case client.IsCode(err, "batch_too_large") && n > 1:
 			d.batchSize = n / 2
-		case client.IsCode(err, client.CodePreconditionFailed, client.CodeKeyNotFound) && refusal.HasOpIndex && uint(refusal.OpIndex) < uint(n):
-			ops = slices.Delete(ops, refusal.OpIndex, refusal.OpIndex+1)
+		case client.IsCode(err, client.CodePreconditionFailed, client.CodeKeyNotFound) && rejection.HasOpIndex && uint(rejection.OpIndex) < uint(n):
+			ops = slices.Delete(ops, rejection.OpIndex, rejection.OpIndex+1)
 		default:
 			return err
 		}

@@ -148,7 +148,7 @@ func (fc *fsckCmd) reportResult(report *fsck.Report, what string) (err error) {
 	case err != nil:
 		return err
 	case report.Damaged > 0:
-		return &statusError{exitCorrupt, fmt.Sprintf("%s in %s", humanize.Count(report.Damaged, "damage", "damages"), what)}
+		return &statusError{exitCorrupt, fmt.Sprintf("%s in %s", humanize.Count(report.Damaged, "corruption finding", "corruption findings"), what)}
 	case report.Unread > 0:
 		return fmt.Errorf("%s in %s could not be read", humanize.Count(report.Unread, "thing", "things"), what)
 	}

@@ -75,14 +75,14 @@ func (ic *inspectCmd) run(cmd *cobra.Command, args []string) error {
 	ic.exit.started = true
 	ic.opts.ByKey = cmd.Flags().Changed("key")
 	ic.opts.FS, ic.opts.Lock, ic.opts.Out, ic.opts.JSON = ic.env.fs, ic.env.lock, ic.out.stdout, ic.out.json
-	damages, err := ic.inspectSource(cmd.Context(), ic.bucket, args, ic.opts)
-	if err == nil && damages > 0 {
-		return fmt.Errorf("%s; run scribe fsck to see what is lost and how to repair it", humanize.Count(damages, "damage", "damages"))
+	findings, err := ic.inspectSource(cmd.Context(), ic.bucket, args, ic.opts)
+	if err == nil && findings > 0 {
+		return fmt.Errorf("%s; run scribe fsck to see what is lost and how to repair it", humanize.Count(findings, "corruption finding", "corruption findings"))
 	}
 	return err
 }
 
-func (ic *inspectCmd) inspectSource(ctx context.Context, url string, names []string, o inspect.Options) (damages int, err error) {
+func (ic *inspectCmd) inspectSource(ctx context.Context, url string, names []string, o inspect.Options) (findings int, err error) {
 	if url == "" {
 		return inspect.Paths(ctx, names, o)
 	}
@@ -90,6 +90,6 @@ func (ic *inspectCmd) inspectSource(ctx context.Context, url string, names []str
 	if err != nil {
 		return 0, err
 	}
-	damages, err = inspect.Archive(ctx, store, names, o)
-	return damages, errors.Join(err, objopen.Close(store))
+	findings, err = inspect.Archive(ctx, store, names, o)
+	return findings, errors.Join(err, objopen.Close(store))
 }

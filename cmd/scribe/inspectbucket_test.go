@@ -213,13 +213,13 @@ func TestInspectBucketCorrupt(t *testing.T) {
 	s.mustRun("inspect", "--bucket", s.url, g.Object.Name) // reads no data block
 	code, out, stderr := s.run("inspect", "--bucket", s.url, "--entries")
 	if code != exitFailure || strings.Count(out, "DAMAGE") != 1 || !strings.Contains(out, "DAMAGE  "+s.url+"/"+g.Object.Name) ||
-		!strings.Contains(out, "lost: the entries at ordinals 0 to ") || !strings.Contains(stderr, "1 damage;") ||
+		!strings.Contains(out, "lost: the entries at ordinals 0 to ") || !strings.Contains(stderr, "1 corruption finding;") ||
 		strings.Count(out, "ORDINAL") != 3 {
 		t.Errorf("exit %d, %s, %s", code, out, stderr)
 	}
 	must(t, os.Remove(name))
 	code, out, stderr = s.run("inspect", "--bucket", s.url, g.Object.Name)
-	if code != exitFailure || !strings.Contains(out, "missing") || !strings.Contains(stderr, "1 damage;") {
+	if code != exitFailure || !strings.Contains(out, "missing") || !strings.Contains(stderr, "1 corruption finding;") {
 		t.Errorf("without its object: exit %d, %s, %s", code, out, stderr)
 	}
 	// Replace the object with a different segment.

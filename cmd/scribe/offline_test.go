@@ -229,7 +229,7 @@ func TestInspectRecords(t *testing.T) {
 	}
 	flipBit(t, mem, file, at)
 	code, out, stderr := c.run("inspect", file, "--records")
-	if code != exitFailure || !strings.Contains(stderr, "1 damage") || !strings.Contains(out, "the log's entries 3 to 3") ||
+	if code != exitFailure || !strings.Contains(stderr, "1 corruption finding") || !strings.Contains(out, "the log's entries 3 to 3") ||
 		!strings.Contains(out, "DAMAGE") || !strings.Contains(out, "delete") || strings.Contains(out, `put "a"`) {
 		t.Errorf("exit %d, %s, %s", code, out, stderr)
 	}
@@ -318,7 +318,7 @@ func TestFsck(t *testing.T) {
 	segment := listFiles(t, mem, "data/segments", ".seg")[1]
 	flipBit(t, mem, segment, 100)
 	code, out, stderr := c.run("fsck", "data")
-	if code != exitCorrupt || !strings.Contains(stderr, "1 damage in data") {
+	if code != exitCorrupt || !strings.Contains(stderr, "1 corruption finding in data") {
 		t.Errorf("exit %d, %s", code, stderr)
 	}
 	for _, want := range []string{"DAMAGE      " + strings.TrimPrefix(segment, "data/") + " at ", "      lost  ", "        do  start the node",

@@ -69,7 +69,7 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 		return err
 	}
 	if survey.Failover == nil && len(r.from) == 0 {
-		const text = "no member that answers knows of a fail-over; after scribe recover, name the others' directories by --from"
+		const text = "no responding member knows of a failover; after scribe recover, specify the other members' directories with --from"
 		if r.choice != "" {
 			return errors.New(text)
 		}

@@ -108,17 +108,17 @@ func (tc *tierCopyCmd) copyArchive(ctx context.Context, from, to objstore.Store,
 	}
 	out := copyJSON{From: from.Name(), To: to.Name(), Objects: sum.Objects, Bytes: sum.Bytes, Present: sum.Present, Foreign: sum.Foreign,
 		Version: sum.Published.Version, TreeSize: sum.Published.TreeSize, Failed: []copyFailure{}}
-	damaged := false
+	corrupt := false
 	for _, f := range sum.Failed {
 		out.Failed = append(out.Failed, copyFailure{f.Object, oneLine(f.Err.Error())})
-		damaged = damaged || errors.As(f.Err, new(*vfs.CorruptError))
+		corrupt = corrupt || errors.As(f.Err, new(*vfs.CorruptError))
 	}
 	if err := tc.printSummary(&out); err != nil || len(out.Failed) == 0 {
 		return err
 	}
 	text := fmt.Sprintf("%s could not be copied, so %s has no new publication; fix the cause and copy again",
 		humanize.Count(len(out.Failed), "object", "objects"), out.To)
-	if damaged {
+	if corrupt {
 		return &statusError{exitCorrupt, text}
 	}
 	return errors.New(text)
