@@ -26,7 +26,8 @@ type accessKeyJSON struct {
 }
 
 func accessKeyOf(k *access.Key) accessKeyJSON {
-	return accessKeyJSON{Name: k.Name, Role: string(k.Role), Prefixes: emptyIfNil(k.Prefixes), Expires: k.Expires, Certificate: k.Certificate}
+	return accessKeyJSON{Name: k.Name, Role: string(k.Role), Prefixes: emptyIfNil(k.Prefixes),
+		Expires: k.Expires, Certificate: k.Certificate}
 }
 
 // listKeys serves GET /v1/admin/keys. The list includes access keys that were just created on
@@ -189,8 +190,10 @@ func keyProblem(err error) error {
 
 // isSameKey reports whether an existing access key matches the requested one, including its secret.
 func isSameKey(existing, requested *access.Key) bool {
-	return existing.Name == requested.Name && existing.Role == requested.Role && existing.Certificate == requested.Certificate && existing.Expires.Equal(requested.Expires) &&
-		slices.Equal(existing.Prefixes, requested.Prefixes) && len(requested.Secrets) > 0 && hasCurrentSecret(existing, requested.Secrets[0].SHA256)
+	return existing.Name == requested.Name && existing.Role == requested.Role &&
+		existing.Certificate == requested.Certificate && existing.Expires.Equal(requested.Expires) &&
+		slices.Equal(existing.Prefixes, requested.Prefixes) && len(requested.Secrets) > 0 &&
+		hasCurrentSecret(existing, requested.Secrets[0].SHA256)
 }
 
 // hasCurrentSecret reports whether k has the secret and no rotation has set an expiry on it.

@@ -129,7 +129,8 @@ func (a *API) registerRoutes() {
 	a.addRoute("/v1/batch", &route{class: classBatch, method: http.MethodPost, handler: kv(kvHandler.writeBatch),
 		writes: true, batch: true})
 	get("/v1/watch", classWatch, streams(streamHandler.serveWatch))
-	a.addRoute("/v1/stream", &route{class: classStream, method: http.MethodPost, handler: streams(streamHandler.serveStream), writes: true})
+	a.addRoute("/v1/stream", &route{class: classStream, method: http.MethodPost,
+		handler: streams(streamHandler.serveStream), writes: true})
 	get("/verify/*key", classVerify, proofs(proofHandler.proveInclusion))
 	get("/v1/proof/consistency", classConsistency, proofs(proofHandler.proveConsistency))
 	get("/v1/proof/latest/*key", classLatestProof, proofs(proofHandler.proveLatest))
@@ -137,36 +138,50 @@ func (a *API) registerRoutes() {
 	get("/v1/manifest", classManifest, admin(adminHandler.getManifest))
 	get("/v1/segments", classManifest, admin(adminHandler.listSegments))
 	a.addRoute("/v1/admin/seal", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runSeal)})
-	a.addRoute("/v1/admin/compact", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runCompaction)})
+	a.addRoute("/v1/admin/compact",
+		&route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runCompaction)})
 	a.addRoute("/v1/admin/tier", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runTiering)})
 	get("/v1/admin/tier", classAdmin, admin(adminHandler.getTierStatus))
-	a.addRoute("/v1/admin/scrub", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runScrub), repairs: true})
+	a.addRoute("/v1/admin/scrub",
+		&route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runScrub), repairs: true})
 	a.addRoute("/v1/admin/backup", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.sendBackup)})
 	for _, method := range []string{http.MethodGet, http.MethodHead} {
-		a.addRoute("/v1/admin/tail/:cluster", &route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.sendTail)), offline: true})
-		a.addRoute("/v1/admin/failback", &route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.serveFailback)), offline: true})
+		a.addRoute("/v1/admin/tail/:cluster",
+			&route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.sendTail)), offline: true})
+		a.addRoute("/v1/admin/failback",
+			&route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.serveFailback)), offline: true})
 	}
-	a.addRoute("/v1/admin/failback", &route{class: classAdmin, method: http.MethodPost, handler: admin(withRejoiner(adminHandler.serveFailback)), offline: true})
+	a.addRoute("/v1/admin/failback",
+		&route{class: classAdmin, method: http.MethodPost,
+			handler: admin(withRejoiner(adminHandler.serveFailback)), offline: true})
 	get("/v1/admin/debug/:part", classAdmin, admin(adminHandler.getDebugPart))
 	get("/v1/admin/keys", classAdmin, keys(keysHandler.listKeys))
-	a.addRoute("/v1/admin/keys", &route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.addKey), writes: true})
-	a.addRoute("/v1/admin/keys/:name", &route{class: classAdmin, method: http.MethodDelete, handler: keys(keysHandler.revokeKey), writes: true})
-	a.addRoute("/v1/admin/keys/:name/rotate", &route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.rotateKey), writes: true})
+	a.addRoute("/v1/admin/keys",
+		&route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.addKey), writes: true})
+	a.addRoute("/v1/admin/keys/:name",
+		&route{class: classAdmin, method: http.MethodDelete, handler: keys(keysHandler.revokeKey), writes: true})
+	a.addRoute("/v1/admin/keys/:name/rotate",
+		&route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.rotateKey), writes: true})
 	get("/cluster/status", classCluster, cluster(clusterHandler.getStatus))
 	get("/cluster/members", classCluster, cluster(clusterHandler.getMembers))
 	get("/cluster/leader", classCluster, cluster(clusterHandler.getLeader))
 	for path, handler := range map[string]func(*call) error{
-		"/cluster/join": cluster(clusterHandler.addMember), "/cluster/leave": cluster(clusterHandler.removeMember),
-		"/cluster/promote": cluster(clusterHandler.promoteMember), "/cluster/demote": cluster(clusterHandler.demoteMember), "/cluster/transfer": cluster(clusterHandler.transferLeadership),
+		"/cluster/join":            cluster(clusterHandler.addMember),
+		"/cluster/leave":           cluster(clusterHandler.removeMember),
+		"/cluster/promote":         cluster(clusterHandler.promoteMember),
+		"/cluster/demote":          cluster(clusterHandler.demoteMember),
+		"/cluster/transfer":        cluster(clusterHandler.transferLeadership),
 		"/cluster/upgrade/confirm": cluster(clusterHandler.confirmUpgrade),
 	} {
 		a.addRoute(path, &route{class: classCluster, method: http.MethodPost, handler: handler, writes: true})
 	}
-	a.addRoute("/cluster/failover", &route{class: classCluster, method: http.MethodPost, handler: cluster(clusterHandler.startFailover), offline: true})
+	a.addRoute("/cluster/failover",
+		&route{class: classCluster, method: http.MethodPost, handler: cluster(clusterHandler.startFailover), offline: true})
 	get("/checkpoint", classCheckpoint, proofs(proofHandler.getCheckpoint))
 	get("/checkpoint/key", classCheckpoint, proofs(proofHandler.getVerifierKeys))
 	get("/checkpoint/key/changes", classCheckpoint, proofs(proofHandler.getKeyChanges))
-	a.addRoute("/v1/admin/signing/rotate", &route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.rotateSigningKey), writes: true})
+	a.addRoute("/v1/admin/signing/rotate",
+		&route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.rotateSigningKey), writes: true})
 	get("/tile/*tile", classTile, proofs(proofHandler.getTile))
 	get("/health", classHealth, health(healthHandler.getHealth))
 	get("/livez", classHealth, health(healthHandler.getLiveness))

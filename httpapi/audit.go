@@ -50,7 +50,8 @@ func (a *API) auditRequest(c *call) {
 	case strings.HasPrefix(c.req.route.path, "/cluster/"):
 		event = AuditMember
 	}
-	e := AuditEvent{Time: c.req.start.UTC(), Event: event, Address: c.req.clientAddr(), RequestID: access.Redact(string(c.req.id)), Method: c.req.route.method,
+	e := AuditEvent{Time: c.req.start.UTC(), Event: event, Address: c.req.clientAddr(),
+		RequestID: access.Redact(string(c.req.id)), Method: c.req.route.method,
 		Route: c.req.route.path, About: access.Redact(c.auth.subject), Status: c.resp.status, Outcome: "ok"}
 	if c.auth.principal != nil {
 		e.Principal = c.auth.principal.Name

@@ -119,7 +119,8 @@ func missingPermission(who *access.Principal, needs []access.Need) *problem {
 	case slices.Contains(roles, string(who.Role)):
 		return forbidden("this route covers the whole ledger and requires an access key without prefixes")
 	}
-	return forbidden("this route requires an access key with the role " + strings.Join(roles, " or ") + "; yours has the role " + string(who.Role))
+	return forbidden("this route requires an access key with the role " + strings.Join(roles,
+		" or ") + "; yours has the role " + string(who.Role))
 }
 
 // recheckRead authorizes a read again, after its data has been read and before the response is

@@ -55,7 +55,8 @@ func (h adminHandler) sendBackup(c *call) error {
 	}
 	from, ok := h.backend.(Snapshots)
 	if !ok {
-		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server reads from an archive and cannot be backed up; use scribe tier copy to copy the archive"}
+		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
+			Detail: "this server reads from an archive and cannot be backed up; use scribe tier copy to copy the archive"}
 	}
 	if err := h.backups.acquire(); err != nil {
 		return err

@@ -183,7 +183,8 @@ func reuseBuffer(b []byte) []byte {
 // logger returns a logger with attributes that identify the request. It is built on demand because
 // most requests log nothing.
 func (c *call) logger() *slog.Logger {
-	l := c.req.opt.Logger.With("request_id", access.Redact(string(c.req.id)), "method", c.req.route.method, "route", c.req.route.class.String())
+	l := c.req.opt.Logger.With("request_id", access.Redact(string(c.req.id)), "method", c.req.route.method,
+		"route", c.req.route.class.String())
 	if c.auth.principal != nil {
 		l = l.With("principal", c.auth.principal.Name)
 	}

@@ -33,7 +33,8 @@ type memberJSON struct {
 func membersJSON(members []nodeapi.View) []memberJSON {
 	out := make([]memberJSON, 0, len(members))
 	for _, m := range members {
-		j := memberJSON{NodeID: m.NodeID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region, Role: m.Role, Voter: m.Voter,
+		j := memberJSON{NodeID: m.NodeID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region,
+			Role: m.Role, Voter: m.Voter,
 			Healthy: m.Healthy, MatchIndex: m.MatchIndex, Lag: m.Lag, Detail: m.Detail, Version: m.Version, Standby: m.Standby}
 		if l := m.Liveness; l.State != "" {
 			j.Liveness, j.LastHeard, j.HeardBy = l.State, l.LastHeard.UTC().Truncate(time.Millisecond), l.HeardBy
@@ -70,7 +71,8 @@ func (h clusterHandler) getStatus(c *call) error {
 		Upgrade      upgradeJSON      `json:"upgrade,omitzero"`
 		Regions      *nodeapi.Regions `json:"regions,omitempty"`
 		Members      []memberJSON     `json:"members"`
-	}{s.NodeID, s.ClusterID, health.Status, health.Detail, s.Role, s.Leader, s.Term, s.CommitIndex, s.AppliedIndex, s.FirstIndex, s.LastIndex,
+	}{s.NodeID, s.ClusterID, health.Status, health.Detail, s.Role, s.Leader, s.Term, s.CommitIndex,
+		s.AppliedIndex, s.FirstIndex, s.LastIndex,
 		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), s.Regions, membersJSON(s.Members)})
 }
 

@@ -19,7 +19,8 @@ type corsPolicy struct {
 }
 
 func newCORSPolicy(list []string) *corsPolicy {
-	o := &corsPolicy{sites: make(map[string][]string), vary: []string{"Origin"}, any: []string{"*"}, allowCredentials: []string{"true"},
+	o := &corsPolicy{sites: make(map[string][]string), vary: []string{"Origin"}, any: []string{"*"},
+		allowCredentials: []string{"true"},
 		exposed: []string{"ETag, Location, Retry-After, Accept-Ranges, Content-Range, Repr-Digest, WWW-Authenticate, X-Request-Id, " +
 			"X-Scribe-Applied, X-Scribe-Cluster, X-Scribe-Filtered, X-Scribe-From, X-Scribe-Generation, X-Scribe-Ignored, X-Scribe-Proof, X-Scribe-Region, X-Scribe-Seq, " +
 			"X-Scribe-Signed-Time, X-Scribe-Staleness, X-Scribe-Time"}}

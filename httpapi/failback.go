@@ -23,7 +23,8 @@ func withRejoiner(handle func(adminHandler, *call, Rejoiner) error) func(adminHa
 		if b, ok := h.backend.(interface{ Rejoiner() Rejoiner }); ok {
 			return handle(h, c, b.Rejoiner())
 		}
-		return cmp.Or[error](c.read.awaitConsistency(&query{}), &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server is not a cluster member"})
+		return cmp.Or[error](c.read.awaitConsistency(&query{}),
+			&nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server is not a cluster member"})
 	}
 }
 

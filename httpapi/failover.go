@@ -31,7 +31,8 @@ func (h clusterHandler) startFailover(c *call) error {
 	}
 	node, ok := h.backend.(Failovers)
 	if !ok {
-		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, detail: "this node is not running as a member right now; try again, or use another node"}
+		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
+			detail: "this node is not running as a member right now; try again, or use another node"}
 	}
 	r.Region = strings.ToLower(r.Region)
 	plan, err := node.BeginFailover(r).Wait(c.req.Context())

@@ -86,7 +86,8 @@ func seekFromTime(r EntryReader, f *request.Filter, from uint64) (uint64, error)
 // walkFeed iterates over the entries in [from, end) that match f and that the caller is allowed to
 // see.
 func walkFeed(c *call, r EntryReader, from, end uint64, f *request.Filter, values bool) *filteredWalk {
-	return &filteredWalk{Walk: feed.Entries(r, from, end, !values && len(f.Fields) == 0), c: c, reader: r, filter: f, inOrder: true}
+	return &filteredWalk{Walk: feed.Entries(r, from, end, !values && len(f.Fields) == 0), c: c, reader: r,
+		filter: f, inOrder: true}
 }
 
 // filteredWalk skips the entries of a walk that do not match a filter or that the caller is not

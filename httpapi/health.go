@@ -65,7 +65,8 @@ type corruptCopyJSON struct {
 
 // healthOf converts a node's status to an HTTP status and a response body.
 func healthOf(s nodeapi.Status) (status int, body healthJSON) {
-	body = healthJSON{publicHealthJSON: publicHealthJSON{Status: "ok", NodeID: s.NodeID, Role: s.Role, Leader: s.Leader}, Term: s.Term, TreeSize: s.TreeSize}
+	body = healthJSON{publicHealthJSON: publicHealthJSON{Status: "ok", NodeID: s.NodeID, Role: s.Role,
+		Leader: s.Leader}, Term: s.Term, TreeSize: s.TreeSize}
 	switch {
 	case s.Fault != "":
 		body.Status, body.Detail = "failed", s.Fault
@@ -124,7 +125,8 @@ func (h healthHandler) getHealth(c *call) error {
 	}
 	body.Runbook = runbook.OfDetail(body.Detail).LinkFor(body.Detail)
 	for _, d := range s.Damaged {
-		body.Damaged = append(body.Damaged, corruptCopyJSON{d.Segment, d.What, d.Problem, runbook.OfDamage(d.What, d.Problem).Link()})
+		body.Damaged = append(body.Damaged,
+			corruptCopyJSON{d.Segment, d.What, d.Problem, runbook.OfDamage(d.What, d.Problem).Link()})
 	}
 	body.Tier, body.Signing = tierHealthOf(h.backend.TierStatus()), signingOf(signing)
 	if problem := now.Warning(); problem != "" {
@@ -141,9 +143,11 @@ func (h healthHandler) getReadiness(c *call) error {
 	all := c.auth.isOperator()
 	switch {
 	case h.draining.Load():
-		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, detail: "this node is shutting down; use another node"}
+		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
+			detail: "this node is shutting down; use another node"}
 	case status != http.StatusOK && !all:
-		return &problem{status: status, code: codeNotReady, detail: "this node cannot serve requests; an operator can see the reason in /health"}
+		return &problem{status: status, code: codeNotReady,
+			detail: "this node cannot serve requests; an operator can see the reason in /health"}
 	case status != http.StatusOK:
 		return &problem{status: status, code: codeNotReady, detail: body.Detail}
 	case !all:

@@ -19,12 +19,14 @@ func newHealthMetrics(a *API) *healthMetrics {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
 	return &healthMetrics{
-		api:       a,
-		problem:   desc("scribe_health_problem", "1 while /health reports a problem with this part.", "part"),
-		damaged:   desc("scribe_health_damaged_copies", "Segment files and objects that /health lists as corrupt and not yet repaired."),
+		api:     a,
+		problem: desc("scribe_health_problem", "1 while /health reports a problem with this part.", "part"),
+		damaged: desc("scribe_health_damaged_copies",
+			"Segment files and objects that /health lists as corrupt and not yet repaired."),
 		hasLeader: desc("scribe_health_has_leader", "1 while this node knows of a leader. Not exported by an archive reader."),
 		leading:   desc("scribe_health_leading", "1 while this node is the leader."),
-		member:    desc("scribe_health_member_healthy", "1 if the member is healthy, as in /cluster/members. Exported only by the leader.", "member"),
+		member: desc("scribe_health_member_healthy",
+			"1 if the member is healthy, as in /cluster/members. Exported only by the leader.", "member"),
 	}
 }
 

@@ -147,7 +147,8 @@ func checkJSONType(contentType string) error {
 	if err == nil && (media == "application/json" || media == "application/x-www-form-urlencoded") {
 		return nil
 	}
-	return &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType, detail: "the Content-Type must be application/json"}
+	return &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
+		detail: "the Content-Type must be application/json"}
 }
 
 // isDialable reports whether addr is a valid host:port.
@@ -161,7 +162,8 @@ func isDialable(addr string) bool {
 }
 
 // applyChange makes a change and responds with this node's view of the members afterwards.
-func (h clusterHandler) applyChange(c *call, what string, m nodeapi.JoinRequest, do func(context.Context) (id uint64, err error)) error {
+func (h clusterHandler) applyChange(c *call, what string, m nodeapi.JoinRequest,
+	do func(context.Context) (id uint64, err error)) error {
 	c.auth.setSubjectNode(m.NodeID)
 	wait, cancel := c.req.waitContext()
 	defer cancel()

@@ -17,8 +17,9 @@ type Port struct {
 // its recognition of key paths to opt.
 func (a *API) Port(opt httpserver.Options) Port {
 	body := appendProblem(nil, badRequest("this port requires TLS; use https:// instead of http://"), nil)
-	opt.NeedsTLS = fmt.Appendf(nil, "HTTP/1.1 400 Bad Request\r\nCache-Control: no-store\r\nContent-Type: application/problem+json\r\n"+
-		"Content-Length: %d\r\nConnection: close\r\n\r\n%s", len(body), body)
+	opt.NeedsTLS = fmt.Appendf(nil,
+		"HTTP/1.1 400 Bad Request\r\nCache-Control: no-store\r\nContent-Type: application/problem+json\r\n"+
+			"Content-Length: %d\r\nConnection: close\r\n\r\n%s", len(body), body)
 	opt.Common, opt.Full, opt.Registerer = isKeyPath, a.overflowHandler(), a.opt.Registerer
 	return Port{httpserver.New(a.Server(), opt), a}
 }

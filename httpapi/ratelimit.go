@@ -63,7 +63,8 @@ func newRateLimits(opt Options, m *metrics) callers {
 		}
 	}
 	return callers{Callers: quota.NewCallers(), address: of("address", opt.AddressRates), caller: of("caller", opt.CallerRates),
-		invalidKeys: quota.NewRates(invalidKeysPerSecond, invalidKeysBurst, now), invalidKeysLimited: m.limited.WithLabelValues("address", "wrong_keys")}
+		invalidKeys:        quota.NewRates(invalidKeysPerSecond, invalidKeysBurst, now),
+		invalidKeysLimited: m.limited.WithLabelValues("address", "wrong_keys")}
 }
 
 // usage tracks what one request consumes: rate limit quota and in-flight memory.

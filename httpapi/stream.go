@@ -134,7 +134,8 @@ func (s *writeStream) runRecovered(work func() error) (err error) {
 	defer func() {
 		if fault := recover(); fault != nil {
 			s.c.logger().Error("panic in handler", "panic", fault, "stack", string(debug.Stack()))
-			err = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "internal error; search the server log for the request ID"}
+			err = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+				Detail: "internal error; search the server log for the request ID"}
 		}
 	}()
 	return work()
@@ -211,7 +212,8 @@ func (s *writeStream) appendReceipts(r streamResult) (n uint64, err error) {
 			return n, cmp.Or(it.Err(), ledger.ErrVersionNotFound)
 		}
 		e := it.Entry()
-		c.resp.out = appendReceipt(c.resp.out, &ledger.Receipt{FirstSeq: e.Seq, Time: e.Time, LeafHash: e.Leaf}, e.Principal, e.Key, int(e.ValueSize))
+		c.resp.out = appendReceipt(c.resp.out, &ledger.Receipt{FirstSeq: e.Seq, Time: e.Time, LeafHash: e.Leaf},
+			e.Principal, e.Key, int(e.ValueSize))
 	}
 	return n, nil
 }

@@ -22,7 +22,8 @@ type streamCommands struct {
 
 func newStreamCommands(reg prometheus.Registerer) *streamCommands {
 	s := &streamCommands{capacity: semaphore.NewWeighted(maxStreamCommands), inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "scribe_http_stream_commands", Help: fmt.Sprintf("Stream commands waiting to commit (limit %d).", maxStreamCommands)})}
+		Name: "scribe_http_stream_commands", Help: fmt.Sprintf("Stream commands waiting to commit (limit %d).",
+			maxStreamCommands)})}
 	if reg != nil {
 		reg.MustRegister(s.inFlight)
 	}

@@ -100,10 +100,12 @@ With --detailed-exit-codes, these replace status 1:
 	flags.StringVar(&a.conn.tls.CA, "ca-file", "",
 		"PEM `FILE` with the CA that issued the nodes' certificates (default $"+caFileEnv+", or the system CAs)")
 	flags.StringVar(&a.conn.tls.Cert, "cert-file", "", "PEM `FILE` with the client certificate (default $"+certFileEnv+")")
-	flags.StringVar(&a.conn.tls.Key, "key-file", "", "PEM `FILE` with the client certificate's private key (default $"+keyFileEnv+")")
+	flags.StringVar(&a.conn.tls.Key, "key-file", "",
+		"PEM `FILE` with the client certificate's private key (default $"+keyFileEnv+")")
 	flags.StringVar(&a.conn.keyFrom, "key-from", "",
 		"`FILE` with the access key, or - for standard input (default $"+keyFromEnv+", or the key itself in $"+keyEnv+")")
-	flags.BoolVar(&a.conn.keyInClear, "key-in-clear", false, "allow sending the access key to other machines over unencrypted HTTP")
+	flags.BoolVar(&a.conn.keyInClear, "key-in-clear", false,
+		"allow sending the access key to other machines over unencrypted HTTP")
 	flags.StringVar(&a.contexts.contextName, "context", "", "use the saved context with this `NAME` (default $"+contextEnv+")")
 	flags.BoolVar(&a.exit.detailed, "detailed-exit-codes", false,
 		"exit with 3 for not found, 4 for a conflict, 6 for unavailable and 7 for an unknown outcome (default $"+detailedExitEnv+")")

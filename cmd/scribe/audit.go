@@ -88,7 +88,8 @@ be completed, 2 for a usage error.`,
 	f.BoolVar(&ac.flags.all, "all", false, "with --state, also reread the entries that were audited before")
 	f.BoolVar(&ac.flags.noValues, "no-values", false, "check everything except the values, without requesting them")
 	f.DurationVar(&ac.flags.follow, "follow", 0, "repeat the audit at this `INTERVAL` until stopped")
-	f.StringVar(&ac.flags.metrics, "metrics", "", "with --follow, serve Prometheus metrics at this loopback `ADDRESS`, such as 127.0.0.1:9101")
+	f.StringVar(&ac.flags.metrics, "metrics", "",
+		"with --follow, serve Prometheus metrics at this loopback `ADDRESS`, such as 127.0.0.1:9101")
 	cmd.MarkFlagsMutuallyExclusive("bucket", "data-dir", "no-values")
 	cmd.RunE = ac.run
 	return cmd
@@ -165,7 +166,8 @@ func (ac *auditCmd) finishAudit(source, known, shown string, r *audit.Report) er
 		return err
 	}
 	if !r.Clean() {
-		return &statusError{exitCorrupt, fmt.Sprintf("%s in %s", humanize.Count(len(r.Findings), "violation", "violations"), source)}
+		return &statusError{exitCorrupt,
+			fmt.Sprintf("%s in %s", humanize.Count(len(r.Findings), "violation", "violations"), source)}
 	}
 	return lagError(source, r)
 }

@@ -44,8 +44,10 @@ type findingJSON struct {
 
 func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) error {
 	out := auditJSON{Source: source, Clean: r.Clean() && !r.Behind, Origin: r.Checkpoint.Origin, TreeSize: r.Checkpoint.Size,
-		Before: r.Before, Entries: r.Entries, ValueBytes: r.ValueBytes, Segments: r.Records, Uncovered: r.Uncovered, Behind: r.Behind,
-		More: r.More, Findings: []findingJSON{}, Checkpoint: r.Note, NoValues: r.NoValues, ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys}
+		Before: r.Before, Entries: r.Entries, ValueBytes: r.ValueBytes, Segments: r.Records,
+		Uncovered: r.Uncovered, Behind: r.Behind,
+		More: r.More, Findings: []findingJSON{}, Checkpoint: r.Note, NoValues: r.NoValues,
+		ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys}
 	if r.Stopped != nil {
 		out.Stopped = r.Stopped.Error()
 	}
@@ -54,7 +56,8 @@ func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) 
 	}
 	for i := range r.Findings {
 		f := &r.Findings[i]
-		j := findingJSON{Kind: f.Kind, Segment: f.Segment, File: f.File, Offset: f.Offset, Seq: f.Seq, Last: f.Last, Problem: f.Problem}
+		j := findingJSON{Kind: f.Kind, Segment: f.Segment, File: f.File, Offset: f.Offset, Seq: f.Seq,
+			Last: f.Last, Problem: f.Problem}
 		if f.Key != nil {
 			key := humanize.KeyJSON(string(f.Key))
 			j.JSONKey = &key
@@ -81,7 +84,8 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 		out.Printf("checkpoint  %d entries, root %s\n", r.Checkpoint.Size, r.Checkpoint.Root)
 	}
 	if shown != "" {
-		out.Printf("key         %s, as it is shown there; compare it with what the ledger's operator says\n", humanize.Line(shown))
+		out.Printf("key         %s, as it is shown there; compare it with what the ledger's operator says\n",
+			humanize.Line(shown))
 	}
 	if r.NewKeys != nil {
 		out.Printf("new key     %s, to which a trusted one has handed over\n", humanize.Line(strings.Join(r.NewKeys, " ")))

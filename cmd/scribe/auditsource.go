@@ -49,7 +49,8 @@ func openAuditSource(env *environment, conn *connector, exit *exitPolicy, o *aud
 		return nil, err
 	}
 	r, err := conn.resolveTarget()
-	return &serverSource{c: c, noValues: o.noValues, endpoints: cmp.Or(strings.Join(r.endpoints, ","), client.DefaultEndpoint)}, err
+	return &serverSource{c: c, noValues: o.noValues,
+		endpoints: cmp.Or(strings.Join(r.endpoints, ","), client.DefaultEndpoint)}, err
 }
 
 // directorySource audits the data directory of a stopped node.

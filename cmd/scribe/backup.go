@@ -60,7 +60,8 @@ with the admin role.` + backupNote,
 		fmt.Fprintf(env.stderr, "scribe: backup: %s; retrying\n", oneLine(err.Error()))
 	}}
 	cmd.Flags().BoolVar(&bc.opts.Recheck, "recheck", false, "also verify the segments already in DEST, and replace corrupt ones")
-	cmd.Flags().DurationVar(&bc.pruneAfter, "prune-after", 0, "delete segments and manifests in DEST that were superseded this long ago (default never)")
+	cmd.Flags().DurationVar(&bc.pruneAfter, "prune-after", 0,
+		"delete segments and manifests in DEST that were superseded this long ago (default never)")
 	return run.withClient(cmd, bc.run)
 }
 

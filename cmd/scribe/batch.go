@@ -44,7 +44,8 @@ if_match (a seq), if_none_match ("*").`,
   scribe batch changes.json --idempotency-key release-42`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	cmd.Flags().StringVar(&bc.idempotencyKey, "idempotency-key", "", "idempotency key, for safely retrying a write whose outcome is unknown")
+	cmd.Flags().StringVar(&bc.idempotencyKey, "idempotency-key", "",
+		"idempotency key, for safely retrying a write whose outcome is unknown")
 	return run.withClient(cmd, bc.run)
 }
 

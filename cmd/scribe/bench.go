@@ -72,7 +72,8 @@ the prefix.`,
 
 func (bc *benchCmd) run(ctx context.Context, c *client.Client, args []string) error {
 	if bc.flags.requests < 1 || bc.flags.requests > maxBenchRequests || bc.flags.clients < 1 || bc.flags.clients > maxBenchClients {
-		return &usageError{fmt.Sprintf("--requests must be from 1 to %d, and --clients from 1 to %d", maxBenchRequests, maxBenchClients)}
+		return &usageError{fmt.Sprintf("--requests must be from 1 to %d, and --clients from 1 to %d",
+			maxBenchRequests, maxBenchClients)}
 	}
 	bc.flags.clients = min(bc.flags.clients, bc.flags.requests)
 	op, prepare := "put", bc.preparePuts
@@ -138,7 +139,8 @@ func prepareGets(ctx context.Context, c *client.Client, f benchFlags) (benchRequ
 
 // runClients returns the latencies of the successful requests. No request starts after the first
 // failure.
-func (f benchFlags) runClients(ctx context.Context, request benchRequest, move func(done, total int64)) (latencies []time.Duration, failed error) {
+func (f benchFlags) runClients(ctx context.Context, request benchRequest,
+	move func(done, total int64)) (latencies []time.Duration, failed error) {
 	latencies = make([]time.Duration, 0, f.requests)
 	var mu sync.Mutex // guards the results, next and move; released during a request
 	var clients sync.WaitGroup

@@ -36,8 +36,9 @@ func newBenchReport(op string, clients int, elapsed time.Duration, latencies []t
 	n := len(latencies)
 	ms := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 	percentile := func(p int) float64 { return ms(latencies[(n*p+99)/100-1]) }
-	r := benchReport{Op: op, Requests: n, Clients: clients, Seconds: elapsed.Seconds(), PerSecond: float64(n) / max(elapsed, 1).Seconds(),
-		P50: percentile(50), P95: percentile(95), P99: percentile(99), Max: percentile(100)}
+	r := benchReport{Op: op, Requests: n, Clients: clients, Seconds: elapsed.Seconds(),
+		PerSecond: float64(n) / max(elapsed, 1).Seconds(),
+		P50:       percentile(50), P95: percentile(95), P99: percentile(99), Max: percentile(100)}
 	for bound, counted := 125*time.Microsecond, 0; counted < n; bound *= 2 {
 		within, _ := slices.BinarySearch(latencies, bound+1)
 		if within > 0 {
@@ -51,11 +52,13 @@ func newBenchReport(op string, clients int, elapsed time.Duration, latencies []t
 func (r benchReport) String() string {
 	const width = 50 // width of a bar that represents all requests
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s by %s in %.2f s: %.0f a second\n", humanize.Count(r.Requests, r.Op, r.Op+"s"), humanize.Count(r.Clients, "client", "clients"),
+	fmt.Fprintf(&b, "%s by %s in %.2f s: %.0f a second\n", humanize.Count(r.Requests, r.Op, r.Op+"s"),
+		humanize.Count(r.Clients, "client", "clients"),
 		r.Seconds, r.PerSecond)
 	fmt.Fprintf(&b, "p50 %.2f ms, p95 %.2f ms, p99 %.2f ms, max %.2f ms\n", r.P50, r.P95, r.P99, r.Max)
 	for _, bucket := range r.Histogram {
-		fmt.Fprintf(&b, "\nup to %6g ms  %8d  %s", bucket.UpTo, bucket.Count, strings.Repeat("#", (bucket.Count*width+r.Requests-1)/r.Requests))
+		fmt.Fprintf(&b, "\nup to %6g ms  %8d  %s", bucket.UpTo, bucket.Count,
+			strings.Repeat("#", (bucket.Count*width+r.Requests-1)/r.Requests))
 	}
 	return b.String()
 }

@@ -123,13 +123,15 @@ type certsIssueCmd struct {
 }
 
 // newCertsIssueCommand returns the command that issues certificates for role.
-func newCertsIssueCommand(out *printer, exit *exitPolicy, role certs.Role, use, short string, days int, long, example string, args cobra.PositionalArgs) *cobra.Command {
+func newCertsIssueCommand(out *printer, exit *exitPolicy, role certs.Role, use, short string, days int, long,
+	example string, args cobra.PositionalArgs) *cobra.Command {
 	cc := &certsIssueCmd{out: out, exit: exit}
 	cmd := &cobra.Command{Use: use, Short: short, Long: long, Example: example, Args: args}
 	cc.flags.addFlags(cmd, days)
 	cc.role = role
 	if role == certs.Node {
-		cmd.Flags().StringVar(&cc.member.Ledger, "ledger", "", "`NAME` of the ledger, the same on all members, for TLS between members")
+		cmd.Flags().StringVar(&cc.member.Ledger, "ledger", "",
+			"`NAME` of the ledger, the same on all members, for TLS between members")
 		cmd.Flags().Uint64Var(&cc.member.ID, "node-id", 0, "ID of the node, for TLS between members")
 	}
 	cmd.RunE = cc.run

@@ -36,9 +36,11 @@ type factCollector struct {
 
 func newFactCollector(cmd *cobra.Command, env *environment, conn *connector) *factCollector {
 	e := &factCollector{env: env, conn: conn, options: doctor.Options{TLSAdvice: tlsHint}}
-	cmd.Flags().StringVar(&e.where.ConfigFile, "config", "", "configuration `FILE` of the local node (default $SCRIBE_CONFIG, or "+packagedConfig+")")
+	cmd.Flags().StringVar(&e.where.ConfigFile, "config", "",
+		"configuration `FILE` of the local node (default $SCRIBE_CONFIG, or "+packagedConfig+")")
 	cmd.Flags().StringVar(&e.where.Dir, "data-dir", "", "data directory `DIR` of the local node (default from its configuration)")
-	cmd.Flags().DurationVar(&e.options.Timeout, "timeout", 5*time.Second, "time limit for querying the members, and for the corruption scan")
+	cmd.Flags().DurationVar(&e.options.Timeout, "timeout", 5*time.Second,
+		"time limit for querying the members, and for the corruption scan")
 	return e
 }
 
@@ -50,7 +52,8 @@ func (env *environment) findLocalNode(w *doctor.Where) bool {
 		return !errors.Is(err, fs.ErrNotExist)
 	}
 	w.Environ, w.ConfigFile = env.environ, cmp.Or(w.ConfigFile, env.getenv("SCRIBE_CONFIG"))
-	found := cmp.Or(w.ConfigFile, w.Dir, env.getenv("SCRIBE_DATA_DIR"), env.getenv("SCRIBE_NODE_DATA_DIR")) != "" || exists(config.Default().Node.DataDir)
+	found := cmp.Or(w.ConfigFile, w.Dir, env.getenv("SCRIBE_DATA_DIR"),
+		env.getenv("SCRIBE_NODE_DATA_DIR")) != "" || exists(config.Default().Node.DataDir)
 	if !found && exists(packagedConfig) {
 		w.ConfigFile, found = packagedConfig, true
 	}
@@ -178,7 +181,8 @@ role.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	dc.collector = newFactCollector(cmd, env, conn)
-	cmd.Flags().IntVar(&dc.collector.options.CPUSeconds, "cpu-seconds", 5, "duration of the CPU profiles in seconds; 0 skips them")
+	cmd.Flags().IntVar(&dc.collector.options.CPUSeconds, "cpu-seconds", 5,
+		"duration of the CPU profiles in seconds; 0 skips them")
 	return run.withClient(cmd, dc.run)
 }
 
@@ -206,7 +210,8 @@ func (dc *debugCmd) run(ctx context.Context, _ *client.Client, args []string) er
 	for _, line := range contents.Missing {
 		fmt.Fprintln(report, "missing:", line)
 	}
-	_, err = fmt.Fprintf(report, "wrote %d files into %s; nodes that answered: %d\n", contents.Files, humanize.Key(name), contents.Nodes)
+	_, err = fmt.Fprintf(report, "wrote %d files into %s; nodes that answered: %d\n", contents.Files,
+		humanize.Key(name), contents.Nodes)
 	return err
 }
 

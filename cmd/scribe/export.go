@@ -121,7 +121,8 @@ func (ec *exportCmd) writeExport(ctx context.Context, c *client.Client) (err err
 	if end(); err == nil && ec.out.json {
 		_, err = fmt.Fprintf(ec.out.stdout, "{\"records\":%d}\n", n)
 	} else if err == nil {
-		_, err = fmt.Fprintf(ec.out.stdout, "%s written to %s\n", humanize.Count(int(n), "record", "records"), cmp.Or(ec.flags.dir, ec.flags.output))
+		_, err = fmt.Fprintf(ec.out.stdout, "%s written to %s\n", humanize.Count(int(n), "record", "records"),
+			cmp.Or(ec.flags.dir, ec.flags.output))
 	}
 	return err
 }

@@ -27,7 +27,8 @@ type fencedDialer struct {
 }
 
 func (f *fencedDialer) addFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.formerKey, "former-key-from", "", "`FILE` with an admin access key for fenced members that do not know the current one")
+	cmd.Flags().StringVar(&f.formerKey, "former-key-from", "",
+		"`FILE` with an admin access key for fenced members that do not know the current one")
 }
 
 // dial implements failback.Dial. An address without a scheme gets the scheme of the endpoints.
@@ -105,7 +106,8 @@ func (rc *regionFailbackCmd) run(ctx context.Context, c *client.Client, _ []stri
 		return err
 	}
 	if survey.Failover == nil {
-		return rc.out.printResult(failback.Plan{}, "No member that answers knows of a fail-over, so there is nothing to fail back.")
+		return rc.out.printResult(failback.Plan{},
+			"No member that answers knows of a fail-over, so there is nothing to fail back.")
 	}
 	for _, id := range ids {
 		if !slices.ContainsFunc(survey.Failover.Lost, func(m identity.RegionMember) bool { return m.NodeID == id }) {

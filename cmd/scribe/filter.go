@@ -20,7 +20,8 @@ type filterFlags struct {
 func (f *filterFlags) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.from, "from-time", "", "include only entries written at or after `TIME`, such as "+timeForms)
 	cmd.Flags().StringVar(&f.op, "op", "", "include only entries of this `KIND`: put, delete or segment")
-	cmd.Flags().StringArrayVar(&f.where, "where", nil, "include only JSON values that match `PATH:VALUE`, such as user.id:42 (repeatable)")
+	cmd.Flags().StringArrayVar(&f.where, "where", nil,
+		"include only JSON values that match `PATH:VALUE`, such as user.id:42 (repeatable)")
 }
 
 func (f *filterFlags) addAllFlags(cmd *cobra.Command) {
@@ -50,7 +51,8 @@ func (env *environment) parseTimeFlag(flag, text string) (time.Time, error) {
 		return t, &usageError{fmt.Sprintf("%s must be a time such as %s, not %q", flag, timeForms, text)}
 	}
 	if local {
-		fmt.Fprintf(env.stderr, "scribe: %s is interpreted as %s, in the local time zone (%s)\n", flag, t.Format(time.RFC3339Nano), t.Format("MST"))
+		fmt.Fprintf(env.stderr, "scribe: %s is interpreted as %s, in the local time zone (%s)\n", flag,
+			t.Format(time.RFC3339Nano), t.Format("MST"))
 	}
 	return t, nil
 }

@@ -148,7 +148,8 @@ func (fc *fsckCmd) reportResult(report *fsck.Report, what string) (err error) {
 	case err != nil:
 		return err
 	case report.Damaged > 0:
-		return &statusError{exitCorrupt, fmt.Sprintf("%s in %s", humanize.Count(report.Damaged, "corruption finding", "corruption findings"), what)}
+		return &statusError{exitCorrupt,
+			fmt.Sprintf("%s in %s", humanize.Count(report.Damaged, "corruption finding", "corruption findings"), what)}
 	case report.Unread > 0:
 		return fmt.Errorf("%s in %s could not be read", humanize.Count(report.Unread, "thing", "things"), what)
 	}
@@ -157,7 +158,8 @@ func (fc *fsckCmd) reportResult(report *fsck.Report, what string) (err error) {
 
 // printArchive prints a summary of an archive.
 func printArchive(out *humanize.Printer, r *fsck.Report) {
-	out.Printf("archive    %s, ledger %s, %s\n", humanize.Key(r.Dir), humanize.OrDash(r.ClusterID), humanize.Count(r.Archive.Objects, "object", "objects"))
+	out.Printf("archive    %s, ledger %s, %s\n", humanize.Key(r.Dir), humanize.OrDash(r.ClusterID),
+		humanize.Count(r.Archive.Objects, "object", "objects"))
 	out.Printf("published  version %d, %s\n", r.Archive.Version, humanize.OrDash(r.Archive.Manifest))
 	out.Printf("checkpoint %d entries, root %s\n", r.Archive.CheckpointSize, humanize.OrDash(r.Archive.CheckpointRoot))
 	out.Printf("beside     %s, %s, %s\n", humanize.Count(r.Archive.Manifests, "manifest", "manifests"),
@@ -191,7 +193,8 @@ func printReport(w io.Writer, r *fsck.Report) error {
 	} else {
 		out.Printf("directory  %s, node %d of cluster %s\n", humanize.Key(r.Dir), r.NodeID, humanize.OrDash(r.ClusterID))
 	}
-	out.Printf("segments   %d, %d of %d entries read, root %s\n", r.Checked.Segments, r.Checked.Entries, r.Entries, humanize.OrDash(r.Root))
+	out.Printf("segments   %d, %d of %d entries read, root %s\n", r.Checked.Segments, r.Checked.Entries,
+		r.Entries, humanize.OrDash(r.Root))
 	if r.Archive == nil {
 		out.Printf("log        %s, %s, term %d, committed %d, tail %s\n", humanize.Count(r.Checked.LogFiles, "file", "files"),
 			humanize.Indexes(r.Log.First, r.Log.Last), r.Log.Term, r.Log.Commit, humanize.OrDash(r.Log.Tail))

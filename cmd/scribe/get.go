@@ -57,7 +57,8 @@ a ledger with regions signs times.`,
 	cmd.Flags().StringVar(&gc.asOfTime, "as-of-time", "", "read the newest version at or before `TIME`, such as "+timeForms)
 	cmd.Flags().BoolVar(&gc.consistency.Stale, "stale", false, "read the queried node's local state, even if it lags")
 	cmd.Flags().DurationVar(&gc.consistency.MaxStaleness, "max-staleness", 0, "like --stale, but limit how old the state can be")
-	cmd.Flags().StringArrayVar(&gc.trust.keys, "key", nil, "verify the response with this `VERIFIER_OR_FILE`, as scribe verify does")
+	cmd.Flags().StringArrayVar(&gc.trust.keys, "key", nil,
+		"verify the response with this `VERIFIER_OR_FILE`, as scribe verify does")
 	cmd.MarkFlagsMutuallyExclusive("seq", "as-of-seq", "as-of-time")
 	return run.withClientOrArchive(cmd, gc.run)
 }
@@ -103,7 +104,8 @@ func (gc *getCmd) printVersion(key string, v *client.Value, output string) error
 		Size        int       `json:"size"`
 		ContentType string    `json:"content_type,omitempty"`
 		NewestAt    time.Time `json:"newest_at,omitzero"`
-	}{Seq: v.Seq, Time: v.Time.Format(humanize.TimeLayout), JSONKey: humanize.KeyJSON(key), Size: len(v.Data), ContentType: v.ContentType, NewestAt: v.NewestAt}
+	}{Seq: v.Seq, Time: v.Time.Format(humanize.TimeLayout), JSONKey: humanize.KeyJSON(key), Size: len(v.Data),
+		ContentType: v.ContentType, NewestAt: v.NewestAt}
 	switch {
 	case output != "":
 		if err := writeOutput(output, v.Data); err != nil {

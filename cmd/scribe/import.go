@@ -43,12 +43,14 @@ therefore resumes without creating duplicates.`,
 		Args: cobra.MinimumNArgs(1),
 	}
 	f := cmd.Flags()
-	f.Func("key", "`TEMPLATE` for keys: {id} is a column or field, {#} the row number, {#file} the file name", func(text string) (err error) {
-		ic.opts.File.Key, err = bulk.ParseTemplate(text)
-		return err
-	})
+	f.Func("key", "`TEMPLATE` for keys: {id} is a column or field, {#} the row number, {#file} the file name",
+		func(text string) (err error) {
+			ic.opts.File.Key, err = bulk.ParseTemplate(text)
+			return err
+		})
 	f.StringVar(&ic.opts.Prefix, "prefix", "", "prepend this prefix to every key")
-	f.StringVar((*string)(&ic.opts.Duplicates), "duplicates", "", "`WHICH` record to keep if several have the same key: first or last (default fail)")
+	f.StringVar((*string)(&ic.opts.Duplicates), "duplicates", "",
+		"`WHICH` record to keep if several have the same key: first or last (default fail)")
 	f.BoolVar(&ic.opts.KeepExisting, "keep-existing", false, "do not overwrite keys that have a different value")
 	f.BoolVar(&ic.opts.DryRun, "dry-run", false, "validate and count records without writing")
 	f.Func("encoding", "`NAME` of the text encoding, such as windows-1252 (default from the byte-order mark, or UTF-8)", func(name string) error {
@@ -57,9 +59,11 @@ therefore resumes without creating duplicates.`,
 		return err
 	})
 	addFormatFlags(cmd, &ic.opts.File.Format, &ic.opts.File.Separator)
-	f.IntVar(&ic.opts.File.HeaderLine, "header-line", 0, "`LINE` number of a table's header (default the first line with the columns in --key)")
+	f.IntVar(&ic.opts.File.HeaderLine, "header-line", 0,
+		"`LINE` number of a table's header (default the first line with the columns in --key)")
 	f.IntVar(&ic.opts.File.LastLine, "last-line", 0, "ignore a table's rows after this `LINE`")
-	f.StringSliceVar(&ic.opts.File.Columns, "columns", nil, "column `NAMES` for a table without a header, or to replace those on --header-line")
+	f.StringSliceVar(&ic.opts.File.Columns, "columns", nil,
+		"column `NAMES` for a table without a header, or to replace those on --header-line")
 	f.BoolVar(&ic.opts.File.Pad, "pad", false, "pad short rows with empty cells")
 	f.BoolVar(&ic.opts.File.NoQuotes, "no-quotes", false, "treat quotes in a table as ordinary characters")
 	return run.withClient(cmd, ic.run)
@@ -89,7 +93,8 @@ func (ic *importCmd) printSummary(r bulk.Result, dry bool) error {
 		}{r, dry})
 	}
 	p := humanize.Printer{W: ic.out.stdout}
-	p.Printf("%s: %d added, %d updated, %d unchanged", humanize.Count(int(r.Records), "record", "records"), r.Added, r.Updated, r.Unchanged)
+	p.Printf("%s: %d added, %d updated, %d unchanged", humanize.Count(int(r.Records), "record", "records"),
+		r.Added, r.Updated, r.Unchanged)
 	if r.Deleted > 0 {
 		p.Printf(", %d deleted", r.Deleted)
 	}
@@ -154,7 +159,8 @@ func (pr *printer) observeBulk(o *bulk.Observer) (end func()) {
 		if stage != current {
 			end()
 			current = stage
-			move, finish = pr.startProgressWith(stage, progressbar.OptionShowCount(), progressbar.OptionSetSpinnerChangeInterval(0))
+			move, finish = pr.startProgressWith(stage, progressbar.OptionShowCount(),
+				progressbar.OptionSetSpinnerChangeInterval(0))
 		}
 		if move != nil {
 			move(done, total)

@@ -77,12 +77,14 @@ func (ic *inspectCmd) run(cmd *cobra.Command, args []string) error {
 	ic.opts.FS, ic.opts.Lock, ic.opts.Out, ic.opts.JSON = ic.env.fs, ic.env.lock, ic.out.stdout, ic.out.json
 	findings, err := ic.inspectSource(cmd.Context(), ic.bucket, args, ic.opts)
 	if err == nil && findings > 0 {
-		return fmt.Errorf("%s; run scribe fsck to see what is lost and how to repair it", humanize.Count(findings, "corruption finding", "corruption findings"))
+		return fmt.Errorf("%s; run scribe fsck to see what is lost and how to repair it",
+			humanize.Count(findings, "corruption finding", "corruption findings"))
 	}
 	return err
 }
 
-func (ic *inspectCmd) inspectSource(ctx context.Context, url string, names []string, o inspect.Options) (findings int, err error) {
+func (ic *inspectCmd) inspectSource(ctx context.Context, url string, names []string,
+	o inspect.Options) (findings int, err error) {
 	if url == "" {
 		return inspect.Paths(ctx, names, o)
 	}

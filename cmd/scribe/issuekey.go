@@ -29,7 +29,8 @@ func (d *keyDestination) pendingFile() string { return d.file + ".new" }
 // the user. There is no other copy, and a ledger's first access key protects it permanently. The
 // secret is therefore saved before the request is sent, and is delivered unless the ledger
 // definitely rejected it.
-func issueKey(env *environment, out *printer, to keyDestination, register func(secret string) (key client.AccessKey, rights string, err error)) error {
+func issueKey(env *environment, out *printer, to keyDestination,
+	register func(secret string) (key client.AccessKey, rights string, err error)) error {
 	secret := client.DrawSecret()
 	if to.file != "" {
 		if err := checkNotExists(to.file); err != nil && !to.replaces {
@@ -52,7 +53,8 @@ func issueKey(env *environment, out *printer, to keyDestination, register func(s
 		}
 		return err
 	case unknown && to.file != "":
-		return fmt.Errorf("%w; if scribe key list works with the access key in %s, the key was created", err, humanize.Key(to.pendingFile()))
+		return fmt.Errorf("%w; if scribe key list works with the access key in %s, the key was created", err,
+			humanize.Key(to.pendingFile()))
 	case unknown:
 		if _, printed := fmt.Fprintln(out.stdout, secret); printed != nil {
 			return errors.Join(err, printed)

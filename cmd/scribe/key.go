@@ -40,7 +40,12 @@ or scribe login.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newKeyNewCommand(env, out, exit), newKeyAddCommand(run, env, out), newKeyListCommand(run, out), newKeyRotateCommand(run, env, out), newKeyRevokeCommand(run, out))
+	cmd.AddCommand(
+		newKeyNewCommand(env, out, exit),
+		newKeyAddCommand(run, env, out),
+		newKeyListCommand(run, out),
+		newKeyRotateCommand(run, env, out),
+		newKeyRevokeCommand(run, out))
 	return cmd
 }
 
@@ -109,9 +114,12 @@ role, no prefix and no expiry.`,
 		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&kc.key.Role, "role", "", "role of the key: reader, writer, auditor, operator or admin")
-	cmd.Flags().StringArrayVar(&kc.key.Prefixes, "prefix", nil, "restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
-	cmd.Flags().StringVar(&kc.expires, "expires", "", "expiry `TIME`: a duration such as 90d or 12h, or a date such as 2027-01-31 (default never)")
-	cmd.Flags().BoolVar(&kc.key.Certificate, "certificate", false, "authenticate by a client certificate with the common name NAME instead of a secret")
+	cmd.Flags().StringArrayVar(&kc.key.Prefixes, "prefix", nil,
+		"restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
+	cmd.Flags().StringVar(&kc.expires, "expires", "",
+		"expiry `TIME`: a duration such as 90d or 12h, or a date such as 2027-01-31 (default never)")
+	cmd.Flags().BoolVar(&kc.key.Certificate, "certificate", false,
+		"authenticate by a client certificate with the common name NAME instead of a secret")
 	cmd.Flags().StringVar(&kc.key.ReservedPrefix, "reserved-prefix", "",
 		"for the first access key, the `PREFIX` reserved for the ledger's access keys and audit trail (default "+access.DefaultPrefix+")")
 	kc.to.addFlag(cmd)
@@ -131,7 +139,8 @@ func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (
 		if err != nil {
 			return err
 		}
-		return kc.out.printResult(made, "%s: certificates with this common name are let in as %s", made.Name, describePermissions(made))
+		return kc.out.printResult(made, "%s: certificates with this common name are let in as %s", made.Name,
+			describePermissions(made))
 	}
 	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		kc.key.Secret = secret
@@ -250,7 +259,8 @@ func (kc *keyListCmd) run(ctx context.Context, c *client.Client, _ []string) err
 	w := tabwriter.NewWriter(kc.out.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NAME\tROLE\tPREFIXES\tEXPIRES\tCERTIFICATE")
 	for _, k := range keys {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", humanize.Key(k.Name), humanize.Key(k.Role), formatPrefixes(k), formatTime(k.Expires, "never"), yesNo(k.Certificate))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", humanize.Key(k.Name), humanize.Key(k.Role), formatPrefixes(k),
+			formatTime(k.Expires, "never"), yesNo(k.Certificate))
 	}
 	return w.Flush()
 }

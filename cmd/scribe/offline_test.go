@@ -242,7 +242,7 @@ func TestInspectCorrupt(t *testing.T) {
 	flipBit(t, mem, "data/MANIFEST", 50)
 	flipBit(t, mem, listFiles(t, mem, "data/wal", ".log")[0], 500)
 	code, out, stderr := c.run("inspect", "data", "--entries")
-	if code != exitFailure || strings.Count(out, "DAMAGE") < 3 || !strings.Contains(stderr, "damages") {
+	if code != exitFailure || strings.Count(out, "DAMAGE") < 3 || !strings.Contains(stderr, "corruption findings") {
 		t.Errorf("exit %d, %s, %s", code, out, stderr)
 	}
 	if last := strings.TrimSuffix(path.Base(segments[len(segments)-1]), ".seg"); !strings.Contains(out, "segment        "+last) {

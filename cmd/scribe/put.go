@@ -50,7 +50,8 @@ numbers such as -5 do not need it.`,
 		Args: cobra.RangeArgs(1, 2),
 	}
 	cmd.Flags().StringVar(&pc.opts.ContentType, "content-type", "", "content type to store with the value")
-	cmd.Flags().StringVar(&pc.opts.IdempotencyKey, "idempotency-key", "", "idempotency key, for safely retrying a write whose outcome is unknown")
+	cmd.Flags().StringVar(&pc.opts.IdempotencyKey, "idempotency-key", "",
+		"idempotency key, for safely retrying a write whose outcome is unknown")
 	addConditionFlags(cmd, &pc.ifMatch, &pc.ifNoneMatch)
 	return run.withClient(cmd, pc.run)
 }
@@ -109,7 +110,8 @@ are not deleted. If the command is interrupted, you can run it again.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dc.opts.IdempotencyKey, "idempotency-key", "", "idempotency key, for safely retrying a write whose outcome is unknown")
+	cmd.Flags().StringVar(&dc.opts.IdempotencyKey, "idempotency-key", "",
+		"idempotency key, for safely retrying a write whose outcome is unknown")
 	cmd.Flags().StringVar(&dc.prefix, "prefix", "", "delete all keys with this prefix")
 	cmd.Flags().BoolVarP(&dc.yes, "yes", "y", false, "with --prefix, do not ask for confirmation")
 	cmd.Flags().StringVar(&dc.ifMatch, "if-match", "", "delete only if the newest version has this `SEQ`")

@@ -24,7 +24,8 @@ const (
 )
 
 // processTail prints a tail and, if choice is set, appends the chosen writes as it goes.
-func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *reconcile.Tail, choice reconcile.Choice) (err error) {
+func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *reconcile.Tail,
+	choice reconcile.Choice) (err error) {
 	table, seen, rows := tabwriter.NewWriter(r.out.stdout, 0, 0, 2, ' ', 0), map[reconcile.State]uint{}, 0
 	visit := func(row *reconcile.Row) error {
 		if row.State == reconcile.KeyChange {
@@ -109,7 +110,8 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprintf("Both histories have %s in common. Behind them node %d of the former cluster has", humanize.Count(int(t.Common), "entry", "entries"),
+	text := fmt.Sprintf("Both histories have %s in common. Behind them node %d of the former cluster has",
+		humanize.Count(int(t.Common), "entry", "entries"),
 		t.NodeID)
 	if len(counts) == 0 {
 		text += " no write."
@@ -142,6 +144,7 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 	case r.choice == "" && len(counts) > 0:
 		text += "\nNothing was changed. Choose with --append all, unchanged or none."
 	}
-	return r.out.printResult(map[string]any{"former_cluster": t.ClusterID, "node_id": t.NodeID, "from": t.Common, "tree_size": t.Size, "counts": counts,
+	return r.out.printResult(map[string]any{"former_cluster": t.ClusterID, "node_id": t.NodeID, "from": t.Common,
+		"tree_size": t.Size, "counts": counts,
 		"decision": decided}, "%s", text)
 }

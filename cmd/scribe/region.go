@@ -11,7 +11,10 @@ import (
 
 func newRegionCommand(run *runner, env *environment, conn *connector, prompt *prompter, out *printer) *cobra.Command {
 	cmd := newRegionStatusCommand(run, out)
-	cmd.AddCommand(newRegionFailoverCommand(run, prompt, out), newRegionFailbackCommand(run, env, conn, prompt, out), newRegionTailCommand(run, env, conn, out))
+	cmd.AddCommand(
+		newRegionFailoverCommand(run, prompt, out),
+		newRegionFailbackCommand(run, env, conn, prompt, out),
+		newRegionTailCommand(run, env, conn, out))
 	return cmd
 }
 

@@ -48,9 +48,11 @@ again.`,
   scribe region failover --to us --yes`,
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().StringVar(&rc.request.Region, "to", "", "region whose members become the voters (default the region of the queried node)")
+	cmd.Flags().StringVar(&rc.request.Region, "to", "",
+		"region whose members become the voters (default the region of the queried node)")
 	cmd.Flags().BoolVar(&rc.request.Force, "force", false, "continue even if a leader is reachable or too few members respond")
-	cmd.Flags().BoolVar(&rc.request.Abort, "abort", false, "release the members from a failover that was interrupted before it was decided")
+	cmd.Flags().BoolVar(&rc.request.Abort, "abort", false,
+		"release the members from a failover that was interrupted before it was decided")
 	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&rc.dryRun, "dry-run", false, "show the plan without changing anything")
 	return run.withClientOptions(cmd, client.Options{Rounds: 1}, rc.run)
@@ -69,7 +71,8 @@ func (rc *regionFailoverCmd) run(ctx context.Context, c *client.Client, _ []stri
 		}
 	}
 	// Force only past warnings that the operator was shown.
-	rc.request.Confirm, rc.request.Region, rc.request.Cluster, rc.request.Force = true, plan.Region, plan.Cluster, rc.request.Force && (rc.yes || len(plan.Warnings) > 0)
+	rc.request.Confirm, rc.request.Region, rc.request.Cluster = true, plan.Region, plan.Cluster
+	rc.request.Force = rc.request.Force && (rc.yes || len(plan.Warnings) > 0)
 	for _, m := range plan.Survivors {
 		rc.request.Survivors = append(rc.request.Survivors, m.NodeID)
 	}
@@ -134,9 +137,11 @@ func (rc *regionFailoverCmd) printPlan(p client.FailoverPlan) (err error) {
 	case p.State == "planned":
 		err = rc.printTable(p)
 	default:
-		_, err = fmt.Fprintf(rc.out.stdout, "The fail-over to region %s is %s: cluster %s goes on after %d entries, with the root %s.\n"+
-			"Fenced once they learn of it: %s.\nWhen they are back: scribe region failback, and scribe reconcile for what only they have.\n",
-			humanize.Line(p.Region), humanize.Line(p.State), humanize.Line(p.NewCluster), p.TreeSize, humanize.Line(p.Root), lostNames(p.Lost))
+		_, err = fmt.Fprintf(rc.out.stdout,
+			"The fail-over to region %s is %s: cluster %s goes on after %d entries, with the root %s.\n"+
+				"Fenced once they learn of it: %s.\nWhen they are back: scribe region failback, and scribe reconcile for what only they have.\n",
+			humanize.Line(p.Region), humanize.Line(p.State), humanize.Line(p.NewCluster), p.TreeSize,
+			humanize.Line(p.Root), lostNames(p.Lost))
 	}
 	return err
 }
@@ -154,7 +159,8 @@ func (rc *regionFailoverCmd) printTable(p client.FailoverPlan) error {
 			fmt.Fprintln(w, "-\t-\t-\t-\t-\t-")
 			continue
 		}
-		fmt.Fprintf(w, "%d\t%s\t%d\t%s\t%s\t%d\n", m.TreeSize, timeAgo(m.Newest), m.SignedSize, timeAgo(m.SignedAt), timeAgo(m.HeardAt), m.Behind)
+		fmt.Fprintf(w, "%d\t%s\t%d\t%s\t%s\t%d\n", m.TreeSize, timeAgo(m.Newest), m.SignedSize,
+			timeAgo(m.SignedAt), timeAgo(m.HeardAt), m.Behind)
 		if m.NodeID == p.Head {
 			head = *m.SurvivorProgress
 		}

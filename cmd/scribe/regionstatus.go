@@ -82,7 +82,8 @@ func (rc *regionStatusCmd) printTable(s *client.Status) error {
 		if r.Checkpoint != nil {
 			seen = humanize.Seconds(r.Checkpoint.AgeSeconds) + " ago"
 		}
-		fmt.Fprintf(w, "%s\t%d\t%d of %d\t%s\t%s\t%s\t%s\n", humanize.Key(r.Name), r.Voters, r.Heard, r.Members, lagCells(r.Lag), seen,
+		fmt.Fprintf(w, "%s\t%d\t%d of %d\t%s\t%s\t%s\t%s\n", humanize.Key(r.Name), r.Voters, r.Heard, r.Members,
+			lagCells(r.Lag), seen,
 			linkCells(r.Link), regionState(r))
 	}
 	err := w.Flush()

@@ -133,6 +133,7 @@ func (sc *signingRotateCmd) run(ctx context.Context, c *client.Client, _ []strin
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(sc.env.stderr, "entry %d records the new key; the previous key expires %s\n", made.Seq, formatTime(made.PreviousExpires, "now"))
+	fmt.Fprintf(sc.env.stderr, "entry %d records the new key; the previous key expires %s\n", made.Seq,
+		formatTime(made.PreviousExpires, "now"))
 	return sc.out.printResult(made, "%s", made.Key)
 }

@@ -67,7 +67,8 @@ func saveState(ctx context.Context, files vfs.FS, name string, c *client.Client,
 
 // replaceState writes note to the state file if the file still holds known, and returns the
 // checkpoint that it held.
-func replaceState(ctx context.Context, files vfs.FS, name, note string, known tlog.Checkpoint) (found tlog.Checkpoint, err error) {
+func replaceState(ctx context.Context, files vfs.FS, name, note string,
+	known tlog.Checkpoint) (found tlog.Checkpoint, err error) {
 	lock, err := lockState(ctx, files, name)
 	if err != nil {
 		return found, err

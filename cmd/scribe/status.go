@@ -129,7 +129,8 @@ func queryMembers(ctx context.Context, first *client.Status, urls []string, o cl
 			first = s
 		}
 	}
-	view := clusterView{first: first, leader: first, byNode: map[uint64]*client.Status{first.NodeID: first}, failures: map[string]string{}}
+	view := clusterView{first: first, leader: first, byNode: map[uint64]*client.Status{first.NodeID: first},
+		failures: map[string]string{}}
 	for i, err := range errs {
 		_, at, _ := strings.Cut(urls[i], "://")
 		var response *client.Error

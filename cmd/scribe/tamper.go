@@ -63,7 +63,8 @@ func (tc *tamperDemoCmd) run(cmd *cobra.Command, args []string) (err error) {
 	if !tc.keep {
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	}
-	d := &tamperDemo{env: tc.env, conn: tc.conn, out: tc.out, exit: tc.exit, dir: filepath.ToSlash(dir), text: &humanize.Printer{W: tc.out.stdout}}
+	d := &tamperDemo{env: tc.env, conn: tc.conn, out: tc.out, exit: tc.exit, dir: filepath.ToSlash(dir),
+		text: &humanize.Printer{W: tc.out.stdout}}
 	if len(args) > 0 {
 		d.key = []byte(args[0])
 	}
@@ -101,14 +102,17 @@ func (d *tamperDemo) run(ctx context.Context, bucket string) error {
 		return err
 	}
 	if !r.Clean() {
-		return errors.Join(d.out.printAuditReport(d.copied.name(), "", "", r), &statusError{exitCorrupt, "the unmodified ledger fails the audit; see scribe audit"})
+		return errors.Join(d.out.printAuditReport(d.copied.name(), "", "", r),
+			&statusError{exitCorrupt, "the unmodified ledger fails the audit; see scribe audit"})
 	}
-	d.printStep("audited", "the copy: all %d entries are the ones that %s has signed", r.Checkpoint.Size, humanize.Key(r.Checkpoint.Origin))
+	d.printStep("audited", "the copy: all %d entries are the ones that %s has signed", r.Checkpoint.Size,
+		humanize.Key(r.Checkpoint.Origin))
 	f, file, err := d.forgeValue()
 	if err != nil {
 		return err
 	}
-	d.printStep("changed", "one byte of %s, at offset %d, from %c to %c; then made all checksums right", file, f.Offset, f.From, f.To)
+	d.printStep("changed", "one byte of %s, at offset %d, from %c to %c; then made all checksums right", file,
+		f.Offset, f.From, f.To)
 	d.printStep("", "%s was   %s", humanize.Key(string(f.Key)), f.Was)
 	d.printStep("", "%s is    %s", humanize.Key(string(f.Key)), f.Now)
 	value, err := readCopied(file, f.Seq)

@@ -38,7 +38,10 @@ scribe seal first to include them.`,
 	run.withClientOptions(cmd, longRunningOptions(), func(ctx context.Context, c *client.Client, _ []string) error {
 		return runTiering(ctx, out, c, false)
 	})
-	cmd.AddCommand(newTierStatusCommand(run, out), newTierEvictCommand(run, out), newTierCopyCommand(env, out, exit))
+	cmd.AddCommand(
+		newTierStatusCommand(run, out),
+		newTierEvictCommand(run, out),
+		newTierCopyCommand(env, out, exit))
 	return cmd
 }
 
@@ -182,10 +185,12 @@ func (sc *scrubCmd) printFindings(r client.ScrubResult) error {
 		return json.NewEncoder(sc.out.stdout).Encode(r)
 	}
 	fmt.Fprintf(sc.out.stdout, "%s and %s read, %s: %s\n", humanize.Count(r.Segments, "file", "files"),
-		humanize.Count(r.Objects, "object", "objects"), humanize.Size(r.Bytes), humanize.Count(len(r.Findings), "finding", "findings"))
+		humanize.Count(r.Objects, "object", "objects"), humanize.Size(r.Bytes),
+		humanize.Count(len(r.Findings), "finding", "findings"))
 	if r.SkippedObjects > 0 {
 		fmt.Fprintf(sc.out.stdout, "%s NOT checked: only the leader reads objects, while it has the use of the store; "+
-			"run scribe scrub with its --endpoint (scribe status)\n", humanize.Count(r.SkippedObjects, "object was", "objects were"))
+			"run scribe scrub with its --endpoint (scribe status)\n",
+			humanize.Count(r.SkippedObjects, "object was", "objects were"))
 	}
 	if len(r.Findings) == 0 {
 		return nil
@@ -197,7 +202,8 @@ func (sc *scrubCmd) printFindings(r client.ScrubResult) error {
 		if f.Repaired {
 			repaired = "from " + humanize.OrDash(humanize.Line(f.From))
 		}
-		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\n", humanize.Line(f.Segment), humanize.Line(f.File), f.Offset, humanize.Line(f.Reason), repaired)
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\n", humanize.Line(f.Segment), humanize.Line(f.File), f.Offset,
+			humanize.Line(f.Reason), repaired)
 	}
 	return w.Flush()
 }

@@ -56,7 +56,8 @@ copied.`,
   scribe tier copy s3://my-ledger/prod dir:/mnt/archive --json`,
 		Args: cobra.ExactArgs(2),
 	}
-	cmd.Flags().BoolVar(&tc.segmentsOnly, "segments-only", false, "copy only the segments, for a cluster that will publish again at TO")
+	cmd.Flags().BoolVar(&tc.segmentsOnly, "segments-only", false,
+		"copy only the segments, for a cluster that will publish again at TO")
 	cmd.RunE = tc.run
 	return cmd
 }
@@ -106,7 +107,8 @@ func (tc *tierCopyCmd) copyArchive(ctx context.Context, from, to objstore.Store,
 	if err != nil {
 		return err
 	}
-	out := copyJSON{From: from.Name(), To: to.Name(), Objects: sum.Objects, Bytes: sum.Bytes, Present: sum.Present, Foreign: sum.Foreign,
+	out := copyJSON{From: from.Name(), To: to.Name(), Objects: sum.Objects, Bytes: sum.Bytes,
+		Present: sum.Present, Foreign: sum.Foreign,
 		Version: sum.Published.Version, TreeSize: sum.Published.TreeSize, Failed: []copyFailure{}}
 	corrupt := false
 	for _, f := range sum.Failed {
@@ -134,7 +136,8 @@ func (tc *tierCopyCmd) printSummary(out *copyJSON) error {
 	for _, f := range out.Failed {
 		p.Printf("failed    %s: %s\n", humanize.Key(f.Object), humanize.Line(f.Error))
 	}
-	p.Printf("copied    %s, %s, to %s\n", humanize.Count(out.Objects, "object", "objects"), humanize.Size(uint64(out.Bytes)), humanize.Key(out.To))
+	p.Printf("copied    %s, %s, to %s\n", humanize.Count(out.Objects, "object", "objects"),
+		humanize.Size(uint64(out.Bytes)), humanize.Key(out.To))
 	p.Printf("present   %s\n", humanize.Count(out.Present, "object", "objects"))
 	if out.Foreign > 0 {
 		p.Printf("left out  %s that are not the ledger's\n", humanize.Count(out.Foreign, "object", "objects"))

@@ -17,7 +17,8 @@ const maxKeyFileBytes = 64 << 10
 // loadTrust returns the verifier keys from --key and --policy, and the witness policy, if any. Each
 // --key is a verifier key or a file of them. If there are keys, verification failures get their own
 // exit status.
-func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile string) (keys []string, policy *witness.Policy, err error) {
+func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile string) (keys []string,
+	policy *witness.Policy, err error) {
 	for _, text := range given {
 		some, err := env.loadVerifiers("--key", text)
 		if err != nil {

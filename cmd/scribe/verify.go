@@ -217,7 +217,8 @@ func (vc *verifyCmd) verifyFile(args []string) error {
 		err = e.CheckPolicy(policy, keys...)
 	}
 	if err == nil && len(args) > 0 && string(e.Record.Key) != args[0] {
-		err = &client.ProofError{Step: "record", Err: fmt.Errorf("the proof is for key %s, not %s", humanize.Key(string(e.Record.Key)), humanize.Key(args[0]))}
+		err = &client.ProofError{Step: "record",
+			Err: fmt.Errorf("the proof is for key %s, not %s", humanize.Key(string(e.Record.Key)), humanize.Key(args[0]))}
 	}
 	if err == nil && vc.flags.opts.HasValue {
 		var value []byte

@@ -79,7 +79,8 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 	case l.Newest != nil:
 		vc.flags.opts.Seq = &l.Newest.Seq
 		if e, err = c.Verify(ctx, key, vc.flags.opts); err == nil && e.Leaf != l.Newest.LeafHash() {
-			err = &client.ProofError{Step: "segment", Err: fmt.Errorf("its record of entry %d does not match the ledger's", l.Newest.Seq)}
+			err = &client.ProofError{Step: "segment",
+				Err: fmt.Errorf("its record of entry %d does not match the ledger's", l.Newest.Seq)}
 		}
 	case vc.flags.opts.HasValue:
 		err = &client.ProofError{Step: "value", Err: errors.New("the key has no version")}
@@ -141,7 +142,8 @@ func (vc *verifyCmd) verifyRange(ctx context.Context, c *client.Client) error {
 			return err
 		}
 	}
-	return vc.printConclusion(fmt.Sprintf("the range has %d live and %d deleted keys, and no others,", sum.Live, sum.Deleted), sum.extentJSON, sum)
+	return vc.printConclusion(fmt.Sprintf("the range has %d live and %d deleted keys, and no others,", sum.Live,
+		sum.Deleted), sum.extentJSON, sum)
 }
 
 // printLiveKeys prints the puts among records and returns how many there are.

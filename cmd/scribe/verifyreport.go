@@ -63,7 +63,8 @@ func newRecordJSON(r *tlog.Record) *recordJSON {
 	if r.Op == 0 {
 		return nil
 	}
-	return &recordJSON{r.Op.String(), time.UnixMicro(r.Time).UTC().Format(humanize.TimeLayout), r.Principal, r.ContentType, r.ValueSize,
+	return &recordJSON{r.Op.String(), time.UnixMicro(r.Time).UTC().Format(humanize.TimeLayout), r.Principal,
+		r.ContentType, r.ValueSize,
 		r.ValueHash.String()}
 }
 
