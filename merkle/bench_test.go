@@ -10,7 +10,7 @@ import (
 
 const benchSize = 1 << 20
 
-// benchTree is a tree of benchSize leaves with its upper part, made once.
+// benchTree lazily builds a tree of benchSize leaves and its upper part.
 var benchTree = sync.OnceValues(func() ([]merkle.Hash, *merkle.Upper) {
 	leaves := testLeaves(benchSize)
 	return leaves, merkle.UpperOf(leaves)
@@ -37,7 +37,7 @@ func BenchmarkNodeHash(b *testing.B) {
 	}
 }
 
-// BenchmarkRootOf is the root over a segment's leaves, per leaf.
+// BenchmarkRootOf measures the per-leaf cost of computing a segment's root.
 func BenchmarkRootOf(b *testing.B) {
 	leaves := testLeaves(1 << 16)
 	for b.Loop() {
@@ -53,7 +53,8 @@ func BenchmarkNewUpper(b *testing.B) {
 	}
 }
 
-// BenchmarkInclusionProof proves one leaf of a million from leaf tiles in memory and the upper part.
+// BenchmarkInclusionProof proves one leaf of a million from leaf tiles in memory and the upper
+// part.
 func BenchmarkInclusionProof(b *testing.B) {
 	leaves, upper := benchTree()
 	b.ReportAllocs()

@@ -9,14 +9,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// keeper is a TileReader over the leaves of a tree that keeps the inner nodes it has computed.
-type keeper struct {
+// cachingReader is a TileReader that caches the inner nodes it computes.
+type cachingReader struct {
 	leaves []merkle.Hash
 	kept   map[uint64]*merkle.Inner
-	read   int // leaves
+	read   int // number of leaves read
 }
 
-func (k *keeper) Inner(tile uint64) (*merkle.Inner, []merkle.Hash, error) {
+func (k *cachingReader) Inner(tile uint64) (*merkle.Inner, []merkle.Hash, error) {
 	if in := k.kept[tile]; in != nil {
 		return in, nil, nil
 	}
@@ -26,19 +26,20 @@ func (k *keeper) Inner(tile uint64) (*merkle.Inner, []merkle.Hash, error) {
 	return k.kept[tile], leaves, err
 }
 
-func (k *keeper) Leaves(first uint64, n int) ([]merkle.Hash, error) {
+func (k *cachingReader) Leaves(first uint64, n int) ([]merkle.Hash, error) {
 	k.read += n
 	return k.leaves[first : first+uint64(n)], nil
 }
 
-// Proofs by an edge and inner nodes that are kept are those of the plain functions, and read 8 leaves.
+// Proofs built from an Edge and cached inner nodes equal those of the plain functions, and read at
+// most 8 leaves.
 func TestEdgeProves(t *testing.T) {
 	leaves := testLeaves(9000)
 	m := newMemTree(leaves)
 	rapid.Check(t, func(t *rapid.T) {
 		size := rapid.OneOf(rapid.Uint64Range(1, 9000), rapid.SampledFrom([]uint64{1, 255, 256, 257, 8192, 8448})).Draw(t, "size")
 		u := merkle.UpperOf(leaves[:size])
-		k := &keeper{leaves: leaves[:size], kept: make(map[uint64]*merkle.Inner)}
+		k := &cachingReader{leaves: leaves[:size], kept: make(map[uint64]*merkle.Inner)}
 		edge, err := merkle.NewEdge(size, u.NodesBy(k, size))
 		if err != nil || edge.Size() != size || edge.Root() != merkle.RootOf(leaves[:size]) {
 			t.Fatalf("edge of %d: size %d, root %s, %v", size, edge.Size(), edge.Root(), err)
@@ -69,7 +70,7 @@ func TestEdgeProves(t *testing.T) {
 	}
 }
 
-// A reader of tiles is asked for complete nodes only.
+// Requests for incomplete nodes fail without reading a tile.
 func TestNodesByRange(t *testing.T) {
 	leaves := testLeaves(300)
 	u := merkle.UpperOf(leaves)
@@ -77,7 +78,7 @@ func TestNodesByRange(t *testing.T) {
 		level uint
 		index uint64
 	}{{0, 300}, {2, 75}, {4, 18}, {5, 9}, {8, 1}} {
-		k := &keeper{leaves: leaves, kept: make(map[uint64]*merkle.Inner)}
+		k := &cachingReader{leaves: leaves, kept: make(map[uint64]*merkle.Inner)}
 		if _, err := u.NodesBy(k, 300)(c.level, c.index); !errors.Is(err, merkle.ErrRange) || k.read > 0 {
 			t.Errorf("node %d of level %d: %v, after %d leaves", c.index, c.level, err, k.read)
 		}

@@ -7,9 +7,11 @@ import (
 	"hash"
 )
 
-// Hasher computes the same hashes as sha256.Sum256, LeafHash and RootOf, for callers that compute millions. A third of the time of
-// sha256.Sum256 of a short message goes into copies and padding. A Hasher pads the message itself (FIPS 180-4 §5.1.1) and gives
-// crypto/sha256 whole blocks, after which the digest's state is the hash. The zero Hasher is ready, and is for one goroutine.
+// A Hasher computes the same hashes as sha256.Sum256, LeafHash and RootOf, but faster, for callers
+// that compute millions. For a short message, sha256.Sum256 spends a third of its time copying and
+// padding. A Hasher pads the message itself (FIPS 180-4 §5.1.1), passes whole blocks to
+// crypto/sha256, and reads the hash from the digest's state. The zero Hasher is ready to use. It is
+// not safe for concurrent use.
 type Hasher struct {
 	digest digest
 	state  []byte
@@ -23,44 +25,45 @@ type digest interface {
 }
 
 const (
-	// stateAt is where the eight words stand in a digest's encoded state, which package hash keeps compatible between versions of Go.
+	// stateAt is the offset of the eight hash words in a digest's encoded state. Package hash keeps
+	// that encoding compatible across Go versions.
 	stateAt = len("sha\x03")
-	// minPadding is the byte that ends a message, and its length in bits.
+	// minPadding is the size of the terminator byte and the message's bit length.
 	minPadding = 1 + 8
 	nodeBytes  = 1 + 2*HashSize
 )
 
-// Sum is sha256.Sum256.
+// Sum is equivalent to sha256.Sum256.
 func (h *Hasher) Sum(data []byte) Hash {
 	whole := len(data) &^ (sha256.BlockSize - 1)
-	return *h.blocks(data[:whole], pad(h.tail[:], copy(h.tail[:], data[whole:]), len(data)))
+	return *h.hashBlocks(data[:whole], padMessage(h.tail[:], copy(h.tail[:], data[whole:]), len(data)))
 }
 
-// Leaf is LeafHash.
+// Leaf is equivalent to [LeafHash].
 func (h *Hasher) Leaf(record []byte) Hash {
 	if 1+len(record)+minPadding > len(h.tail) {
 		return LeafHash(record)
 	}
 	h.tail[0] = leafPrefix
 	n := 1 + copy(h.tail[1:], record)
-	return *h.blocks(nil, pad(h.tail[:], n, n))
+	return *h.hashBlocks(nil, padMessage(h.tail[:], n, n))
 }
 
-// Root is RootOf.
+// Root is equivalent to [RootOf].
 func (h *Hasher) Root(leaves []Hash) Hash {
 	n := len(leaves)
 	if n < 2 {
 		return RootOf(leaves)
 	}
 	if n > TileWidth || n&(n-1) != 0 {
-		k := split(uint64(n))
+		k := splitPoint(uint64(n))
 		return NodeHash(h.Root(leaves[:k]), h.Root(leaves[k:]))
 	}
 	if h.nodes == nil {
 		h.nodes = new([TileWidth / 2][2 * sha256.BlockSize]byte)
 		for i := range h.nodes {
 			h.nodes[i][0] = nodePrefix
-			pad(h.nodes[i][:], nodeBytes, nodeBytes)
+			padMessage(h.nodes[i][:], nodeBytes, nodeBytes)
 		}
 	}
 	for i := range leaves {
@@ -68,31 +71,31 @@ func (h *Hasher) Root(leaves []Hash) Hash {
 	}
 	for n /= 2; n > 1; n /= 2 {
 		for i := range n {
-			h.setChild(i, *h.blocks(nil, h.nodes[i][:]))
+			h.setChild(i, *h.hashBlocks(nil, h.nodes[i][:]))
 		}
 	}
-	return *h.blocks(nil, h.nodes[0][:])
+	return *h.hashBlocks(nil, h.nodes[0][:])
 }
 
-// setChild puts hash i of a level into the message of its parent.
+// setChild stores hash i of a level in its parent's message.
 func (h *Hasher) setChild(i int, child Hash) { *(*Hash)(h.nodes[i/2][1+i%2*HashSize:]) = child }
 
-// blocks hashes a padded message in two parts. The result is valid until the next call.
-func (h *Hasher) blocks(head, tail []byte) *Hash {
+// hashBlocks hashes a padded message given in two parts. The result is valid until the next call.
+func (h *Hasher) hashBlocks(head, tail []byte) *Hash {
 	if h.digest == nil {
-		h.digest = sha256.New().(digest) // as its documentation promises
+		h.digest = sha256.New().(digest) // guaranteed by its documentation
 	}
 	h.digest.Reset()
 	if len(head) > 0 {
 		h.digest.Write(head)
 	}
 	h.digest.Write(tail)
-	h.state, _ = h.digest.AppendBinary(h.state[:0]) // SHA-256 has no error
+	h.state, _ = h.digest.AppendBinary(h.state[:0]) // never fails for SHA-256
 	return (*Hash)(h.state[stateAt:])
 }
 
-// pad pads a message of total bytes whose last n stand at the beginning of b.
-func pad(b []byte, n, total int) []byte {
+// padMessage pads a message of total bytes whose last n bytes are at the start of b.
+func padMessage(b []byte, n, total int) []byte {
 	b = b[:(n+minPadding+sha256.BlockSize-1)&^(sha256.BlockSize-1)]
 	clear(b[n:])
 	b[n] = 0x80

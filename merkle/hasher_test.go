@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestHasher compares it with the plain functions, at every length around the edges of blocks and tiles.
+// TestHasher compares Hasher with the plain functions at all lengths around block and tile
+// boundaries.
 func TestHasher(t *testing.T) {
 	var h Hasher
 	var data []byte
@@ -13,7 +14,7 @@ func TestHasher(t *testing.T) {
 	for n := range 600 {
 		sum := Hash(sha256.Sum256(data))
 		if h.Sum(data) != sum || h.Leaf(data) != LeafHash(data) || h.Root(leaves) != RootOf(leaves) {
-			t.Fatalf("it differs at %d bytes, or leaves", n)
+			t.Fatalf("Hasher differs at %d bytes or leaves", n)
 		}
 		data, leaves = append(data, sum[0]), append(leaves, sum)
 	}

@@ -3,17 +3,20 @@ package merkle
 import "fmt"
 
 const (
-	// groupLevel is the lowest level of Inner: below it a proof hashes leaves, 2^groupLevel of them at most.
+	// groupLevel is the lowest level stored in Inner. Below it, a proof hashes at most 2^groupLevel
+	// leaves.
 	groupLevel = 3
 	groupWidth = 1 << groupLevel
 	tileGroups = TileWidth / groupWidth
 )
 
-// Inner is the complete nodes inside a tile at its levels 3 to 7, about 2 KiB. Where they are kept, a proof reads 8 of the tile's
-// leaves and hashes 4 times; without them it reads all, and hashes 247 times.
-type Inner [2*tileGroups - 2]Hash // level by level, from the lowest on
+// Inner holds the complete nodes at levels 3 to 7 of a tile, about 2 KiB. With it, a proof reads 8
+// of the tile's leaves and computes 4 hashes. Without it, a proof reads all leaves and computes 247
+// hashes.
+type Inner [2*tileGroups - 2]Hash // level by level, lowest first
 
-// InnerOf computes the nodes from the leaves of a tile, which may be fewer than 256. What is not complete then is zero.
+// InnerOf computes the inner nodes of a tile from its leaves. If there are fewer than 256,
+// incomplete nodes are zero.
 func InnerOf(leaves []Hash) *Inner {
 	in := new(Inner)
 	for i := range len(leaves) / groupWidth {
@@ -27,23 +30,26 @@ func InnerOf(leaves []Hash) *Inner {
 	return in
 }
 
-// Root is the hash of the tile, which is complete.
+// Root returns the hash of the tile, which must be complete.
 func (in *Inner) Root() Hash { return NodeHash(in[len(in)-2], in[len(in)-1]) }
 
-// innerAt is where the nodes of a level begin.
+// innerAt returns the offset in Inner of a level's first node.
 func innerAt(level uint) int { return 2*tileGroups - 2*tileGroups>>(level-groupLevel) }
 
-// TileReader gives proofs the tiles of leaves of one tree.
+// A TileReader supplies the leaf tiles of one tree to proofs.
 type TileReader interface {
-	// Inner returns the inner nodes of a tile, and the tile's leaves if it had to read them; nil leaves otherwise.
+	// Inner returns the inner nodes of a tile. It also returns the tile's leaves if it had to read
+	// them, and nil otherwise.
 	Inner(tile uint64) (in *Inner, leaves []Hash, err error)
-	// Leaves returns the leaf hashes [first, first+n), all of one tile. The prover only reads the slice.
+	// Leaves returns the leaf hashes [first, first+n), which are all in one tile. The prover does
+	// not modify the slice.
 	Leaves(first uint64, n int) ([]Hash, error)
 }
 
-// NodesBy is Nodes for a reader that keeps inner nodes. size is that of the tree at hand.
+// NodesBy is like Nodes for a reader that caches inner nodes. size is the size of the tree being
+// proved.
 func (u *Upper) NodesBy(tiles TileReader, size uint64) NodeFunc {
-	p := lower{tiles: tiles, size: size}
+	p := lowerNodes{tiles: tiles, size: size}
 	return func(level uint, index uint64) (Hash, error) {
 		if level >= TileHeight {
 			return u.Node(level, index)
@@ -52,18 +58,18 @@ func (u *Upper) NodesBy(tiles TileReader, size uint64) NodeFunc {
 	}
 }
 
-// lower gives the nodes below TileHeight, for one proof. It keeps the last tile it read.
-type lower struct {
+// lowerNodes supplies the nodes below TileHeight for one proof. It keeps the last tile read.
+type lowerNodes struct {
 	tiles TileReader
 	size  uint64
 
-	inner *Inner // of tile; nil before the first
+	inner *Inner // inner nodes of tile; nil before the first read
 	tile  uint64
-	first uint64 // leaf that group begins with
+	first uint64 // index of the first leaf in group
 	group []Hash
 }
 
-func (p *lower) node(level uint, index uint64) (Hash, error) {
+func (p *lowerNodes) node(level uint, index uint64) (Hash, error) {
 	first := index << level
 	if (index+1)<<level > p.size {
 		return Hash{}, fmt.Errorf("%w: node %d of level %d over %d leaves", ErrRange, index, level, p.size)

@@ -5,15 +5,16 @@ import (
 	"math/bits"
 )
 
-// Domain separation of RFC 6962 §2.1: a leaf can never be taken for an interior node, nor the reverse.
+// Domain separation prefixes (RFC 6962 §2.1), which prevent confusing a leaf with an interior node.
 const (
 	leafPrefix = 0x00
 	nodePrefix = 0x01
 )
 
-// LeafHash is the hash of one leaf: SHA-256(0x00 || record), RFC 6962 §2.1.
+// LeafHash returns the hash of a leaf, SHA-256(0x00 || record), as defined in RFC 6962 §2.1.
 func LeafHash(record []byte) Hash {
-	// Most records fit; one contiguous Sum256 on the stack is quicker than a hash.Hash and allocates nothing.
+	// Most records fit. One Sum256 of a stack buffer is faster than a hash.Hash and does not
+	// allocate.
 	var buf [512]byte
 	if len(record) < len(buf) {
 		buf[0] = leafPrefix
@@ -28,7 +29,8 @@ func LeafHash(record []byte) Hash {
 	return sum
 }
 
-// NodeHash is the hash of an interior node: SHA-256(0x01 || left || right), RFC 6962 §2.1.
+// NodeHash returns the hash of an interior node, SHA-256(0x01 || left || right), as defined in RFC
+// 6962 §2.1.
 func NodeHash(left, right Hash) Hash {
 	var buf [1 + 2*HashSize]byte
 	buf[0] = nodePrefix
@@ -37,10 +39,11 @@ func NodeHash(left, right Hash) Hash {
 	return sha256.Sum256(buf[:])
 }
 
-// EmptyRoot is the root of the tree without leaves: SHA-256 of the empty string, RFC 6962 §2.1.
+// EmptyRoot returns the root of the empty tree, which is the SHA-256 of the empty string (RFC 6962
+// §2.1).
 func EmptyRoot() Hash { return sha256.Sum256(nil) }
 
-// RootOf is the root of the tree over leaves: MTH of RFC 6962 §2.1.
+// RootOf returns the root of the tree with the given leaves (MTH in RFC 6962 §2.1).
 func RootOf(leaves []Hash) Hash {
 	if len(leaves) == 0 {
 		return EmptyRoot()
@@ -51,11 +54,11 @@ func RootOf(leaves []Hash) Hash {
 	if len(leaves) == TileWidth {
 		return rootOfTile((*[TileWidth]Hash)(leaves))
 	}
-	k := split(uint64(len(leaves)))
+	k := splitPoint(uint64(len(leaves)))
 	return NodeHash(RootOf(leaves[:k]), RootOf(leaves[k:]))
 }
 
-// rootOfTile is RootOf without recursion: most leaves are hashed by the tile.
+// rootOfTile is a non-recursive RootOf for the common case of a full tile.
 func rootOfTile(leaves *[TileWidth]Hash) Hash {
 	var nodes [TileWidth / 2]Hash
 	var buf [1 + 2*HashSize]byte
@@ -75,5 +78,6 @@ func rootOfTile(leaves *[TileWidth]Hash) Hash {
 	return nodes[0]
 }
 
-// split is the largest power of two below n, for n > 1: where RFC 6962 §2.1 divides n leaves.
-func split(n uint64) uint64 { return 1 << (bits.Len64(n-1) - 1) }
+// splitPoint returns the largest power of two less than n, where RFC 6962 §2.1 divides n leaves. n
+// must be greater than 1.
+func splitPoint(n uint64) uint64 { return 1 << (bits.Len64(n-1) - 1) }

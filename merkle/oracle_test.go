@@ -12,11 +12,11 @@ import (
 	sumdb "golang.org/x/mod/sumdb/tlog"
 )
 
-// oracleSize is the size up to which every index and every pair of sizes is held against the two other
+// oracleSize is the size up to which every index and pair of sizes is compared with two other
 // implementations.
 const oracleSize = 1024
 
-// testLeaves are n leaves, each different from the others.
+// testLeaves returns n distinct leaves.
 func testLeaves(n int) []merkle.Hash {
 	leaves := make([]merkle.Hash, n)
 	for i := range leaves {
@@ -25,7 +25,7 @@ func testLeaves(n int) []merkle.Hash {
 	return leaves
 }
 
-// memTree is all complete nodes over some leaves: nodes[level][index].
+// memTree holds all complete nodes of a tree as nodes[level][index].
 type memTree struct{ nodes [][]merkle.Hash }
 
 func newMemTree(leaves []merkle.Hash) *memTree {
@@ -41,7 +41,7 @@ func newMemTree(leaves []merkle.Hash) *memTree {
 	return m
 }
 
-// at gives the nodes of the tree of the first size leaves and fails for every other.
+// at returns a NodeFunc for the tree of the first size leaves that fails for any other node.
 func (m *memTree) at(size uint64) merkle.NodeFunc {
 	return func(level uint, index uint64) (merkle.Hash, error) {
 		if level > 63 || (index+1)<<level > size {
@@ -51,7 +51,7 @@ func (m *memTree) at(size uint64) merkle.NodeFunc {
 	}
 }
 
-// sumdbHashes is the leaves in the form that golang.org/x/mod/sumdb/tlog reads.
+// sumdbHashes returns the leaves as a hash reader for golang.org/x/mod/sumdb/tlog.
 func sumdbHashes(t testing.TB, leaves []merkle.Hash) sumdb.HashReaderFunc {
 	var stored []sumdb.Hash
 	read := sumdb.HashReaderFunc(func(indexes []int64) ([]sumdb.Hash, error) {
@@ -71,7 +71,7 @@ func sumdbHashes(t testing.TB, leaves []merkle.Hash) sumdb.HashReaderFunc {
 	return read
 }
 
-// rehash puts the proof of transparency-dev/merkle together from our nodes.
+// rehash builds a transparency-dev/merkle proof from the nodes of m.
 func rehash(m *memTree, nodes tdmerkle.Nodes) ([]merkle.Hash, error) {
 	raw := make([][]byte, len(nodes.IDs))
 	for i, id := range nodes.IDs {
@@ -104,7 +104,7 @@ func TestHashesAgree(t *testing.T) {
 	if got := merkle.EmptyRoot(); !bytes.Equal(got[:], rfc6962.DefaultHasher.EmptyRoot()) {
 		t.Errorf("empty root %s", got)
 	}
-	record := make([]byte, 1200) // on both sides of LeafHash's buffer
+	record := make([]byte, 1200) // covers lengths below and above LeafHash's buffer size
 	for i := range record {
 		record[i] = byte(i * 7)
 	}
@@ -138,7 +138,7 @@ func TestRootsAgree(t *testing.T) {
 	}
 }
 
-// forEachSize runs f for every size, in subtests that run in parallel.
+// forEachSize runs f for every size, in parallel subtests.
 func forEachSize(t *testing.T, f func(size uint64) error) {
 	const parts = 8
 	for part := range uint64(parts) {

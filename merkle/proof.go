@@ -9,12 +9,13 @@ import (
 // ErrRange is returned by provers for an index or size outside the tree.
 var ErrRange = errors.New("merkle: outside the tree")
 
-// NodeFunc returns the hash of the complete subtree over leaves [index<<level, (index+1)<<level). It is asked only for
-// subtrees that lie wholly below the size at hand, at most about 3·log2(size) of them a proof, from the root downwards,
-// so that those inside one tile of 256 leaves come one after another.
+// A NodeFunc returns the hash of the complete subtree over leaves [index<<level, (index+1)<<level).
+// A proof requests only subtrees that lie entirely within its tree size, at most about 3·log2(size)
+// of them. It requests them from the root downward, so those within one 256-leaf tile are
+// consecutive.
 type NodeFunc func(level uint, index uint64) (Hash, error)
 
-// RootAt is the root of the tree of the first size leaves. The only errors are those of node.
+// RootAt returns the root of the tree of the first size leaves. It fails only if node does.
 func RootAt(size uint64, node NodeFunc) (Hash, error) {
 	if size == 0 {
 		return EmptyRoot(), nil
@@ -22,13 +23,14 @@ func RootAt(size uint64, node NodeFunc) (Hash, error) {
 	return rangeRoot(0, size, node)
 }
 
-// rangeRoot is MTH(D[lo:lo+n]) of RFC 6962 §2.1, for n > 0 and lo a multiple of the smallest power of two >= n. The
-// range falls into one complete subtree for each bit of n, largest first; they are joined from the right.
+// rangeRoot returns MTH(D[lo:lo+n]) of RFC 6962 §2.1. n must be positive, and lo a multiple of the
+// smallest power of two >= n. The range consists of one complete subtree per set bit of n, largest
+// first, and they are combined from the right.
 func rangeRoot(lo, n uint64, node NodeFunc) (Hash, error) {
 	var root Hash
 	for rest := n; rest != 0; rest &= rest - 1 {
 		level := uint(bits.TrailingZeros64(rest))
-		// rest has no bit below level, so lo+rest is where this subtree ends, a multiple of its width.
+		// rest has no bits below level, so this subtree ends at lo+rest, a multiple of its width.
 		h, err := node(level, (lo+rest)>>level-1)
 		if err != nil {
 			return Hash{}, err
@@ -42,8 +44,9 @@ func rangeRoot(lo, n uint64, node NodeFunc) (Hash, error) {
 	return root, nil
 }
 
-// InclusionProof proves that a leaf stands at index in the tree of the first size leaves: PATH(index, D[size]) of
-// RFC 6962 §2.1.1, from the leaf to the root. It returns ErrRange unless index < size, and the errors of node.
+// InclusionProof returns the proof for the leaf at index in the tree of the first size leaves,
+// ordered from leaf to root. This is PATH(index, D[size]) of RFC 6962 §2.1.1. It returns ErrRange
+// unless index < size, and passes on errors from node.
 func InclusionProof(index, size uint64, node NodeFunc) ([]Hash, error) {
 	if index >= size {
 		return nil, fmt.Errorf("%w: index %d of %d leaves", ErrRange, index, size)
@@ -51,16 +54,17 @@ func InclusionProof(index, size uint64, node NodeFunc) ([]Hash, error) {
 	return inclusionProof(index, size, node, func(from uint64) (Hash, error) { return rangeRoot(from, size-from, node) })
 }
 
-// inclusionProof is InclusionProof for index < size. edge gives the root of the leaves from one on to the end, which a proof needs
-// at most once.
+// inclusionProof implements InclusionProof for index < size. edge returns the root of the leaves
+// from a given index to the end, and is called at most once.
 func inclusionProof(index, size uint64, node NodeFunc, edge func(from uint64) (Hash, error)) ([]Hash, error) {
 	inner, border := inclusionShape(index, size)
 	proof := make([]Hash, inner+border)
-	// The recursion of the RFC, unrolled: [lo, lo+n) is the subtree that holds the leaf, and each turn halves it. The
-	// sibling that was left behind at the top of the tree comes last in the proof, so it is filled from its end.
+	// This is the RFC's recursion, unrolled. [lo, lo+n) is the subtree that contains the leaf, and
+	// each iteration splits it. The topmost sibling comes last in the proof, so the proof is filled
+	// from the end.
 	lo, n := uint64(0), size
 	for at := len(proof) - 1; n > 1; at-- {
-		k := split(n)
+		k := splitPoint(n)
 		level := uint(bits.TrailingZeros64(k))
 		var err error
 		switch {
@@ -81,9 +85,10 @@ func inclusionProof(index, size uint64, node NodeFunc, edge func(from uint64) (H
 	return proof, nil
 }
 
-// ConsistencyProof proves that the tree of the first from leaves is a prefix of the tree of the first to leaves:
-// PROOF(from, D[to]) of RFC 6962 §2.1.2. It is empty when from is 0 (which the RFC leaves undefined: everything extends
-// the empty tree) and when from equals to. It returns ErrRange unless from <= to, and the errors of node.
+// ConsistencyProof returns the proof that the tree of the first from leaves is a prefix of the tree
+// of the first to leaves. This is PROOF(from, D[to]) of RFC 6962 §2.1.2. The proof is empty if from
+// equals to, or if from is 0, which the RFC leaves undefined: every tree extends the empty tree. It
+// returns ErrRange unless from <= to, and passes on errors from node.
 func ConsistencyProof(from, to uint64, node NodeFunc) ([]Hash, error) {
 	if from > to {
 		return nil, fmt.Errorf("%w: from %d to %d leaves", ErrRange, from, to)
@@ -93,13 +98,14 @@ func ConsistencyProof(from, to uint64, node NodeFunc) ([]Hash, error) {
 	}
 	start, inner, border := consistencyShape(from, to)
 	proof := make([]Hash, start+inner+border)
-	// SUBPROOF(m, D[lo:lo+n], known), unrolled like InclusionProof. The verifier knows the hash of the old subtree
-	// only while the way down has never turned right: then that subtree is the whole old tree.
+	// This is SUBPROOF(m, D[lo:lo+n], known), unrolled as in inclusionProof. The verifier knows the
+	// old subtree's hash only if the descent never turns right, in which case that subtree is the
+	// whole old tree.
 	lo, n, known := uint64(0), to, true
 	at := len(proof) - 1
 	for ; from != lo+n; at-- {
 		var err error
-		if k := split(n); from <= lo+k {
+		if k := splitPoint(n); from <= lo+k {
 			proof[at], err = rangeRoot(lo+k, n-k, node)
 			n = k
 		} else {
@@ -120,17 +126,18 @@ func ConsistencyProof(from, to uint64, node NodeFunc) ([]Hash, error) {
 	return proof, nil
 }
 
-// inclusionShape is the make-up of the proof of index in size leaves, for index < size. The lower inner hashes are
-// siblings on either side, as the bits of index say, up to where the leaf's path meets the right edge of the tree; the
-// border hashes above all stand on the left.
+// inclusionShape returns the structure of the proof for index in a tree of size leaves, where index
+// < size. The first inner hashes are left or right siblings according to the bits of index, up to
+// where the path joins the tree's right edge. The border hashes above them are all left siblings.
 func inclusionShape(index, size uint64) (inner, border int) {
 	inner = bits.Len64(index ^ (size - 1))
 	return inner, bits.OnesCount64(index >> inner)
 }
 
-// consistencyShape is the make-up of the proof between from and to leaves, for 0 < from < to. The path is that of the
-// old tree's last leaf, from the top of the largest complete subtree that ends with this leaf. That subtree's hash
-// opens the proof (start = 1), unless it is the whole old tree, whose root the verifier has (start = 0).
+// consistencyShape returns the structure of the proof between sizes from and to, where 0 < from <
+// to. It is the path of the old tree's last leaf, starting at the largest complete subtree that
+// ends with that leaf. The proof begins with that subtree's hash (start = 1), unless the subtree is
+// the whole old tree, whose root the verifier already has (start = 0).
 func consistencyShape(from, to uint64) (start, inner, border int) {
 	inner, border = inclusionShape(from-1, to)
 	inner -= bits.TrailingZeros64(from)

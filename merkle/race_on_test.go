@@ -2,5 +2,6 @@
 
 package merkle_test
 
-// sizeStride thins out the sizes under the race detector, which these single-threaded checks have no use for.
+// sizeStride skips sizes under the race detector, which adds nothing to these single-threaded
+// checks.
 const sizeStride = 7

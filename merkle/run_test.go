@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// run is what VerifyRun takes.
+// run holds the arguments of VerifyRun.
 type run struct {
 	leaves      []merkle.Hash
 	first, size uint64
@@ -48,8 +48,8 @@ func TestRunVerifies(t *testing.T) {
 	}
 }
 
-// Whatever is changed about a run, it is refused: a leaf in the middle above all, which neither proof has.
-func TestRunRefusesChanges(t *testing.T) {
+// Any change to a run is rejected, in particular to a middle leaf, which neither proof contains.
+func TestRunRejectsChanges(t *testing.T) {
 	leaves := testLeaves(300)
 	m := newMemTree(leaves)
 	rapid.Check(t, func(t *rapid.T) {
@@ -57,7 +57,7 @@ func TestRunRefusesChanges(t *testing.T) {
 		first := rapid.Uint64Range(0, size-1).Draw(t, "first")
 		n := rapid.Uint64Range(1, min(size-first, 40)).Draw(t, "leaves")
 		r := newRun(t, m, leaves, first, n, size)
-		refused := func(what string) {
+		wantRejected := func(what string) {
 			if err := r.verify(); !errors.Is(err, merkle.ErrVerify) {
 				t.Fatalf("%s: %v", what, err)
 			}
@@ -69,7 +69,7 @@ func TestRunRefusesChanges(t *testing.T) {
 		for what, hashes := range map[string][]merkle.Hash{"leaf": r.leaves, "first proof": r.from, "last proof": r.to} {
 			for i := range hashes {
 				hashes[i][bit/8] ^= 1 << (bit % 8)
-				refused(what)
+				wantRejected(what)
 				hashes[i][bit/8] ^= 1 << (bit % 8)
 			}
 		}
@@ -77,19 +77,19 @@ func TestRunRefusesChanges(t *testing.T) {
 		if n > 1 {
 			i := rapid.IntRange(0, int(n)-2).Draw(t, "swapped")
 			r.leaves[i], r.leaves[i+1] = r.leaves[i+1], r.leaves[i]
-			refused("two leaves swapped")
+			wantRejected("two leaves swapped")
 			r.leaves[i], r.leaves[i+1] = r.leaves[i+1], r.leaves[i]
 			r.leaves = slices.Delete(slices.Clone(whole.leaves), i, i+1)
-			refused("a leaf left out")
+			wantRejected("a leaf left out")
 		}
 		r = whole
 		r.first++
-		refused("moved on")
+		wantRejected("moved on")
 		r = whole
 		r.leaves = append(slices.Clone(r.leaves), r.leaves[0])
-		refused("a leaf too many")
+		wantRejected("a leaf too many")
 		r = whole
 		r.leaves = nil
-		refused("no leaves")
+		wantRejected("no leaves")
 	})
 }

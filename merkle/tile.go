@@ -13,22 +13,24 @@ const (
 	TileHeight = 8
 	// TileWidth is the number of hashes in a full tile, and of entries in a full entry bundle.
 	TileWidth = 1 << TileHeight
-	// EntryBundle stands in Tile.Level for the bundles of entries that go with the tiles of level 0.
+	// EntryBundle is the Tile.Level of the entry bundles that accompany the level 0 tiles.
 	EntryBundle = -1
 )
 
-// maxTileLevel is the highest level that tlog-tiles allows in a path. Trees of fewer than 2^64 leaves end at level 7.
+// maxTileLevel is the highest level that tlog-tiles allows in a path. Trees of fewer than 2^64
+// leaves end at level 7.
 const maxTileLevel = 63
 
-// Tile names a tile: the hashes [Index*256, Index*256+Width) of tree level Level*8. Width is 1 to 255 for a partial
-// tile, 256 for a full one.
+// A Tile identifies the hashes [Index*256, Index*256+Width) of tree level Level*8. Width is 256 for
+// a full tile and 1 to 255 for a partial one.
 type Tile struct {
 	Level int // 0 to 63, or EntryBundle
 	Index uint64
 	Width int
 }
 
-// TileWidthAt is the width that a tile has in the tree of size leaves: 256, fewer at the right edge, 0 beyond it.
+// TileWidthAt returns the width of a tile in a tree of size leaves: 256, less at the right edge,
+// and 0 beyond it.
 func TileWidthAt(level int, index, size uint64) int {
 	n := size >> (TileHeight * uint(max(level, 0)))
 	full := n / TileWidth
@@ -41,8 +43,8 @@ func TileWidthAt(level int, index, size uint64) int {
 	return 0
 }
 
-// Path is the tile's place below a log's prefix: tile/<L>/<N>[.p/<W>], with N in groups of three digits, all but the
-// last led by an x.
+// Path returns the tile's path relative to a log's prefix: tile/<L>/<N>[.p/<W>]. N is written in
+// groups of three digits, all but the last prefixed with x.
 func (t Tile) Path() string {
 	level := "entries"
 	if t.Level != EntryBundle {
@@ -59,12 +61,12 @@ func (t Tile) Path() string {
 	return path
 }
 
-// maxTilePath is the length of the longest path: seven groups make 2^64 tiles.
+// maxTilePath is the length of the longest path. Seven groups cover 2^64 tiles.
 const maxTilePath = len("tile/entries/x018/x446/x744/x073/x709/x551/615.p/255")
 
-// ParseTilePath reads what Path writes, and nothing else.
+// ParseTilePath parses a path in exactly the form that [Tile.Path] produces.
 func ParseTilePath(path string) (Tile, error) {
-	bad := fmt.Errorf("merkle: %.60q is no tile path", path)
+	bad := fmt.Errorf("merkle: invalid tile path %.60q", path)
 	rest, ok := strings.CutPrefix(path, "tile/")
 	if !ok || len(path) > maxTilePath {
 		return Tile{}, bad
@@ -98,7 +100,7 @@ func ParseTilePath(path string) (Tile, error) {
 		}
 		t.Index = sum
 	}
-	if t.Path() != path { // one spelling each: no missing x, no padding, no signs
+	if t.Path() != path { // accept only the canonical form: no missing x, padding or signs
 		return Tile{}, bad
 	}
 	return t, nil

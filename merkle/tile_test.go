@@ -35,7 +35,7 @@ func TestTilePaths(t *testing.T) {
 		"tile/0/x001/x002/x003/x004/x005/x006/x007/x008/009",
 	} {
 		if tile, err := merkle.ParseTilePath(path); err == nil {
-			t.Errorf("%s is taken for %+v", path, tile)
+			t.Errorf("%s was parsed as %+v", path, tile)
 		}
 	}
 }
@@ -58,7 +58,7 @@ func TestTilePathsAgree(t *testing.T) {
 	})
 }
 
-// The tiles with a width are exactly those that x/mod says a log of that size publishes.
+// The tiles with a nonzero width are exactly those that x/mod publishes for a log of that size.
 func TestTileWidthsAgree(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		size := rapid.Int64Range(1, 200_000).Draw(t, "size")

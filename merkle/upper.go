@@ -2,23 +2,25 @@ package merkle
 
 import "fmt"
 
-// upperStride is how many levels lie between two stored ones. With all of them stored, Upper would be 2 times its lowest level;
-// so it is 1.33 times that, and a node between takes one hashing.
+// upperStride is the distance between stored levels. Storing every level would take 2 times the
+// size of the lowest; this takes 1.33 times, and a node on a skipped level costs one hash.
 const upperStride = 2
 
 // upperLevels is enough for 2^64 leaves: levels 8, 10, … 62.
 const upperLevels = (64 - TileHeight) / upperStride
 
-// Upper holds the upper part of a tree: its complete nodes at levels >= TileHeight, about 0.17 bytes a leaf. With a
-// reader of leaf tiles beside it, it gives all nodes of the tree (Nodes), each with at most 255 hashings of leaves.
+// Upper holds the upper part of a tree: its complete nodes at levels >= TileHeight, about 0.17
+// bytes per leaf. Together with a source of leaf tiles it supplies every node of the tree (see
+// Nodes), each at a cost of at most 255 hashes.
 //
-// Its durable form is the level-8 nodes in order; the rest is recomputed, in about 8 ms for 2^24 leaves.
+// Only the level-8 nodes need to be persisted. Recomputing the rest takes about 8 ms for 2^24
+// leaves.
 //
-// The zero Upper is empty. A copy made by assignment is a snapshot that stays valid and unchanged while the original
-// grows; of an Upper and its copies only one may be appended to. Reading is safe for concurrent use, and beside an
-// Append to another copy.
+// The zero Upper is empty. A copy made by assignment is a snapshot that is unaffected by appends to
+// the original. Only one of the copies may be appended to. Reads are safe for concurrent use,
+// including during an Append to another copy.
 type Upper struct {
-	levels [upperLevels][]Hash // levels[i] has the nodes of level TileHeight + i*upperStride, in order
+	levels [upperLevels][]Hash // levels[i] holds the nodes of level TileHeight + i*upperStride, in order
 }
 
 // NewUpper builds the upper part from the hashes of all complete leaf tiles, in order.
@@ -42,7 +44,7 @@ func UpperOf(leaves []Hash) *Upper {
 	return u
 }
 
-// Append adds the hash of the next complete leaf tile: RootOf its 256 leaves.
+// Append adds the hash of the next complete leaf tile, which is RootOf its 256 leaves.
 func (u *Upper) Append(tile Hash) {
 	for i := range u.levels {
 		u.levels[i] = append(u.levels[i], tile)
@@ -54,13 +56,15 @@ func (u *Upper) Append(tile Hash) {
 	}
 }
 
-// Tiles is the number of complete leaf tiles.
+// Tiles returns the number of complete leaf tiles.
 func (u *Upper) Tiles() uint64 { return uint64(len(u.levels[0])) }
 
-// Level8 is the hashes of all complete leaf tiles, in order. The slice is the Upper's own and must not be changed.
+// Level8 returns the hashes of all complete leaf tiles, in order. The caller must not modify the
+// slice.
 func (u *Upper) Level8() []Hash { return u.levels[0][:len(u.levels[0]):len(u.levels[0])] }
 
-// Node is the complete node at level >= TileHeight and index; ErrRange when the tree has no such node yet.
+// Node returns the complete node at the given level, which must be at least TileHeight, and index.
+// It returns ErrRange if the tree has no such node yet.
 func (u *Upper) Node(level uint, index uint64) (Hash, error) {
 	if level >= TileHeight && level < 64 {
 		i, up := (level-TileHeight)/upperStride, (level-TileHeight)%upperStride
@@ -72,12 +76,13 @@ func (u *Upper) Node(level uint, index uint64) (Hash, error) {
 	return Hash{}, fmt.Errorf("%w: node %d of level %d over %d tiles", ErrRange, index, level, u.Tiles())
 }
 
-// TileFunc returns the leaf hashes of a tile: 256 of them, or as many as there are in the tree's last one. The prover
-// only reads the slice, and not after its proof is made.
+// A TileFunc returns the leaf hashes of a tile: 256, or fewer for the tree's last tile. The prover
+// does not modify the slice or retain it after the proof.
 type TileFunc func(tile uint64) ([]Hash, error)
 
-// Nodes returns a NodeFunc over all levels of the tree, for one proof or root. It keeps the last tile it read, as a
-// proof needs all of a tile's levels in a row; so it is not safe for concurrent use, and a new one costs nothing.
+// Nodes returns a NodeFunc for all levels of the tree, to be used for one proof or root. It caches
+// the last tile read, because a proof needs a tile's levels consecutively. It is cheap to create
+// and is not safe for concurrent use.
 func (u *Upper) Nodes(leaves TileFunc) NodeFunc {
 	var (
 		tile []Hash

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// tilesOf is a reader of the tiles over leaves that counts the tiles it gave.
+// tilesOf returns a TileFunc for leaves that counts its calls.
 func tilesOf(leaves []merkle.Hash, reads *int) merkle.TileFunc {
 	return func(tile uint64) ([]merkle.Hash, error) {
 		*reads++
@@ -17,7 +17,8 @@ func tilesOf(leaves []merkle.Hash, reads *int) merkle.TileFunc {
 	}
 }
 
-// Level-8 nodes of many tiles: all nodes above them, stored or folded, are what plain pairing gives, and no others are.
+// All nodes above level 8, stored or computed, match plain pairwise hashing, and incomplete nodes
+// are out of range.
 func TestUpperNodes(t *testing.T) {
 	level8 := testLeaves(5000) // any hashes will do
 	m := newMemTree(level8)
@@ -42,13 +43,13 @@ func TestUpperNodes(t *testing.T) {
 	}
 }
 
-// Roots and proofs through an Upper and leaf tiles are those of the plain tree, for at most two tiles read.
+// Roots and proofs computed through an Upper match the plain tree and read at most two tiles.
 func TestUpperProves(t *testing.T) {
 	leaves := testLeaves(9000)
 	m := newMemTree(leaves)
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.Uint64Range(1, uint64(len(leaves))).Draw(t, "n")
-		size := rapid.Uint64Range(1, n).Draw(t, "size") // a smaller tree can be proved in as well
+		size := rapid.Uint64Range(1, n).Draw(t, "size") // proofs also work for a smaller tree
 		index := rapid.Uint64Range(0, size-1).Draw(t, "index")
 		u := merkle.UpperOf(leaves[:n])
 		reads := 0
@@ -82,7 +83,7 @@ func TestUpperProves(t *testing.T) {
 	})
 }
 
-// A copy of an Upper stays what it was while the original grows.
+// A copy of an Upper is unaffected by appends to the original.
 func TestUpperSnapshot(t *testing.T) {
 	level8 := testLeaves(600)
 	var u merkle.Upper
@@ -104,7 +105,7 @@ func TestUpperSnapshot(t *testing.T) {
 	}
 }
 
-func TestNodesOfDamagedTiles(t *testing.T) {
+func TestNodesOfCorruptTiles(t *testing.T) {
 	leaves := testLeaves(600)
 	u := merkle.UpperOf(leaves)
 	failed := errors.New("disk gone")

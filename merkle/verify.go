@@ -6,18 +6,18 @@ import (
 	"math/bits"
 )
 
-// ErrVerify is returned, wrapped with what was wrong, for every proof that does not verify.
+// ErrVerify is wrapped by the error for every proof that does not verify.
 var ErrVerify = errors.New("merkle: proof does not verify")
 
-// VerifyInclusion checks that leaf stands at index in the tree of size leaves with this root (RFC 9162 §2.1.3.2). All
-// of size and root must come from one trusted checkpoint. Every error is ErrVerify.
+// VerifyInclusion checks that leaf is at index in the tree with the given size and root (RFC 9162
+// §2.1.3.2). size and root must come from one trusted checkpoint. All errors wrap ErrVerify.
 func VerifyInclusion(leaf Hash, index, size uint64, proof []Hash, root Hash) error {
 	if index >= size {
 		return fmt.Errorf("%w: index %d of %d leaves", ErrVerify, index, size)
 	}
 	inner, border := inclusionShape(index, size)
 	if want := inner + border; len(proof) != want {
-		return fmt.Errorf("%w: %d hashes, index %d of %d leaves needs %d", ErrVerify, len(proof), index, size, want)
+		return fmt.Errorf("%w: got %d hashes, but index %d of %d leaves needs %d", ErrVerify, len(proof), index, size, want)
 	}
 	h := leaf
 	for i, p := range proof {
@@ -33,9 +33,9 @@ func VerifyInclusion(leaf Hash, index, size uint64, proof []Hash, root Hash) err
 	return nil
 }
 
-// VerifyConsistency checks that the tree of from leaves with fromRoot is a prefix of the tree of to leaves with toRoot
-// (RFC 9162 §2.1.4.2). From the empty tree the proof is empty, fromRoot must be EmptyRoot, and nothing is learnt of
-// toRoot. Every error is ErrVerify.
+// VerifyConsistency checks that the tree of from leaves with root fromRoot is a prefix of the tree
+// of to leaves with root toRoot (RFC 9162 §2.1.4.2). If from is 0, the proof must be empty,
+// fromRoot must be EmptyRoot, and toRoot is not checked. All errors wrap ErrVerify.
 func VerifyConsistency(from, to uint64, fromRoot, toRoot Hash, proof []Hash) error {
 	if from > to {
 		return fmt.Errorf("%w: from %d to %d leaves", ErrVerify, from, to)
@@ -48,15 +48,16 @@ func VerifyConsistency(from, to uint64, fromRoot, toRoot Hash, proof []Hash) err
 	}
 	if from == 0 || from == to {
 		if len(proof) != 0 {
-			return fmt.Errorf("%w: %d hashes, from %d to %d leaves needs none", ErrVerify, len(proof), from, to)
+			return fmt.Errorf("%w: got %d hashes, but a proof from %d to %d leaves needs none", ErrVerify, len(proof), from, to)
 		}
 		return nil
 	}
 	start, inner, border := consistencyShape(from, to)
 	if want := start + inner + border; len(proof) != want {
-		return fmt.Errorf("%w: %d hashes, from %d to %d leaves needs %d", ErrVerify, len(proof), from, to, want)
+		return fmt.Errorf("%w: got %d hashes, but a proof from %d to %d leaves needs %d", ErrVerify, len(proof), from, to, want)
 	}
-	// Both trees share the subtree that opens the proof and every left sibling; right siblings are new to the old tree.
+	// Both trees contain the proof's first subtree and every left sibling. Right siblings are only
+	// in the new tree.
 	oldHash := fromRoot
 	if start == 1 {
 		oldHash = proof[0]

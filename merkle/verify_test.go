@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// inclusionSides is the side on which each hash of a proof stands, leaf to root, straight from the recursion of RFC
-// 6962 §2.1.1. It is all that VerifyInclusion can know of index and size.
+// inclusionSides returns the side of each proof hash, from leaf to root, following the recursion of
+// RFC 6962 §2.1.1. It captures everything that VerifyInclusion can check about index and size.
 func inclusionSides(index, size uint64) string {
 	if size <= 1 {
 		return ""
@@ -25,8 +25,9 @@ func inclusionSides(index, size uint64) string {
 	return inclusionSides(index-k, size-k) + "L"
 }
 
-// consistencySides is the same for SUBPROOF(from, D[to], known) of RFC 6962 §2.1.2; it begins with "=" when the
-// verifier starts from its own root, with "*" when the proof gives the first hash.
+// consistencySides is the equivalent for SUBPROOF(from, D[to], known) of RFC 6962 §2.1.2. The
+// result starts with "=" if the verifier starts from its own root, and "*" if the proof supplies
+// the first hash.
 func consistencySides(from, to uint64, known bool) string {
 	if from == to {
 		if known {
@@ -53,9 +54,9 @@ func flips(h *merkle.Hash, f func(bit int)) {
 	}
 }
 
-// Every one-bit change of an inclusion proof or of what it is held against is refused; but a changed size only when it
-// changes the shape of the path, which doc.go warns of.
-func TestInclusionRefusesEveryFlippedBit(t *testing.T) {
+// Every single-bit change to an inclusion proof or its inputs is rejected. The exception is a size
+// that gives the same path shape, as the package documentation warns.
+func TestInclusionRejectsEveryFlippedBit(t *testing.T) {
 	leaves := testLeaves(300)
 	m := newMemTree(leaves)
 	rapid.Check(t, func(t *rapid.T) {
@@ -66,34 +67,34 @@ func TestInclusionRefusesEveryFlippedBit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		refused := func(what string, bit int, index, size uint64) {
+		wantRejected := func(what string, bit int, index, size uint64) {
 			if err := merkle.VerifyInclusion(leaf, index, size, proof, root); !errors.Is(err, merkle.ErrVerify) {
 				t.Fatalf("%s with bit %d flipped: %v", what, bit, err)
 			}
 		}
-		flips(&leaf, func(bit int) { refused("leaf", bit, index, size) })
-		flips(&root, func(bit int) { refused("root", bit, index, size) })
+		flips(&leaf, func(bit int) { wantRejected("leaf", bit, index, size) })
+		flips(&root, func(bit int) { wantRejected("root", bit, index, size) })
 		for i := range proof {
-			flips(&proof[i], func(bit int) { refused("proof", bit, index, size) })
+			flips(&proof[i], func(bit int) { wantRejected("proof", bit, index, size) })
 		}
 		for bit := range 64 {
-			refused("index", bit, index^1<<bit, size)
+			wantRejected("index", bit, index^1<<bit, size)
 			other := size ^ 1<<bit
 			if index < other && inclusionSides(index, other) == inclusionSides(index, size) {
 				continue
 			}
-			refused("size", bit, index, other)
+			wantRejected("size", bit, index, other)
 		}
 		proof = append(proof, root)
-		refused("proof, one hash too long,", 0, index, size)
+		wantRejected("proof, one hash too long,", 0, index, size)
 		if proof = proof[:len(proof)-1]; len(proof) > 0 {
 			proof = proof[:len(proof)-1]
-			refused("proof, one hash too short,", 0, index, size)
+			wantRejected("proof, one hash too short,", 0, index, size)
 		}
 	})
 }
 
-func TestConsistencyRefusesEveryFlippedBit(t *testing.T) {
+func TestConsistencyRejectsEveryFlippedBit(t *testing.T) {
 	leaves := testLeaves(300)
 	m := newMemTree(leaves)
 	rapid.Check(t, func(t *rapid.T) {
@@ -104,40 +105,40 @@ func TestConsistencyRefusesEveryFlippedBit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		refused := func(what string, bit int, from, to uint64) {
+		wantRejected := func(what string, bit int, from, to uint64) {
 			err := merkle.VerifyConsistency(from, to, fromRoot, toRoot, proof)
 			if !errors.Is(err, merkle.ErrVerify) {
 				t.Fatalf("%s with bit %d flipped: %v", what, bit, err)
 			}
 		}
-		flips(&fromRoot, func(bit int) { refused("old root", bit, from, to) })
-		flips(&toRoot, func(bit int) { refused("new root", bit, from, to) })
+		flips(&fromRoot, func(bit int) { wantRejected("old root", bit, from, to) })
+		flips(&toRoot, func(bit int) { wantRejected("new root", bit, from, to) })
 		for i := range proof {
-			flips(&proof[i], func(bit int) { refused("proof", bit, from, to) })
+			flips(&proof[i], func(bit int) { wantRejected("proof", bit, from, to) })
 		}
 		sides := consistencySides(from, to, true)
 		for bit := range 64 {
 			other := from ^ 1<<bit
 			if other == 0 || other > to || consistencySides(other, to, true) != sides {
-				refused("old size", bit, other, to)
+				wantRejected("old size", bit, other, to)
 			}
 			other = to ^ 1<<bit
 			if other < from || consistencySides(from, other, true) != sides {
-				refused("new size", bit, from, other)
+				wantRejected("new size", bit, from, other)
 			}
 		}
 		proof = append(proof, toRoot)
-		refused("proof, one hash too long,", 0, from, to)
+		wantRejected("proof, one hash too long,", 0, from, to)
 		if proof = proof[:len(proof)-1]; len(proof) > 0 {
 			proof = proof[:len(proof)-1]
-			refused("proof, one hash too short,", 0, from, to)
+			wantRejected("proof, one hash too short,", 0, from, to)
 		}
 	})
 }
 
-// The last leaf's proof does not pass for a leaf one beyond the end of the tree that lacks it: for an odd index that
-// proof has the length and sides that such an index would ask for.
-func TestInclusionRefusesIndexBeyondSize(t *testing.T) {
+// The last leaf's proof must not verify for an index just beyond a tree that lacks the leaf. For an
+// odd index, that proof has the length and sides that such an index would require.
+func TestInclusionRejectsIndexBeyondSize(t *testing.T) {
 	leaves := testLeaves(300)
 	m := newMemTree(leaves)
 	for index := range uint64(len(leaves)) {
@@ -156,8 +157,8 @@ func TestInclusionRefusesIndexBeyondSize(t *testing.T) {
 	}
 }
 
-// uniform gives the nodes of a tree whose leaves are all alike, so a tree of any size can be had for 64 hashings. It
-// fails for a node that is not complete in a tree of size leaves.
+// uniform returns the nodes of a tree of identical leaves, so that a tree of any size costs 64
+// hashes. The NodeFunc fails for nodes that are incomplete at the given size.
 func uniform(t *rapid.T, size uint64) (leaf merkle.Hash, node merkle.NodeFunc) {
 	var levels [64]merkle.Hash
 	levels[0] = merkle.LeafHash([]byte("same"))
@@ -172,7 +173,8 @@ func uniform(t *rapid.T, size uint64) (leaf merkle.Hash, node merkle.NodeFunc) {
 	}
 }
 
-// Sizes up to 2^64-1: nothing overflows, what is proved verifies, and no node beyond the tree is asked for.
+// For sizes up to 2^64-1, nothing overflows, proofs verify, and no node beyond the tree is
+// requested.
 func TestHugeTrees(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		to := rapid.OneOf(rapid.Uint64Min(1), rapid.Just(^uint64(0)), rapid.Just(uint64(1)<<63)).Draw(t, "to")
@@ -224,7 +226,7 @@ func TestEmptyTree(t *testing.T) {
 	}
 }
 
-func TestProversRefuseWhatIsOutside(t *testing.T) {
+func TestProversRejectOutOfRange(t *testing.T) {
 	m := newMemTree(testLeaves(8))
 	for _, size := range []uint64{0, 1, 8} {
 		if _, err := merkle.InclusionProof(size, size, m.at(8)); !errors.Is(err, merkle.ErrRange) {
@@ -236,8 +238,8 @@ func TestProversRefuseWhatIsOutside(t *testing.T) {
 	}
 }
 
-// An error of the NodeFunc, wherever it comes, ends the proof and is handed on.
-func TestProversHandErrorsOn(t *testing.T) {
+// An error from any NodeFunc call aborts the proof and is returned.
+func TestProversPropagateErrors(t *testing.T) {
 	m := newMemTree(testLeaves(200))
 	failed := errors.New("disk gone")
 	for _, prove := range []struct {
@@ -268,7 +270,7 @@ func TestProversHandErrorsOn(t *testing.T) {
 	}
 }
 
-// A verifier takes hostile numbers as they come.
+// The verifiers must handle arbitrary sizes and indexes.
 func FuzzVerify(f *testing.F) {
 	f.Add(uint64(3), uint64(7), make([]byte, 3*merkle.HashSize))
 	f.Add(uint64(0), ^uint64(0), make([]byte, 64*merkle.HashSize))
