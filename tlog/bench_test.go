@@ -51,7 +51,7 @@ func BenchmarkFrontierRoot(b *testing.B) {
 	}
 }
 
-// BenchmarkTreeAppend appends leaves one by one and 64 at a time; figures are per leaf.
+// BenchmarkTreeAppend measures the per-leaf cost of appending singly and in batches of 64.
 func BenchmarkTreeAppend(b *testing.B) {
 	leaves := benchLeaves()
 	for name, batch := range map[string]int{"1": 1, "64": 64} {
@@ -66,7 +66,7 @@ func BenchmarkTreeAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkTreeInclusion proves one leaf of a million, its tile read from memory.
+// BenchmarkTreeInclusion proves one leaf in a million, reading its tile from memory.
 func BenchmarkTreeInclusion(b *testing.B) {
 	leaves := boundedLeaves(benchLeaves())
 	tree := newTree(b, leaves)
@@ -80,7 +80,7 @@ func BenchmarkTreeInclusion(b *testing.B) {
 	}
 }
 
-// BenchmarkNewTree opens a tree of a million leaves on stored nodes.
+// BenchmarkNewTree opens a tree of a million leaves from stored nodes.
 func BenchmarkNewTree(b *testing.B) {
 	leaves := benchLeaves()
 	tree := newTree(b, leaves)

@@ -10,21 +10,22 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// MaxCheckpointBytes bounds a checkpoint with its signatures. One signature line takes about 150 bytes.
+// MaxCheckpointBytes is the maximum size of a checkpoint with its signatures. A signature line is
+// about 150 bytes.
 const MaxCheckpointBytes = 64 << 10
 
-// sigPrefix opens each signature line of a C2SP signed note: an em dash and a space.
+// sigPrefix starts each signature line of a C2SP signed note: an em dash and a space.
 const sigPrefix = "— "
 
-// Checkpoint says what a log's tree was at one size (C2SP tlog-checkpoint, without extension lines).
+// A Checkpoint is a log's tree head at one size (C2SP tlog-checkpoint, without extension lines).
 type Checkpoint struct {
-	Origin string // names the log: not empty, one line, no control characters
+	Origin string // name of the log: one non-empty line without control characters
 	Size   uint64
 	Root   merkle.Hash
 }
 
-// Text is the body of the checkpoint's note: origin, size and base64 root, a line each. It returns ErrMalformed for an
-// origin that cannot stand there.
+// Text returns the body of the checkpoint's note: the origin, size and base64 root, one per line.
+// It returns ErrMalformed if the origin is invalid.
 func (c *Checkpoint) Text() (string, error) {
 	if err := checkOrigin(c.Origin); err != nil {
 		return "", err
@@ -33,8 +34,9 @@ func (c *Checkpoint) Text() (string, error) {
 	return c.Origin + "\n" + strconv.FormatUint(c.Size, 10) + "\n" + root + "\n", nil
 }
 
-// ParseCheckpoint reads what Text writes, followed by nothing or by a blank line and signature lines. Those are
-// returned as they stand, "" when there are none: nothing is verified here. It returns ErrMalformed for any other text.
+// ParseCheckpoint parses the output of Text, optionally followed by a blank line and signature
+// lines. It returns those lines verbatim, or "" if there are none, and does not verify them. It
+// returns ErrMalformed for any other input.
 func ParseCheckpoint(note string) (c Checkpoint, signatures string, err error) {
 	if len(note) > MaxCheckpointBytes {
 		return Checkpoint{}, "", fmt.Errorf("%w: checkpoint of %d bytes, want at most %d",
@@ -44,7 +46,7 @@ func ParseCheckpoint(note string) (c Checkpoint, signatures string, err error) {
 	size, rest, ok2 := strings.Cut(rest, "\n")
 	root, rest, ok3 := strings.Cut(rest, "\n")
 	if !ok1 || !ok2 || !ok3 {
-		return Checkpoint{}, "", fmt.Errorf("%w: checkpoint of fewer than three lines", ErrMalformed)
+		return Checkpoint{}, "", fmt.Errorf("%w: checkpoint has fewer than three lines", ErrMalformed)
 	}
 	if err := checkOrigin(origin); err != nil {
 		return Checkpoint{}, "", err
@@ -64,12 +66,12 @@ func ParseCheckpoint(note string) (c Checkpoint, signatures string, err error) {
 	}
 	signatures, blank := strings.CutPrefix(rest, "\n")
 	if !blank || !areSignatures(signatures) {
-		return Checkpoint{}, "", fmt.Errorf("%w: what follows the checkpoint are no signatures", ErrMalformed)
+		return Checkpoint{}, "", fmt.Errorf("%w: the text after the checkpoint is not a list of signatures", ErrMalformed)
 	}
 	return c, signatures, nil
 }
 
-// areSignatures says whether s is one or more signature lines, by their looks.
+// areSignatures reports whether s looks like one or more signature lines.
 func areSignatures(s string) bool {
 	if !strings.HasSuffix(s, "\n") || !utf8.ValidString(s) {
 		return false
@@ -82,7 +84,7 @@ func areSignatures(s string) bool {
 	return true
 }
 
-// checkOrigin refuses what a signed note may not hold in one line of text.
+// checkOrigin rejects an origin that cannot be a line of a signed note.
 func checkOrigin(origin string) error {
 	if origin == "" || !utf8.ValidString(origin) {
 		return fmt.Errorf("%w: checkpoint origin %.60q", ErrMalformed, origin)

@@ -14,7 +14,7 @@ import (
 
 const checkpointText = "example.com/log\n42\nY4XfX1xV18MKG1W+/iQ0R1WkS2gKzkQ1WpmFT8m3pAM=\n"
 
-// A checkpoint reads as that of x/mod does but for its origin, and survives being written.
+// A checkpoint's text matches that of x/mod, apart from the origin, and round-trips.
 func TestCheckpointAgrees(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := tlog.Checkpoint{
@@ -37,7 +37,7 @@ func TestCheckpointAgrees(t *testing.T) {
 	})
 }
 
-// Signatures come back as they stood, so that text and signatures make the note again.
+// Signatures are returned verbatim, so the text and signatures reassemble the note.
 func TestCheckpointWithSignatures(t *testing.T) {
 	var signers []note.Signer
 	for _, name := range []string{"example.com/log", "witness"} {
@@ -67,7 +67,7 @@ func TestCheckpointWithSignatures(t *testing.T) {
 	}
 }
 
-func TestCheckpointRefuses(t *testing.T) {
+func TestParseCheckpointRejectsMalformed(t *testing.T) {
 	if _, _, err := tlog.ParseCheckpoint(checkpointText); err != nil {
 		t.Fatal(err)
 	}

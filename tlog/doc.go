@@ -1,25 +1,30 @@
-// Package tlog is the ledger as a transparency log: the canonical record that is hashed, the ids and descriptors of
-// segments, the ledger tree over the leaf hashes in seq order, its frontier, and the text of checkpoints and portable proofs.
+// Package tlog models the ledger as a transparency log. It defines the canonical record that is
+// hashed, segment IDs and descriptors, the ledger tree over the leaf hashes in seq order and its
+// frontier, and the text formats of checkpoints and portable proofs.
 //
-// The package is pure: no I/O, no clock, no goroutines. Its encodings have one form for each value, and its parsers
-// refuse every other; docs/reference/format/record.md has them byte by byte.
+// The package performs no I/O, reads no clock and starts no goroutines. Every value has exactly one
+// encoding, and the parsers reject all others. docs/reference/format/record.md specifies the
+// encodings.
 //
 // Invariants:
-//   - The leaf of entry n is the n-th leaf of the ledger tree. Leaves are only ever added, so all trees are prefixes of
-//     the newest one and a Tree answers for any size up to its own.
-//   - A Tree holds what grows slowly (nodes of level 8 and up, the leaves of the last, incomplete tile). Complete tiles
-//     of leaves come from a LeafReader, as they lie in segments and memtables already.
-//   - A Tree that is opened on stored nodes has their root checked against a frontier that was stored apart from them.
+//   - Entry n is leaf n of the ledger tree. Leaves are only appended, so every earlier tree is a
+//     prefix of the latest, and a Tree can serve any size up to its own.
+//   - A Tree stores only the nodes at level 8 and above and the leaves of the last, incomplete
+//     tile. Complete leaf tiles come from a LeafReader, because segments and memtables already
+//     store them.
+//   - When a Tree is opened from stored nodes, their root is checked against a separately stored
+//     frontier.
 //
-// Ownership: a Tree has one writer, the ledger's apply loop, and any number of readers. A Frontier is a plain value;
-// assignment clones it.
+// A Tree has one writer, the ledger's apply loop, and any number of readers. A Frontier is a plain
+// value that can be copied by assignment.
 //
-// What a caller must not do: append a leaf that is not committed (a Tree does not shrink), or take a parsed ValueSize
-// for a size to allocate.
+// Callers must not append an uncommitted leaf, because a Tree cannot shrink, and must not allocate
+// based on a parsed ValueSize.
 package tlog
 
 import "errors"
 
-// ErrMalformed is returned, wrapped with what was wrong, by every parser of this package for bytes that are not the
-// canonical form of a value. The caller knows the file and offset, and says so in a *vfs.CorruptError.
+// ErrMalformed is wrapped by the error that every parser in this package returns for input that is
+// not in canonical form. A caller that knows the file and offset should report it as a
+// *vfs.CorruptError.
 var ErrMalformed = errors.New("tlog: malformed")

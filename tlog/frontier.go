@@ -8,28 +8,31 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// MaxTreeSize bounds the size that UnmarshalFrontier takes, far beyond any ledger, so that appending never overflows.
+// MaxTreeSize is the largest size that UnmarshalFrontier accepts. It is far beyond any ledger and
+// ensures that appending cannot overflow.
 const MaxTreeSize = 1 << 62
 
-// MaxFrontierBytes is the length of the longest frontier in its binary form.
+// MaxFrontierBytes is the maximum length of an encoded frontier.
 const MaxFrontierBytes = 8 + 62*merkle.HashSize
 
-// Frontier is the right edge of a tree (its compact range): the roots of the complete subtrees that its leaves fall
-// into, one for each bit of the size. It is all that is needed to append leaves and to know the root.
+// A Frontier is the right edge of a tree, also known as its compact range: the roots of its maximal
+// complete subtrees, one per set bit of the size. It suffices to append leaves and compute the
+// root.
 //
-// The zero Frontier is the empty tree. It is a plain value of 2 KiB: assignment clones it.
+// The zero Frontier is the empty tree. It is a plain 2 KiB value that can be copied by assignment.
 type Frontier struct {
 	size  uint64
-	nodes [64]merkle.Hash // nodes[l], for a set bit l of size, is the complete subtree of 2^l leaves
+	nodes [64]merkle.Hash // for each set bit l of size, the root of the complete subtree of 2^l leaves
 }
 
-// Size is the number of leaves.
+// Size returns the number of leaves.
 func (f *Frontier) Size() uint64 { return f.size }
 
-// Append adds a leaf: one NodeHash on average, at most log2(size).
+// Append adds a leaf. It computes one NodeHash on average and at most log2(size).
 func (f *Frontier) Append(leaf merkle.Hash) { f.appendLeaf(leaf) }
 
-// AppendLeaves adds leaves, and returns the hashes of the tiles that they complete: nodes of level merkle.TileHeight.
+// AppendLeaves adds leaves and returns the hashes of the tiles that they complete, which are nodes
+// at level merkle.TileHeight.
 func (f *Frontier) AppendLeaves(leaves []merkle.Hash) (tiles []merkle.Hash) {
 	for _, leaf := range leaves {
 		tile := f.appendLeaf(leaf)
@@ -40,20 +43,21 @@ func (f *Frontier) AppendLeaves(leaves []merkle.Hash) (tiles []merkle.Hash) {
 	return tiles
 }
 
-// AppendSubtree adds the 2^level leaves of a complete subtree, by its root. The size before must be a multiple of 2^level.
+// AppendSubtree adds a complete subtree of 2^level leaves, given its root. The current size must be
+// a multiple of 2^level.
 func (f *Frontier) AppendSubtree(level uint, root merkle.Hash) {
 	if f.size&(1<<level-1) != 0 {
-		panic("tlog: a subtree is appended where none begins")
+		panic("tlog: appended subtree is not aligned with the tree size")
 	}
 	f.appendNode(int(level), root)
 }
 
-// appendLeaf is Append; it returns the hash of the leaf's tile when the leaf completes it.
+// appendLeaf is like Append, but returns the tile's hash if the leaf completes a tile.
 func (f *Frontier) appendLeaf(leaf merkle.Hash) (tile merkle.Hash) { return f.appendNode(0, leaf) }
 
-// appendNode adds a complete subtree; it returns the hash of a tile that is completed.
+// appendNode adds a complete subtree and returns the hash of any tile that it completes.
 func (f *Frontier) appendNode(level int, node merkle.Hash) (tile merkle.Hash) {
-	// Adding to size carries through the ones from there on; each carry joins two subtrees.
+	// This is binary addition: each carry joins two subtrees.
 	added := uint64(1) << level
 	for ; f.size>>level&1 == 1; level++ {
 		node = merkle.NodeHash(f.nodes[level], node)
@@ -66,21 +70,21 @@ func (f *Frontier) appendNode(level int, node merkle.Hash) (tile merkle.Hash) {
 	return tile
 }
 
-// Root is the root of the tree.
+// Root returns the root of the tree.
 func (f *Frontier) Root() merkle.Hash {
-	// The error is that of the NodeFunc, and this one has none: RootAt asks for the subtrees of the set bits alone.
+	// RootAt fails only if the NodeFunc does, and it requests only the subtrees of the set bits.
 	root, _ := merkle.RootAt(f.size, func(level uint, _ uint64) (merkle.Hash, error) { return f.nodes[level], nil })
 	return root
 }
 
-// Clone is a copy that grows on its own.
+// Clone returns an independent copy.
 func (f *Frontier) Clone() *Frontier {
 	c := *f
 	return &c
 }
 
-// Marshal is the binary form of f: size u64, big-endian, and the nodes from left to right, which is from the largest
-// subtree to the smallest.
+// Marshal returns the binary encoding of f: the size as a big-endian u64, then the nodes from left
+// to right, largest subtree first.
 func (f *Frontier) Marshal() []byte {
 	dst := make([]byte, 0, 8+bits.OnesCount64(f.size)*merkle.HashSize)
 	dst = binary.BigEndian.AppendUint64(dst, f.size)
@@ -92,8 +96,8 @@ func (f *Frontier) Marshal() []byte {
 	return dst
 }
 
-// UnmarshalFrontier reads a frontier that takes up all of b. It returns ErrMalformed for a size beyond MaxTreeSize, and
-// unless there is exactly one node for each bit of the size.
+// UnmarshalFrontier decodes the frontier that occupies all of b. It returns ErrMalformed if the
+// size exceeds MaxTreeSize or there is not exactly one node per set bit of the size.
 func UnmarshalFrontier(b []byte) (*Frontier, error) {
 	if len(b) < 8 {
 		return nil, fmt.Errorf("%w: frontier of %d bytes", ErrMalformed, len(b))

@@ -15,7 +15,7 @@ import (
 
 const oracleSize = 1024
 
-// testLeaves are n leaves, each different from the others.
+// testLeaves returns n distinct leaves.
 func testLeaves(n int) []merkle.Hash {
 	leaves := make([]merkle.Hash, n)
 	for i := range leaves {
@@ -24,7 +24,7 @@ func testLeaves(n int) []merkle.Hash {
 	return leaves
 }
 
-// sumdbHashes is the leaves in the form that golang.org/x/mod/sumdb/tlog reads.
+// sumdbHashes returns the leaves as a hash reader for golang.org/x/mod/sumdb/tlog.
 func sumdbHashes(t testing.TB, leaves []merkle.Hash) sumdb.HashReaderFunc {
 	var stored []sumdb.Hash
 	read := sumdb.HashReaderFunc(func(indexes []int64) ([]sumdb.Hash, error) {
@@ -44,7 +44,7 @@ func sumdbHashes(t testing.TB, leaves []merkle.Hash) sumdb.HashReaderFunc {
 	return read
 }
 
-// At every size the root is the oracle's, and the binary form gives back a frontier that goes on like the original.
+// At every size the root matches the oracle, and a decoded frontier behaves like the original.
 func TestFrontierAgrees(t *testing.T) {
 	leaves := testLeaves(oracleSize + 1)
 	sums := sumdbHashes(t, leaves)
@@ -69,7 +69,7 @@ func TestFrontierAgrees(t *testing.T) {
 		f.Append(leaf)
 		restored.Append(leaf)
 		if restored.Root() != f.Root() {
-			t.Fatalf("%d leaves: the restored frontier goes on to root %s, want %s", n, restored.Root(), f.Root())
+			t.Fatalf("%d leaves: the restored frontier has root %s after an append, want %s", n, restored.Root(), f.Root())
 		}
 		if clone.Size() != uint64(n) || clone.Root() != merkle.Hash(want) {
 			t.Fatalf("%d leaves: the clone changed with the original", n)
@@ -77,7 +77,7 @@ func TestFrontierAgrees(t *testing.T) {
 	}
 }
 
-// A frontier that grows by whole subtrees is the one that grows by leaves.
+// Appending whole subtrees is equivalent to appending their leaves.
 func TestFrontierOfSubtrees(t *testing.T) {
 	leaves := testLeaves(300)
 	for _, from := range []int{0, 1, 6, 64, 255} {
@@ -118,7 +118,7 @@ func TestFrontierGolden(t *testing.T) {
 	}
 }
 
-func TestFrontierRefuses(t *testing.T) {
+func TestUnmarshalFrontierRejectsMalformed(t *testing.T) {
 	var f tlog.Frontier
 	for _, leaf := range testLeaves(7) {
 		f.Append(leaf)
@@ -130,7 +130,7 @@ func TestFrontierRefuses(t *testing.T) {
 		}
 	}
 	if _, err := tlog.UnmarshalFrontier(append(bytes.Clone(b), make([]byte, merkle.HashSize)...)); err == nil {
-		t.Error("a node too many is taken")
+		t.Error("an extra node was accepted")
 	}
 	for _, size := range []uint64{1<<62 + 1, 1 << 63, ^uint64(0)} {
 		b := binary.BigEndian.AppendUint64(nil, size)

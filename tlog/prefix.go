@@ -8,33 +8,33 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// prefix is the tree of the first entries, up to a size at which many proofs are asked for, as that of a checkpoint is. It holds what
-// they share, and never changes.
-type prefix struct {
+// A prefixTree is the tree at a size for which many proofs are requested, such as that of a
+// checkpoint. It holds the data that those proofs share and is immutable.
+type prefixTree struct {
 	edge  *merkle.Edge
-	upper merkle.Upper         // has all tiles that are complete at that size
-	tail  []merkle.Hash        // the leaves behind them
-	inner func() *merkle.Inner // of the tail, computed once
+	upper merkle.Upper         // includes all tiles that are complete at that size
+	tail  []merkle.Hash        // the leaves after those tiles
+	inner func() *merkle.Inner // inner nodes of the tail, computed once
 }
 
-// prefix returns the tree of the first size leaves. The newest one that was asked for is kept.
-func (t *Tree) prefix(size uint64, leaves LeafReader) (*prefix, error) {
-	kept := t.kept.Load()
+// prefixAt returns the tree of the first size leaves. The largest one requested is cached.
+func (t *Tree) prefixAt(size uint64, leaves LeafReader) (*prefixTree, error) {
+	kept := t.cachedPrefix.Load()
 	if kept != nil && kept.edge.Size() == size {
 		return kept, nil
 	}
 	s := t.snapshot()
-	if err := s.holds(size); err != nil {
+	if err := s.checkSize(size); err != nil {
 		return nil, err
 	}
-	p := &prefix{upper: s.upper}
+	p := &prefixTree{upper: s.upper}
 	tile, n := size/merkle.TileWidth, int(size%merkle.TileWidth)
 	if tile == s.upper.Tiles() {
 		p.tail = s.tail[:n]
 	} else if n > 0 {
 		p.tail = make([]merkle.Hash, n)
 		if err := leaves.ReadLeaves(tile*merkle.TileWidth, p.tail); err != nil {
-			return nil, fmt.Errorf("tlog: leaves from %d: %w", tile*merkle.TileWidth, err)
+			return nil, fmt.Errorf("tlog: read leaves from %d: %w", tile*merkle.TileWidth, err)
 		}
 	}
 	p.inner = sync.OnceValue(func() *merkle.Inner { return merkle.InnerOf(p.tail) })
@@ -43,21 +43,21 @@ func (t *Tree) prefix(size uint64, leaves LeafReader) (*prefix, error) {
 		return nil, err
 	}
 	if kept == nil || kept.edge.Size() < size {
-		t.kept.CompareAndSwap(kept, p)
+		t.cachedPrefix.CompareAndSwap(kept, p)
 	}
 	return p, nil
 }
 
-// inclusion proves a leaf of the prefix of a tree.
-func (p *prefix) inclusion(t *Tree, index uint64, leaves LeafReader) ([]merkle.Hash, error) {
+// inclusionProof returns the inclusion proof for a leaf of the prefix.
+func (p *prefixTree) inclusionProof(t *Tree, index uint64, leaves LeafReader) ([]merkle.Hash, error) {
 	size := p.edge.Size()
 	return p.edge.InclusionProof(index, p.upper.NodesBy(&tileReader{p, size / merkle.TileWidth, t, leaves}, size))
 }
 
-// tileReader reads tiles for one proof: the last one in memory, the others by a LeafReader.
+// A tileReader reads tiles for one proof: the last from memory and the others from a LeafReader.
 type tileReader struct {
-	p      *prefix
-	last   uint64 // the tile that the tail is of
+	p      *prefixTree
+	last   uint64 // index of the tail's tile
 	tree   *Tree
 	leaves LeafReader
 }
@@ -80,7 +80,7 @@ func (r *tileReader) Inner(tile uint64) (*merkle.Inner, []merkle.Hash, error) {
 		return nil, nil, err
 	}
 	if got := in.Root(); got != want {
-		return nil, nil, fmt.Errorf("%w: the leaves from %d give %s, want %s", ErrTreeMismatch, tile*merkle.TileWidth, got, want)
+		return nil, nil, fmt.Errorf("%w: the leaves from %d hash to %s, want %s", ErrTreeMismatch, tile*merkle.TileWidth, got, want)
 	}
 	r.tree.inner.put(tile, in)
 	return in, dst, nil
@@ -90,19 +90,20 @@ func (r *tileReader) Inner(tile uint64) (*merkle.Inner, []merkle.Hash, error) {
 func (r *tileReader) Leaves(first uint64, n int) ([]merkle.Hash, error) {
 	dst := make([]merkle.Hash, n)
 	if err := r.leaves.ReadLeaves(first, dst); err != nil {
-		return nil, fmt.Errorf("tlog: leaves from %d: %w", first, err)
+		return nil, fmt.Errorf("tlog: read leaves from %d: %w", first, err)
 	}
 	return dst, nil
 }
 
-// innerSlots is how many tiles a Tree remembers the inner nodes of: 2 million entries, 16 MiB.
+// innerSlots is the number of tiles whose inner nodes a Tree caches. It covers 2 million entries in
+// 16 MiB.
 const innerSlots = 8192
 
-// innerCache remembers the inner nodes of complete tiles, each in the slot that its number falls on. So neighbours never push each
-// other out.
-type innerCache [innerSlots]atomic.Pointer[innerOf]
+// innerCache is a direct-mapped cache of the inner nodes of complete tiles, so adjacent tiles never
+// evict each other.
+type innerCache [innerSlots]atomic.Pointer[cachedInner]
 
-type innerOf struct {
+type cachedInner struct {
 	tile uint64
 	merkle.Inner
 }
@@ -115,5 +116,5 @@ func (c *innerCache) get(tile uint64) *merkle.Inner {
 }
 
 func (c *innerCache) put(tile uint64, in *merkle.Inner) {
-	c[tile%innerSlots].Store(&innerOf{tile, *in})
+	c[tile%innerSlots].Store(&cachedInner{tile, *in})
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// goldenKey has signed testdata/put.tlog-proof, which filippo.io/torchwood has made of the golden record of a put, and accepts.
+// goldenKey verifies testdata/put.tlog-proof, a proof for the golden put record that
+// filippo.io/torchwood generated and accepts.
 const goldenKey = "example.com/ledger+f606cde2+AT73hxyGN6pr/ViG3TVakycxdd13h4q4LY421uwVU+Wb"
 
 func goldenProof(t testing.TB) string {
@@ -26,7 +27,7 @@ func goldenProof(t testing.TB) string {
 	return string(text)
 }
 
-func TestProofOfAnotherProgram(t *testing.T) {
+func TestProofFromOtherImplementation(t *testing.T) {
 	text := goldenProof(t)
 	p, err := tlog.ParseProof(text)
 	if err != nil {
@@ -56,7 +57,7 @@ func TestProofOfAnotherProgram(t *testing.T) {
 	}
 }
 
-func TestProofSurvivesBeingWritten(t *testing.T) {
+func TestProofRoundTrip(t *testing.T) {
 	golden, err := tlog.ParseProof(goldenProof(t))
 	if err != nil {
 		t.Fatal(err)
@@ -81,7 +82,7 @@ func TestProofSurvivesBeingWritten(t *testing.T) {
 	})
 }
 
-func TestProofRefuses(t *testing.T) {
+func TestParseProofRejectsMalformed(t *testing.T) {
 	text := goldenProof(t)
 	hash := "NpDRcJo3KwA+yKhlK9BVuxid3J1cQJb/yoePQ9cBJjA=\n"
 	extra := text[strings.Index(text, "extra "):strings.Index(text, "index ")]
@@ -94,7 +95,7 @@ func TestProofRefuses(t *testing.T) {
 		{"extra data without padding", extra, "extra YQ\n"},
 		{"extra data with stray bits", extra, "extra YR==\n"},
 		{"extra data twice", extra, extra + extra},
-		{"extra data behind the index", extra + "index 12\n", "index 12\n" + extra},
+		{"extra data after the index", extra + "index 12\n", "index 12\n" + extra},
 		{"no index", "index 12\n", ""},
 		{"an empty index", "index 12", "index "},
 		{"a leading zero", "index 12", "index 012"},
@@ -111,7 +112,7 @@ func TestProofRefuses(t *testing.T) {
 		{"no blank line", "\n\nexample.com", "\nexample.com"},
 		{"no signature", text[strings.Index(text, "\n\n— "):], "\n"},
 		{"no checkpoint", text[strings.Index(text, "example.com/ledger\n40"):], ""},
-		{"a line behind the signatures", "FTxA0=\n", "FTxA0=\nmore\n"},
+		{"a line after the signatures", "FTxA0=\n", "FTxA0=\nmore\n"},
 		{"a length beyond the bound", extra, "extra " + strings.Repeat("YWFh", tlog.MaxProofBytes/4) + "\n"},
 	} {
 		if strings.Count(text, c.old) != 1 {

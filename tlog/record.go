@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// Op is what an entry does.
+// Op is the operation of an entry.
 type Op uint8
 
 const (
@@ -21,7 +21,7 @@ const (
 	OpSegment Op = 3
 )
 
-// String is the op's name in the API and in what the tools print.
+// String returns the name of the op as used in the API and in tool output.
 func (op Op) String() string {
 	switch op {
 	case OpPut:
@@ -45,17 +45,18 @@ const (
 
 const (
 	recordVersion    = 1
-	recordFixedBytes = 1 + 1 + 8 + 8 + 2 + 1 + 1 + 8 + merkle.HashSize // all but the three strings
+	recordFixedBytes = 1 + 1 + 8 + 8 + 2 + 1 + 1 + 8 + merkle.HashSize // everything except the three strings
 )
 
-// ErrRecord is returned, wrapped with the reason, for a Record that has no canonical form.
-var ErrRecord = errors.New("tlog: impossible record")
+// ErrRecord is wrapped by the error for a Record that has no canonical form.
+var ErrRecord = errors.New("tlog: invalid record")
 
-// Record is what the hash trees commit to: everything about an entry, with its value's hash in place of the value.
+// A Record is the data that the Merkle trees commit to: all fields of an entry, with the value
+// replaced by its hash.
 type Record struct {
 	Op          Op
 	Seq         uint64
-	Time        int64 // microseconds since the epoch, given by the leader, never decreasing along Seq
+	Time        int64 // microseconds since the epoch; assigned by the leader and non-decreasing with Seq
 	Key         []byte
 	ContentType string // at most 255 bytes
 	Principal   string // at most 255 bytes
@@ -63,9 +64,10 @@ type Record struct {
 	ValueHash   merkle.Hash
 }
 
-// Check says why a record has no canonical form, with ErrRecord, or returns nil. Beside the limits it wants what
-// follows from the op: no value on a delete; on a segment entry the id of a segment for a key, a value of a
-// descriptor's size, and neither content type nor principal. It does not look at the value itself.
+// Check returns an error wrapping ErrRecord if the record has no canonical form. In addition to the
+// limits, it checks the rules for each op. A delete has no value. A segment entry has a segment ID
+// as its key, a value of DescriptorSize bytes, and no content type or principal. Check does not
+// examine the value itself.
 func (r *Record) Check() error {
 	switch {
 	case len(r.Key) == 0 || len(r.Key) > MaxKeyBytes:
@@ -77,10 +79,11 @@ func (r *Record) Check() error {
 		return fmt.Errorf("%w: principal of %d bytes, want at most %d",
 			ErrRecord, len(r.Principal), MaxPrincipalBytes)
 	case r.ValueHash == merkle.Hash{}:
-		// A reader may leave the hash to be computed (sstable.Entry.Sum); a leaf over the zero hash would be wrong.
+		// A reader may leave the hash unset (see sstable.Entry.Sum), and a leaf computed from the
+		// zero hash would be wrong.
 		return fmt.Errorf("%w: no value hash", ErrRecord)
 	case r.ValueSize == 0 && r.ValueHash != sha256.Sum256(nil):
-		return fmt.Errorf("%w: value hash %s of no bytes", ErrRecord, r.ValueHash)
+		return fmt.Errorf("%w: value hash %s does not match an empty value", ErrRecord, r.ValueHash)
 	}
 	switch r.Op {
 	case OpPut:
@@ -103,12 +106,14 @@ func (r *Record) Check() error {
 	return fmt.Errorf("%w: op %d", ErrRecord, r.Op)
 }
 
-// AppendRecord appends the canonical form of a record to dst. It returns ErrRecord, and dst as it was, when Check does.
+// AppendRecord appends the canonical encoding of r to dst. If Check fails, it returns dst unchanged
+// and the error.
 //
-//	version u8 = 1 · op u8 · seq u64 · time u64 · key length u16, key · content-type length u8, content type ·
-//	principal length u8, principal · value length u64 · SHA-256 of the value
+//	version u8 = 1 · op u8 · seq u64 · time u64 · key length u16, key
+//	· content type length u8, content type · principal length u8, principal
+//	· value length u64 · SHA-256 of the value
 //
-// Integers are big-endian; a time before the epoch stands in two's complement.
+// Integers are big-endian. A time before the epoch is encoded in two's complement.
 func AppendRecord(dst []byte, r *Record) ([]byte, error) {
 	if err := r.Check(); err != nil {
 		return dst, err
@@ -127,10 +132,10 @@ func AppendRecord(dst []byte, r *Record) ([]byte, error) {
 	return append(dst, r.ValueHash[:]...), nil
 }
 
-// LeafHash is the record's leaf in both trees. An impossible record, one that Check refuses, has none: it gives the
-// zero hash, which no real leaf equals, so whatever compares it finds a difference.
+// LeafHash returns the record's leaf hash in both trees. For a record that fails Check, it returns
+// the zero hash, which never matches a real leaf.
 func (r *Record) LeafHash() merkle.Hash {
-	var buf [512]byte // most records fit, and then nothing is allocated
+	var buf [512]byte // most records fit, which avoids an allocation
 	b, err := AppendRecord(buf[:0], r)
 	if err != nil {
 		return merkle.Hash{}
@@ -138,8 +143,8 @@ func (r *Record) LeafHash() merkle.Hash {
 	return merkle.LeafHash(b)
 }
 
-// ParseRecord reads a canonical record that takes up all of b. Key aliases b. It returns ErrMalformed for anything
-// that AppendRecord does not write.
+// ParseRecord decodes the canonical record that occupies all of b. Key aliases b. It returns
+// ErrMalformed for anything that AppendRecord would not produce.
 func ParseRecord(b []byte) (Record, error) {
 	if len(b) < recordFixedBytes || len(b) > MaxRecordBytes {
 		return Record{}, fmt.Errorf("%w: record of %d bytes", ErrMalformed, len(b))
@@ -154,7 +159,7 @@ func ParseRecord(b []byte) (Record, error) {
 	contentType, rest := cutShort(rest)
 	principal, rest := cutShort(rest)
 	if len(rest) != 8+merkle.HashSize {
-		return Record{}, fmt.Errorf("%w: the lengths in a record of %d bytes do not add up", ErrMalformed, len(b))
+		return Record{}, fmt.Errorf("%w: inconsistent field lengths in a record of %d bytes", ErrMalformed, len(b))
 	}
 	r.ContentType, r.Principal = string(contentType), string(principal)
 	r.ValueSize = be.Uint64(rest)
@@ -165,7 +170,7 @@ func ParseRecord(b []byte) (Record, error) {
 	return r, nil
 }
 
-// cut splits b after n bytes. When b is shorter, what is left is nil and stays so through further cuts.
+// cut splits b after n bytes. If b is too short, rest is nil and stays nil through further cuts.
 func cut(b []byte, n int) (head, rest []byte) {
 	if len(b) < n {
 		return nil, nil
@@ -173,7 +178,7 @@ func cut(b []byte, n int) (head, rest []byte) {
 	return b[:n:n], b[n:]
 }
 
-// cutShort splits a string off b that is led by its length in one byte.
+// cutShort splits a string with a one-byte length prefix off b.
 func cutShort(b []byte) (head, rest []byte) {
 	if len(b) == 0 {
 		return nil, nil

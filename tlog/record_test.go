@@ -21,7 +21,7 @@ func withValue(r tlog.Record, value []byte) tlog.Record {
 	return r
 }
 
-// goldenRecords are the records of testdata/records.golden.
+// goldenRecords returns the records in testdata/records.golden.
 func goldenRecords() map[string]tlog.Record {
 	d := tlog.Descriptor{FirstSeq: 0, LastSeq: 255, Entries: 256, Root: merkle.LeafHash([]byte("root"))}
 	bytes256 := make([]byte, 256)
@@ -110,8 +110,8 @@ func drawRecord(t *rapid.T) tlog.Record {
 	return withValue(r, nil)
 }
 
-// A record survives its encoding; cut short, extended or with any bit changed it is refused, or is another record that
-// has just those bytes for its encoding.
+// A record round-trips. A truncated, extended or bit-flipped encoding is either rejected or is the
+// canonical encoding of another record.
 func TestRecordHasOneEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := drawRecord(t)
@@ -151,7 +151,7 @@ func TestRecordHasOneEncoding(t *testing.T) {
 	})
 }
 
-func TestImpossibleRecords(t *testing.T) {
+func TestInvalidRecords(t *testing.T) {
 	valid := goldenRecords()
 	for _, c := range []struct {
 		name, from string

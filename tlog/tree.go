@@ -9,45 +9,46 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// ErrTreeMismatch is returned by NewTree for stored nodes that do not give the root they were stored for.
+// ErrTreeMismatch indicates that stored nodes or leaves do not hash to the root recorded for them.
 var ErrTreeMismatch = errors.New("tlog: ledger tree does not match its frontier")
 
-// maxTileLevel is that of the highest tiles of a tree of fewer than 2^64 leaves.
+// maxTileLevel is the highest tile level in a tree of fewer than 2^64 leaves.
 const maxTileLevel = 7
 
-// A LeafReader gives the leaf hashes of entries. A Tree asks it for a whole tile of 256 seqs or for some of one, at most three
-// times a proof, and never while it holds a lock.
+// A LeafReader supplies the leaf hashes of entries. A Tree requests all or part of one 256-seq tile
+// at a time, at most three times per proof, and never while holding a lock.
 type LeafReader interface {
-	// ReadLeaves fills dst with the leaves of the entries first, first+1, ….
+	// ReadLeaves fills dst with the leaves of consecutive entries, starting at first.
 	ReadLeaves(first uint64, dst []merkle.Hash) error
 }
 
-// Tree is the ledger tree. It keeps the complete nodes of levels >= 8, 0.17 bytes an entry, and the leaves of the last
-// incomplete tile; a LeafReader gives it the others. Readers work on a snapshot and do not hold up the writer.
+// A Tree is the ledger's Merkle tree. It stores the complete nodes at levels >= 8, about 0.17 bytes
+// per entry, and the leaves of the last incomplete tile. A LeafReader supplies the other leaves.
+// Readers work on a snapshot and do not block the writer.
 //
-// What was computed for a proof is remembered for the next ones, at most 16 MiB. So a proof for the size of the one before, in a tile
-// that was read lately, takes 8 leaves and some 10 hashings.
+// Up to 16 MiB of intermediate results are cached between proofs. A proof at the same size as the
+// previous one, in a recently read tile, reads 8 leaves and computes about 10 hashes.
 type Tree struct {
 	next treeState // owned by the writer
 
-	kept  atomic.Pointer[prefix] // what proofs at one size share; nil before the first
-	inner innerCache
+	cachedPrefix atomic.Pointer[prefixTree] // data shared by proofs at one size; nil before the first proof
+	inner        innerCache
 
 	mu   sync.Mutex
-	head treeState // what readers see: next, as of the last append; guarded by mu, held only to copy
+	head treeState // the readers' copy of next, as of the last append; guarded by mu
 }
 
-// treeState is a snapshot of a Tree when copied: what its slices hold is never changed, only added to.
+// A copy of a treeState is a snapshot, because its slices are only ever appended to.
 type treeState struct {
 	frontier Frontier
 	upper    merkle.Upper
-	tail     []merkle.Hash // leaves of the last tile, fewer than 256; a new slice for each tile
+	tail     []merkle.Hash // leaves of the last tile, fewer than 256; reallocated for each tile
 }
 
-// NewTree opens the tree that sealed is the frontier of, on its stored nodes: the hashes of all complete tiles in order
-// (what Level8 gave, segment after segment), and the leaves after the last complete tile. It returns ErrTreeMismatch
-// unless these are as many as the size asks for and give the frontier's root. A new ledger has NewTree(&Frontier{},
-// nil, nil).
+// NewTree opens the tree whose frontier is sealed from its stored nodes. level8 holds the hashes of
+// all complete tiles in order (the results of Level8 for consecutive segments), and tail the leaves
+// after the last complete tile. It returns ErrTreeMismatch unless their counts match the size and
+// they hash to the frontier's root. For a new ledger, use NewTree(&Frontier{}, nil, nil).
 func NewTree(sealed *Frontier, level8, tail []merkle.Hash) (*Tree, error) {
 	size := sealed.Size()
 	if n := size / merkle.TileWidth; uint64(len(level8)) != n {
@@ -57,7 +58,7 @@ func NewTree(sealed *Frontier, level8, tail []merkle.Hash) (*Tree, error) {
 		return nil, fmt.Errorf("%w: %d leaves after the last tile, want %d of %d", ErrTreeMismatch, len(tail), n, size)
 	}
 	t := &Tree{next: treeState{frontier: *sealed, upper: *merkle.NewUpper(level8), tail: newTail(tail)}}
-	root, err := merkle.RootAt(size, t.next.nodes(size, nil))
+	root, err := merkle.RootAt(size, t.next.nodeFunc(size, nil))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrTreeMismatch, err)
 	}
@@ -72,7 +73,8 @@ func newTail(leaves []merkle.Hash) []merkle.Hash {
 	return append(make([]merkle.Hash, 0, merkle.TileWidth), leaves...)
 }
 
-// Append adds leaves, all of them visible to readers at once. Only the tree's one writer may call it.
+// Append adds leaves and makes them visible to readers atomically. Only the tree's single writer
+// may call it.
 func (t *Tree) Append(leaves ...merkle.Hash) {
 	s := &t.next
 	for _, leaf := range leaves {
@@ -88,21 +90,22 @@ func (t *Tree) Append(leaves ...merkle.Hash) {
 	t.mu.Unlock()
 }
 
-// snapshot is the tree as of now.
+// snapshot returns the current state of the tree.
 func (t *Tree) snapshot() treeState {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.head
 }
 
-// Size is the number of leaves.
+// Size returns the number of leaves.
 func (t *Tree) Size() uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.head.frontier.Size()
 }
 
-// Frontier is a copy of the tree's frontier as of now: size and root that belong together.
+// Frontier returns a copy of the current frontier, whose size and root are consistent with each
+// other.
 func (t *Tree) Frontier() *Frontier {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -110,44 +113,46 @@ func (t *Tree) Frontier() *Frontier {
 	return &f
 }
 
-// Root is the root of the whole tree, from its frontier. When the size matters too, take both from Frontier.
+// Root returns the root of the whole tree. To get a matching size as well, use Frontier.
 func (t *Tree) Root() merkle.Hash { return t.Frontier().Root() }
 
-// RootAt is the root of the tree's first size leaves; merkle.ErrRange when it has fewer, or an error of leaves.
+// RootAt returns the root of the first size leaves. It returns merkle.ErrRange if the tree is
+// smaller, and passes on errors from leaves.
 func (t *Tree) RootAt(size uint64, leaves LeafReader) (merkle.Hash, error) {
 	s := t.snapshot()
 	if size == s.frontier.Size() {
 		return s.frontier.Root(), nil
 	}
-	if err := s.holds(size); err != nil {
+	if err := s.checkSize(size); err != nil {
 		return merkle.Hash{}, err
 	}
-	return merkle.RootAt(size, s.nodes(size, leaves))
+	return merkle.RootAt(size, s.nodeFunc(size, leaves))
 }
 
-// Inclusion proves the leaf of an entry in the tree of the first size leaves. It returns merkle.ErrRange unless index <
-// size <= Size, or an error of leaves.
+// Inclusion returns the inclusion proof for entry index in the tree of the first size leaves. It
+// returns merkle.ErrRange unless index < size <= Size, and passes on errors from leaves.
 func (t *Tree) Inclusion(index, size uint64, leaves LeafReader) ([]merkle.Hash, error) {
-	p, err := t.prefix(size, leaves)
+	p, err := t.prefixAt(size, leaves)
 	if err != nil {
 		return nil, err
 	}
-	return p.inclusion(t, index, leaves)
+	return p.inclusionProof(t, index, leaves)
 }
 
-// Consistency proves that the tree of the first from leaves is a prefix of that of the first to leaves. It returns
-// merkle.ErrRange unless from <= to <= Size, or an error of leaves.
+// Consistency returns the proof that the tree of the first from leaves is a prefix of the tree of
+// the first to leaves. It returns merkle.ErrRange unless from <= to <= Size, and passes on errors
+// from leaves.
 func (t *Tree) Consistency(from, to uint64, leaves LeafReader) ([]merkle.Hash, error) {
 	s := t.snapshot()
-	if err := s.holds(to); err != nil {
+	if err := s.checkSize(to); err != nil {
 		return nil, err
 	}
-	return merkle.ConsistencyProof(from, to, s.nodes(to, leaves))
+	return merkle.ConsistencyProof(from, to, s.nodeFunc(to, leaves))
 }
 
-// Level8 is the hashes of the tiles that the entries with seqs in [first, end) complete, for their segment to store:
-// segments that follow each other give hashes that follow each other, each once. The slice is shared and must not be
-// changed. Seqs that the tree does not have yet complete nothing.
+// Level8 returns the hashes of the tiles completed by the entries with seqs in [first, end), for
+// their segment to store. Consecutive segments yield consecutive hashes without overlap. Seqs
+// beyond the tree are ignored. The caller must not modify the slice.
 func (t *Tree) Level8(first, end uint64) []merkle.Hash {
 	s := t.snapshot()
 	to := min(end/merkle.TileWidth, s.upper.Tiles())
@@ -155,9 +160,10 @@ func (t *Tree) Level8(first, end uint64) []merkle.Hash {
 	return s.upper.Level8()[from:to:to]
 }
 
-// TileHashes returns the hashes of a tile: of leaves, or of complete subtrees. A complete tile of leaves is held against
-// the tree, since what is published of it cannot be taken back: ErrTreeMismatch. It returns merkle.ErrRange for a tile that
-// the tree does not have, or an error of leaves.
+// TileHashes returns the hashes in a tile, which are leaves or complete subtrees. A complete leaf
+// tile is checked against the tree, because a published tile cannot be retracted; a mismatch
+// returns ErrTreeMismatch. It returns merkle.ErrRange for a tile outside the tree, and passes on
+// errors from leaves.
 func (t *Tree) TileHashes(tile merkle.Tile, leaves LeafReader) ([]merkle.Hash, error) {
 	s := t.snapshot()
 	if tile.Level < 0 || tile.Level > maxTileLevel || tile.Width < 1 || tile.Width > merkle.TileWidth ||
@@ -183,7 +189,7 @@ func (t *Tree) TileHashes(tile merkle.Tile, leaves LeafReader) ([]merkle.Hash, e
 		return dst, nil
 	}
 	if err := leaves.ReadLeaves(first, dst); err != nil {
-		return nil, fmt.Errorf("tlog: leaves from %d: %w", first, err)
+		return nil, fmt.Errorf("tlog: read leaves from %d: %w", first, err)
 	}
 	if tile.Width == merkle.TileWidth {
 		want, err := s.upper.Node(merkle.TileHeight, tile.Index)
@@ -191,23 +197,23 @@ func (t *Tree) TileHashes(tile merkle.Tile, leaves LeafReader) ([]merkle.Hash, e
 			return nil, err
 		}
 		if got := merkle.RootOf(dst); got != want {
-			return nil, fmt.Errorf("%w: the leaves from %d give %s, want %s", ErrTreeMismatch, first, got, want)
+			return nil, fmt.Errorf("%w: the leaves from %d hash to %s, want %s", ErrTreeMismatch, first, got, want)
 		}
 	}
 	return dst, nil
 }
 
-// holds returns merkle.ErrRange when the snapshot has fewer than size leaves.
-func (s *treeState) holds(size uint64) error {
+// checkSize returns merkle.ErrRange if the snapshot has fewer than size leaves.
+func (s *treeState) checkSize(size uint64) error {
 	if have := s.frontier.Size(); size > have {
 		return fmt.Errorf("%w: size %d of %d leaves", merkle.ErrRange, size, have)
 	}
 	return nil
 }
 
-// nodes gives the nodes of the tree of the first size leaves, for one proof. Leaves at or beyond size are not asked
-// for, so a reader that was pinned when the ledger had size entries will do.
-func (s *treeState) nodes(size uint64, leaves LeafReader) merkle.NodeFunc {
+// nodeFunc returns the nodes of the tree of the first size leaves, for one proof. It never reads
+// leaves at or beyond size, so a reader pinned at that size suffices.
+func (s *treeState) nodeFunc(size uint64, leaves LeafReader) merkle.NodeFunc {
 	return s.upper.Nodes(func(tile uint64) ([]merkle.Hash, error) {
 		if tile == s.upper.Tiles() {
 			return s.tail, nil
@@ -215,7 +221,7 @@ func (s *treeState) nodes(size uint64, leaves LeafReader) merkle.NodeFunc {
 		first := tile * merkle.TileWidth
 		dst := make([]merkle.Hash, min(merkle.TileWidth, size-first))
 		if err := leaves.ReadLeaves(first, dst); err != nil {
-			return nil, fmt.Errorf("tlog: leaves from %d: %w", first, err)
+			return nil, fmt.Errorf("tlog: read leaves from %d: %w", first, err)
 		}
 		return dst, nil
 	})

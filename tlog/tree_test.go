@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// boundedLeaves is a LeafReader over a ledger of as many entries as it has leaves: it fails for any beyond.
+// boundedLeaves is a LeafReader that fails for leaves beyond its length.
 type boundedLeaves []merkle.Hash
 
 func (b boundedLeaves) ReadLeaves(first uint64, dst []merkle.Hash) error {
@@ -38,7 +38,8 @@ func equal(ours []merkle.Hash, theirs []sumdb.Hash) bool {
 	return slices.EqualFunc(ours, theirs, func(a merkle.Hash, b sumdb.Hash) bool { return a == merkle.Hash(b) })
 }
 
-// checkTree holds a tree's answers at one size against the oracle's. The readers hold no leaf at or beyond size.
+// checkTree compares the tree's root and proofs at one size with the oracle. The reader has no
+// leaves at or beyond size.
 func checkTree(tree *tlog.Tree, leaves []merkle.Hash, sums sumdb.HashReader, size, index, from uint64) error {
 	pinned := boundedLeaves(leaves[:size])
 	root, err := tree.RootAt(size, pinned)
@@ -67,7 +68,8 @@ func checkTree(tree *tlog.Tree, leaves []merkle.Hash, sums sumdb.HashReader, siz
 	return nil
 }
 
-// Every size of a growing tree, with the first and last index and one between; merkle's own tests take every one.
+// TestTreeAgrees checks every size of a growing tree at a few indexes. Package merkle's tests cover
+// every index.
 func TestTreeAgrees(t *testing.T) {
 	leaves := testLeaves(oracleSize)
 	sums := sumdbHashes(t, leaves)
@@ -86,8 +88,9 @@ func TestTreeAgrees(t *testing.T) {
 	}
 }
 
-// A tree answers for all smaller sizes, however its leaves came, with readers that were pinned at those sizes.
-func TestTreeAnswersForThePast(t *testing.T) {
+// A tree serves all smaller sizes, however its leaves were batched, with readers pinned at those
+// sizes.
+func TestTreeServesEarlierSizes(t *testing.T) {
 	leaves := testLeaves(6000)
 	sums := sumdbHashes(t, leaves)
 	rapid.Check(t, func(t *rapid.T) {
@@ -112,8 +115,8 @@ func TestTreeAnswersForThePast(t *testing.T) {
 	})
 }
 
-// Recovery: segments of any lengths store the tiles that they complete; from these, the leaves after the last tile and
-// the frontier of the sealed part, the tree comes back and goes on as before.
+// Segments of any length store the tiles that they complete. Those tiles, the remaining leaves and
+// the sealed frontier suffice to recover the tree.
 func TestTreeRecovers(t *testing.T) {
 	leaves := testLeaves(5000)
 	rapid.Check(t, func(t *rapid.T) {
@@ -157,8 +160,8 @@ func TestTreeRecovers(t *testing.T) {
 			}
 		}
 
-		// Nothing of it may be another.
-		damage := func(h *merkle.Hash) {
+		// Any change to the stored data must be detected.
+		corrupt := func(h *merkle.Hash) {
 			bit := rapid.IntRange(0, 8*merkle.HashSize-1).Draw(t, "bit")
 			h[bit/8] ^= 1 << (bit % 8)
 		}
@@ -168,17 +171,17 @@ func TestTreeRecovers(t *testing.T) {
 		}
 		if len(level8) > 0 {
 			other := slices.Clone(level8)
-			damage(&other[rapid.IntRange(0, len(other)-1).Draw(t, "tile")])
+			corrupt(&other[rapid.IntRange(0, len(other)-1).Draw(t, "tile")])
 			cases = append(cases, [2][]merkle.Hash{other, tail}, [2][]merkle.Hash{level8[1:], tail})
 		}
 		if len(tail) > 0 {
 			other := slices.Clone(tail)
-			damage(&other[rapid.IntRange(0, len(other)-1).Draw(t, "leaf")])
+			corrupt(&other[rapid.IntRange(0, len(other)-1).Draw(t, "leaf")])
 			cases = append(cases, [2][]merkle.Hash{level8, other}, [2][]merkle.Hash{level8, tail[1:]})
 		}
 		for i, c := range cases {
 			if _, err := tlog.NewTree(stored, c[0], c[1]); !errors.Is(err, tlog.ErrTreeMismatch) {
-				t.Fatalf("damage %d of %d is taken: %v", i, len(cases), err)
+				t.Fatalf("corruption %d of %d was accepted: %v", i, len(cases), err)
 			}
 		}
 	})
@@ -199,7 +202,7 @@ func TestLevel8BeyondTheTree(t *testing.T) {
 	}
 }
 
-func TestTreeRefusesWhatIsOutside(t *testing.T) {
+func TestTreeRejectsOutOfRange(t *testing.T) {
 	leaves := testLeaves(300)
 	tree, all := newTree(t, leaves), boundedLeaves(leaves)
 	_, err1 := tree.RootAt(301, all)
@@ -230,7 +233,8 @@ func (h hookedLeaves) ReadLeaves(first uint64, dst []merkle.Hash) error {
 	return h.boundedLeaves.ReadLeaves(first, dst)
 }
 
-// The tree may grow while leaves are read for a proof: reading holds no lock, and the proof is for the size asked for.
+// The tree may grow while a proof reads leaves. Reading holds no lock, and the proof is for the
+// requested size.
 func TestTreeGrowsDuringProof(t *testing.T) {
 	leaves := testLeaves(2000)
 	tree := newTree(t, leaves[:300])
@@ -254,7 +258,8 @@ func TestTreeGrowsDuringProof(t *testing.T) {
 	}
 }
 
-// One writer and several readers, for the race detector: whatever size a reader sees, its proofs hold.
+// With one writer and several readers, proofs verify at whatever size a reader observes. This test
+// is meant for the race detector.
 func TestTreeConcurrent(t *testing.T) {
 	leaves := testLeaves(4000)
 	tree := newTree(t, leaves[:1])
