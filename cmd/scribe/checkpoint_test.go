@@ -92,15 +92,15 @@ func TestPortableProofOffline(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"--proof", file("forged"), "--key", key}, exitCorrupt, "refused"},
-		{[]string{"--proof", saved, "--key", other.Verifier()}, exitCorrupt, "no key that is trusted"},
+		{[]string{"--proof", file("forged"), "--key", key}, exitCorrupt, "invalid proof"},
+		{[]string{"--proof", saved, "--key", other.Verifier()}, exitCorrupt, "not by a trusted key"},
 		{[]string{"--proof", saved, "--key", key, "--value", "v5"}, exitCorrupt, "value"},
 		{[]string{"b", "--proof", saved, "--key", key}, exitCorrupt, "for key a, not b"},
 		{[]string{"--proof", file("value"), "--key", key}, exitCorrupt, "does not begin with"},
 		{[]string{"--proof", file("none"), "--key", key}, exitFailure, "no such file"},
 		{[]string{"--proof", saved}, exitUsage, "requires --key"},
 		{[]string{"--proof", saved, "--key", file("none")}, exitUsage, "scribe checkpoint --key"},
-		{[]string{"--proof", saved, "--key", file("value")}, exitFailure, "no verifier key"},
+		{[]string{"--proof", saved, "--key", file("value")}, exitFailure, "not a verifier key"},
 		{[]string{"--proof", saved, "--key", key, "--state", file("s")}, exitUsage, "state"},
 		{[]string{"--proof", saved, "--key", key, "a", "b"}, exitUsage, "arg"},
 	} {
@@ -150,7 +150,7 @@ func TestServerIsCheckedAgainstKey(t *testing.T) {
 	l, c, file := newSignedCLI(t)
 	key := l.key.Verifier()
 	l.key = nil
-	if code, _, stderr := c.run("verify", "a", "--key", key); code != exitCorrupt || !strings.Contains(stderr, "signed by nobody") {
+	if code, _, stderr := c.run("verify", "a", "--key", key); code != exitCorrupt || !strings.Contains(stderr, "is unsigned") {
 		t.Errorf("nothing is signed: exit %d, %q", code, stderr)
 	}
 	if code, _, stderr := c.run("verify", "a", "--save", file("p")); code != exitFailure || !strings.Contains(stderr, "cannot save the proof") {

@@ -195,7 +195,7 @@ func TestKeyErrors(t *testing.T) {
 		{"revoke", exitUsage, "arg"},
 		{"new " + taken, exitFailure, "already exists"},
 		{"list --key-from " + loose, exitFailure, "chmod 600"},
-		{"list --key-from " + dir + "/none", exitFailure, "is not there"},
+		{"list --key-from " + dir + "/none", exitFailure, "does not exist"},
 		{"list --key-from -", exitFailure, "standard input"},
 		{"list --key-file " + taken, exitUsage, "--key-from"},
 	} {
