@@ -15,8 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Change says which keys sign from now on. It travels, and stands in the ledger, as a signed note, so it says for itself who has
-// agreed to it. Its text has a line for each field:
+// A Change sets the ledger's signing keys. It is transmitted and stored as a signed note, so it
+// carries the proof of who approved it. Its text has one line per field:
 //
 //	scribe ledger keys, version 1
 //	origin example.com/ledger
@@ -27,49 +27,50 @@ import (
 //	key example.com/ledger+99c0…+AT… until 2027-01-31T00:00:00.000000Z
 type Change struct {
 	Origin  string
-	After   uint64 // changes before this one: State.Changes by which it was judged
-	Cluster string // the cluster that goes on with these keys
+	After   uint64 // number of earlier changes: the State.Changes that it was validated against
+	Cluster string // the cluster that uses these keys
 	Reason  Reason
-	Former  Former // what a new origin goes on from; zero while the origin stays
+	Former  Former // the log that a new origin continues from; zero if the origin is unchanged
 	Keys    []Public
 }
 
-// Former is a log that another one goes on from: entries that it has signed behind Size may be gone.
+// Former identifies the log that a new origin continues from. Entries that it signed beyond Size
+// may be lost.
 type Former struct {
 	Origin string
-	Size   uint64      // entries that both have in common
-	Root   merkle.Hash // of these entries, in a succession; else zero
+	Size   uint64      // number of entries that the two logs share
+	Root   merkle.Hash // root of those entries in a succession; otherwise zero
 }
 
-// Reason is why keys change.
+// Reason is the reason for a key change.
 type Reason string
 
 const (
 	Founded  Reason = "founded"  // the ledger had no key
-	Replaced Reason = "replaced" // an operator has given a new one; the keys before have signed the change, too
-	Lost     Reason = "lost"     // the same, and nobody has the keys before any more
+	Replaced Reason = "replaced" // an operator supplied a new key, and the previous keys signed the change
+	Lost     Reason = "lost"     // an operator supplied a new key, and the previous keys are lost
 	Restored Reason = "restored" // the ledger was restored or recovered
 )
 
 const (
 	changeTitle = "scribe ledger keys, version 1"
 	timeLayout  = "2006-01-02T15:04:05.000000Z"
-	// MaxKeys bounds the keys that a ledger has at a time.
+	// MaxKeys is the maximum number of keys that a ledger can have at one time.
 	MaxKeys = 8
-	// MaxChangeBytes bounds a change with its signatures.
+	// MaxChangeBytes is the maximum size of a change with its signatures.
 	MaxChangeBytes = 16 << 10
 	maxClusterID   = 64
 )
 
-// ErrChanged says that a change of the keys was judged by others than there are now.
-var ErrChanged = errors.New("sign: the ledger's keys have changed since this change was judged")
+// ErrChanged indicates that a key change was validated against keys that are no longer current.
+var ErrChanged = errors.New("sign: the ledger's keys have changed since this change was validated")
 
-// Sign returns the change as a note signed by these keys, one of c.Keys among them.
+// Sign returns the change as a note signed by keys, which must include one of c.Keys.
 func (c *Change) Sign(keys ...*Key) (string, error) {
-	if err := c.check(); err != nil {
+	if err := c.validate(); err != nil {
 		return "", err
 	}
-	signed, err := signText(c.text(), keys...)
+	signed, err := signText(c.noteText(), keys...)
 	if err != nil {
 		return "", err
 	}
@@ -77,7 +78,7 @@ func (c *Change) Sign(keys ...*Key) (string, error) {
 	return signed, err
 }
 
-func (c *Change) text() string {
+func (c *Change) noteText() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\norigin %s\nafter %d\ncluster %s\nreason %s\n", changeTitle, c.Origin, c.After, c.Cluster, c.Reason)
 	if c.Former != (Former{}) {
@@ -96,7 +97,7 @@ func (c *Change) text() string {
 	return b.String()
 }
 
-func (c *Change) check() error {
+func (c *Change) validate() error {
 	if err := CheckOrigin(c.Origin); err != nil {
 		return err
 	}
@@ -106,18 +107,18 @@ func (c *Change) check() error {
 		}
 	}
 	if end, ok := c.End(); ok && (c.Reason != Restored || end.Origin == c.Origin) {
-		return errors.New("sign: only a ledger that goes on under a new origin ends the former one")
+		return errors.New("sign: only a restored ledger that goes on under a new origin can end the former one")
 	}
 	switch c.Reason {
 	case Founded, Replaced, Lost, Restored:
 	default:
-		return fmt.Errorf("sign: a change of keys for the reason %.20q", c.Reason)
+		return fmt.Errorf("sign: unknown key change reason %.20q", c.Reason)
 	}
 	if len(c.Keys) == 0 || len(c.Keys) > MaxKeys {
-		return fmt.Errorf("sign: a ledger has 1 to %d keys at a time, not %d", MaxKeys, len(c.Keys))
+		return fmt.Errorf("sign: a ledger must have 1 to %d keys, got %d", MaxKeys, len(c.Keys))
 	}
 	if c.Cluster == "" || len(c.Cluster) > maxClusterID || strings.ContainsAny(c.Cluster, " \n") {
-		return fmt.Errorf("sign: a cluster id %.80q", c.Cluster)
+		return fmt.Errorf("sign: invalid cluster id %.80q", c.Cluster)
 	}
 	for i, k := range c.Keys {
 		v, err := note.NewVerifier(k.Verifier)
@@ -126,26 +127,27 @@ func (c *Change) check() error {
 		}
 		for _, other := range c.Keys[:i] {
 			if other.Verifier == k.Verifier {
-				return fmt.Errorf("%w: public key %d of the change is there twice", ErrKey, i+1)
+				return fmt.Errorf("%w: public key %d of the change is a duplicate", ErrKey, i+1)
 			}
 		}
 	}
 	return nil
 }
 
-// ParseChange reads what Sign returns. signed are those of verifiers, and of the change's own keys, whose signature it has; there is at
-// least one of its own. Errors: tlog.ErrMalformed, ErrUnsigned.
+// ParseChange parses the output of Sign. signed lists the keys, among verifiers and the change's
+// own, that have validly signed it. At least one of its own keys must have. ParseChange may return
+// tlog.ErrMalformed or ErrUnsigned.
 func ParseChange(text string, verifiers ...string) (c Change, signed []string, err error) {
-	malformed := func(what string) error { return fmt.Errorf("%w: change of keys: %s", tlog.ErrMalformed, what) }
+	malformed := func(what string) error { return fmt.Errorf("%w: key change: %s", tlog.ErrMalformed, what) }
 	body, _, ok := strings.Cut(text, "\n\n")
 	if len(text) > MaxChangeBytes || !ok {
-		return c, nil, malformed("no signed note")
+		return c, nil, malformed("not a signed note")
 	}
 	for i, line := range strings.Split(body, "\n") {
 		name, value, _ := strings.Cut(line, " ")
 		switch {
 		case i == 0 && line != changeTitle:
-			return c, nil, malformed("its first line")
+			return c, nil, malformed("invalid first line")
 		case i == 0:
 		case name == "origin":
 			c.Origin = value
@@ -171,21 +173,21 @@ func ParseChange(text string, verifiers ...string) (c Change, signed []string, e
 			}
 			c.Keys = append(c.Keys, k)
 		default:
-			return c, nil, malformed("a line that it does not have")
+			return c, nil, malformed("unexpected line")
 		}
 		if err != nil {
 			return c, nil, malformed(name)
 		}
 	}
-	if err := c.check(); err != nil {
+	if err := c.validate(); err != nil {
 		return c, nil, fmt.Errorf("%w: %w", tlog.ErrMalformed, err)
 	}
-	if c.text() != body+"\n" {
-		return c, nil, malformed("not as it is written")
+	if c.noteText() != body+"\n" {
+		return c, nil, malformed("not in canonical form")
 	}
 	own := false
 	for _, k := range c.Keys {
-		if signedBy(text, k.Verifier) {
+		if isSignedBy(text, k.Verifier) {
 			own, signed = true, append(signed, k.Verifier)
 		}
 	}
@@ -193,14 +195,15 @@ func ParseChange(text string, verifiers ...string) (c Change, signed []string, e
 		return c, nil, fmt.Errorf("%w: no new key has signed the change", ErrUnsigned)
 	}
 	for _, v := range verifiers {
-		if signedBy(text, v) {
+		if isSignedBy(text, v) {
 			signed = append(signed, v)
 		}
 	}
 	return c, signed, nil
 }
 
-// changesBefore reads Change.After from a note without checking anything; 0 where it has none.
+// changesBefore extracts Change.After from a note without validating it. It returns 0 if there is
+// none.
 func changesBefore(text string) uint64 {
 	_, text, _ = strings.Cut(text, "\nafter ")
 	text, _, _ = strings.Cut(text, "\n")
@@ -208,8 +211,8 @@ func changesBefore(text string) uint64 {
 	return n
 }
 
-// signedBy says whether a note has a good signature of a key.
-func signedBy(text, verifier string) bool {
+// isSignedBy reports whether the note has a valid signature by the verifier's key.
+func isSignedBy(text, verifier string) bool {
 	v, err := note.NewVerifier(verifier)
 	if err != nil {
 		return false
@@ -218,7 +221,8 @@ func signedBy(text, verifier string) bool {
 	return err == nil
 }
 
-// WithChange returns the state after a change of the keys has come through the log. Errors: those of ParseChange, and ErrChanged.
+// WithChange returns the state after applying a committed key change. It returns the same errors as
+// ParseChange, or ErrChanged.
 func (s *State) WithChange(text string) (*State, error) {
 	c, _, err := ParseChange(text)
 	if err != nil {
@@ -241,7 +245,7 @@ func (s *State) WithChange(text string) (*State, error) {
 	case s != nil && s.Origin == c.Origin:
 		next.Newest, next.Shown = s.Newest, s.Shown
 	case s != nil && !s.Inherited(c.Cluster):
-		return nil, fmt.Errorf("sign: the ledger's origin is %q for good, and not %q", s.Origin, c.Origin)
+		return nil, fmt.Errorf("sign: the ledger's origin is permanently %q and cannot change to %q", s.Origin, c.Origin)
 	}
 	return next, nil
 }

@@ -12,19 +12,20 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// ErrUnsigned says that a note has no signature of the keys that count.
+// ErrUnsigned indicates that a note has no valid signature by a trusted key.
 var ErrUnsigned = errors.New("sign: the checkpoint is not signed by a key of the ledger")
 
-// ErrNoSigner says that nobody can sign for the ledger at present: no member within reach has its key, or it has none yet.
-var ErrNoSigner = errors.New("nobody can sign for the ledger now")
+// ErrNoSigner indicates that the ledger cannot currently sign, because no reachable member has its
+// signing key or it has no key yet.
+var ErrNoSigner = errors.New("no member can currently sign for the ledger")
 
-// Signed is a checkpoint with the signed note that says so. The zero Signed is none.
+// Signed is a checkpoint together with its signed note. The zero Signed means no checkpoint.
 type Signed struct {
 	tlog.Checkpoint
-	Note string // C2SP signed note: the checkpoint's text, and signatures of the ledger's keys and of witnesses
+	Note string // C2SP signed note: the checkpoint's text and the signatures of the ledger and its witnesses
 }
 
-// Checkpoint returns the signed note of a checkpoint. All keys are for its origin.
+// Checkpoint returns the signed note for a checkpoint. All keys must be for its origin.
 func Checkpoint(c *tlog.Checkpoint, keys ...*Key) (string, error) {
 	text, err := c.Text()
 	if err != nil {
@@ -32,7 +33,7 @@ func Checkpoint(c *tlog.Checkpoint, keys ...*Key) (string, error) {
 	}
 	for _, k := range keys {
 		if k.Origin() != c.Origin {
-			return "", fmt.Errorf("sign: a key for the origin %q does not sign a checkpoint of %q", k.Origin(), c.Origin)
+			return "", fmt.Errorf("sign: a key for origin %q cannot sign a checkpoint of %q", k.Origin(), c.Origin)
 		}
 	}
 	return signText(text, keys...)
@@ -50,8 +51,9 @@ func signText(text string, keys ...*Key) (string, error) {
 	return string(signed), err
 }
 
-// Open reads a signed checkpoint, and checks that one of the keys has signed it, each as Key.Verifier returns it. Signatures of
-// others are passed over; a wrong one of these keys is an error. Errors: tlog.ErrMalformed, ErrUnsigned, ErrKey.
+// Open parses a signed checkpoint and checks that it is signed by one of verifiers, which are in
+// the form returned by Key.Verifier. It ignores signatures by other keys, but an invalid signature
+// by one of these is an error. It may return tlog.ErrMalformed, ErrUnsigned or ErrKey.
 func Open(text string, verifiers ...string) (tlog.Checkpoint, error) {
 	c, signatures, err := tlog.ParseCheckpoint(text)
 	switch {
@@ -66,7 +68,7 @@ func Open(text string, verifiers ...string) (tlog.Checkpoint, error) {
 	return c, nil
 }
 
-// checkSignatures checks that one of the keys for an origin has signed a note.
+// checkSignatures checks that the note is signed by one of the verifiers for origin.
 func checkSignatures(text, origin string, verifiers []string) error {
 	known := make([]note.Verifier, 0, len(verifiers))
 	for i, text := range verifiers {
@@ -83,7 +85,8 @@ func checkSignatures(text, origin string, verifiers []string) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUnsigned, err)
 	}
-	for _, s := range n.Sigs { // package note ignores the padding bits of base64, so one byte could be changed unnoticed
+	// package note ignores base64 padding bits, so a changed byte could go unnoticed
+	for _, s := range n.Sigs {
 		if _, err := base64.StdEncoding.Strict().DecodeString(s.Base64); err != nil {
 			return fmt.Errorf("%w: %w", ErrUnsigned, &note.InvalidSignatureError{Name: s.Name, Hash: s.Hash})
 		}

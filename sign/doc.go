@@ -1,23 +1,29 @@
-// Package sign is the ledger's signature: its keys, the checkpoints that they sign, and what all members know of both.
+// Package sign implements the ledger's signatures: its signing keys, the checkpoints that they
+// sign, and the replicated state that tracks both.
 //
-// A [State] is part of the replicated state. Two commands change it, and every member applies them alike:
+// A [State] is part of the replicated state machine. Two commands change it, and every member
+// applies them identically:
 //
-//   - a [Change] says which keys sign from now on, and under which origin. The first one gives the ledger its key;
-//   - a signed checkpoint says what the ledger was at one size. It is shown to nobody before it is in the log.
+//   - A [Change] sets the signing keys and the origin. The first one gives the ledger its key.
+//   - A signed checkpoint records the ledger's root at one size. It is never published before it is
+//     in the log.
 //
-// A private [Key] is in no command, log, segment, object or message of an error. Members that lack it go on without.
+// A private [Key] never appears in a command, log, segment, object or error message. Members that
+// lack the key keep working without it.
 //
 //	key, err := sign.NewKey("example.com/ledger", rand.Reader)
 //	note, err := sign.Checkpoint(&checkpoint, key)        // a C2SP signed note
-//	checkpoint, err := sign.Open(note, key.Verifier())    // as anybody can
+//	checkpoint, err := sign.Open(note, key.Verifier())    // needs only the verifier key
 //
 // Invariants:
-//   - All checkpoints that a ledger has shown under one origin are of one history. A cluster that was restored or recovered may
-//     lack entries that were signed, so its State is inherited: it signs nothing until a Change of its own says under which
-//     origin it goes on.
-//   - States follow from the log alone, and never change; a command makes a new one. A nil *State is that of a ledger without a key.
-//   - Every replacement of the keys is an entry of the ledger, and says in its value what has changed, signed by the keys before
-//     unless these are lost. So who has one key of a ledger can find out the next one.
+//   - All checkpoints published under one origin belong to one history. A restored or recovered
+//     cluster may lack entries that were signed, so its State is inherited: it signs nothing until
+//     its own Change establishes the origin that it continues under.
+//   - A State is derived from the log alone and is immutable; a command produces a new one. A nil
+//     *State represents a ledger without a key.
+//   - Every key replacement is a ledger entry whose value describes the change and is signed by the
+//     previous keys, unless they were lost. A client that trusts one of the ledger's keys can
+//     therefore discover the next.
 //
-// The package is pure: no I/O, no clock. Randomness is handed in.
+// The package performs no I/O and reads no clock. The caller supplies randomness.
 package sign

@@ -5,9 +5,10 @@ import (
 	"strings"
 )
 
-// HandOver returns the keys that are trusted after a change, and whether it is one that counts: a trusted key has signed it, and gives
-// itself an end by it, under the same origin. Nothing else is a reason to trust others. A change by which a key has come in beside one
-// that has leaked since would else lead back to that one.
+// HandOver returns the keys to trust after a change, and reports whether the change is a valid
+// handover. It is valid only if a trusted key signed it and is retired by it, under the same
+// origin. Accepting other changes would be unsafe: one that added a key alongside a key that has
+// since leaked would lead back to the leaked key.
 func HandOver(trusted []Public, change *Change, signed []string) ([]Public, bool) {
 	next, ok := slices.Clone(trusted), false
 	for _, k := range trusted {
@@ -26,7 +27,7 @@ func HandOver(trusted []Public, change *Change, signed []string) ([]Public, bool
 	return next, ok
 }
 
-// VerifiersOf returns the keys as text, whether their time is up or not.
+// VerifiersOf returns the verifier strings of keys, including expired ones.
 func VerifiersOf(keys []Public) []string {
 	out := make([]string, len(keys))
 	for i, k := range keys {

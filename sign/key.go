@@ -12,37 +12,40 @@ import (
 	"golang.org/x/mod/sumdb/note"
 )
 
-// ErrKey says that a text is no key. What it says is in no message, since it may be a private one.
-var ErrKey = errors.New("sign: no key of a ledger")
+// ErrKey indicates that a string is not a valid key. Errors never include the string, because it
+// may be a private key.
+var ErrKey = errors.New("sign: invalid ledger key")
 
 const (
 	privatePrefix = "PRIVATE+KEY+"
-	// maxKeyBytes bounds the text of a key, private or public.
+	// maxKeyBytes is the maximum length of an encoded private or public key.
 	maxKeyBytes = MaxOriginBytes + 128
-	// MaxOriginBytes bounds an origin: it stands in every checkpoint, and in the names of keys.
+	// MaxOriginBytes is the maximum length of an origin, which appears in every checkpoint and key
+	// name.
 	MaxOriginBytes = 255
 )
 
-// Key is a private key of a ledger, Ed25519, for one origin. However it is printed, only its public part shows.
+// A Key is a ledger's private Ed25519 signing key for one origin. Formatting or logging it shows
+// only the public part.
 type Key struct {
 	signer   note.Signer
 	secret   string
 	verifier string
 }
 
-// NewKey draws a key for an origin.
+// NewKey generates a key for an origin.
 func NewKey(origin string, random io.Reader) (*Key, error) {
 	if err := CheckOrigin(origin); err != nil {
 		return nil, err
 	}
 	secret, _, err := note.GenerateKey(random, origin)
 	if err != nil {
-		return nil, fmt.Errorf("sign: draw a key: %w", err)
+		return nil, fmt.Errorf("sign: generate a key: %w", err)
 	}
 	return ParseKey(secret)
 }
 
-// ParseKey reads what Secret returns, with or without white space around it.
+// ParseKey parses the output of [Key.Secret], ignoring surrounding white space.
 func ParseKey(secret string) (*Key, error) {
 	secret = strings.TrimSpace(secret)
 	if len(secret) > len(privatePrefix)+maxKeyBytes {
@@ -52,7 +55,8 @@ func ParseKey(secret string) (*Key, error) {
 	if err != nil || CheckOrigin(signer.Name()) != nil {
 		return nil, ErrKey
 	}
-	// NewSigner has checked that name and hash, which have no +, are followed by the algorithm and a seed, whose text may have one.
+	// NewSigner has checked the format: a name and a hash, neither containing +, then the encoded
+	// algorithm and seed, which may contain +.
 	parts := strings.SplitN(strings.TrimPrefix(secret, privatePrefix), "+", 3)
 	seed, err := base64.StdEncoding.DecodeString(parts[len(parts)-1])
 	if err != nil || len(seed) != 1+ed25519.SeedSize {
@@ -66,25 +70,26 @@ func ParseKey(secret string) (*Key, error) {
 	return &Key{signer, secret, verifier}, nil
 }
 
-// Origin is the first line of the checkpoints that the key signs.
+// Origin returns the origin, which is the first line of the checkpoints that the key signs.
 func (k *Key) Origin() string { return k.signer.Name() }
 
-// Verifier is the public key, as C2SP signed-note writes it: origin, hash and key, joined by "+".
+// Verifier returns the public key in C2SP signed-note form: the origin, hash and key, joined by
+// "+".
 func (k *Key) Verifier() string { return k.verifier }
 
-// Secret is the private key as text. It belongs into a file of mode 0600, and nowhere else.
+// Secret returns the private key as text. Store it only in a file with mode 0600.
 func (k *Key) Secret() string { return k.secret }
 
-// String is the public key.
+// String returns the public key.
 func (k *Key) String() string { return k.verifier }
 
-// GoString is the public key, too.
+// GoString returns the public key.
 func (k *Key) GoString() string { return k.verifier }
 
-// LogValue is the public key, too.
+// LogValue returns the public key.
 func (k *Key) LogValue() slog.Value { return slog.StringValue(k.verifier) }
 
-// IsVerifier says whether a text is a public key, as Key.Verifier returns one.
+// IsVerifier reports whether text is a public key in the form returned by Key.Verifier.
 func IsVerifier(text string) bool {
 	_, err := note.NewVerifier(text)
 	return err == nil

@@ -21,7 +21,7 @@ func TestNextOrigin(t *testing.T) {
 		for restores := range 60 {
 			origin = NextOrigin(first, origin, fmt.Sprintf("%08x0000", restores))
 			if err := CheckOrigin(origin); err != nil || seen[origin] || !Descends(first, origin) {
-				t.Fatalf("restore %d of %s goes on as %s: %v", restores, first, origin, err)
+				t.Fatalf("restore %d of %s continues as %s: %v", restores, first, origin, err)
 			}
 			seen[origin] = true
 		}

@@ -28,7 +28,7 @@ func newKey(t testing.TB, origin string, seed byte) *sign.Key {
 
 func rootOf(size uint64) merkle.Hash { return merkle.LeafHash(fmt.Append(nil, size)) }
 
-func signed(t testing.TB, size uint64, keys ...*sign.Key) string {
+func signedNote(t testing.TB, size uint64, keys ...*sign.Key) string {
 	t.Helper()
 	text, err := sign.Checkpoint(&tlog.Checkpoint{Origin: keys[0].Origin(), Size: size, Root: rootOf(size)}, keys...)
 	if err != nil {
@@ -37,7 +37,7 @@ func signed(t testing.TB, size uint64, keys ...*sign.Key) string {
 	return text
 }
 
-// Half of all keys have a + in their text, which also separates its parts.
+// Half of all encoded keys contain a +, which is also the field separator.
 func TestEveryKeyIsRead(t *testing.T) {
 	for seed := range byte(40) {
 		k := newKey(t, origin, seed)
@@ -47,14 +47,14 @@ func TestEveryKeyIsRead(t *testing.T) {
 	}
 }
 
-// The key and the notes are those of C2SP, as golang.org/x/mod reads them.
+// Keys and notes follow C2SP, as implemented by golang.org/x/mod.
 func TestKeyIsANoteKey(t *testing.T) {
 	k := newKey(t, origin, 1)
 	v, err := note.NewVerifier(k.Verifier())
 	if err != nil || v.Name() != origin {
 		t.Fatal(v, err)
 	}
-	n, err := note.Open([]byte(signed(t, 7, k)), note.VerifierList(v))
+	n, err := note.Open([]byte(signedNote(t, 7, k)), note.VerifierList(v))
 	if err != nil || len(n.Sigs) != 1 {
 		t.Fatal(n, err)
 	}
@@ -64,7 +64,7 @@ func TestKeyIsANoteKey(t *testing.T) {
 	}
 }
 
-// A private key shows in nothing that is printed.
+// Formatting or logging a key never reveals the private part.
 func TestKeyKeepsItsSecret(t *testing.T) {
 	k := newKey(t, origin, 1)
 	secret := k.Secret()[strings.LastIndexByte(k.Secret(), '+')+1:]
@@ -84,7 +84,7 @@ func TestKeyKeepsItsSecret(t *testing.T) {
 func TestOrigins(t *testing.T) {
 	for _, bad := range []string{"", "a b", "a+b", " a", "a\n", "a\x01", "a\u00a0b", "\xff", strings.Repeat("a", sign.MaxOriginBytes+1)} {
 		if err := sign.CheckOrigin(bad); err == nil {
-			t.Errorf("%q is taken", bad)
+			t.Errorf("%q was accepted", bad)
 		}
 		if _, err := sign.NewKey(bad, rand.NewChaCha8([32]byte{})); err == nil {
 			t.Errorf("there is a key for %q", bad)
@@ -97,7 +97,7 @@ func TestOrigins(t *testing.T) {
 
 func TestOpen(t *testing.T) {
 	k, other, foreign := newKey(t, origin, 1), newKey(t, origin, 2), newKey(t, "example.com/other", 3)
-	text := signed(t, 7, k)
+	text := signedNote(t, 7, k)
 	if c, err := sign.Open(text, other.Verifier(), k.Verifier()+"\n"); err != nil || c.Size != 7 || c.Root != rootOf(7) {
 		t.Fatal(c, err)
 	}
@@ -123,10 +123,10 @@ func TestOpen(t *testing.T) {
 	}
 }
 
-// The last digit of a signature has two bits that encode nothing.
+// The last base64 digit of a signature has two unused bits.
 func TestPaddingOfASignature(t *testing.T) {
 	k := newKey(t, origin, 1)
-	text := []byte(signed(t, 10, k))
+	text := []byte(signedNote(t, 10, k))
 	text[len(text)-len("A=\n")]++
 	if _, err := sign.Open(string(text), k.Verifier()); !errors.Is(err, sign.ErrUnsigned) {
 		t.Errorf("%v:\n%s", err, text)

@@ -10,28 +10,30 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// State is what all members know of the ledger's signatures.
+// State is the replicated state of the ledger's signatures.
 type State struct {
-	Cluster string   // id of the cluster that decided on the keys
-	Origin  string   // of all checkpoints that are signed from now on
-	First   string   // the origin with which the ledger began; Origin, unless it was restored or recovered since
-	Keys    []Public // that sign now, or have until their time was up
-	Changes uint64   // how often the keys were changed; the first ones count as 1
-	Newest  Signed   // the newest checkpoint that was signed
-	Shown   Signed   // the newest one that is published as the ledger's; it lags Newest where witnesses sign, too
-	// Restored is the note of the change by which the ledger went on after its last restore or recovery; empty for none.
+	Cluster string   // ID of the cluster that set the keys
+	Origin  string   // origin of all future checkpoints
+	First   string   // the ledger's first origin; equals Origin unless it was restored or recovered
+	Keys    []Public // current keys, including expired ones
+	Changes uint64   // number of key changes, including the one that set the first keys
+	Newest  Signed   // the latest signed checkpoint
+	Shown   Signed   // the latest published checkpoint; lags Newest while awaiting witnesses
+	// Restored is the note of the change that followed the latest restore or recovery, or empty if
+	// there was none.
 	Restored string
-	// Successions are the notes of the changes by which it went on after fail-overs, the oldest first; at most MaxSuccessions.
+	// Successions holds the notes of the changes that followed failovers, oldest first, up to
+	// MaxSuccessions.
 	Successions []string
 }
 
-// Public is a public key of the ledger.
+// Public is one of the ledger's public keys.
 type Public struct {
 	Verifier string // see Key.Verifier
-	Until    int64  // microseconds since the epoch when it ceases to sign; 0 for never
+	Until    int64  // expiry in microseconds since the epoch, or 0 for never
 }
 
-// Verifiers returns the keys that sign at a time, in microseconds since the epoch.
+// Verifiers returns the keys that are valid at time now, in microseconds since the epoch.
 func (s *State) Verifiers(now int64) []string {
 	if s == nil {
 		return nil
@@ -45,12 +47,13 @@ func (s *State) Verifiers(now int64) []string {
 	return out
 }
 
-// Inherited says that another cluster has decided on the keys: the ledger was restored or recovered since, and may lack entries
-// that were signed.
+// Inherited reports whether a different cluster set the keys. If so, the ledger has since been
+// restored or recovered and may lack entries that were signed.
 func (s *State) Inherited(cluster string) bool { return s != nil && s.Cluster != cluster }
 
-// Generation orders the clusters that a ledger has had: it is 0 for the first, and for a later one the number of the change of keys with
-// which it has begun, or will. All members of a cluster come to the same.
+// Generation orders the clusters that have hosted the ledger. It is 0 for the first. For a later
+// one it is the number of the key change that the cluster started, or will start, with. All members
+// of a cluster compute the same value.
 func (s *State) Generation(cluster string) uint64 {
 	switch {
 	case s.Inherited(cluster):
@@ -61,9 +64,10 @@ func (s *State) Generation(cluster string) uint64 {
 	return changesBefore(s.Restored) + 1
 }
 
-// WithCheckpoint returns the state after a signed checkpoint of a ledger with size entries has come through the log. shown says that
-// it is published. One that is not signed by the ledger, or is older than those that there are, changes nothing. Any other is given to
-// compare, which says whether this member has the same root; errors are those of compare.
+// WithCheckpoint returns the state after applying a committed signed checkpoint to a ledger of size
+// entries. shown indicates that the checkpoint is published. A checkpoint that the ledger did not
+// sign, or that is older than the current ones, has no effect. Any other is passed to compare,
+// which checks it against this member's root. Only errors from compare are returned.
 func (s *State) WithCheckpoint(text string, shown bool, size uint64, compare func(*tlog.Checkpoint) error) (*State, error) {
 	if s == nil {
 		return s, nil
@@ -93,12 +97,12 @@ func (s *State) WithCheckpoint(text string, shown bool, size uint64, compare fun
 	return &next, nil
 }
 
-// stateText is how a State is stored, as JSON.
+// stateText is the JSON encoding of a State.
 type stateText struct {
-	Version  uint8        `json:"version"` // 1
+	Version  uint8        `json:"version"` // always 1
 	Cluster  string       `json:"cluster"`
 	Origin   string       `json:"origin"`
-	First    string       `json:"first_origin,omitempty"` // empty for the same
+	First    string       `json:"first_origin,omitempty"` // empty if equal to Origin
 	Keys     []publicText `json:"keys"`
 	Changes  uint64       `json:"changes"`
 	Newest   string       `json:"newest,omitempty"`
@@ -115,7 +119,7 @@ type publicText struct {
 
 const stateVersion = 1
 
-// Encode returns the state as text; empty for nil.
+// Encode returns the state as text, or "" for a nil State.
 func (s *State) Encode() string {
 	if s == nil {
 		return ""
@@ -135,7 +139,7 @@ func (s *State) Encode() string {
 	return string(b)
 }
 
-// Decode reads what Encode returns.
+// Decode parses the output of Encode.
 func Decode(text string) (*State, error) {
 	if text == "" {
 		return nil, nil
@@ -144,7 +148,7 @@ func Decode(text string) (*State, error) {
 	d := json.NewDecoder(strings.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&t); err != nil || t.Version != stateVersion {
-		return nil, fmt.Errorf("%w: the state of signatures, version %d", tlog.ErrMalformed, t.Version)
+		return nil, fmt.Errorf("%w: signature state of version %d", tlog.ErrMalformed, t.Version)
 	}
 	s := &State{Cluster: t.Cluster, Origin: t.Origin, First: cmp.Or(t.First, t.Origin), Changes: t.Changes, Restored: t.Restored,
 		Successions: t.Successions}
@@ -165,12 +169,12 @@ func Decode(text string) (*State, error) {
 		*c.to = Signed{read, c.text}
 	}
 	if s.Encode() != text {
-		return nil, fmt.Errorf("%w: the state of signatures is not as it is written", tlog.ErrMalformed)
+		return nil, fmt.Errorf("%w: signature state is not in canonical form", tlog.ErrMalformed)
 	}
 	return s, nil
 }
 
-// Equal says whether two states are the same.
+// Equal reports whether s and t are the same state.
 func (s *State) Equal(t *State) bool {
 	return s == t || s != nil && t != nil && s.Cluster == t.Cluster && s.Origin == t.Origin && s.First == t.First && s.Changes == t.Changes &&
 		slices.Equal(s.Keys, t.Keys) && s.Newest == t.Newest && s.Shown == t.Shown && s.Restored == t.Restored &&

@@ -9,14 +9,14 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-func public(keys ...*sign.Key) (out []sign.Public) {
+func publicKeys(keys ...*sign.Key) (out []sign.Public) {
 	for _, k := range keys {
 		out = append(out, sign.Public{Verifier: k.Verifier()})
 	}
 	return out
 }
 
-func change(t testing.TB, s *sign.State, c sign.Change, keys ...*sign.Key) *sign.State {
+func applyChange(t testing.TB, s *sign.State, c sign.Change, keys ...*sign.Key) *sign.State {
 	t.Helper()
 	text, err := c.Sign(keys...)
 	if err != nil {
@@ -33,13 +33,13 @@ func change(t testing.TB, s *sign.State, c sign.Change, keys ...*sign.Key) *sign
 	return next
 }
 
-func founded(t testing.TB, k *sign.Key) *sign.State {
-	return change(t, nil, sign.Change{Origin: k.Origin(), Cluster: "c1", Reason: sign.Founded, Keys: public(k)}, k)
+func initialState(t testing.TB, k *sign.Key) *sign.State {
+	return applyChange(t, nil, sign.Change{Origin: k.Origin(), Cluster: "c1", Reason: sign.Founded, Keys: publicKeys(k)}, k)
 }
 
 func TestCheckpointsOfTheState(t *testing.T) {
 	k, other := newKey(t, origin, 1), newKey(t, origin, 2)
-	s := founded(t, k)
+	s := initialState(t, k)
 	same := func(*tlog.Checkpoint) error { return nil }
 	take := func(text string, shown bool) {
 		t.Helper()
@@ -55,20 +55,20 @@ func TestCheckpointsOfTheState(t *testing.T) {
 			t.Fatalf("newest %d, shown %d, want %d and %d", s.Newest.Size, s.Shown.Size, newest, shown)
 		}
 	}
-	take(signed(t, 10, k), true)
+	take(signedNote(t, 10, k), true)
 	expect(10, 10)
-	take(signed(t, 20, k), false)
+	take(signedNote(t, 20, k), false)
 	expect(20, 10)
-	take(signed(t, 15, k), true) // witnesses came late
+	take(signedNote(t, 15, k), true) // the cosignatures arrived late
 	expect(20, 15)
-	take(signed(t, 12, k), true)
-	take(signed(t, 30, other), true)
-	take(signed(t, 101, k), true)
+	take(signedNote(t, 12, k), true)
+	take(signedNote(t, 30, other), true)
+	take(signedNote(t, 101, k), true)
 	take("rubbish", true)
 	expect(20, 15)
 
 	diverged := errors.New("another root")
-	if _, err := s.WithCheckpoint(signed(t, 40, k), true, 100, func(c *tlog.Checkpoint) error {
+	if _, err := s.WithCheckpoint(signedNote(t, 40, k), true, 100, func(c *tlog.Checkpoint) error {
 		if c.Size != 40 || c.Root != rootOf(40) {
 			t.Errorf("%+v is compared", c)
 		}
@@ -76,23 +76,23 @@ func TestCheckpointsOfTheState(t *testing.T) {
 	}); !errors.Is(err, diverged) {
 		t.Errorf("another root: %v", err)
 	}
-	if next, err := (*sign.State)(nil).WithCheckpoint(signed(t, 40, k), true, 100, same); next != nil || err != nil {
+	if next, err := (*sign.State)(nil).WithCheckpoint(signedNote(t, 40, k), true, 100, same); next != nil || err != nil {
 		t.Errorf("a ledger without a key: %v, %v", next, err)
 	}
 }
 
 func TestChangeOfKeys(t *testing.T) {
 	old, fresh, restored := newKey(t, origin, 1), newKey(t, origin, 2), newKey(t, origin+"/c2", 3)
-	s := founded(t, old)
-	s, _ = s.WithCheckpoint(signed(t, 10, old), true, 10, func(*tlog.Checkpoint) error { return nil })
-	both := change(t, s, sign.Change{Origin: origin, After: 1, Cluster: "c1", Reason: sign.Replaced,
+	s := initialState(t, old)
+	s, _ = s.WithCheckpoint(signedNote(t, 10, old), true, 10, func(*tlog.Checkpoint) error { return nil })
+	both := applyChange(t, s, sign.Change{Origin: origin, After: 1, Cluster: "c1", Reason: sign.Replaced,
 		Keys: []sign.Public{{Verifier: fresh.Verifier()}, {Verifier: old.Verifier(), Until: 5}}}, fresh, old)
 	if both.Newest.Size != 10 || len(both.Verifiers(4)) != 2 || len(both.Verifiers(5)) != 1 || both.Verifiers(5)[0] != fresh.Verifier() {
 		t.Errorf("%+v", both)
 	}
 	for name, c := range map[string]sign.Change{
-		"judged by older keys": {Origin: origin, After: 0, Cluster: "c1", Reason: sign.Lost, Keys: public(fresh)},
-		"another origin":       {Origin: restored.Origin(), After: 2, Cluster: "c1", Reason: sign.Lost, Keys: public(restored)},
+		"based on older keys": {Origin: origin, After: 0, Cluster: "c1", Reason: sign.Lost, Keys: publicKeys(fresh)},
+		"another origin":      {Origin: restored.Origin(), After: 2, Cluster: "c1", Reason: sign.Lost, Keys: publicKeys(restored)},
 	} {
 		k := fresh
 		if c.Origin != origin {
@@ -103,18 +103,18 @@ func TestChangeOfKeys(t *testing.T) {
 			t.Fatal(name, err)
 		}
 		if _, err := both.WithChange(text); err == nil {
-			t.Errorf("%s is taken", name)
+			t.Errorf("%s was accepted", name)
 		}
 	}
-	after := change(t, both, sign.Change{Origin: restored.Origin(), After: 2, Cluster: "c2", Reason: sign.Restored,
-		Former: sign.Former{Origin: origin, Size: 8}, Keys: public(restored)}, restored)
+	after := applyChange(t, both, sign.Change{Origin: restored.Origin(), After: 2, Cluster: "c2", Reason: sign.Restored,
+		Former: sign.Former{Origin: origin, Size: 8}, Keys: publicKeys(restored)}, restored)
 	if !both.Inherited("c2") || after.Inherited("c2") || after.Newest.Note != "" || after.Changes != 3 ||
 		after.First != origin {
 		t.Errorf("%+v", after)
 	}
 }
 
-// Any byte that changes makes a change another one, or none.
+// Changing any byte of a change invalidates it or one of its signatures.
 func TestChangeIsSigned(t *testing.T) {
 	old, fresh := newKey(t, origin, 1), newKey(t, origin, 2)
 	c := sign.Change{Origin: origin, After: 1, Cluster: "c1", Reason: sign.Replaced,
@@ -139,7 +139,7 @@ func TestChangeIsSigned(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	f.Add(founded(f, newKey(f, origin, 1)).Encode())
+	f.Add(initialState(f, newKey(f, origin, 1)).Encode())
 	f.Fuzz(func(t *testing.T, text string) {
 		if s, err := sign.Decode(text); err == nil && s.Encode() != text {
 			t.Errorf("%q is read, and written as %q", text, s.Encode())
@@ -149,7 +149,7 @@ func FuzzDecode(f *testing.F) {
 
 func FuzzParseChange(f *testing.F) {
 	k := newKey(f, origin, 1)
-	c := sign.Change{Origin: origin, Cluster: "c1", Reason: sign.Founded, Keys: public(k)}
+	c := sign.Change{Origin: origin, Cluster: "c1", Reason: sign.Founded, Keys: publicKeys(k)}
 	text, err := c.Sign(k)
 	if err != nil {
 		f.Fatal(err)
@@ -158,7 +158,7 @@ func FuzzParseChange(f *testing.F) {
 	f.Add(strings.Replace(text, "\n\n", "\nformer a 1\n\n", 1))
 	f.Fuzz(func(t *testing.T, text string) {
 		if _, _, err := sign.ParseChange(text); err == nil && !strings.HasPrefix(text, "scribe ledger keys, version 1\n") {
-			t.Errorf("%q is taken", text)
+			t.Errorf("%q was accepted", text)
 		}
 	})
 }

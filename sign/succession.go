@@ -9,19 +9,21 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A succession is the change with which a ledger goes on after a fail-over. It says at which size and root the former origin ends. It is
-// no checkpoint, so it contradicts none that the lost region has signed behind that size.
+// A succession is the key change that a ledger continues with after a failover. It states the size
+// and root at which the former origin ends. It is not a checkpoint, so it does not contradict
+// checkpoints that the lost region signed beyond that size.
 
-// MaxSuccessions bounds the successions that a ledger remembers, and so the fail-overs that a client can sleep through.
+// MaxSuccessions is the number of successions that a ledger remembers, and therefore the number of
+// failovers that a client can miss.
 const MaxSuccessions = 32
 
-// End returns where the former origin ends, and whether the change is a succession.
+// End returns the end of the former origin and reports whether the change is a succession.
 func (c *Change) End() (tlog.Checkpoint, bool) {
 	return tlog.Checkpoint{Origin: c.Former.Origin, Size: c.Former.Size, Root: c.Former.Root}, c.Former.Root != merkle.Hash{}
 }
 
-// Succeed is HandOver for a succession: a trusted key of the former origin, which has no end, has signed it. The new keys then take the
-// place of all keys of that origin.
+// Succeed is like HandOver for a succession. The change must be signed by a trusted key of the
+// former origin that has no expiry. The new keys then replace all keys of that origin.
 func Succeed(trusted []Public, change *Change, signed []string) ([]Public, bool) {
 	former := func(k Public) bool { return k.Origin() == change.Former.Origin }
 	vouches := func(k Public) bool { return former(k) && k.Until == 0 && slices.Contains(signed, k.Verifier) }
@@ -37,13 +39,14 @@ func Succeed(trusted []Public, change *Change, signed []string) ([]Public, bool)
 	return next, true
 }
 
-// Origin is the origin that the key signs for.
+// Origin returns the origin that the key signs for.
 func (p Public) Origin() string {
 	origin, _, _ := strings.Cut(p.Verifier, "+")
 	return origin
 }
 
-// WithUnlisted adds the changes that are no entries to those that are: each succession in its place, and then the last restore.
+// WithUnlisted extends notes, the changes stored as ledger entries, with those that are not: the
+// successions, in order, followed by the latest restore.
 func (s *State) WithUnlisted(notes []string) []string {
 	if s == nil {
 		return notes
@@ -57,7 +60,7 @@ func (s *State) WithUnlisted(notes []string) []string {
 	return notes
 }
 
-// InOrder returns the notes of changes in the order that they claim for themselves.
+// InOrder returns the notes sorted by their unverified Change.After.
 func InOrder(notes []string) []string {
 	return slices.SortedStableFunc(slices.Values(notes), func(a, b string) int { return cmp.Compare(changesBefore(a), changesBefore(b)) })
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// TestManySuccessions alternates fail-overs with new keys.
+// TestManySuccessions alternates failovers with key replacements.
 func TestManySuccessions(t *testing.T) {
 	var s *State
 	var all, entries []string

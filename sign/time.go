@@ -9,31 +9,33 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// MaxTimeBytes bounds the note of a signed time.
+// MaxTimeBytes is the maximum size of a signed time note.
 const MaxTimeBytes = 8 << 10
 
-// timeFormat is the text of a signed time. Its second line is no number, so nobody takes it for a checkpoint.
+// timeFormat is the text of a signed time. Its second line is not a number, so it cannot be
+// mistaken for a checkpoint.
 const timeFormat = "scribe signed time v1\norigin %s\nsize %d\nroot %s\ntime %d\n"
 
-// Time states that every put and delete that was acknowledged before At is among the entries of Checkpoint.
+// A Time asserts that Checkpoint includes every put and delete acknowledged before At.
 type Time struct {
 	Checkpoint tlog.Checkpoint
-	At         time.Time // by the leader's clock, in whole microseconds
+	At         time.Time // according to the leader's clock, in whole microseconds
 }
 
-func (t Time) text() string {
+func (t Time) noteText() string {
 	c := &t.Checkpoint
 	return fmt.Sprintf(timeFormat, c.Origin, c.Size, base64.StdEncoding.EncodeToString(c.Root[:]), t.At.UnixMicro())
 }
 
 // Sign returns the statement as a C2SP signed note.
-func (t Time) Sign(keys ...*Key) (string, error) { return signText(t.text(), keys...) }
+func (t Time) Sign(keys ...*Key) (string, error) { return signText(t.noteText(), keys...) }
 
-// OpenTime reads a signed time, and checks its signatures as Open does. Errors: tlog.ErrMalformed, ErrUnsigned, ErrKey.
+// OpenTime parses a signed time and checks its signatures as Open does. It may return
+// tlog.ErrMalformed, ErrUnsigned or ErrKey.
 func OpenTime(note string, verifiers ...string) (Time, error) {
 	t, ok := parseTime(note)
 	if !ok {
-		return Time{}, fmt.Errorf("%w: it is no signed time", tlog.ErrMalformed)
+		return Time{}, fmt.Errorf("%w: not a signed time", tlog.ErrMalformed)
 	}
 	if err := checkSignatures(note, t.Checkpoint.Origin, verifiers); err != nil {
 		return Time{}, err
@@ -41,7 +43,7 @@ func OpenTime(note string, verifiers ...string) (Time, error) {
 	return t, nil
 }
 
-// parseTime accepts only the text that Sign writes.
+// parseTime accepts only the exact text that Sign produces.
 func parseTime(note string) (t Time, ok bool) {
 	if len(note) > MaxTimeBytes {
 		return t, false
@@ -54,5 +56,5 @@ func parseTime(note string) (t Time, ok bool) {
 	hash, err := base64.StdEncoding.DecodeString(root)
 	copy(t.Checkpoint.Root[:], hash)
 	t.At = time.UnixMicro(micros).UTC()
-	return t, err == nil && note[:strings.LastIndex(note, "\n\n")+1] == t.text()
+	return t, err == nil && note[:strings.LastIndex(note, "\n\n")+1] == t.noteText()
 }

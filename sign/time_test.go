@@ -22,7 +22,7 @@ func FuzzOpenTime(f *testing.F) {
 	later := Time{want.Checkpoint, want.At.Add(time.Hour)}
 	forged, _ := later.Sign(other)
 	checkpoint, _ := Checkpoint(&want.Checkpoint, key)
-	for _, seed := range []string{note, forged, checkpoint, later.text(), later.text() + note[len(want.text()):], later.text() + "\n" + note} {
+	for _, seed := range []string{note, forged, checkpoint, later.noteText(), later.noteText() + note[len(want.noteText()):], later.noteText() + "\n" + note} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
