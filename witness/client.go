@@ -18,11 +18,11 @@ const (
 	connectTimeout = 5 * time.Second
 	maxHeaderBytes = 64 << 10
 
-	late = "it has not answered in time"
+	timedOut = "the request timed out"
 )
 
-// newTransport is an http.Transport that keeps one or two connections to each witness, and asks for no compression: answers are small,
-// and one that swells when it is unpacked is not awaited.
+// newTransport returns an http.Transport that keeps one or two connections per witness. Compression
+// is disabled, because responses are small and a compressed one could expand without bound.
 func newTransport() *http.Transport {
 	dialer := &net.Dialer{Timeout: connectTimeout, KeepAlive: 15 * time.Second}
 	return &http.Transport{
@@ -37,43 +37,43 @@ func newTransport() *http.Transport {
 	}
 }
 
-// noRedirects: a witness is where the policy says. Nobody else is sent anything.
+// noRedirects disables redirects, so that requests go only to the URLs in the policy.
 func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-// send asks a witness at a URL. It never fails: what went wrong is an answer, too.
-func send(ctx context.Context, client *http.Client, where string, a *ask, proof []merkle.Hash) *answer {
-	where = strings.TrimSuffix(where, "/") + "/" + addPath
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, where, strings.NewReader(a.body(proof)))
+// sendRequest sends a request to the witness at a URL. Failures are reported in the response.
+func sendRequest(ctx context.Context, client *http.Client, endpoint string, a *request, proof []merkle.Hash) *response {
+	endpoint = strings.TrimSuffix(endpoint, "/") + "/" + addPath
+	httpReq, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, strings.NewReader(a.encodeBody(proof)))
 	if err != nil {
-		return &answer{problem: "its URL cannot be asked"}
+		return &response{problem: "invalid witness URL"}
 	}
-	request.Header.Set("Content-Type", "text/plain; charset=utf-8")
-	request.Header.Set("User-Agent", "scribe-node")
-	response, err := client.Do(request)
+	httpReq.Header.Set("Content-Type", "text/plain; charset=utf-8")
+	httpReq.Header.Set("User-Agent", "scribe-node")
+	httpResp, err := client.Do(httpReq)
 	if err != nil {
-		return &answer{problem: cause(err)}
+		return &response{problem: describeError(err)}
 	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
+	defer httpResp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(httpResp.Body, maxResponseBytes+1))
 	if err != nil {
-		return &answer{problem: cause(err)}
+		return &response{problem: describeError(err)}
 	}
-	if len(body) > maxAnswer {
+	if len(body) > maxResponseBytes {
 		body = nil
 	}
-	kind, _, _ := strings.Cut(response.Header.Get("Content-Type"), ";")
-	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16)
-	return &answer{status: response.StatusCode, kind: strings.TrimSpace(kind), body: string(body), retryAfter: time.Duration(seconds) * time.Second}
+	kind, _, _ := strings.Cut(httpResp.Header.Get("Content-Type"), ";")
+	seconds, _ := strconv.ParseUint(httpResp.Header.Get("Retry-After"), 10, 16)
+	return &response{status: httpResp.StatusCode, kind: strings.TrimSpace(kind), body: string(body), retryAfter: time.Duration(seconds) * time.Second}
 }
 
-// cause is why there was no answer, without the method and the URL that net/http puts before it.
-func cause(err error) string {
-	var request *url.Error
-	if errors.As(err, &request) {
-		err = request.Err
+// describeError describes a failed request, without the method and URL that net/http prepends.
+func describeError(err error) string {
+	var urlErr *url.Error
+	if errors.As(err, &urlErr) {
+		err = urlErr.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return late
+		return timedOut
 	}
-	return "it cannot be reached: " + err.Error()
+	return "the witness is unreachable: " + err.Error()
 }

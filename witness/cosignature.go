@@ -10,29 +10,32 @@ import (
 )
 
 const (
-	sigPrefix = "— " // opens each signature line of a signed note
+	sigPrefix = "— " // starts each signature line of a signed note
 	timeBytes = 8
-	// maxAhead is how far a witness's clock may be ahead of this machine's. Who verifies the checkpoint may refuse a time to come.
+	// maxAhead is how far a witness's clock may be ahead of the local one. Verifiers may reject a
+	// checkpoint with a future timestamp.
 	maxAhead = 5 * time.Minute
 )
 
 var (
-	errNotSigned = errors.New("it holds no signature of the witness's key")
-	errForged    = errors.New("its signature does not verify: it is over another log, size or root, or of another key")
+	errNotSigned = errors.New("no signature by the witness's key")
+	errForged    = errors.New("the signature does not verify: it is for another log, size or root, or by another key")
 )
 
-// Cosignature is a witness's word that the log had this checkpoint, and no larger one, at a time.
+// A Cosignature is a witness's statement that, at a given time, this was the largest checkpoint of
+// the log that it had seen.
 type Cosignature struct {
-	Line string // a signature line of a signed note, with its line break
+	Line string // a signature line of a signed note, including the newline
 	Time time.Time
 }
 
-// find returns the cosignature of the key among signature lines. text is that of the checkpoint. Lines of others are passed over; one
-// that says to be of this key, and is not, is errForged whatever else there is.
-func (k *Key) find(text, lines string) (Cosignature, error) {
+// findCosignature returns the key's cosignature of the checkpoint text among lines, ignoring those
+// of other keys. An invalid line that claims this key yields errForged, even if a valid one is
+// present.
+func (k *Key) findCosignature(text, lines string) (Cosignature, error) {
 	found := Cosignature{}
 	for line := range strings.Lines(lines) {
-		signature, ok := k.ownLine(line)
+		signature, ok := k.parseOwnLine(line)
 		if !ok {
 			continue
 		}
@@ -53,22 +56,23 @@ func (k *Key) find(text, lines string) (Cosignature, error) {
 	return found, nil
 }
 
-// ownLine returns the signature of a line that names this key: its name and its id.
-func (k *Key) ownLine(line string) ([]byte, bool) {
+// parseOwnLine returns the signature in line if the line has this key's name and ID.
+func (k *Key) parseOwnLine(line string) ([]byte, bool) {
 	rest, ok1 := strings.CutPrefix(line, sigPrefix)
 	rest, ok2 := strings.CutSuffix(rest, "\n")
 	name, encoded, ok3 := strings.Cut(rest, " ")
 	if !ok1 || !ok2 || !ok3 || name != k.name {
 		return nil, false
 	}
-	b, ok := decode(encoded)
+	b, ok := decodeBase64(encoded)
 	if !ok || len(b) < idBytes || binary.BigEndian.Uint32(b) != k.id {
 		return nil, false
 	}
 	return b[idBytes:], true
 }
 
-// signedText is what a witness signs: the checkpoint, under a header that keeps the signature from being taken for any other.
+// signedText returns the message that a witness signs: the checkpoint with a domain separation
+// header.
 func signedText(checkpoint string, seconds uint64) []byte {
 	return fmt.Appendf(nil, "cosignature/v1\ntime %d\n%s", seconds, checkpoint)
 }

@@ -15,47 +15,49 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// Options are the settings of a Cosigner. Zero values mean the defaults given.
+// Options configures a Cosigner. Zero fields take their defaults.
 type Options struct {
 	Policy *Policy
-	// Timeout is how long a checkpoint waits for cosignatures, and a witness for its answer. Default 5 s.
+	// Timeout limits both the wait for a checkpoint's cosignatures and each request. The default is
+	// 5 s.
 	Timeout time.Duration
-	// Required says that only checkpoints which satisfy the policy are to be published.
+	// Required allows publishing only checkpoints that satisfy the policy.
 	Required bool
-	// Proof returns the proof that the ledger's first from entries are a prefix of its first to entries.
+	// Proof returns the consistency proof between the ledger's first from entries and its first to
+	// entries.
 	Proof func(from, to uint64) ([]merkle.Hash, error)
-	// Published returns the checkpoint that the ledger shows. Status knows from it who has cosigned, where another member asks the
-	// witnesses. Default: none.
+	// Published, if set, returns the ledger's published checkpoint. Status uses it to learn who has
+	// cosigned when another member queries the witnesses.
 	Published func() sign.Signed
 
-	Logger     *slog.Logger          // nil: none
-	Registerer prometheus.Registerer // nil: none
-	Transport  http.RoundTripper     // makes the requests; nil: one of the Cosigner's own
+	Logger     *slog.Logger          // optional
+	Registerer prometheus.Registerer // optional
+	Transport  http.RoundTripper     // optional; by default the Cosigner creates its own
 }
 
-// linger is how long a checkpoint that satisfies the policy waits for the other witnesses. Who watches the ledger may want more
-// cosignatures than the policy asks for.
+// linger is how long a checkpoint that satisfies the policy waits for the remaining witnesses.
+// Monitors may want more cosignatures than the policy requires.
 const linger = 200 * time.Millisecond
 
-// Cosigner gathers cosignatures. Any goroutine may call its methods.
+// A Cosigner collects cosignatures. It is safe for concurrent use.
 type Cosigner struct {
-	o      Options
-	client *http.Client
-	ctx    context.Context // of the requests, which may take longer than the round that began them
-	stop   context.CancelFunc
-	asking sync.WaitGroup
+	o        Options
+	client   *http.Client
+	ctx      context.Context // context for requests, which may outlive the round that started them
+	stop     context.CancelFunc
+	requests sync.WaitGroup
 
-	round sync.Mutex    // held by the one Cosign that goes on; taken before mu
-	news  chan struct{} // of capacity 1: an answer was taken
+	round   sync.Mutex    // serializes Cosign; taken before mu
+	updated chan struct{} // capacity 1; signaled when a response is processed
 
-	mu      sync.Mutex
-	roster  *roster // guarded by mu
-	foreign error   // why the policy is not for the checkpoints that the ledger signs; guarded by mu
-	read    string  // the note that Status has read last; guarded by mu
-	metrics *metrics
+	mu             sync.Mutex
+	scheduler      *scheduler // guarded by mu
+	policyMismatch error      // why the policy does not match the ledger's checkpoints; guarded by mu
+	lastNote       string     // last note examined by Status; guarded by mu
+	metrics        *metrics
 }
 
-// New returns a Cosigner. The policy has to be Askable.
+// New returns a Cosigner. The policy must pass [Policy.Askable].
 func New(o Options) *Cosigner {
 	o.Timeout = cmp.Or(o.Timeout, 5*time.Second)
 	if o.Logger == nil {
@@ -67,39 +69,40 @@ func New(o Options) *Cosigner {
 	if o.Transport == nil {
 		o.Transport = newTransport()
 	}
-	c := &Cosigner{o: o, client: &http.Client{Transport: o.Transport, CheckRedirect: noRedirects}, news: make(chan struct{}, 1),
-		roster: newRoster(o.Policy)}
+	c := &Cosigner{o: o, client: &http.Client{Transport: o.Transport, CheckRedirect: noRedirects}, updated: make(chan struct{}, 1),
+		scheduler: newScheduler(o.Policy)}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	c.metrics = newMetrics(c)
 	c.metrics.set.MustRegister(o.Registerer)
 	return c
 }
 
-// Close gives up the requests that are under way, and waits for their end. No Cosign may be called after it.
+// Close cancels the requests in flight and waits for them. Cosign must not be called afterward.
 func (c *Cosigner) Close() {
 	c.stop()
-	c.asking.Wait()
+	c.requests.Wait()
 	c.metrics.set.Unregister()
 	c.client.CloseIdleConnections()
 }
 
-// Cosign has the witnesses sign a checkpoint that the ledger has signed, and returns it with the cosignatures that came in time. enough
-// says that it may be published; if not, the error says why. It takes at most Options.Timeout, less when nobody else is to be waited for.
-// One Cosign goes on at a time.
+// Cosign asks the witnesses to cosign a checkpoint that the ledger has signed, and returns the note
+// with the cosignatures that arrived in time. enough reports whether it may be published; if not,
+// err explains why. Cosign takes at most Options.Timeout and returns earlier if there is nothing
+// left to wait for. Concurrent calls are serialized.
 func (c *Cosigner) Cosign(ctx context.Context, signed sign.Signed) (note string, enough bool, err error) {
 	c.round.Lock()
 	defer c.round.Unlock()
 	began := time.Now()
-	if err := c.begin(signed, began); err != nil {
+	if err := c.beginRound(signed, began); err != nil {
 		return signed.Note, false, err
 	}
 	end := time.NewTimer(c.o.Timeout)
 	defer end.Stop()
-	var satisfied <-chan time.Time // nil until the policy is
+	var satisfied <-chan time.Time // nil until the policy is satisfied
 	for {
-		lacks, wait := c.ask(began.Add(c.o.Timeout))
+		lacks, wait := c.sendDueRequests(began.Add(c.o.Timeout))
 		if wait < 0 {
-			return c.result(ctx)
+			return c.roundResult(ctx)
 		}
 		if lacks == "" && satisfied == nil {
 			satisfied = time.After(linger)
@@ -109,39 +112,40 @@ func (c *Cosigner) Cosign(ctx context.Context, signed sign.Signed) (note string,
 			due = time.After(wait)
 		}
 		select {
-		case <-c.news:
+		case <-c.updated:
 		case <-due:
 		case <-satisfied:
-			return c.result(ctx)
+			return c.roundResult(ctx)
 		case <-end.C:
-			return c.result(ctx)
+			return c.roundResult(ctx)
 		case <-ctx.Done():
-			return c.result(ctx)
+			return c.roundResult(ctx)
 		}
 	}
 }
 
-func (c *Cosigner) begin(signed sign.Signed, now time.Time) error {
+func (c *Cosigner) beginRound(signed sign.Signed, now time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	before := c.foreign
-	if c.foreign = c.o.Policy.knows(&signed); c.foreign != nil && before == nil {
-		c.o.Logger.Error("the policy of the witnesses is not for this ledger: who goes by it takes none of its checkpoints", "problem", c.foreign)
+	before := c.policyMismatch
+	if c.policyMismatch = c.o.Policy.checkLog(&signed); c.policyMismatch != nil && before == nil {
+		c.o.Logger.Error("witness policy does not match this ledger; verifiers that use it will reject all checkpoints", "problem", c.policyMismatch)
 	}
-	return c.roster.begin(signed, now)
+	return c.scheduler.setTarget(signed, now)
 }
 
-// ask sends what is due. It returns what the policy lacks, and how long it takes until more is due; 0 when only answers are awaited, less
-// when nothing is that could come before the end.
-func (c *Cosigner) ask(end time.Time) (lacks string, wait time.Duration) {
+// sendDueRequests sends the requests that are due. It returns what the policy still lacks and the
+// time until the next request is due. wait is 0 if only responses are outstanding, and negative if
+// nothing more can arrive before end.
+func (c *Cosigner) sendDueRequests(end time.Time) (lacks string, wait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	for _, a := range c.roster.due(now) {
-		c.asking.Go(func() { c.exchange(&a) })
+	for _, a := range c.scheduler.dueRequests(now) {
+		c.requests.Go(func() { c.runRequest(&a) })
 	}
-	lacks = c.o.Policy.Lacks(c.roster.signed)
-	awaited, next := c.roster.awaits()
+	lacks = c.o.Policy.Lacks(c.scheduler.signed)
+	awaited, next := c.scheduler.pendingWork()
 	switch more := !next.IsZero() && next.Before(end) && lacks != ""; {
 	case more:
 		return lacks, max(next.Sub(now), time.Millisecond)
@@ -151,8 +155,8 @@ func (c *Cosigner) ask(end time.Time) (lacks string, wait time.Duration) {
 	return lacks, -1
 }
 
-// exchange sends one request, and notes what comes of it.
-func (c *Cosigner) exchange(a *ask) {
+// runRequest sends one request and records the result.
+func (c *Cosigner) runRequest(a *request) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.o.Timeout)
 	defer cancel()
 	w := &c.o.Policy.Witnesses[a.witness]
@@ -162,68 +166,69 @@ func (c *Cosigner) exchange(a *ask) {
 		proof, err = c.o.Proof(a.old, a.size)
 	}
 	if err != nil {
-		c.o.Logger.Warn("a witness cannot be asked, since the ledger's own proof fails", "witness", w.Name, "from", a.old, "to", a.size, "error", err)
-		c.note(func(r *roster) { r.drop(a, time.Now()) })
+		c.o.Logger.Warn("cannot query witness: failed to build the consistency proof", "witness", w.Name, "from", a.old, "to", a.size, "error", err)
+		c.updateScheduler(func(r *scheduler) { r.cancelRequest(a, time.Now()) })
 		return
 	}
 	c.metrics.requests[a.witness].Inc()
-	got := send(ctx, c.client, w.URL, a, proof)
+	got := sendRequest(ctx, c.client, w.URL, a, proof)
 	if c.ctx.Err() != nil {
-		return // the end of this node is not the witness's fault
+		return // this node is shutting down; do not blame the witness
 	}
-	c.note(func(r *roster) {
-		if r.take(a, got, time.Now()) {
-			c.log(w, &r.states[a.witness])
+	c.updateScheduler(func(r *scheduler) {
+		if r.handleResponse(a, got, time.Now()) {
+			c.logTrouble(w, &r.states[a.witness])
 		}
 	})
 }
 
-func (c *Cosigner) note(change func(*roster)) {
+func (c *Cosigner) updateScheduler(change func(*scheduler)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	change(c.roster)
+	change(c.scheduler)
 	select {
-	case c.news <- struct{}{}:
+	case c.updated <- struct{}{}:
 	default:
 	}
 }
 
-func (c *Cosigner) log(w *Witness, s *state) {
+func (c *Cosigner) logTrouble(w *Witness, s *witnessState) {
 	switch s.trouble {
 	case "":
-		c.o.Logger.Info("a witness cosigns again", "witness", w.Name)
+		c.o.Logger.Info("witness resumed cosigning", "witness", w.Name)
 	case Ahead, Forked:
 		c.o.Logger.Error("a witness does not agree with this ledger", "witness", w.Name, "problem", s.detail)
 	default:
-		c.o.Logger.Warn("a witness does not cosign", "witness", w.Name, "problem", s.detail)
+		c.o.Logger.Warn("witness is not cosigning", "witness", w.Name, "problem", s.detail)
 	}
 }
 
-// result is that of a round.
-func (c *Cosigner) result(ctx context.Context) (note string, enough bool, err error) {
+// roundResult returns the result of a Cosign round.
+func (c *Cosigner) roundResult(ctx context.Context) (note string, enough bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err = ctx.Err(); err == nil && c.o.Required {
-		err = c.unsatisfied()
+		err = c.checkSatisfied()
 	}
-	return c.roster.note(), err == nil, err
+	return c.scheduler.cosignedNote(), err == nil, err
 }
 
-// unsatisfied says why the policy does not take the checkpoint; nil when it does. mu is held.
-func (c *Cosigner) unsatisfied() error {
-	if c.foreign != nil {
-		return c.foreign
+// checkSatisfied returns an error explaining why the checkpoint does not satisfy the policy, or
+// nil. The caller must hold mu.
+func (c *Cosigner) checkSatisfied() error {
+	if c.policyMismatch != nil {
+		return c.policyMismatch
 	}
-	lacks := c.o.Policy.Lacks(c.roster.signed)
+	lacks := c.o.Policy.Lacks(c.scheduler.signed)
 	if lacks == "" {
 		return nil
 	}
-	for i := range c.roster.states {
-		s, detail := &c.roster.states[i], c.roster.states[i].detail
-		if s.asked && detail == "" {
-			detail = late
+	for i := range c.scheduler.states {
+		s, detail := &c.scheduler.states[i], c.scheduler.states[i].detail
+		if s.inFlight && detail == "" {
+			detail = timedOut
 		}
-		if detail != "" && !c.roster.signed.Has(i) {
+		if detail != "" && !c.scheduler.signed.Has(i) {
 			lacks += "; " + c.o.Policy.Witnesses[i].Name + ": " + detail
 		}
 	}

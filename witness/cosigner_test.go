@@ -18,22 +18,22 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// serve starts a witness behind HTTP. handler may stand before it.
+// serve starts an HTTP server for a witness or a handler that wraps one.
 func serve(t *testing.T, w http.Handler) *httptest.Server {
 	s := httptest.NewServer(w)
 	t.Cleanup(s.Close)
 	return s
 }
 
-type bench struct {
+type testCosigner struct {
 	*Cosigner
 	log *log
 	out strings.Builder
-	err error // of the last round
+	err error // result of the last round
 }
 
-func newBench(t *testing.T, l *log, o Options) *bench {
-	b := &bench{log: l}
+func newTestCosigner(t *testing.T, l *log, o Options) *testCosigner {
+	b := &testCosigner{log: l}
 	o.Proof = l.proof
 	o.Logger = slog.New(slog.NewTextHandler(&b.out, nil))
 	b.Cosigner = New(o)
@@ -41,8 +41,8 @@ func newBench(t *testing.T, l *log, o Options) *bench {
 	return b
 }
 
-// cosign has a checkpoint cosigned, and returns how many of the policy's witnesses have.
-func (b *bench) cosign(t *testing.T, size uint64) (signed int, enough bool) {
+// cosign requests cosignatures for a checkpoint and returns how many witnesses signed.
+func (b *testCosigner) cosign(t *testing.T, size uint64) (signed int, enough bool) {
 	t.Helper()
 	c := b.log.signed(t, size)
 	note, enough, err := b.Cosign(t.Context(), c)
@@ -57,10 +57,11 @@ func (b *bench) cosign(t *testing.T, size uint64) (signed int, enough bool) {
 	return have.Len(), enough
 }
 
-// TestCosignOverHTTP: some witnesses behave, one stalls, one sends rubbish without an end, one redirects to another host.
+// TestCosignOverHTTP uses well-behaved witnesses, one that stalls, one that sends an endless
+// response and one that redirects to another host.
 func TestCosignOverHTTP(t *testing.T) {
 	l := newLog(t, 0)
-	good1, good2, slow, loud, moved := newWatcher(l, "w/1"), newWatcher(l, "w/2"), newWatcher(l, "w/3"), newWatcher(l, "w/4"), newWatcher(l, "w/5")
+	good1, good2, slow, loud, moved := newFakeWitness(l, "w/1"), newFakeWitness(l, "w/2"), newFakeWitness(l, "w/3"), newFakeWitness(l, "w/4"), newFakeWitness(l, "w/5")
 	var elsewhere atomic.Int64
 	trap := serve(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { elsewhere.Add(1) }))
 	free := make(chan struct{})
@@ -85,7 +86,7 @@ func TestCosignOverHTTP(t *testing.T) {
 		serve(t, http.RedirectHandler(trap.URL+"/add-checkpoint", http.StatusTemporaryRedirect)).URL,
 	}
 	reg := prometheus.NewPedanticRegistry()
-	b := newBench(t, l, Options{Policy: policyOf(t, 2, func(i int) string { return urls[i] }, good1, good2, slow, loud, moved), Required: true,
+	b := newTestCosigner(t, l, Options{Policy: policyOf(t, 2, func(i int) string { return urls[i] }, good1, good2, slow, loud, moved), Required: true,
 		Registerer: reg})
 	for _, size := range []uint64{1, 7, 300} {
 		if signed, enough := b.cosign(t, size); signed != 2 || !enough {
@@ -112,12 +113,12 @@ scribe_witness_cosigned_entries{witness="w5"} 0
 	}
 }
 
-// A checkpoint that needs a witness which does not answer waits for a bounded time. Then it depends on the setting.
+// The wait for an unresponsive witness is bounded. The result then depends on Options.Required.
 func TestWitnessThatStalls(t *testing.T) {
 	l := newLog(t, 0)
 	for _, required := range []bool{false, true} {
 		t.Run(fmt.Sprint("required ", required), func(t *testing.T) {
-			quick, slow := newWatcher(l, "w/1"), newWatcher(l, "w/2")
+			quick, slow := newFakeWitness(l, "w/1"), newFakeWitness(l, "w/2")
 			var stalls atomic.Bool
 			stalls.Store(true)
 			urls := []string{serve(t, quick).URL, serve(t, http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
@@ -128,33 +129,34 @@ func TestWitnessThatStalls(t *testing.T) {
 				}
 				slow.ServeHTTP(rw, r)
 			})).URL}
-			b := newBench(t, l, Options{Policy: policyOf(t, 2, func(i int) string { return urls[i] }, quick, slow), Required: required,
+			b := newTestCosigner(t, l, Options{Policy: policyOf(t, 2, func(i int) string { return urls[i] }, quick, slow), Required: required,
 				Timeout: 300 * time.Millisecond})
 			if signed, enough := b.cosign(t, 3); signed != 1 || enough == required {
 				t.Errorf("%d have signed, enough %v", signed, enough)
 			}
-			if want := "g has 1 of 2; w2: it has not answered in time"; required && b.err.Error() != want {
+			if want := "g has 1 of 2; w2: the request timed out"; required && b.err.Error() != want {
 				t.Errorf("%q, want %q", b.err, want)
 			}
 			stalls.Store(false)
-			for signed, enough := 0, false; signed < 2 || !enough; time.Sleep(10 * time.Millisecond) { // until the witness has rested
+			// until the backoff expires
+			for signed, enough := 0, false; signed < 2 || !enough; time.Sleep(10 * time.Millisecond) {
 				signed, enough = b.cosign(t, 3)
 			}
 		})
 	}
 }
 
-// An end of the node is not mistaken for a witness's fault, and leaves nothing behind.
+// Shutting down is not blamed on the witness and leaks nothing.
 func TestCloseEndsRequests(t *testing.T) {
 	l := newLog(t, 0)
-	w := newWatcher(l, "w/1")
+	w := newFakeWitness(l, "w/1")
 	asked := make(chan struct{}, 1)
 	url := serve(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		asked <- struct{}{}
 		<-r.Context().Done()
 	})).URL
-	b := newBench(t, l, Options{Policy: policyOf(t, 1, func(int) string { return url }, w), Timeout: time.Minute})
+	b := newTestCosigner(t, l, Options{Policy: policyOf(t, 1, func(int) string { return url }, w), Timeout: time.Minute})
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() {
@@ -172,9 +174,9 @@ func TestCloseEndsRequests(t *testing.T) {
 	}
 }
 
-// A policy that names another key than the ledger signs with is satisfied by none of its checkpoints.
+// No checkpoint satisfies a policy that lists a different key from the ledger's.
 func TestPolicyOfAnotherKey(t *testing.T) {
-	l, w := newLog(t, 0), newWatcher(newLog(t, 0), "w/1")
+	l, w := newLog(t, 0), newFakeWitness(newLog(t, 0), "w/1")
 	other, err := sign.NewKey(origin, strings.NewReader(strings.Repeat("x", 32)))
 	if err != nil {
 		t.Fatal(err)
@@ -186,14 +188,14 @@ func TestPolicyOfAnotherKey(t *testing.T) {
 		problem  string
 	}{
 		{l.key, true, true, ""},
-		{other, false, true, "line 2: the ledger signs with another key"},
-		{other, true, false, "line 2: the ledger signs with another key"},
+		{other, false, true, "line 2: the ledger signs with a different key"},
+		{other, true, false, "line 2: the ledger signs with a different key"},
 	} {
 		p, err := ParsePolicy([]byte("# a comment\nlog " + c.key.Verifier() + "\nwitness w1 " + w.verifier() + " " + serve(t, w).URL + "\nquorum w1\n"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		b := newBench(t, l, Options{Policy: p, Required: c.required})
+		b := newTestCosigner(t, l, Options{Policy: p, Required: c.required})
 		if signed, enough := b.cosign(t, 3); signed != 1 || enough != c.enough {
 			t.Errorf("%d have signed, enough %v: %v", signed, enough, b.err)
 		}
@@ -203,23 +205,23 @@ func TestPolicyOfAnotherKey(t *testing.T) {
 	}
 }
 
-// A member that does not lead knows from the checkpoint that is published who has signed it, and forgets troubles of its own.
+// A follower learns the cosigners from the published checkpoint and forgets its own stale faults.
 func TestStatusOfAFollower(t *testing.T) {
-	l, w1, w2 := newLog(t, 0), newWatcher(newLog(t, 0), "w/1"), newWatcher(newLog(t, 0), "w/2")
+	l, w1, w2 := newLog(t, 0), newFakeWitness(newLog(t, 0), "w/1"), newFakeWitness(newLog(t, 0), "w/2")
 	c := l.signed(t, 9)
 	text, _ := c.Text()
 	c.Note += w2.cosign(text, 1)
-	b := newBench(t, l, Options{Policy: policyOf(t, 1, func(int) string { return "http://127.0.0.1:1" }, w1, w2),
+	b := newTestCosigner(t, l, Options{Policy: policyOf(t, 1, func(int) string { return "http://127.0.0.1:1" }, w1, w2),
 		Published: func() sign.Signed { return c }})
 	if s := b.Status(); s[0].Entries != 0 || s[1].Entries != 9 {
 		t.Errorf("%+v", s)
 	}
-	s := &b.roster.states[0]
-	s.trouble, s.detail, s.heard = Forked, "it has other entries", time.Now()
+	s := &b.scheduler.states[0]
+	s.trouble, s.detail, s.lastContact = Forked, "it has other entries", time.Now()
 	if p := b.Problem(); p != "witness w1 does not agree with this ledger: it has other entries" {
 		t.Errorf("%q", p)
 	}
-	s.heard = time.Now().Add(-staleAfter)
+	s.lastContact = time.Now().Add(-staleAfter)
 	if p := b.Problem(); p != "" {
 		t.Errorf("%q, long after", p)
 	}

@@ -1,22 +1,30 @@
-// Package witness has others look after a ledger: witnesses, who sign a checkpoint only if the ledger has grown from the one that they
-// have signed before. So a ledger cannot show some people another history than others.
+// Package witness obtains and verifies witness cosignatures. A witness signs a checkpoint only if
+// it is consistent with the previous one that it signed, so a ledger cannot show different
+// histories to different clients.
 //
-// It speaks C2SP tlog-witness, reads tlog-policy files, and verifies cosignatures of type cosignature/v1.
+// The package implements the client side of C2SP tlog-witness, parses tlog-policy files, and
+// verifies cosignature/v1 signatures.
 //
 //	policy, err := witness.ParsePolicy(file)
-//	checkpoint, err := policy.Open(note)              // as anybody can, with the policy alone
+//	checkpoint, err := policy.Open(note)              // verifier: needs only the policy
 //
 //	c := witness.New(witness.Options{Policy: policy, Proof: …})
-//	note, enough, err := c.Cosign(ctx, signed)        // as the ledger does
+//	note, enough, err := c.Cosign(ctx, signed)        // ledger: collects cosignatures
 //
-// All decisions are made without I/O: a [Policy] says whose cosignatures are enough, and the roster whom to ask, when, and what an answer
-// means. The [Cosigner] around it sends the requests.
+// All decisions are made without I/O. A [Policy] determines which cosignatures suffice, and an
+// internal scheduler decides which witness to query when and interprets the responses. The
+// [Cosigner] sends the requests.
 //
 // Invariants:
-//   - A cosignature counts only if it verifies over the text of the checkpoint, by the key that the policy has for the witness.
-//   - A witness rests after each request that brings nothing, by itself: one that lies or stalls delays no other.
-//   - A witness that has cosigned what the ledger does not have stays a trouble until it cosigns again. Asking it more often does not help.
-//   - Nobody is sent anything but who is in the policy, and witnesses are sent what GET /checkpoint shows, and no secret.
+//   - A cosignature is counted only if it verifies over the checkpoint's text with the witness's
+//     key in the policy.
+//   - Each witness backs off independently after a failed request, so a faulty or slow witness
+//     delays no other.
+//   - A witness that has cosigned entries that the ledger lacks remains in a fault state until it
+//     cosigns again. Querying it more often does not help.
+//   - Requests go only to the witnesses in the policy, and contain only what GET /checkpoint shows,
+//     never a secret.
 //
-// A Cosigner has one goroutine for each request that is under way, at most one for a witness. Close waits for them.
+// A Cosigner runs one goroutine per request in flight, at most one per witness. Close waits for
+// them.
 package witness

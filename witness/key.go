@@ -13,48 +13,48 @@ import (
 	"unicode/utf8"
 )
 
-// Types of keys, as C2SP signed-note numbers them.
+// Key types, as numbered by C2SP signed-note.
 const (
-	typeNote        = 1 // Ed25519 over the text of a note, as a log signs
-	typeCosignature = 4 // Ed25519 over cosignature/v1, as a witness signs
+	typeNote        = 1 // Ed25519 over a note's text, used by logs
+	typeCosignature = 4 // Ed25519 over cosignature/v1, used by witnesses
 )
 
 const (
-	maxKeyBytes = 512 // of a key as text
+	maxKeyBytes = 512 // maximum length of an encoded key
 	idBytes     = 4
 )
 
-// Key is the public key of a witness: Ed25519, for cosignature/v1.
+// A Key is a witness's public Ed25519 key for cosignature/v1.
 type Key struct {
 	name   string
 	id     uint32
 	public ed25519.PublicKey
 }
 
-// ParseKey reads a verifier key, name+id+key, as the operator of a witness publishes it.
+// ParseKey parses a verifier key of the form name+id+key, as published by a witness's operator.
 func ParseKey(text string) (Key, error) {
 	name, id, kind, key, err := splitKey(text)
 	switch {
 	case err != nil:
 		return Key{}, err
 	case kind == typeNote:
-		return Key{}, errors.New("the key is one that a log signs with (type 1), and a witness has one of type 4")
+		return Key{}, errors.New("this is a log's key (type 1); a witness key has type 4")
 	case kind != typeCosignature:
-		return Key{}, fmt.Errorf("the key is of type %d, and this release knows witnesses with type 4 (Ed25519) alone", kind)
+		return Key{}, fmt.Errorf("unsupported key type %d; this release supports only type 4 (Ed25519) for witnesses", kind)
 	case len(key) != ed25519.PublicKeySize:
 		return Key{}, fmt.Errorf("the key has %d bytes, want %d", len(key), ed25519.PublicKeySize)
 	case id != keyID(name, kind, key):
-		return Key{}, errors.New("the name, the id and the key do not belong together; copy all of them anew")
+		return Key{}, errors.New("the key's name, id and key data do not match; copy the whole key again")
 	}
 	return Key{name, id, key}, nil
 }
 
-// Name is the witness's name in its signature lines.
+// Name returns the name that the witness uses in its signature lines.
 func (k *Key) Name() string { return k.name }
 
-// splitKey reads a verifier key of any type. Whether its id is right depends on the type.
+// splitKey parses a verifier key of any type. It does not check the ID, which depends on the type.
 func splitKey(text string) (name string, id uint32, kind byte, key []byte, err error) {
-	wrong := errors.New("is no verifier key; one has the form name+id+key")
+	wrong := errors.New("is not a verifier key of the form name+id+key")
 	name, rest, ok1 := strings.Cut(text, "+")
 	hexID, encoded, ok2 := strings.Cut(rest, "+")
 	if !ok1 || !ok2 || len(text) > maxKeyBytes || !isKeyName(name) || len(hexID) != 2*idBytes {
@@ -64,14 +64,14 @@ func splitKey(text string) (name string, id uint32, kind byte, key []byte, err e
 	if err != nil {
 		return "", 0, 0, nil, wrong
 	}
-	b, ok := decode(encoded)
+	b, ok := decodeBase64(encoded)
 	if !ok || len(b) < 2 {
 		return "", 0, 0, nil, wrong
 	}
 	return name, uint32(n), b[0], b[1:], nil
 }
 
-// keyID is the hash that signature lines name a key by.
+// keyID returns the hash that identifies a key in signature lines.
 func keyID(name string, kind byte, key []byte) uint32 {
 	h := sha256.New()
 	h.Write([]byte(name + "\n"))
@@ -80,14 +80,14 @@ func keyID(name string, kind byte, key []byte) uint32 {
 	return binary.BigEndian.Uint32(h.Sum(nil))
 }
 
-// isKeyName says whether a signed note may have a signature by this name.
+// isKeyName reports whether s is a valid signer name in a signed note.
 func isKeyName(s string) bool {
 	return s != "" && utf8.ValidString(s) && !strings.Contains(s, "+") && strings.IndexFunc(s, unicode.IsSpace) < 0
 }
 
-// decode reads base64 in its one canonical form.
-func decode(s string) ([]byte, bool) {
+// decodeBase64 accepts only the canonical encoding.
+func decodeBase64(s string) ([]byte, bool) {
 	b, err := base64.StdEncoding.Strict().DecodeString(s)
-	// Encoding it again catches the line breaks that the decoder skips.
+	// Re-encoding catches the line breaks that the decoder skips.
 	return b, err == nil && base64.StdEncoding.EncodeToString(b) == s
 }

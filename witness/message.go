@@ -12,22 +12,23 @@ import (
 )
 
 const (
-	addPath   = "add-checkpoint"   // below a witness's URL
-	sizeType  = "text/x.tlog.size" // content type of an answer that is a size
-	maxAnswer = 64 << 10           // bytes of an answer
+	addPath          = "add-checkpoint"   // relative to a witness's URL
+	sizeType         = "text/x.tlog.size" // content type of a response that contains a size
+	maxResponseBytes = 64 << 10           // maximum response size in bytes
 )
 
-// ask is a request that a witness is to be sent.
-type ask struct {
+// A request is an add-checkpoint request for one witness.
+type request struct {
 	witness int
-	old     uint64 // size that the witness has cosigned last: the consistency proof goes from there on
-	size    uint64 // of the checkpoint
-	text    string // of the checkpoint: what is to be cosigned
-	note    string // with the signatures of the ledger
+	old     uint64 // size that the witness last cosigned; the consistency proof starts there
+	size    uint64 // size of the checkpoint
+	text    string // checkpoint text to be cosigned
+	note    string // the checkpoint with the ledger's signatures
 }
 
-// body is that of add-checkpoint. The proof says that the checkpoint goes on from the old size.
-func (a *ask) body(proof []merkle.Hash) string {
+// encodeBody returns the add-checkpoint request body. proof is the consistency proof from the old
+// size.
+func (a *request) encodeBody(proof []merkle.Hash) string {
 	var b strings.Builder
 	b.WriteString("old " + strconv.FormatUint(a.old, 10) + "\n")
 	for i := range proof {
@@ -37,17 +38,18 @@ func (a *ask) body(proof []merkle.Hash) string {
 	return b.String()
 }
 
-// answer is what came of a request.
-type answer struct {
-	status     int           // of HTTP; 0 when there was no answer
-	kind       string        // its content type, without parameters
-	body       string        // empty when it was longer than maxAnswer
-	retryAfter time.Duration // 0 unless the witness asks for a pause
-	problem    string        // why there was none
+// A response is the outcome of a request.
+type response struct {
+	status     int           // HTTP status, or 0 if no response was received
+	kind       string        // content type, without parameters
+	body       string        // empty if it exceeded maxResponseBytes
+	retryAfter time.Duration // from the Retry-After header, or 0
+	problem    string        // why no response was received
 }
 
-// size reads the answer to a request that goes on from another size than the witness has cosigned last: that size.
-func (a *answer) size() (uint64, bool) {
+// conflictSize returns the witness's latest cosigned size from the response to a request with the
+// wrong old size.
+func (a *response) conflictSize() (uint64, bool) {
 	text, ok := strings.CutSuffix(a.body, "\n")
 	n, err := strconv.ParseUint(text, 10, 64)
 	if !ok || a.status != http.StatusConflict || a.kind != sizeType || err != nil || strconv.FormatUint(n, 10) != text {
@@ -56,22 +58,24 @@ func (a *answer) size() (uint64, bool) {
 	return n, true
 }
 
-// refusal says what an answer means that is neither a cosignature nor another size.
-func (a *answer) refusal(to *ask) (Trouble, string) {
+// classifyFailure interprets a response that is neither a cosignature nor a different size.
+func (a *response) classifyFailure(to *request) (Trouble, string) {
 	switch {
 	case a.status == 0:
 		return Silent, a.problem
 	case a.status == http.StatusNotFound:
-		return Refuses, "it does not know this ledger, or its URL in the policy is wrong; its operator has to add the key that GET /checkpoint/key shows"
+		return Refuses, "the witness does not know this ledger, or its URL in the policy is wrong; its operator " +
+			"must add the key shown by GET /checkpoint/key"
 	case a.status == http.StatusForbidden:
-		return Refuses, "it knows no key that has signed the checkpoint; its operator has to add the one that GET /checkpoint/key shows"
+		return Refuses, "the witness knows no key that signed the checkpoint; its operator must add the key " +
+			"shown by GET /checkpoint/key"
 	case a.status == http.StatusUnprocessableEntity && to.old > 0, a.status == http.StatusConflict && to.old == to.size:
-		return Forked, fmt.Sprintf("it says that the %d entries that it has cosigned are not the first ones of this ledger: the ledger may "+
-			"have been restored or changed, or somebody else signs with its key", to.old)
+		return Forked, fmt.Sprintf("the witness reports that the %d entries it cosigned are not a prefix of this ledger: "+
+			"the ledger may have been restored or modified, or another party signs with its key", to.old)
 	case a.status >= 300 && a.status < 400:
-		return Wrong, "it redirects to another place, which the policy has to name"
+		return Wrong, "the witness redirects to another URL; put that URL in the policy"
 	case a.status >= 500 || a.status == http.StatusTooManyRequests || a.status == http.StatusRequestTimeout:
-		return Silent, fmt.Sprintf("it answers with HTTP status %d", a.status)
+		return Silent, fmt.Sprintf("the witness returned HTTP status %d", a.status)
 	}
-	return Wrong, fmt.Sprintf("it answers with HTTP status %d, which no witness has for such a checkpoint", a.status)
+	return Wrong, fmt.Sprintf("the witness returned unexpected HTTP status %d", a.status)
 }

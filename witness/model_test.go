@@ -22,7 +22,8 @@ import (
 
 const origin = "example.com/ledger"
 
-// log is a ledger of the tests: its leaves are numbers, from fork on others than in a log without a fork.
+// testLog is a ledger whose leaves are numbers. From index fork onward they differ from those of an
+// unforked log.
 type log struct {
 	key  *sign.Key
 	fork uint64
@@ -62,7 +63,7 @@ func (l *log) signed(t testing.TB, size uint64) sign.Signed {
 	return sign.Signed{Checkpoint: c, Note: note}
 }
 
-// proof is that from is a prefix of to.
+// proof returns the consistency proof between sizes from and to.
 func (l *log) proof(from, to uint64) ([]merkle.Hash, error) {
 	leaves := l.leaves(to)
 	return merkle.ConsistencyProof(from, to, func(level uint, index uint64) (merkle.Hash, error) {
@@ -70,35 +71,35 @@ func (l *log) proof(from, to uint64) ([]merkle.Hash, error) {
 	})
 }
 
-// watcher is a witness as the specification has it, written without the code under test.
-type watcher struct {
+// fakeWitness implements the witness specification independently of the code under test.
+type fakeWitness struct {
 	name    string
 	private ed25519.PrivateKey
 	now     func() time.Time
 
 	mu       sync.Mutex
-	log      string // verifier key of the log that it knows; empty for none
+	log      string // verifier key of the log that it knows, or empty
 	size     uint64
 	root     merkle.Hash
 	asked    int
-	spoil    func(line string) string // makes the answer another one; nil for a witness that behaves
+	corrupt  func(line string) string // if set, corrupts the response
 	requests []string
 }
 
-func newWatcher(l *log, name string) *watcher {
+func newFakeWitness(l *log, name string) *fakeWitness {
 	seed := make([]byte, ed25519.SeedSize)
 	copy(seed, name)
-	return &watcher{name: name, private: ed25519.NewKeyFromSeed(seed), now: time.Now, log: l.key.Verifier()}
+	return &fakeWitness{name: name, private: ed25519.NewKeyFromSeed(seed), now: time.Now, log: l.key.Verifier()}
 }
 
-// verifier is the key as the operator publishes it.
-func (w *watcher) verifier() string {
+// verifier returns the key as the operator would publish it.
+func (w *fakeWitness) verifier() string {
 	key := append([]byte{4}, w.private.Public().(ed25519.PublicKey)...)
 	return fmt.Sprintf("%s+%08x+%s", w.name, keyID(w.name, 4, key[1:]), base64.StdEncoding.EncodeToString(key))
 }
 
 // cosign returns a signature line for a checkpoint's text.
-func (w *watcher) cosign(text string, at int64) string {
+func (w *fakeWitness) cosign(text string, at int64) string {
 	id, _ := strconv.ParseUint(strings.Split(w.verifier(), "+")[1], 16, 32)
 	b := binary.BigEndian.AppendUint32(nil, uint32(id))
 	b = binary.BigEndian.AppendUint64(b, uint64(at))
@@ -106,8 +107,8 @@ func (w *watcher) cosign(text string, at int64) string {
 	return "— " + w.name + " " + base64.StdEncoding.EncodeToString(b) + "\n"
 }
 
-// add answers a request.
-func (w *watcher) add(request string) (status int, kind, body string) {
+// add handles an add-checkpoint request.
+func (w *fakeWitness) add(request string) (status int, kind, body string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.asked++
@@ -144,13 +145,13 @@ func (w *watcher) add(request string) (status int, kind, body string) {
 	w.size, w.root = c.Size, c.Root
 	text, _ := c.Text()
 	line := w.cosign(text, w.now().Unix())
-	if w.spoil != nil {
-		line = w.spoil(line)
+	if w.corrupt != nil {
+		line = w.corrupt(line)
 	}
 	return http.StatusOK, "", line
 }
 
-func (w *watcher) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
+func (w *fakeWitness) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	b, err := io.ReadAll(r.Body)
 	if r.Method != http.MethodPost || r.URL.Path != "/add-checkpoint" || err != nil {
 		http.NotFound(rw, r)
@@ -164,8 +165,8 @@ func (w *watcher) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(rw, body)
 }
 
-// policyOf is a policy of which so many witnesses are to sign.
-func policyOf(t testing.TB, threshold int, url func(i int) string, all ...*watcher) *Policy {
+// policyOf returns a policy that requires threshold of the witnesses.
+func policyOf(t testing.TB, threshold int, url func(i int) string, all ...*fakeWitness) *Policy {
 	t.Helper()
 	var b strings.Builder
 	names := make([]string, len(all))

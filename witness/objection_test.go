@@ -5,12 +5,13 @@ import (
 	"time"
 )
 
-// TestObjection: a witness objects when it knows more or other entries, and not when it lags or is away.
+// TestObjection checks that a witness objects if it has more or different entries, but not if it
+// lags or is unreachable.
 func TestObjection(t *testing.T) {
 	l := newLog(t, 0)
-	w := newWatcher(l, "w/1")
+	w := newFakeWitness(l, "w/1")
 	server := serve(t, w)
-	b := newBench(t, l, Options{Policy: policyOf(t, 1, func(int) string { return server.URL }, w), Timeout: time.Minute})
+	b := newTestCosigner(t, l, Options{Policy: policyOf(t, 1, func(int) string { return server.URL }, w), Timeout: time.Minute})
 	if signed, _ := b.cosign(t, 7); signed != 1 {
 		t.Fatal(b.out.String())
 	}

@@ -9,79 +9,81 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// ErrUnsatisfied says that witnesses which a policy asks for have not signed a checkpoint.
+// ErrUnsatisfied indicates that a checkpoint lacks cosignatures that the policy requires.
 var ErrUnsatisfied = errors.New("cosignatures are missing")
 
-// Policy says which logs are known, and whose cosignatures make a checkpoint of theirs count: a C2SP tlog-policy file.
+// A Policy is a parsed C2SP tlog-policy file. It lists the trusted logs and the cosignatures that
+// their checkpoints need.
 type Policy struct {
 	Logs      []Log
 	Witnesses []Witness
 
-	groups []group // in the order of the file: each has members that stand before it
-	quorum group   // of one member, or of none, which every checkpoint has
+	groups []group // in file order; members always precede their group
+	quorum group   // has one member, or none if no cosignature is required
 }
 
-// Log is a log whose checkpoints count.
+// A Log is a log that the policy trusts.
 type Log struct {
-	Verifier string // its key, as sign.Key.Verifier returns it
+	Verifier string // in the form returned by sign.Key.Verifier
 	Origin   string // first line of its checkpoints
 	URL      string
-	Line     int // of the file
+	Line     int // line number in the file
 }
 
-// Witness is somebody who looks after logs, and says so by cosignatures.
+// A Witness is a party that checks logs for consistency and cosigns their checkpoints.
 type Witness struct {
-	Name string // in the file alone; its signatures have that of the key
+	Name string // local to the file; signatures use the key's name
 	Key  Key
-	URL  string // where it is sent checkpoints; empty where the file has none
+	URL  string // where to send checkpoints; empty if the file has none
 	Line int
 }
 
-// Set is a set of the witnesses of a policy, by their place in Policy.Witnesses; or of its groups.
+// A Set is a set of a policy's witnesses, by index in Policy.Witnesses, or of its groups.
 type Set uint64
 
-// Has says whether the set has a witness.
+// Has reports whether the set contains i.
 func (s Set) Has(i int) bool { return s>>i&1 == 1 }
 
-// With returns the set with one more witness.
+// With returns the set with i added.
 func (s Set) With(i int) Set { return s | 1<<i }
 
-// Len is the number of witnesses in the set.
+// Len returns the number of elements in the set.
 func (s Set) Len() int { return bits.OnesCount64(uint64(s)) }
 
-// group has signed a checkpoint once threshold of its members have.
+// A group has signed a checkpoint once threshold of its members have.
 type group struct {
 	name      string
 	threshold int
 	witnesses Set
-	groups    Set // by their place in Policy.groups
+	groups    Set // by index in Policy.groups
 	line      int
 }
 
-// reached counts the members that have signed.
-func (g *group) reached(signed, groups Set) int {
+// countSigned returns the number of members that have signed.
+func (g *group) countSigned(signed, groups Set) int {
 	return (g.witnesses & signed).Len() + (g.groups & groups).Len()
 }
 
-// Satisfied says whether the cosignatures of these witnesses are enough.
+// Satisfied reports whether cosignatures from the given witnesses satisfy the policy.
 func (p *Policy) Satisfied(signed Set) bool {
-	return p.quorum.reached(signed, p.reached(signed)) >= p.quorum.threshold
+	return p.quorum.countSigned(signed, p.signedGroups(signed)) >= p.quorum.threshold
 }
 
-// reached returns the groups that have signed.
-func (p *Policy) reached(signed Set) (groups Set) {
+// signedGroups returns the groups that have reached their thresholds.
+func (p *Policy) signedGroups(signed Set) (groups Set) {
 	for i := range p.groups {
-		if g := &p.groups[i]; g.reached(signed, groups) >= g.threshold {
+		if g := &p.groups[i]; g.countSigned(signed, groups) >= g.threshold {
 			groups = groups.With(i)
 		}
 	}
 	return groups
 }
 
-// Lacks says in words what these witnesses leave the policy to wait for; empty when they are enough.
+// Lacks describes what the policy still requires, given cosignatures from these witnesses. It
+// returns "" if they suffice.
 func (p *Policy) Lacks(signed Set) string {
-	groups := p.reached(signed)
-	if p.quorum.reached(signed, groups) >= p.quorum.threshold {
+	groups := p.signedGroups(signed)
+	if p.quorum.countSigned(signed, groups) >= p.quorum.threshold {
 		return ""
 	}
 	var out []string
@@ -89,17 +91,17 @@ func (p *Policy) Lacks(signed Set) string {
 	for i := len(p.groups) - 1; i >= 0; i-- {
 		if g := &p.groups[i]; count.Has(i) && !groups.Has(i) {
 			count |= g.groups
-			out = append(out, fmt.Sprintf("%s has %d of %d", g.name, g.reached(signed, groups), g.threshold))
+			out = append(out, fmt.Sprintf("%s has %d of %d", g.name, g.countSigned(signed, groups), g.threshold))
 		}
 	}
-	if len(out) == 0 { // the quorum is one witness
+	if len(out) == 0 { // the quorum is a single witness
 		return p.quorum.name + " has not signed"
 	}
 	return strings.Join(out, ", ")
 }
 
-// Signers returns the witnesses that have cosigned a signed checkpoint. A signature that says to be of one of them, and is not, is an
-// error, since nobody else would take the checkpoint either.
+// Signers returns the witnesses that have cosigned c. An invalid signature that claims one of their
+// keys is an error, because other verifiers would reject the checkpoint too.
 func (p *Policy) Signers(c *sign.Signed) (Set, error) {
 	text, err := c.Text()
 	if err != nil {
@@ -109,7 +111,7 @@ func (p *Policy) Signers(c *sign.Signed) (Set, error) {
 	var signed Set
 	for i := range p.Witnesses {
 		w := &p.Witnesses[i]
-		switch _, err := w.Key.find(text, lines); err {
+		switch _, err := w.Key.findCosignature(text, lines); err {
 		case nil:
 			signed = signed.With(i)
 		case errNotSigned:
@@ -120,8 +122,9 @@ func (p *Policy) Signers(c *sign.Signed) (Set, error) {
 	return signed, nil
 }
 
-// Open reads a checkpoint that one of the policy's logs has signed, and enough of its witnesses. Where the policy names no log, the
-// caller says whose keys count. Errors: those of sign.Open, and ErrUnsatisfied.
+// Open parses a checkpoint and checks that it is signed by one of the policy's logs and by enough
+// witnesses. If the policy lists no log, verifiers supplies the log keys. Open returns the same
+// errors as sign.Open, or ErrUnsatisfied.
 func (p *Policy) Open(note string, verifiers ...string) (sign.Signed, error) {
 	if len(p.Logs) > 0 {
 		verifiers = nil

@@ -12,19 +12,19 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// keys returns verifier keys of witnesses, "w0" and so on by name.
-func keys(t testing.TB, n int) []*watcher {
+// newWitnesses returns n fake witnesses.
+func newWitnesses(t testing.TB, n int) []*fakeWitness {
 	l := newLog(t, 0)
-	out := make([]*watcher, n)
+	out := make([]*fakeWitness, n)
 	for i := range out {
-		out[i] = newWatcher(l, fmt.Sprintf("witness.example/%d", i))
+		out[i] = newFakeWitness(l, fmt.Sprintf("witness.example/%d", i))
 	}
 	return out
 }
 
-// TestExampleOfTheSpecification is the policy that C2SP tlog-policy begins with.
+// TestExampleOfTheSpecification uses the first example policy in C2SP tlog-policy.
 func TestExampleOfTheSpecification(t *testing.T) {
-	k := keys(t, 6)
+	k := newWitnesses(t, 6)
 	l := newLog(t, 0)
 	text := "\n# two organisations\nlog " + l.key.Verifier() + "\n\n" +
 		"witness X1 " + k[0].verifier() + "\nwitness X2 " + k[1].verifier() + "\n \twitness\tX3  " + k[2].verifier() + " \n" +
@@ -65,7 +65,7 @@ func TestExampleOfTheSpecification(t *testing.T) {
 	if _, err := p.Open(strings.Replace(full, "— "+origin, "— example.com/other", 1)); !errors.Is(err, sign.ErrUnsigned) {
 		t.Errorf("without the log's signature: %v", err)
 	}
-	// The note is one that others read, too.
+	// Other implementations can read the note too.
 	v, err := note.NewVerifier(l.key.Verifier())
 	if err != nil {
 		t.Fatal(err)
@@ -75,14 +75,14 @@ func TestExampleOfTheSpecification(t *testing.T) {
 	}
 }
 
-func TestPoliciesThatAreRefused(t *testing.T) {
-	k := keys(t, 3)
+func TestParsePolicyRejectsInvalidPolicies(t *testing.T) {
+	k := newWitnesses(t, 3)
 	w := func(name string, i int) string {
 		return "witness " + name + " " + k[i].verifier() + " http://127.0.0.1:1\n"
 	}
 	l := newLog(t, 0).key.Verifier()
 	old := []byte(k[0].verifier())
-	old[len(k[0].name)+1] ^= 1 // its id
+	old[len(k[0].name)+1] ^= 1 // corrupt the key ID
 	for name, c := range map[string]struct {
 		text  string
 		line  int
@@ -90,27 +90,27 @@ func TestPoliciesThatAreRefused(t *testing.T) {
 	}{
 		"empty":                {"", 0, "no quorum line"},
 		"no quorum":            {w("a", 0), 0, "no quorum line"},
-		"two":                  {"quorum none\nquorum none\n", 2, "line 1 has a quorum already"},
-		"unknown":              {w("a", 0) + "quorum b\n", 2, `names a witness or a group "b"`},
-		"quorum first":         {"quorum a\n" + w("a", 0), 1, `no line before this one`},
+		"two":                  {"quorum none\nquorum none\n", 2, "already defined on line 1"},
+		"unknown":              {w("a", 0) + "quorum b\n", 2, `defines the witness or group "b"`},
+		"quorum first":         {"quorum a\n" + w("a", 0), 1, `no earlier line`},
 		"words":                {"quorum a b\n", 1, "quorum NAME"},
-		"another word":         {"wintess a b\n", 1, `"wintess" begins no line`},
+		"another word":         {"wintess a b\n", 1, `unknown keyword "wintess"`},
 		"windows":              {"quorum none\r\n", 1, "carriage return"},
 		"control":              {"quorum none\x00\n", 1, "0x00"},
-		"a key of a log":       {"witness a " + l + "\n", 1, "a log signs with"},
+		"a key of a log":       {"witness a " + l + "\n", 1, "a log's key"},
 		"a witness as log":     {"log " + k[0].verifier() + "\n", 1, "type 4"},
 		"no key":               {"witness a 5f3c\n", 1, "name+id+key"},
-		"another id":           {"witness a " + string(old) + "\n", 1, "do not belong together"},
+		"another id":           {"witness a " + string(old) + "\n", 1, "do not match"},
 		"same key":             {w("a", 0) + w("b", 0), 2, `"b" has the same public key as "a"`},
-		"same name":            {w("a", 0) + w("a", 1), 2, `another "a"`},
-		"none":                 {w("none", 0), 1, "names no witness"},
+		"same name":            {w("a", 0) + w("a", 1), 2, `the name "a" is already`},
+		"none":                 {w("none", 0), 1, "cannot be the name of a witness"},
 		"no members":           {w("a", 0) + "group g any\n", 2, "MEMBER"},
 		"none as a member":     {w("a", 0) + "group g any none\n", 2, `group "none"`},
 		"0 of 1":               {w("a", 0) + "group g 0 a\n", 2, "from 1 to 1"},
 		"2 of 1":               {w("a", 0) + "group g 2 a\n", 2, "from 1 to 1"},
 		"01":                   {w("a", 0) + "group g 01 a\n", 2, "from 1 to 1"},
-		"a member twice":       {w("a", 0) + "group g 2 a a\n", 2, "counts once"},
-		"a member of two":      {w("a", 0) + w("b", 1) + "group g all a b\ngroup h all a g\n", 4, "in line 3 already"},
+		"a member twice":       {w("a", 0) + "group g 2 a a\n", 2, "can count only once"},
+		"a member of two":      {w("a", 0) + w("b", 1) + "group g all a b\ngroup h all a g\n", 4, "already a group member on line 3"},
 		"a group that is late": {w("a", 0) + "group g any h\ngroup h any a\n", 2, `group "h"`},
 		"its own member":       {w("a", 0) + "group g any g\n", 2, `group "g"`},
 		"large":                {strings.Repeat("#\n", MaxPolicyBytes), 0, "bytes"},
@@ -123,8 +123,8 @@ func TestPoliciesThatAreRefused(t *testing.T) {
 	}
 }
 
-func TestPolicyThatDoesNotSuitTheLedger(t *testing.T) {
-	k, l := keys(t, 2), newLog(t, 0).key
+func TestPolicyThatDoesNotFitTheLedger(t *testing.T) {
+	k, l := newWitnesses(t, 2), newLog(t, 0).key
 	parse := func(text string) *Policy {
 		p, err := ParsePolicy([]byte(text))
 		if err != nil {
@@ -135,11 +135,11 @@ func TestPolicyThatDoesNotSuitTheLedger(t *testing.T) {
 	both := "witness a " + k[0].verifier() + " %s\nwitness b " + k[1].verifier() + "\ngroup g %s a b\nquorum g\n"
 	for _, c := range []struct{ url, need, words string }{
 		{"https://witness.example/prefix/", "any", ""},
-		{"https://witness.example/", "all", `line 4: the quorum cannot be met: there is no URL behind the key of "b"`},
-		{"witness.example", "any", "line 1: the URL of witness \"a\" is not one of http"},
-		{"ftp://witness.example", "any", "is not one of http"},
-		{"https://user:hunter2@witness.example", "any", "has a user or a password"},
-		{"https://witness.example/?key=hunter2", "any", "behind a ?"},
+		{"https://witness.example/", "all", `line 4: the quorum cannot be met: no URL to send checkpoints to is given for "b"`},
+		{"witness.example", "any", "line 1: the URL of witness \"a\" is not an http"},
+		{"ftp://witness.example", "any", "is not an http"},
+		{"https://user:hunter2@witness.example", "any", "must not contain a user or password"},
+		{"https://witness.example/?key=hunter2", "any", "a query or fragment"},
 	} {
 		err := parse(fmt.Sprintf(both, c.url, c.need)).Askable()
 		if (err == nil) != (c.words == "") || err != nil && (!strings.Contains(err.Error(), c.words) || strings.Contains(err.Error(), "hunter2")) {
@@ -156,19 +156,20 @@ func TestPolicyThatDoesNotSuitTheLedger(t *testing.T) {
 		t.Error(err)
 	}
 	if err := p.Names("example.com/ledger2"); err == nil ||
-		!strings.Contains(err.Error(), `line 1: the policy is for the log "example.com/ledger", and this ledger is "example.com/ledger2"`) {
+		!strings.Contains(err.Error(), `line 1: the policy is for the log "example.com/ledger", but this ledger is "example.com/ledger2"`) {
 		t.Error(err)
 	}
 }
 
-// TestQuorumsOfAnyShape holds policies against what the specification says of groups, read from the file anew for each.
+// TestQuorumsOfAnyShape compares random policies with a direct evaluation of the specification's
+// rules for groups.
 func TestQuorumsOfAnyShape(t *testing.T) {
-	k := keys(t, 6)
+	k := newWitnesses(t, 6)
 	rapid.Check(t, func(t *rapid.T) {
 		type party struct {
 			name      string
 			threshold int
-			members   []int // of parties; empty for a witness
+			members   []int // indexes into parties; empty for a witness
 		}
 		var parties []party
 		var text strings.Builder
@@ -217,7 +218,7 @@ func TestQuorumsOfAnyShape(t *testing.T) {
 }
 
 func FuzzParsePolicy(f *testing.F) {
-	k := keys(f, 2)
+	k := newWitnesses(f, 2)
 	f.Add("log " + newLog(f, 0).key.Verifier() + " https://log.example\nwitness a " + k[0].verifier() + " https://w.example\nwitness b " +
 		k[1].verifier() + "\ngroup g 1 a b\nquorum g\n")
 	f.Add("quorum none")
@@ -238,9 +239,9 @@ func FuzzParsePolicy(f *testing.F) {
 	})
 }
 
-// FuzzCosignature looks for lines that count and are not the witness's.
+// FuzzCosignature searches for accepted lines that the witness did not produce.
 func FuzzCosignature(f *testing.F) {
-	w, l := keys(f, 1)[0], newLog(f, 0)
+	w, l := newWitnesses(f, 1)[0], newLog(f, 0)
 	c := l.signed(f, 7)
 	text, _ := c.Text()
 	line := w.cosign(text, 1_800_000_000)
@@ -251,15 +252,15 @@ func FuzzCosignature(f *testing.F) {
 	f.Add(line)
 	f.Add(c.Note[len(text)+1:] + line)
 	f.Fuzz(func(t *testing.T, lines string) {
-		if got, err := key.find(text, lines); err == nil && got.Line != line {
+		if got, err := key.findCosignature(text, lines); err == nil && got.Line != line {
 			t.Errorf("%q is taken for a cosignature", got.Line)
 		}
 	})
 }
 
-// Any byte of a cosignature that changes makes it another one, or none.
-func TestCosignatureOfAnyOtherByte(t *testing.T) {
-	w, l := keys(t, 1)[0], newLog(t, 0)
+// Changing any byte of a cosignature invalidates it.
+func TestCosignatureRejectsChangedBytes(t *testing.T) {
+	w, l := newWitnesses(t, 1)[0], newLog(t, 0)
 	c := l.signed(t, 7)
 	text, _ := c.Text()
 	line := w.cosign(text, 1_800_000_000)
@@ -267,13 +268,13 @@ func TestCosignatureOfAnyOtherByte(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := key.find(text, line); err != nil || got.Time.Unix() != 1_800_000_000 || got.Line != line {
+	if got, err := key.findCosignature(text, line); err != nil || got.Time.Unix() != 1_800_000_000 || got.Line != line {
 		t.Fatal(got, err)
 	}
 	for i := range line {
 		b := []byte(line)
 		b[i] ^= 1
-		if _, err := key.find(text, string(b)); err == nil {
+		if _, err := key.findCosignature(text, string(b)); err == nil {
 			t.Errorf("byte %d changed: %q", i, b)
 		}
 	}

@@ -8,49 +8,49 @@ import (
 	"time"
 )
 
-// play drives a roster against witnesses, without a network and under a clock of its own.
-type play struct {
+// simulation drives a scheduler against fake witnesses with a fake clock and no network.
+type simulation struct {
 	t   *testing.T
-	r   *roster
+	r   *scheduler
 	log *log
-	all []*watcher
+	all []*fakeWitness
 	now time.Time
-	// answers replaces what a witness says; nil lets it speak.
-	answers func(i int, to *ask) *answer
+	// answers, if set, overrides a witness's response. Returning nil uses the real one.
+	answers func(i int, to *request) *response
 	changes []string
 }
 
-func newPlay(t *testing.T, threshold, witnesses int) *play {
-	p := &play{t: t, log: newLog(t, 0), now: time.Unix(1_800_000_000, 0)}
+func newSimulation(t *testing.T, threshold, witnesses int) *simulation {
+	p := &simulation{t: t, log: newLog(t, 0), now: time.Unix(1_800_000_000, 0)}
 	for i := range witnesses {
-		w := newWatcher(p.log, fmt.Sprintf("witness.example/%d", i+1))
+		w := newFakeWitness(p.log, fmt.Sprintf("witness.example/%d", i+1))
 		w.now = func() time.Time { return p.now }
 		p.all = append(p.all, w)
 	}
-	p.r = newRoster(policyOf(t, threshold, func(int) string { return "http://127.0.0.1:1/" }, p.all...))
+	p.r = newScheduler(policyOf(t, threshold, func(int) string { return "http://127.0.0.1:1/" }, p.all...))
 	return p
 }
 
-// round has a checkpoint cosigned, as far as it goes at this moment.
-func (p *play) round(size uint64) {
+// round requests cosignatures for a checkpoint without advancing the clock.
+func (p *simulation) round(size uint64) {
 	p.t.Helper()
-	if err := p.r.begin(p.log.signed(p.t, size), p.now); err != nil {
+	if err := p.r.setTarget(p.log.signed(p.t, size), p.now); err != nil {
 		p.t.Fatal(err)
 	}
 	p.step()
 }
 
-// step sends what is due. A witness that is asked again and again is a bug.
-func (p *play) step() {
+// step sends the due requests. It fails if a witness is queried repeatedly without backoff.
+func (p *simulation) step() {
 	p.t.Helper()
 	for range 3 * len(p.all) * (maxSteps + 1) {
-		due := p.r.due(p.now)
+		due := p.r.dueRequests(p.now)
 		if len(due) == 0 {
 			return
 		}
 		for i := range due {
 			a := &due[i]
-			got := (*answer)(nil)
+			got := (*response)(nil)
 			if p.answers != nil {
 				got = p.answers(a.witness, a)
 			}
@@ -59,10 +59,10 @@ func (p *play) step() {
 				if err != nil {
 					p.t.Fatal(err)
 				}
-				status, kind, body := p.all[a.witness].add(a.body(proof))
-				got = &answer{status: status, kind: kind, body: body}
+				status, kind, body := p.all[a.witness].add(a.encodeBody(proof))
+				got = &response{status: status, kind: kind, body: body}
 			}
-			if p.r.take(a, got, p.now) {
+			if p.r.handleResponse(a, got, p.now) {
 				s := &p.r.states[a.witness]
 				p.changes = append(p.changes, fmt.Sprintf("w%d %s", a.witness+1, s.trouble))
 			}
@@ -71,26 +71,26 @@ func (p *play) step() {
 	p.t.Fatal("a witness is asked without a pause")
 }
 
-// pass lets time go by, with requests as they fall due.
-func (p *play) pass(d time.Duration) {
+// pass advances the clock, sending requests as they become due.
+func (p *simulation) pass(d time.Duration) {
 	p.t.Helper()
 	for end := p.now.Add(d); p.now.Before(end); p.now = p.now.Add(250 * time.Millisecond) {
 		p.step()
 	}
 }
 
-func (p *play) expect(lacks string) {
+func (p *simulation) expect(lacks string) {
 	p.t.Helper()
 	if got := p.r.policy.Lacks(p.r.signed); got != lacks {
 		p.t.Fatalf("the policy lacks %q, want %q", got, lacks)
 	}
-	signed, err := p.r.policy.Open(p.r.note(), p.log.key.Verifier())
+	signed, err := p.r.policy.Open(p.r.cosignedNote(), p.log.key.Verifier())
 	if (err == nil) != (lacks == "") {
-		p.t.Fatalf("the note is read as %+v, %v:\n%s", signed, err, p.r.note())
+		p.t.Fatalf("the note is read as %+v, %v:\n%s", signed, err, p.r.cosignedNote())
 	}
 }
 
-func (p *play) troubles() string {
+func (p *simulation) troubles() string {
 	var out []string
 	for i := range p.r.states {
 		out = append(out, string(p.r.states[i].trouble))
@@ -99,19 +99,19 @@ func (p *play) troubles() string {
 }
 
 func TestEachWitnessGetsWhatItLacks(t *testing.T) {
-	p := newPlay(t, 2, 3)
+	p := newSimulation(t, 2, 3)
 	p.round(5)
 	p.expect("")
-	p.answers = func(i int, _ *ask) *answer {
+	p.answers = func(i int, _ *request) *response {
 		if i == 1 {
-			return &answer{problem: "it has not answered in time"}
+			return &response{problem: "the request timed out"}
 		}
 		return nil
 	}
 	p.round(9)
 	p.expect("")
 	p.answers = nil
-	p.now = p.now.Add(firstPause)
+	p.now = p.now.Add(minBackoff)
 	p.round(20)
 	p.expect("")
 	for i, want := range []string{"old 9\n", "old 5\n", "old 9\n"} {
@@ -128,30 +128,30 @@ func TestEachWitnessGetsWhatItLacks(t *testing.T) {
 	}
 }
 
-// A new leader knows nothing of the witnesses, and asks each of them twice at most.
-func TestNewRosterLearnsSizes(t *testing.T) {
-	p := newPlay(t, 2, 2)
+// A new leader knows nothing about the witnesses and queries each at most twice.
+func TestNewSchedulerLearnsSizes(t *testing.T) {
+	p := newSimulation(t, 2, 2)
 	p.round(5)
-	p.r = newRoster(p.r.policy)
+	p.r = newScheduler(p.r.policy)
 	p.round(8)
 	p.expect("")
 	if n := p.all[0].asked; n != 3 {
 		t.Errorf("a witness was asked %d times for two checkpoints", n)
 	}
-	// One that has cosigned this very checkpoint signs it again, with no proof.
-	p.r = newRoster(p.r.policy)
+	// A witness that has already cosigned this checkpoint signs it again without a proof.
+	p.r = newScheduler(p.r.policy)
 	p.round(8)
 	p.expect("")
 }
 
 func TestCosignaturesOfTheNoteCount(t *testing.T) {
-	p := newPlay(t, 2, 2)
+	p := newSimulation(t, 2, 2)
 	p.round(5)
 	signed := p.log.signed(t, 5)
-	signed.Note = p.r.note()
-	p.r = newRoster(p.r.policy)
-	if err := p.r.begin(signed, p.now); err != nil || len(p.r.due(p.now)) != 0 || p.r.note() != signed.Note {
-		t.Errorf("%v, and it asks again for:\n%s", err, p.r.note())
+	signed.Note = p.r.cosignedNote()
+	p.r = newScheduler(p.r.policy)
+	if err := p.r.setTarget(signed, p.now); err != nil || len(p.r.dueRequests(p.now)) != 0 || p.r.cosignedNote() != signed.Note {
+		t.Errorf("%v, and it asks again for:\n%s", err, p.r.cosignedNote())
 	}
 	p.round(7)
 	if last := p.all[0].requests[1]; !strings.HasPrefix(last, "old 5\n") {
@@ -159,12 +159,12 @@ func TestCosignaturesOfTheNoteCount(t *testing.T) {
 	}
 }
 
-// A ledger that was restored has fewer entries than a witness has seen, and then others.
+// A restored ledger first has fewer entries than the witness has seen, and then different ones.
 func TestRestoredLedger(t *testing.T) {
-	p := newPlay(t, 1, 2)
+	p := newSimulation(t, 1, 2)
 	p.round(50)
-	p.log = newLog(t, 40) // the same key, and other entries from 40 on
-	p.r = newRoster(p.r.policy)
+	p.log = newLog(t, 40) // same key, different entries from index 40
+	p.r = newScheduler(p.r.policy)
 	p.round(42)
 	p.expect("g has 0 of 1")
 	if got := p.troubles(); got != "," {
@@ -197,84 +197,84 @@ func TestRestoredLedger(t *testing.T) {
 	}
 }
 
-// Another member has signed more, and this one learns of it a moment later.
+// Another member has signed a larger checkpoint, which this one learns about shortly afterward.
 func TestMemberThatLags(t *testing.T) {
-	p := newPlay(t, 1, 1)
+	p := newSimulation(t, 1, 1)
 	p.round(50)
-	p.r = newRoster(p.r.policy)
+	p.r = newScheduler(p.r.policy)
 	p.round(42)
 	p.now = p.now.Add(300 * time.Millisecond)
-	p.round(51) // without waiting for the pause
+	p.round(51) // without waiting for the backoff
 	p.expect("")
 	if len(p.changes) != 0 {
 		t.Errorf("%q", p.changes)
 	}
-	p.round(45) // an older one again: nobody can sign it, and nobody is at fault
+	p.round(45) // an older checkpoint cannot be cosigned, which is not a fault
 	p.pass(time.Minute)
 	if p.expect("g has 0 of 1"); len(p.changes) != 0 || p.all[0].asked != 3 {
 		t.Errorf("%q, asked %d times", p.changes, p.all[0].asked)
 	}
 }
 
-func TestAnswersThatDoNotCount(t *testing.T) {
-	other := newWatcher(newLog(t, 0), "witness.example/other")
+func TestInvalidResponses(t *testing.T) {
+	other := newFakeWitness(newLog(t, 0), "witness.example/other")
 	for name, c := range map[string]struct {
-		answer  func(p *play, to *ask) *answer
+		answer  func(p *simulation, to *request) *response
 		trouble Trouble
 		words   string
 	}{
-		"another key": {func(p *play, to *ask) *answer {
-			return &answer{status: 200, body: other.cosign(to.text, p.now.Unix())}
-		}, Wrong, "no signature of the witness's key"},
-		"another size": {func(p *play, to *ask) *answer {
+		"another key": {func(p *simulation, to *request) *response {
+			return &response{status: 200, body: other.cosign(to.text, p.now.Unix())}
+		}, Wrong, "no signature by the witness's key"},
+		"another size": {func(p *simulation, to *request) *response {
 			smaller := p.log.signed(t, 4)
 			text, _ := smaller.Text()
-			return &answer{status: 200, body: p.all[0].cosign(text, p.now.Unix())}
+			return &response{status: 200, body: p.all[0].cosign(text, p.now.Unix())}
 		}, Wrong, "does not verify"},
-		"another origin": {func(p *play, to *ask) *answer {
-			return &answer{status: 200, body: p.all[0].cosign(strings.Replace(to.text, origin, "example.com/other", 1), p.now.Unix())}
+		"another origin": {func(p *simulation, to *request) *response {
+			return &response{status: 200, body: p.all[0].cosign(strings.Replace(to.text, origin, "example.com/other", 1), p.now.Unix())}
 		}, Wrong, "does not verify"},
-		"without a time": {func(p *play, to *ask) *answer {
-			return &answer{status: 200, body: p.all[0].cosign(to.text, 0)}
+		"without a time": {func(p *simulation, to *request) *response {
+			return &response{status: 200, body: p.all[0].cosign(to.text, 0)}
 		}, Wrong, "does not verify"},
-		"a time to come": {func(p *play, to *ask) *answer {
-			return &answer{status: 200, body: p.all[0].cosign(to.text, p.now.Add(time.Hour).Unix())}
+		"a future time": {func(p *simulation, to *request) *response {
+			return &response{status: 200, body: p.all[0].cosign(to.text, p.now.Add(time.Hour).Unix())}
 		}, Wrong, "one of the two clocks"},
-		"no signature":   {func(*play, *ask) *answer { return &answer{status: 200, body: "welcome!"} }, Wrong, "no signature"},
-		"nothing":        {func(*play, *ask) *answer { return &answer{status: 200} }, Wrong, "no signature"},
-		"no such log":    {func(*play, *ask) *answer { return &answer{status: 404} }, Refuses, "does not know this ledger"},
-		"no such key":    {func(*play, *ask) *answer { return &answer{status: 403} }, Refuses, "knows no key"},
-		"bad request":    {func(*play, *ask) *answer { return &answer{status: 400} }, Wrong, "status 400"},
-		"no proof asked": {func(*play, *ask) *answer { return &answer{status: 422} }, Wrong, "status 422"},
-		"a redirect":     {func(*play, *ask) *answer { return &answer{status: 308} }, Wrong, "redirects"},
-		"no size":        {func(*play, *ask) *answer { return &answer{status: 409, kind: sizeType, body: "many\n"} }, Wrong, "status 409"},
-		"a size as HTML": {func(*play, *ask) *answer { return &answer{status: 409, kind: "text/html", body: "3\n"} }, Wrong, "status 409"},
-		"the same size":  {func(*play, *ask) *answer { return &answer{status: 409, kind: sizeType, body: "0\n"} }, Wrong, "takes no checkpoint"},
-		"any size": {func(p *play, to *ask) *answer {
-			return &answer{status: 409, kind: sizeType, body: fmt.Sprintf("%d\n", (to.old+1)%5)}
-		}, Wrong, "takes no checkpoint"},
-		"busy":      {func(*play, *ask) *answer { return &answer{status: 503} }, "", "status 503"},
-		"no answer": {func(*play, *ask) *answer { return &answer{problem: "it has not answered in time"} }, "", "in time"},
+		"no signature":   {func(*simulation, *request) *response { return &response{status: 200, body: "welcome!"} }, Wrong, "no signature"},
+		"nothing":        {func(*simulation, *request) *response { return &response{status: 200} }, Wrong, "no signature"},
+		"no such log":    {func(*simulation, *request) *response { return &response{status: 404} }, Refuses, "does not know this ledger"},
+		"no such key":    {func(*simulation, *request) *response { return &response{status: 403} }, Refuses, "knows no key"},
+		"bad request":    {func(*simulation, *request) *response { return &response{status: 400} }, Wrong, "status 400"},
+		"no proof asked": {func(*simulation, *request) *response { return &response{status: 422} }, Wrong, "status 422"},
+		"a redirect":     {func(*simulation, *request) *response { return &response{status: 308} }, Wrong, "redirects"},
+		"no size":        {func(*simulation, *request) *response { return &response{status: 409, kind: sizeType, body: "many\n"} }, Wrong, "status 409"},
+		"a size as HTML": {func(*simulation, *request) *response { return &response{status: 409, kind: "text/html", body: "3\n"} }, Wrong, "status 409"},
+		"the same size":  {func(*simulation, *request) *response { return &response{status: 409, kind: sizeType, body: "0\n"} }, Wrong, "accepts no checkpoint"},
+		"any size": {func(p *simulation, to *request) *response {
+			return &response{status: 409, kind: sizeType, body: fmt.Sprintf("%d\n", (to.old+1)%5)}
+		}, Wrong, "accepts no checkpoint"},
+		"busy":      {func(*simulation, *request) *response { return &response{status: 503} }, "", "status 503"},
+		"no answer": {func(*simulation, *request) *response { return &response{problem: "the request timed out"} }, "", "timed out"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newPlay(t, 1, 2)
-			p.answers = func(i int, to *ask) *answer {
+			p := newSimulation(t, 1, 2)
+			p.answers = func(i int, to *request) *response {
 				if i == 0 {
 					return c.answer(p, to)
 				}
 				return nil
 			}
 			p.round(5)
-			p.expect("") // of the other witness
-			if p.r.signed.Has(0) || strings.Count(p.r.note(), "witness.example") != 1 {
-				t.Errorf("the answer counts:\n%s", p.r.note())
+			p.expect("") // satisfied by the other witness
+			if p.r.signed.Has(0) || strings.Count(p.r.cosignedNote(), "witness.example") != 1 {
+				t.Errorf("the answer counts:\n%s", p.r.cosignedNote())
 			}
 			s := &p.r.states[0]
 			if s.trouble != c.trouble || !strings.Contains(s.detail, c.words) {
 				t.Errorf("%q: %s", s.trouble, s.detail)
 			}
 			if !s.next.After(p.now) {
-				t.Error("the witness does not rest")
+				t.Error("no backoff after the failure")
 			}
 			p.answers = nil
 			p.pass(5 * time.Second)
@@ -285,12 +285,12 @@ func TestAnswersThatDoNotCount(t *testing.T) {
 	}
 }
 
-func TestWitnessRests(t *testing.T) {
-	p := newPlay(t, 1, 2)
-	p.answers = func(i int, _ *ask) *answer {
+func TestFailingWitnessBacksOff(t *testing.T) {
+	p := newSimulation(t, 1, 2)
+	p.answers = func(i int, _ *request) *response {
 		if i == 0 {
 			p.all[0].asked++
-			return &answer{status: http.StatusServiceUnavailable}
+			return &response{status: http.StatusServiceUnavailable}
 		}
 		return nil
 	}
@@ -306,27 +306,28 @@ func TestWitnessRests(t *testing.T) {
 		t.Errorf("the other was asked %d times, troubles %q", p.all[1].asked, p.troubles())
 	}
 
-	p = newPlay(t, 1, 1)
-	p.answers = func(int, *ask) *answer { return &answer{status: 429, retryAfter: time.Hour} }
+	p = newSimulation(t, 1, 1)
+	p.answers = func(int, *request) *response { return &response{status: 429, retryAfter: time.Hour} }
 	p.round(1)
 	if got := p.r.states[0].next.Sub(p.now); got != maxRetryAfter {
 		t.Errorf("a witness that asks for an hour gets %v", got)
 	}
 }
 
-// A late answer for an older checkpoint tells how far the witness is, and is not taken for a signature of the newer one.
-func TestLateAnswer(t *testing.T) {
-	p := newPlay(t, 1, 1)
-	if err := p.r.begin(p.log.signed(t, 3), p.now); err != nil {
+// A late response for an older checkpoint updates the witness's size but is not a cosignature of
+// the newer one.
+func TestLateResponse(t *testing.T) {
+	p := newSimulation(t, 1, 1)
+	if err := p.r.setTarget(p.log.signed(t, 3), p.now); err != nil {
 		t.Fatal(err)
 	}
-	late := p.r.due(p.now)[0]
+	late := p.r.dueRequests(p.now)[0]
 	p.round(5)
 	if p.all[0].asked != 0 {
 		t.Fatal("two requests to one witness at a time")
 	}
-	status, kind, body := p.all[0].add(late.body(nil))
-	p.r.take(&late, &answer{status: status, kind: kind, body: body}, p.now)
+	status, kind, body := p.all[0].add(late.encodeBody(nil))
+	p.r.handleResponse(&late, &response{status: status, kind: kind, body: body}, p.now)
 	p.expect("g has 0 of 1")
 	p.step()
 	p.expect("")

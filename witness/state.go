@@ -6,90 +6,93 @@ import (
 	"time"
 )
 
-// Trouble is what is wrong with a witness. The last two may be the fault of the ledger.
+// Trouble is the kind of fault observed for a witness. Ahead and Forked may be the ledger's fault.
 type Trouble string
 
-// A witness that cosigns has no trouble: the empty one.
+// A witness that cosigns has the empty Trouble.
 const (
-	Silent  Trouble = "silent"  // it does not answer, or says that it has an error of its own
-	Refuses Trouble = "refuses" // it does not know the ledger, or its key
-	Wrong   Trouble = "wrong"   // it answers with what is no cosignature of this checkpoint
+	Silent  Trouble = "silent"  // it does not respond, or reports an internal error
+	Refuses Trouble = "refuses" // it does not know the ledger or its key
+	Wrong   Trouble = "wrong"   // its response is not a valid cosignature of the checkpoint
 	Ahead   Trouble = "ahead"   // it has cosigned more entries than the ledger has signed
-	Forked  Trouble = "forked"  // it has cosigned other entries than the ledger has
+	Forked  Trouble = "forked"  // it has cosigned entries that differ from the ledger's
 )
 
-// disagrees says that the witness reports another history than the ledger's. Only a cosignature ends such a trouble.
-func (t Trouble) disagrees() bool { return t == Ahead || t == Forked }
+// isConflict reports whether the witness claims a different history from the ledger's. Only a
+// cosignature clears such a fault.
+func (t Trouble) isConflict() bool { return t == Ahead || t == Forked }
 
 const (
-	// The pauses after requests that bring no cosignature: each is twice the one before.
-	firstPause = time.Second
-	lastPause  = time.Minute
-	// maxRetryAfter bounds the pause that a witness may ask for.
+	// The backoff after a failed request doubles from minBackoff to maxBackoff.
+	minBackoff = time.Second
+	maxBackoff = time.Minute
+	// maxRetryAfter limits the delay that a witness can request.
 	maxRetryAfter = 5 * time.Minute
-	// silentAfter is how many requests in a row have to fail until a witness counts as silent.
+	// silentAfter is the number of consecutive failures after which a witness is Silent.
 	silentAfter = 3
-	// aheadAfter is how long a witness has to be ahead until that is a trouble: another member may have signed a checkpoint that is
-	// on its way to this one.
+	// aheadAfter is how long a witness must be ahead before that is a fault. Another member may
+	// have signed a checkpoint that has not reached this one yet.
 	aheadAfter = 5 * time.Second
-	// maxSteps is how often in a row a witness may name another size: another member may ask it at the same time.
+	// maxSteps is how many times in a row a witness may report a different size, which happens when
+	// another member queries it concurrently.
 	maxSteps = 3
 )
 
-// state is what is known of a witness.
-type state struct {
-	size   uint64    // of the checkpoint that it has cosigned last, as far as is known
-	signed time.Time // when it has; zero unless this node has asked for it
-	sent   uint64    // size of the last checkpoint that it was sent and has not cosigned; 0 for none
-	asked  bool      // a request is under way
-	next   time.Time // it is not asked before
-	heard  time.Time // when it has answered last, or failed to
+// witnessState is what this node knows about a witness.
+type witnessState struct {
+	size        uint64    // size of its latest known cosigned checkpoint
+	signed      time.Time // time of that cosignature; zero unless this node requested it
+	sent        uint64    // size of the last checkpoint sent and not cosigned, or 0
+	inFlight    bool      // a request is in flight
+	next        time.Time // earliest time of the next request
+	lastContact time.Time // time of the last response or failure
 
-	failures int       // requests in a row that brought nothing
-	steps    int       // sizes in a row that it has named
-	ahead    time.Time // since when it has cosigned more than the ledger has signed; zero when it has not
+	failures int       // consecutive failed requests
+	steps    int       // consecutive responses with a different size
+	ahead    time.Time // since when it has been ahead of the ledger, or zero
 	trouble  Trouble
-	detail   string // what it did last, in words; empty after a cosignature
+	detail   string // description of the last failure; empty after a cosignature
 }
 
-// judge takes an answer, and returns the cosignature that it brings; the zero one for none. newest is the size of the newest checkpoint
-// that the ledger has signed, as far as this node knows.
-func (s *state) judge(key *Key, to *ask, a *answer, newest uint64, now time.Time) Cosignature {
+// applyResponse updates the state from a response and returns its cosignature, or the zero value if
+// there is none. newest is the size of the latest checkpoint that the ledger is known to have
+// signed.
+func (s *witnessState) applyResponse(key *Key, to *request, a *response, newest uint64, now time.Time) Cosignature {
 	if a.status == http.StatusOK {
-		c, err := key.find(to.text, a.body)
+		c, err := key.findCosignature(to.text, a.body)
 		if err == nil && c.Time.After(now.Add(maxAhead)) {
-			err = fmt.Errorf("it is of a time to come, %s: one of the two clocks is wrong", c.Time.UTC().Format(time.RFC3339))
+			err = fmt.Errorf("its timestamp %s is in the future: one of the two clocks is wrong", c.Time.UTC().Format(time.RFC3339))
 		}
 		if err != nil {
-			s.fail(Wrong, "its answer does not count: "+err.Error(), now)
+			s.recordFailure(Wrong, "invalid response from the witness: "+err.Error(), now)
 			return Cosignature{}
 		}
-		*s = state{size: to.size, signed: c.Time, heard: now}
+		*s = witnessState{size: to.size, signed: c.Time, lastContact: now}
 		return c
 	}
-	size, named := a.size()
+	size, named := a.conflictSize()
 	switch {
 	case named && size > newest:
-		s.isAhead(size, newest, now)
+		s.markAhead(size, newest, now)
 	case named && size != to.old && s.steps < maxSteps:
 		s.steps++
 		s.size, s.next, s.ahead = size, now, time.Time{}
 	case named && (size != to.size || to.old != to.size):
-		s.fail(Wrong, fmt.Sprintf("it has cosigned %d entries, as it says, and takes no checkpoint that goes on from there", size), now)
+		s.recordFailure(Wrong, fmt.Sprintf("the witness reports having cosigned %d entries, but accepts no checkpoint that extends them", size), now)
 	default:
-		trouble, detail := a.refusal(to)
-		s.fail(trouble, detail, now)
+		trouble, detail := a.classifyFailure(to)
+		s.recordFailure(trouble, detail, now)
 		s.next = now.Add(max(s.next.Sub(now), min(a.retryAfter, maxRetryAfter)))
 	}
 	return Cosignature{}
 }
 
-// fail notes a request that brought nothing, and lets the witness rest.
-func (s *state) fail(t Trouble, detail string, now time.Time) {
+// recordFailure records a failed request and backs off.
+func (s *witnessState) recordFailure(t Trouble, detail string, now time.Time) {
 	s.failures++
 	s.steps = 0
-	s.next = now.Add(pause(s.failures))
-	if s.trouble.disagrees() && !t.disagrees() {
+	s.next = now.Add(backoffFor(s.failures))
+	if s.trouble.isConflict() && !t.isConflict() {
 		return
 	}
 	s.detail = detail
@@ -98,17 +101,18 @@ func (s *state) fail(t Trouble, detail string, now time.Time) {
 	}
 }
 
-// pause is how long a witness rests after failures in a row.
-func pause(failures int) time.Duration {
-	d := firstPause
-	for i := 1; i < failures && d < lastPause; i++ {
+// backoffFor returns the delay after a number of consecutive failures.
+func backoffFor(failures int) time.Duration {
+	d := minBackoff
+	for i := 1; i < failures && d < maxBackoff; i++ {
 		d *= 2
 	}
-	return min(d, lastPause)
+	return min(d, maxBackoff)
 }
 
-// isAhead notes that a witness has cosigned more than the ledger has signed. It is asked again: what is missing here may come yet.
-func (s *state) isAhead(size, newest uint64, now time.Time) {
+// markAhead records that the witness has cosigned more entries than the ledger has signed. It is
+// queried again later, because the missing entries may still arrive.
+func (s *witnessState) markAhead(size, newest uint64, now time.Time) {
 	if s.ahead.IsZero() {
 		s.ahead = now
 	}
@@ -117,6 +121,6 @@ func (s *state) isAhead(size, newest uint64, now time.Time) {
 	if now.Sub(s.ahead) >= aheadAfter {
 		t = Ahead
 	}
-	s.fail(t, fmt.Sprintf("it says that it has cosigned %d entries of this ledger, which has signed %d: the ledger may have lost entries, "+
-		"or somebody else signs with its key", size, newest), now)
+	s.recordFailure(t, fmt.Sprintf("the witness reports having cosigned %d entries of this ledger, which has signed %d: the "+
+		"ledger may have lost entries, or another party signs with its key", size, newest), now)
 }

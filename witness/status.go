@@ -9,69 +9,72 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// Status is what this node knows of a witness. Only the node that asks for cosignatures knows much.
+// Status is this node's view of a witness. Only the node that requests cosignatures has complete
+// information.
 type Status struct {
 	Name    string
-	Entries uint64    // of the newest checkpoint that it has cosigned
-	Signed  time.Time // when it has; zero unless this node has asked for it
+	Entries uint64    // size of the latest checkpoint that it cosigned
+	Signed  time.Time // time of that cosignature; zero unless this node requested it
 	Trouble Trouble
-	Problem string // what it did last instead of cosigning, in words
+	Problem string // description of its last failure
 }
 
-// staleAfter is how old a trouble may be. A node that asks for cosignatures asks more often; one that has ceased to lead does not know
-// how it ended.
+// staleAfter is the age at which a fault is no longer reported. A node that requests cosignatures
+// retries sooner, so an older fault belongs to a former leader that does not know the outcome.
 const staleAfter = 2 * maxRetryAfter
 
-// Status is that of all witnesses of the policy, in its order.
+// Status returns the status of each witness, in policy order.
 func (c *Cosigner) Status() []Status {
 	published := c.o.Published()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.learn(published)
-	out := make([]Status, len(c.roster.states))
+	c.recordPublished(published)
+	out := make([]Status, len(c.scheduler.states))
 	for i := range out {
-		s := &c.roster.states[i]
+		s := &c.scheduler.states[i]
 		out[i] = Status{Name: c.o.Policy.Witnesses[i].Name, Entries: s.size, Signed: s.signed}
-		if time.Since(s.heard) < staleAfter {
+		if time.Since(s.lastContact) < staleAfter {
 			out[i].Trouble, out[i].Problem = s.trouble, s.detail
 		}
 	}
 	return out
 }
 
-// learn takes note of who has cosigned the checkpoint that is published. It is how members know of that which do not lead. mu is held.
-func (c *Cosigner) learn(published sign.Signed) {
-	if published.Note == "" || published.Note == c.read {
+// recordPublished records the cosigners of the published checkpoint, which is how followers learn
+// about them. The caller must hold mu.
+func (c *Cosigner) recordPublished(published sign.Signed) {
+	if published.Note == "" || published.Note == c.lastNote {
 		return
 	}
-	if c.roster.text != "" && published.Origin != c.roster.origin {
-		return // the checkpoint is from before a restore
+	if c.scheduler.text != "" && published.Origin != c.scheduler.origin {
+		return // the checkpoint predates a restore
 	}
-	c.read = published.Note
+	c.lastNote = published.Note
 	if signed, err := c.o.Policy.Signers(&published); err == nil {
-		c.roster.learn(published.Origin, signed, published.Size)
+		c.scheduler.recordCosigners(published.Origin, signed, published.Size)
 	}
 }
 
-// Problem says what an operator has to look into, since no witness can mend it; empty when there is nothing.
+// Problem describes a condition that needs an operator because no witness can resolve it. It
+// returns "" if there is none.
 func (c *Cosigner) Problem() string {
 	for _, s := range c.Status() {
-		if s.Trouble.disagrees() {
+		if s.Trouble.isConflict() {
 			return "witness " + s.Name + " does not agree with this ledger: " + s.Problem
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.foreign != nil {
-		return "the witness policy does not fit this ledger: " + c.foreign.Error()
+	if c.policyMismatch != nil {
+		return "the witness policy does not match this ledger: " + c.policyMismatch.Error()
 	}
 	return ""
 }
 
-// metrics are those of the witnesses. Gauges look at the Cosigner when they are scraped.
+// metrics holds the witness metrics. The gauges query the Cosigner when scraped.
 type metrics struct {
 	set      metricset.Set
-	requests []prometheus.Counter // by witness
+	requests []prometheus.Counter // indexed by witness
 }
 
 func newMetrics(c *Cosigner) *metrics {
@@ -86,7 +89,7 @@ func newMetrics(c *Cosigner) *metrics {
 			ConstLabels: prometheus.Labels{"witness": name}}, func() float64 { return float64(c.Status()[i].Entries) }))
 		for _, t := range []Trouble{Silent, Refuses, Wrong, Ahead, Forked} {
 			m.set.Add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_witness_trouble",
-				Help:        "1 when there is this trouble with the witness.",
+				Help:        "1 if the witness has this kind of fault.",
 				ConstLabels: prometheus.Labels{"witness": name, "trouble": string(t)}}, func() float64 {
 				if c.Status()[i].Trouble == t {
 					return 1

@@ -8,44 +8,46 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// Askable says why a ledger cannot gather the cosignatures that the policy asks for; a *PolicyError.
+// Askable returns a *PolicyError if a ledger cannot collect the cosignatures that the policy
+// requires.
 func (p *Policy) Askable() error {
 	var all Set
 	var without []string
 	for i := range p.Witnesses {
 		w := &p.Witnesses[i]
 		if w.URL == "" {
-			without = append(without, quoted(w.Name))
+			without = append(without, quoteName(w.Name))
 			continue
 		}
 		if problem := checkURL(w.URL); problem != "" {
-			return &PolicyError{w.Line, fmt.Sprintf("the URL of witness %s %s", quoted(w.Name), problem)}
+			return &PolicyError{w.Line, fmt.Sprintf("the URL of witness %s %s", quoteName(w.Name), problem)}
 		}
 		all = all.With(i)
 	}
 	if !p.Satisfied(all) {
-		return &PolicyError{p.quorum.line, fmt.Sprintf("the quorum cannot be met: there is no URL behind the key of %s, where this ledger could "+
-			"send its checkpoints", strings.Join(without, ", "))}
+		return &PolicyError{p.quorum.line, fmt.Sprintf("the quorum cannot be met: no URL to send checkpoints to is given for %s", strings.Join(without, ", "))}
 	}
 	return nil
 }
 
-// checkURL says what is wrong with the URL of a witness. The URL itself is not repeated: it may hold a password.
+// checkURL describes the problem with a witness URL, or returns "". It does not include the URL,
+// which may contain a password.
 func checkURL(text string) string {
 	u, err := url.Parse(text)
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-		return "is not one of http or https"
+		return "is not an http or https URL"
 	case u.User != nil:
-		return "has a user or a password; witnesses take none"
+		return "must not contain a user or password"
 	case u.RawQuery != "" || u.Fragment != "":
-		return "has something behind a ? or #; it is the prefix of the path /add-checkpoint"
+		return "must not contain a query or fragment; it is the prefix of the path /add-checkpoint"
 	}
 	return ""
 }
 
-// Names says why a policy is not for a ledger that has had one of these origins; a *PolicyError. A policy that names no log is for all,
-// and so is one for a ledger of which nothing is known. A ledger that was restored goes on below the origin that it had.
+// Names returns a *PolicyError if the policy does not apply to a ledger that has had one of these
+// origins. A policy that lists no log applies to every ledger, and any policy applies if origins is
+// empty. A restored ledger continues under an extension of its former origin.
 func (p *Policy) Names(origins ...string) error {
 	if len(p.Logs) == 0 || len(origins) == 0 {
 		return nil
@@ -57,22 +59,22 @@ func (p *Policy) Names(origins ...string) error {
 			}
 		}
 	}
-	return &PolicyError{p.Logs[0].Line, fmt.Sprintf("the policy is for the log %s, and this ledger is %s", quoted(p.Logs[0].Origin), quoted(origins[0]))}
+	return &PolicyError{p.Logs[0].Line, fmt.Sprintf("the policy is for the log %s, but this ledger is %s", quoteName(p.Logs[0].Origin), quoteName(origins[0]))}
 }
 
-// knows says why none of the policy's logs has signed a checkpoint; a *PolicyError.
-func (p *Policy) knows(c *sign.Signed) error {
+// checkLog returns a *PolicyError if none of the policy's logs signed the checkpoint.
+func (p *Policy) checkLog(c *sign.Signed) error {
 	if len(p.Logs) == 0 {
 		return nil
 	}
-	line, problem := p.Logs[0].Line, "the ledger's checkpoints are those of "+quoted(c.Origin)+", which the policy does not name"
+	line, problem := p.Logs[0].Line, "the ledger's checkpoints have the origin "+quoteName(c.Origin)+", which the policy does not list"
 	for i := range p.Logs {
 		l := &p.Logs[i]
 		if _, err := sign.Open(c.Note, l.Verifier); err == nil {
 			return nil
 		}
 		if l.Origin == c.Origin {
-			line, problem = l.Line, "the ledger signs with another key than this one; GET /checkpoint/key shows it"
+			line, problem = l.Line, "the ledger signs with a different key; GET /checkpoint/key shows it"
 		}
 	}
 	return &PolicyError{line, problem}
