@@ -22,7 +22,6 @@ var layers = []map[string]string{
 		"internal/base/humanize":  "",
 		"internal/base/metricset": "",
 		"internal/base/quota":     "",
-		"internal/base/runbook":   "",
 		"internal/base/socket":    "",
 		"internal/base/wire":      "",
 		"internal/security/certs": "",
@@ -31,6 +30,7 @@ var layers = []map[string]string{
 		"vfs":                     "",
 	},
 	{
+		"internal/base/condition":    "vfs",
 		"internal/cluster/bootstrap": "raft vfs",
 		"internal/cluster/transport": "backoff quota raft socket",
 		"internal/security/access":   "wire",
@@ -42,6 +42,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/base/diag":        "access vfs",
+		"internal/base/runbook":     "condition",
 		"internal/cluster/identity": "bootstrap merkle raft vfs wal",
 		"internal/storage/memtable": "merkle tlog",
 		"sign":                      "merkle tlog",
@@ -60,36 +61,35 @@ var layers = []map[string]string{
 	{
 		"internal/server/request":  "command tlog",
 		"internal/storage/objopen": "config objstore s3store vfs",
-		"ledger": `access command manifest memtable merkle metricset quota
-			segfile sign sstable tlog vfs`,
-		"ledger/nodeapi": "client identity merkle objstore",
+		"ledger": `access command condition manifest memtable merkle
+			metricset quota segfile sign sstable tlog vfs`,
+		"ledger/nodeapi": "client condition identity merkle objstore",
 	},
 	{
 		"internal/cluster/catchup": `ledger manifest merkle metricset nodeapi quota raft vfs
 			wire`,
 		"internal/cluster/discovery":  "bootstrap config metricset nodeapi raft transport vfs wire",
-		"internal/cluster/failover":   "identity ledger merkle metricset nodeapi raft",
-		"internal/cluster/forward":    "ledger merkle nodeapi raft sign wire",
+		"internal/cluster/failover":   "condition identity ledger merkle metricset nodeapi raft",
 		"internal/cluster/membership": "identity nodeapi raft wire",
 		"internal/security/signer": `clock command identity ledger merkle metricset nodeapi
 			raft sign tlog vfs wire`,
 		"internal/server/feed": "access ledger",
-		"tier": `archive ledger manifest merkle metricset nodeapi objstore
-			quota raft segfile sstable tlog vfs wire`,
+		"tier": `archive condition ledger manifest merkle metricset nodeapi
+			objstore quota raft segfile sstable tlog vfs wire`,
 	},
 	{
 		"internal/cluster/regions": "membership nodeapi raft transport wire",
 	},
 	{
-		"internal/cluster/node": `access archive bootstrap catchup clock command failover
-			forward identity ledger membership merkle metricset nodeapi raft regions sign signer
-			tier tlog vfs wal wire`,
+		"internal/cluster/node": `access archive bootstrap catchup clock command condition
+			failover identity ledger membership merkle metricset nodeapi raft regions sign
+			signer tier tlog vfs wal wire`,
 		"internal/cluster/recovery": `bootstrap command identity ledger manifest merkle nodeapi
 			raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access clock diag failover feed httpserver ledger merkle
-			metricset nodeapi objstore quota request runbook sign tlog vfs`,
+		"httpapi": `access clock condition diag failover feed httpserver
+			ledger merkle metricset nodeapi objstore quota request runbook sign tlog vfs`,
 		"internal/admin/audit": `access archive command identity manifest merkle objstore
 			segfile sign sstable tlog vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
@@ -101,12 +101,12 @@ var layers = []map[string]string{
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
 		"internal/admin/reconcile": "access client command merkle recovery tlog",
-		"internal/storage/readonly": `access archive clock ledger merkle metricset nodeapi
-			objstore raft sign tier tlog vfs`,
+		"internal/storage/readonly": `access archive clock condition ledger merkle metricset
+			nodeapi objstore raft sign tier tlog vfs`,
 	},
 	{
-		"internal/admin/doctor": `bootstrap certs client config diag fsck humanize identity
-			manifest raft runbook vfs`,
+		"internal/admin/doctor": `bootstrap certs client condition config diag fsck humanize
+			identity manifest raft runbook vfs`,
 	},
 	{
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
@@ -114,10 +114,10 @@ var layers = []map[string]string{
 			objstore readonly reconcile recovery segfile sign sstable tlog vfs witness`,
 		"cmd/scribe-cluster": "certs client config sign signer vfs",
 		"cmd/scribe-demo":    "client",
-		"cmd/scribe-node": `access archive backup bootstrap certs client clock config
-			diag discovery failover httpapi httpserver identity ledger membership merkle node
-			nodeapi objopen objstore quota raft readonly recovery regions segfile sign signer
-			tier tlog transport vfs wal witness`,
+		"cmd/scribe-node": `access archive backup bootstrap certs client clock
+			condition config diag discovery failover httpapi httpserver identity ledger
+			membership merkle node nodeapi objopen objstore quota raft readonly recovery regions
+			segfile sign signer tier tlog transport vfs wal witness`,
 	},
 }
 

@@ -16,6 +16,7 @@ type Status struct {
 	// "ok", "degraded", "not_ready" or "failed", as at /health
 	Status       string      `json:"status"`
 	Detail       string      `json:"detail,omitempty"` // the reason if Status is not "ok"
+	Code         string      `json:"code,omitempty"`   // stable code for Detail; empty from an older node
 	Role         string      `json:"role"`
 	Leader       uint64      `json:"leader"` // 0 when unknown
 	Term         uint64      `json:"term"`
@@ -42,7 +43,8 @@ type Member struct {
 	Role       string `json:"role"`
 	Voter      bool   `json:"voter"`
 	Healthy    bool   `json:"healthy"`
-	Detail     string `json:"detail"` // the reason if not Healthy, where known
+	Detail     string `json:"detail"`         // the reason if not Healthy, where known
+	Code       string `json:"code,omitempty"` // stable code for Detail; empty from an older node
 	MatchIndex uint64 `json:"match_index"`
 	Lag        uint64 `json:"lag"`
 	// Level is the highest feature level that the member supports, or nil if unknown.

@@ -15,6 +15,7 @@ type Health struct {
 	Leader uint64 `json:"leader"` // 0 when unknown
 	Region string `json:"region,omitempty"`
 	Detail string `json:"detail,omitempty"`
+	Code   string `json:"code,omitempty"` // stable code for Detail; empty from an older node
 	Open   string `json:"open,omitempty"` // describes ports that lack protection
 
 	LeaderRegion string `json:"leader_region,omitempty"`

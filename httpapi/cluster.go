@@ -9,16 +9,17 @@ import (
 
 // memberJSON is a member in the response to /cluster/members.
 type memberJSON struct {
-	NodeID     uint64 `json:"node_id"`
-	RaftAddr   string `json:"raft_addr"`
-	HTTPAddr   string `json:"http_addr"`
-	Region     string `json:"region,omitempty"`
-	Role       string `json:"role"`
-	Voter      bool   `json:"voter"`
-	Healthy    bool   `json:"healthy"`
-	MatchIndex uint64 `json:"match_index"`
-	Lag        uint64 `json:"lag"`
-	Detail     string `json:"detail,omitempty"`
+	NodeID     uint64            `json:"node_id"`
+	RaftAddr   string            `json:"raft_addr"`
+	HTTPAddr   string            `json:"http_addr"`
+	Region     string            `json:"region,omitempty"`
+	Role       string            `json:"role"`
+	Voter      bool              `json:"voter"`
+	Healthy    bool              `json:"healthy"`
+	MatchIndex uint64            `json:"match_index"`
+	Lag        uint64            `json:"lag"`
+	Detail     string            `json:"detail,omitempty"`
+	Code       nodeapi.Condition `json:"code,omitempty"`
 	// Level is the member's feature level. It is omitted if unknown.
 	Level   *uint16 `json:"level,omitempty"`
 	Version string  `json:"version,omitempty"`
@@ -35,7 +36,8 @@ func membersJSON(members []nodeapi.View) []memberJSON {
 	for _, m := range members {
 		j := memberJSON{NodeID: m.NodeID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region,
 			Role: m.Role, Voter: m.Voter,
-			Healthy: m.Healthy, MatchIndex: m.MatchIndex, Lag: m.Lag, Detail: m.Detail, Version: m.Version, Standby: m.Standby}
+			Healthy: m.Healthy, MatchIndex: m.MatchIndex, Lag: m.Lag, Detail: m.Detail, Code: m.Code,
+			Version: m.Version, Standby: m.Standby}
 		if l := m.Liveness; l.State != "" {
 			j.Liveness, j.LastHeard, j.HeardBy = l.State, l.LastHeard.UTC().Truncate(time.Millisecond), l.HeardBy
 			j.SilentSeconds = new(float64(l.Silence.Milliseconds()) / 1000)
@@ -54,24 +56,25 @@ func (h clusterHandler) getStatus(c *call) error {
 	s := h.backend.Status()
 	_, health := healthOf(s)
 	return c.resp.encodeJSON(http.StatusOK, struct {
-		NodeID       uint64           `json:"node_id"`
-		ClusterID    string           `json:"cluster_id"`
-		Status       string           `json:"status"`
-		Detail       string           `json:"detail,omitempty"`
-		Role         string           `json:"role"`
-		Leader       uint64           `json:"leader"`
-		Term         uint64           `json:"term"`
-		CommitIndex  uint64           `json:"commit_index"`
-		AppliedIndex uint64           `json:"applied_index"`
-		FirstIndex   uint64           `json:"first_index"`
-		LastIndex    uint64           `json:"last_index"`
-		TreeSize     uint64           `json:"tree_size"`
-		Root         string           `json:"root"`
-		Level        uint16           `json:"level"`
-		Upgrade      upgradeJSON      `json:"upgrade,omitzero"`
-		Regions      *nodeapi.Regions `json:"regions,omitempty"`
-		Members      []memberJSON     `json:"members"`
-	}{s.NodeID, s.ClusterID, health.Status, health.Detail, s.Role, s.Leader, s.Term, s.CommitIndex,
+		NodeID       uint64            `json:"node_id"`
+		ClusterID    string            `json:"cluster_id"`
+		Status       string            `json:"status"`
+		Detail       string            `json:"detail,omitempty"`
+		Code         nodeapi.Condition `json:"code,omitempty"`
+		Role         string            `json:"role"`
+		Leader       uint64            `json:"leader"`
+		Term         uint64            `json:"term"`
+		CommitIndex  uint64            `json:"commit_index"`
+		AppliedIndex uint64            `json:"applied_index"`
+		FirstIndex   uint64            `json:"first_index"`
+		LastIndex    uint64            `json:"last_index"`
+		TreeSize     uint64            `json:"tree_size"`
+		Root         string            `json:"root"`
+		Level        uint16            `json:"level"`
+		Upgrade      upgradeJSON       `json:"upgrade,omitzero"`
+		Regions      *nodeapi.Regions  `json:"regions,omitempty"`
+		Members      []memberJSON      `json:"members"`
+	}{s.NodeID, s.ClusterID, health.Status, health.Detail, health.Code, s.Role, s.Leader, s.Term, s.CommitIndex,
 		s.AppliedIndex, s.FirstIndex, s.LastIndex,
 		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), s.Regions, membersJSON(s.Members)})
 }

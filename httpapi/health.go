@@ -1,9 +1,11 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
@@ -24,10 +26,14 @@ type publicHealthJSON struct {
 // healthJSON is the response to /health and /readyz.
 type healthJSON struct {
 	publicHealthJSON
-	Term     uint64 `json:"term"`
-	TreeSize uint64 `json:"tree_size"`
-	Detail   string `json:"detail,omitempty"`
-	Runbook  string `json:"runbook,omitempty"` // link for Detail; each problem below has its own
+	Term     uint64         `json:"term"`
+	TreeSize uint64         `json:"tree_size"`
+	Detail   string         `json:"detail,omitempty"`
+	Code     condition.Code `json:"code,omitempty"`    // the code of Detail
+	Runbook  string         `json:"runbook,omitempty"` // link for Detail; each problem below has its own
+
+	// WritesRejected is set if the node serves reads but rejects writes.
+	WritesRejected bool `json:"writes_rejected,omitempty"`
 
 	Tier    *tierHealthJSON   `json:"tier,omitempty"`
 	Signing *signingJSON      `json:"signing,omitempty"`
@@ -40,6 +46,10 @@ type healthJSON struct {
 	Cluster     *certificateJSON `json:"cluster_certificate,omitempty"` // presented to other members
 }
 
+func (h *healthJSON) set(status string, code condition.Code, detail string) {
+	h.Status, h.Code, h.Detail = status, cmp.Or(code, condition.Other), detail
+}
+
 // clockJSON is present while the clocks and the ledger's time disagree.
 type clockJSON struct {
 	Problem     string  `json:"problem"`
@@ -50,17 +60,19 @@ type clockJSON struct {
 
 // certificateJSON describes one of this node's TLS certificates.
 type certificateJSON struct {
-	Expires string `json:"expires"`
-	Problem string `json:"problem,omitempty"`
-	Runbook string `json:"runbook,omitempty"`
+	Expires string         `json:"expires"`
+	Problem string         `json:"problem,omitempty"`
+	Code    condition.Code `json:"code,omitempty"`
+	Runbook string         `json:"runbook,omitempty"`
 }
 
 // corruptCopyJSON describes a corrupt copy of a segment that is being repaired.
 type corruptCopyJSON struct {
-	Segment string `json:"segment"`
-	What    string `json:"what"` // "file", "object", or "upload"
-	Problem string `json:"problem"`
-	Runbook string `json:"runbook,omitempty"`
+	Segment string         `json:"segment"`
+	What    string         `json:"what"` // "file", "object", or "upload"
+	Problem string         `json:"problem"`
+	Code    condition.Code `json:"code,omitempty"`
+	Runbook string         `json:"runbook,omitempty"`
 }
 
 // healthOf converts a node's status to an HTTP status and a response body.
@@ -69,21 +81,23 @@ func healthOf(s nodeapi.Status) (status int, body healthJSON) {
 		Leader: s.Leader}, Term: s.Term, TreeSize: s.TreeSize}
 	switch {
 	case s.Fault != "":
-		body.Status, body.Detail = "failed", s.Fault
+		body.set("failed", s.FaultCode, s.Fault)
 		return http.StatusServiceUnavailable, body
 	case !s.Ready:
-		body.Status, body.Detail = "not_ready", "this node has a leader and has not caught up with it yet"
 		switch {
 		case s.Warning != "":
-			body.Detail = s.Warning
+			body.set("not_ready", s.WarningCode, s.Warning)
 		case s.Leader == 0:
-			body.Detail = "this node knows of no leader"
+			body.set("not_ready", condition.NoLeader, "this node knows of no leader")
+		default:
+			body.set("not_ready", condition.CatchingUp, "this node has not caught up with its leader yet")
 		}
 		return http.StatusServiceUnavailable, body
 	case s.WritesFault != "":
-		body.Status, body.Detail = "degraded", "writes are refused: "+s.WritesFault
+		body.set("degraded", s.WritesFaultCode, "writes are refused: "+s.WritesFault)
+		body.WritesRejected = true
 	case s.Warning != "":
-		body.Status, body.Detail = "degraded", s.Warning
+		body.set("degraded", s.WarningCode, s.Warning)
 	}
 	return http.StatusOK, body
 }
@@ -93,7 +107,8 @@ func certificateOf(c Certificate) *certificateJSON {
 	if c.Expires.IsZero() {
 		return nil
 	}
-	return &certificateJSON{c.Expires.UTC().Format(time.RFC3339), c.Problem, runbook.Certificate.LinkFor(c.Problem)}
+	return &certificateJSON{c.Expires.UTC().Format(time.RFC3339), c.Problem, c.Code,
+		runbook.Certificate.LinkFor(c.Problem)}
 }
 
 // getHealth serves /health. It responds with 503 if the node cannot serve requests. A node that
@@ -112,9 +127,13 @@ func (h healthHandler) getHealth(c *call) error {
 	}
 	access, signing := h.opt.Access(), h.backend.SigningStatus()
 	now := h.backend.Clock()
-	for _, problem := range []string{access.Audit, signing.Warning, now.Warning()} {
-		if problem != "" && body.Status == "ok" {
-			body.Status, body.Detail = "degraded", problem
+	for _, problem := range []condition.Report{
+		{Code: condition.AuditGap, Message: access.Audit},
+		{Code: condition.NotSigned, Message: signing.Warning},
+		{Code: condition.ClockSkew, Message: now.Warning()},
+	} {
+		if problem.Message != "" && body.Status == "ok" {
+			body.set("degraded", problem.Code, problem.Message)
 		}
 	}
 	if status != http.StatusOK {
@@ -123,10 +142,10 @@ func (h healthHandler) getHealth(c *call) error {
 	if !c.auth.isOperator() {
 		return c.resp.encodeJSON(status, body.publicHealthJSON)
 	}
-	body.Runbook = runbook.OfDetail(body.Detail).LinkFor(body.Detail)
+	body.Runbook = runbook.For(body.Code).LinkFor(body.Detail)
 	for _, d := range s.Damaged {
 		body.Damaged = append(body.Damaged,
-			corruptCopyJSON{d.Segment, d.What, d.Problem, runbook.OfDamage(d.What, d.Problem).Link()})
+			corruptCopyJSON{d.Segment, d.What, d.Problem, d.Code, runbook.ForCopy(d.What, d.Code).Link()})
 	}
 	body.Tier, body.Signing = tierHealthOf(h.backend.TierStatus()), signingOf(signing)
 	if problem := now.Warning(); problem != "" {

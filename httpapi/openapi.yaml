@@ -1455,6 +1455,7 @@ components:
         match_index: {type: integer, format: int64, minimum: 0}
         lag: {type: integer, format: int64, minimum: 0}
         detail: {type: string}
+        code: {$ref: '#/components/schemas/Condition'}
         level: {type: integer, format: int64, minimum: 0}
         version: {type: string}
         standby: {type: boolean}
@@ -1491,6 +1492,7 @@ components:
         cluster_id: {type: string}
         status: {type: string}
         detail: {type: string}
+        code: {$ref: '#/components/schemas/Condition'}
         role: {type: string}
         leader: {type: integer, format: int64, minimum: 0}
         term: {type: integer, format: int64, minimum: 0}
@@ -1637,6 +1639,8 @@ components:
         term: {type: integer, format: int64, minimum: 0}
         tree_size: {type: integer, format: int64, minimum: 0}
         detail: {type: string}
+        code: {$ref: '#/components/schemas/Condition'}
+        writes_rejected: {type: boolean}
         runbook: {type: string}
         tier: {$ref: '#/components/schemas/TierHealth'}
         signing: {$ref: '#/components/schemas/Signing'}
@@ -1646,6 +1650,11 @@ components:
         open_runbook: {type: string}
         certificate: {$ref: '#/components/schemas/Certificate'}
         cluster_certificate: {$ref: '#/components/schemas/Certificate'}
+    Condition:
+      type: string
+      description: >-
+        The stable code for the message beside it, such as disk_full. The runbook lists the codes.
+        Later versions may add codes.
     TierHealth:
       type: object
       required: [store, usable]
@@ -1653,6 +1662,7 @@ components:
         store: {type: string}
         usable: {type: boolean}
         problem: {type: string}
+        code: {$ref: '#/components/schemas/Condition'}
         runbook: {type: string}
     Signing:
       type: object
@@ -1681,6 +1691,7 @@ components:
         segment: {type: string}
         what: {type: string, enum: [file, object, upload]}
         problem: {type: string}
+        code: {$ref: '#/components/schemas/Condition'}
         runbook: {type: string}
     Certificate:
       type: object
@@ -1688,6 +1699,7 @@ components:
       properties:
         expires: {type: string, format: date-time}
         problem: {type: string}
+        code: {$ref: '#/components/schemas/Condition'}
         runbook: {type: string}
     Clock:
       type: object

@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // Options configures an API. A zero field selects the documented default.
@@ -86,8 +87,9 @@ type Access struct {
 
 // Certificate describes a TLS certificate that the node presents.
 type Certificate struct {
-	Expires time.Time // zero if TLS is not in use
-	Problem string    // set if the certificate has expired or expires soon
+	Expires time.Time         // zero if TLS is not in use
+	Problem string            // set if the certificate has expired or expires soon
+	Code    nodeapi.Condition // the code of Problem
 }
 
 // withDefaults returns o with defaults filled in and each limit capped at its maximum.

@@ -13,10 +13,11 @@ import (
 
 // tierHealthJSON is the cold tier's status in /health.
 type tierHealthJSON struct {
-	Store   string `json:"store"`
-	Usable  bool   `json:"usable"`
-	Problem string `json:"problem,omitempty"`
-	Runbook string `json:"runbook,omitempty"`
+	Store   string            `json:"store"`
+	Usable  bool              `json:"usable"`
+	Problem string            `json:"problem,omitempty"`
+	Code    nodeapi.Condition `json:"code,omitempty"`
+	Runbook string            `json:"runbook,omitempty"`
 }
 
 // tierHealthOf returns nil if the node has no cold tier. An object store problem does not make the
@@ -25,7 +26,7 @@ func tierHealthOf(s nodeapi.TierStatus) *tierHealthJSON {
 	if s.Store == "" {
 		return nil
 	}
-	return &tierHealthJSON{s.Store, s.Usable, s.Problem, runbook.OfTier(s.Problem).LinkFor(s.Problem)}
+	return &tierHealthJSON{s.Store, s.Usable, s.Problem, s.Code, runbook.ForTier(s.Code).LinkFor(s.Problem)}
 }
 
 // tierStatusJSON is the response to GET /v1/admin/tier.

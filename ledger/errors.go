@@ -3,6 +3,8 @@ package ledger
 import (
 	"errors"
 	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 )
 
 // DivergedError says that this replica's state differs from what the cluster agreed on, though every checksum holds. It
@@ -16,6 +18,9 @@ func (e *DivergedError) Error() string {
 	return fmt.Sprintf("ledger: this replica has diverged at %s: %s; its data directory must be rebuilt from the other members",
 		e.What, e.Detail)
 }
+
+// Condition returns the code under which /health reports the error.
+func (e *DivergedError) Condition() condition.Code { return condition.Corrupt }
 
 // Errors of reads and writes. Corruption comes as *vfs.CorruptError.
 var (

@@ -3,6 +3,7 @@ package tier
 import (
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -33,11 +34,12 @@ func (p *backoff) failed(now time.Time, err error, random float64) time.Duration
 type failure struct {
 	backoff
 	problem string
+	code    condition.Code // the code of problem
 }
 
 // failed counts a failure and returns the length of the pause that follows.
 func (s *failure) failed(now time.Time, err error, random float64) time.Duration {
-	s.problem = nodeapi.Line(err.Error())
+	s.code, s.problem = condition.Of(err, condition.StoreUnavailable), nodeapi.Line(err.Error())
 	return s.backoff.failed(now, err, random)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -47,8 +48,8 @@ type Daemon struct {
 	running     [jobs]int // pieces of work under way
 	nextRound   time.Time // when the next round begins
 	access      storeAccess
-	fencedOwner string       // of the archive, while that is another cluster's; else empty
-	problems    [jobs]string // the last error of each kind of work; empty after success, and for errors of one segment
+	fencedOwner string                 // of the archive, while that is another cluster's; else empty
+	problems    [jobs]condition.Report // the last error of each kind of work; empty after success, and for errors of one segment
 	streaks     [jobs]failureStreak
 
 	uploads        map[string]*upload   // by object name

@@ -47,7 +47,7 @@ func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 	switch {
 	case !t.recordOwnerCheck(ctx, err), r.stage == stageEnded: // the request was abandoned
 	case err != nil:
-		r.err = errors.Join(r.err, &nodeapi.TierError{Problem: t.problems[jobCheckOwner], Err: err})
+		r.err = errors.Join(r.err, &nodeapi.TierError{Problem: t.problems[jobCheckOwner].Message, Err: err})
 	default:
 		for _, p := range t.evictable(t.host.Ledger().Placed()) {
 			if t.opts.Region != nil && t.verdictOn(p) != released {

@@ -132,7 +132,7 @@ func (t *Daemon) abandonRequest(r *request) {
 	default:
 		r.err = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
 			Detail: "not all segments were tiered in time; what was begun goes on"}
-		if p := t.problem(); p != "" {
+		if p := t.problem().Message; p != "" {
 			r.err = &nodeapi.TierError{Problem: p}
 		}
 	}

@@ -43,7 +43,7 @@ func (t *Daemon) advanceRequest(r *request, now time.Time) (moved bool) {
 			}
 			return false
 		}
-		if p := t.problems[jobPublish]; r.problem == "" && t.Leads() && p != "" {
+		if p := t.problems[jobPublish].Message; r.problem == "" && t.Leads() && p != "" {
 			r.problem = jobPublish.String() + ": " + p
 		}
 		t.beginEvictions(r)
@@ -134,7 +134,7 @@ func (t *Daemon) awaitUploads(r *request, now time.Time) (moved bool) {
 		if t.running[jobUpload] > 0 || t.uploadsDue && !now.Before(t.uploadBackoff.until) {
 			return false
 		}
-		r.problem = jobUpload.String() + ": " + cmp.Or(t.problemOf(jobUpload), "not all segments have objects")
+		r.problem = jobUpload.String() + ": " + cmp.Or(t.problemOf(jobUpload).Message, "not all segments have objects")
 	}
 	// A publication under way does not count: it may have begun before the last object was recorded.
 	r.stage, r.attemptsBefore = stagePublish, t.archive.attempts+uint64(t.running[jobPublish])

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -137,7 +138,7 @@ func (s *Scrubber) appendDamagedObjects(out []nodeapi.Damage) []nodeapi.Damage {
 		if b.damage != nil {
 			problem = nodeapi.Line(b.damage.Error())
 		}
-		out = append(out, nodeapi.Damage{Segment: id, What: whatObject, Problem: problem})
+		out = append(out, nodeapi.Damage{Segment: id, What: whatObject, Problem: problem, Code: condition.Corrupt})
 	}
 	return out
 }

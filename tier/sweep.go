@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -25,7 +26,7 @@ const sweepShare = 4
 
 func (t *Daemon) nextSweep(now time.Time) *work {
 	if !t.Leads() { // the leader sweeps, and reports its problems
-		t.problems[jobSweep], t.sweep.recordedSince = "", nil
+		t.problems[jobSweep], t.sweep.recordedSince = condition.Report{}, nil
 		return nil
 	}
 	if t.running[jobSweep] > 0 || !t.archive.known || now.Before(t.sweep.until) || t.host.TailsOutstanding() {

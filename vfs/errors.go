@@ -32,6 +32,11 @@ func IsNoDescriptor(err error) bool {
 // IsShortage reports whether err is a temporary lack of space or file descriptors.
 func IsShortage(err error) bool { return IsNoSpace(err) || IsNoDescriptor(err) }
 
+// IsDiskError reports whether err is an I/O error or means that the file system is read-only.
+func IsDiskError(err error) bool {
+	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS)
+}
+
 // IsNotDir reports whether err means that a component of the path is not a directory.
 func IsNotDir(err error) bool { return errors.Is(err, syscall.ENOTDIR) }
 

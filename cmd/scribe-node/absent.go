@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -20,6 +21,7 @@ import (
 type absent struct {
 	id      uint64
 	why     string
+	code    condition.Code // the code of why
 	failed  bool           // there was one, and it failed
 	rebuilt *node.Node     // what is to serve next, and tells how far it is; may be nil
 	members []nodeapi.View // this node alone while discovery runs: those with it in cluster.join need its raft address
@@ -30,6 +32,14 @@ type absent struct {
 
 var _ httpapi.Backend = (*absent)(nil)
 
+// starting returns the backend of a node that is still starting, for the given reason.
+func starting(why string) *absent { return &absent{why: why, code: condition.Starting} }
+
+// failedWith returns the backend of a node that has stopped because of err.
+func failedWith(err error) *absent {
+	return &absent{why: err.Error(), code: condition.Of(err, condition.Other), failed: true}
+}
+
 func (a *absent) err() error { return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: a.why} }
 
 // Status is that of the node which is to serve next, as far as there is one, with the reason why it does not yet.
@@ -38,9 +48,9 @@ func (a *absent) Status() nodeapi.Status {
 	if a.rebuilt != nil {
 		out = a.rebuilt.Status()
 	}
-	out.Ready, out.Warning = false, a.why
+	out.Ready, out.WarningCode, out.Warning = false, a.code, a.why
 	if a.failed && out.Fault == "" {
-		out.Fault = a.why
+		out.FaultCode, out.Fault = a.code, a.why
 	}
 	return out
 }

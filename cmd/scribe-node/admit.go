@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -70,9 +71,9 @@ func (o opened) Status() nodeapi.Status {
 		return s
 	}
 	if warning := o.finder.Warning(); warning != "" && s.Warning != "" {
-		s.Warning = warning + "; " + s.Warning
+		s.WarningCode, s.Warning = condition.NameConflict, warning+"; "+s.Warning
 	} else if warning != "" {
-		s.Warning = warning
+		s.WarningCode, s.Warning = condition.NameConflict, warning
 	}
 	return s
 }

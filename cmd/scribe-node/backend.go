@@ -6,6 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
@@ -36,14 +37,15 @@ type slot struct {
 
 func newSlot(id uint64) *slot {
 	s := &slot{id: id}
-	s.empty(&absent{why: "this node is starting"})
+	s.empty(starting("this node is starting"))
 	return s
 }
 
 // awaitKeys says, before there is a node, that its ledger is protected: until then nobody can show a key.
 func (s *slot) awaitKeys() {
-	s.fill(&absent{id: s.id, why: "this node is starting", keysErr: &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-		Detail: "the ledger is protected, and this node is starting and does not have its keys yet"}})
+	s.fill(&absent{id: s.id, why: "this node is starting", code: condition.Starting,
+		keysErr: &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+			Detail: "the ledger is protected, and this node is starting and does not have its keys yet"}})
 }
 
 // backend is what a request that comes now is served by.

@@ -10,6 +10,7 @@ import (
 	"path"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -69,7 +70,7 @@ func (p *process) findCluster(opts *node.Options, join *joiner) error {
 	if join == nil {
 		return p.found(opts)
 	}
-	p.slot.empty(&absent{why: "this node is joining the cluster at " + join.where()})
+	p.slot.empty(starting("this node is joining the cluster at " + join.where()))
 	return p.during(func(ctx context.Context) (err error) {
 		opts.Join, err = join.join(ctx)
 		opts.NodeID = join.as.NodeID
@@ -221,7 +222,7 @@ func (p *process) tellSeeking() func(why string) {
 	self := []nodeapi.View{{NodeID: p.config.Node.ID, RaftAddr: p.addrs.tellRaft, HTTPAddr: p.addrs.tellHTTP, Role: "learner"}}
 	logAt := time.Now().Add(seekWait)
 	return func(why string) {
-		p.slot.empty(&absent{why: "discovery: " + why, members: self})
+		p.slot.empty(&absent{why: "discovery: " + why, code: condition.Starting, members: self})
 		if now := time.Now(); now.After(logAt) {
 			p.logs.Warn("still waiting: "+why, "see", "docs/operations/discovery.md")
 			logAt = now.Add(foundLogs)

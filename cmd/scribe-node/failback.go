@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -35,7 +36,7 @@ func (p *process) finishFailback() error {
 
 // failBack closes a fenced node, and makes its directory that of a new learner.
 func (p *process) failBack(opts *node.Options) error {
-	p.closeNode(&absent{why: errFailback.Error()})
+	p.closeNode(&absent{why: errFailback.Error(), code: condition.FailoverSwitch})
 	if opts.Tier != nil && opts.Tier.Private { // its objects are set aside
 		if err := p.tier.close(); err != nil {
 			p.logs.Warn("closing the cold tier", "error", err)

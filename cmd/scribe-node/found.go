@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
@@ -261,7 +262,11 @@ func (f *founder) askBack(ctx context.Context) {
 // tell says why there is no node yet: to whoever asks this one, and in the log.
 func (f *founder) tell(step bootstrap.Step) {
 	why, refused := f.why(step)
-	f.slot.empty(&absent{why: why, failed: refused})
+	code := condition.Starting
+	if step.Member != 0 {
+		code = condition.Rejected
+	}
+	f.slot.empty(&absent{why: why, code: code, failed: refused})
 	now := time.Now()
 	switch {
 	case refused && why != f.told:

@@ -42,7 +42,7 @@ func (p *process) openNode(o node.Options, first bool) (n *openNode, err error) 
 			return n, err
 		}
 		p.logs.Error("the node cannot be opened now; it is tried again", "error", err)
-		p.slot.empty(&absent{why: err.Error(), failed: true})
+		p.slot.empty(failedWith(err))
 		if err := p.during(func(ctx context.Context) error { return pause(ctx, time.Second) }); err != nil {
 			return nil, err
 		}

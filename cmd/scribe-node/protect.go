@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -170,12 +171,23 @@ func (a *protection) metrics() []prometheus.Collector {
 func (a *protection) tell() httpapi.Access {
 	out := httpapi.Access{Open: a.exposure.String(), Audit: a.audit.tell()}
 	if a.server != nil {
-		out.Client = httpapi.Certificate{Expires: a.server.Expires(), Problem: a.server.Problem()}
+		out.Client = describeCertificate(a.server)
 	}
 	if a.members != nil && !a.members.SecretAlone() {
-		out.Cluster = httpapi.Certificate{Expires: a.members.Expires(), Problem: a.members.Problem()}
+		out.Cluster = describeCertificate(a.members.Server)
 	}
 	return out
+}
+
+func describeCertificate(s *certs.Server) httpapi.Certificate {
+	c := httpapi.Certificate{Expires: s.Expires(), Problem: s.Problem()}
+	switch {
+	case s.HasExpired():
+		c.Code = condition.CertificateExpired
+	case c.Problem != "":
+		c.Code = condition.CertificateExpiring
+	}
+	return c
 }
 
 // url is that of the HTTP API at an address.

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 )
@@ -117,7 +118,7 @@ func (p *process) openArchive(ctx context.Context) (*readonly.Archive, error) {
 			told = err.Error()
 			p.logs.Error("the archive cannot be served; it is tried again", "store", p.tier.store.Name(), "error", err)
 		}
-		p.slot.empty(&absent{why: "the archive cannot be served: " + told})
+		p.slot.empty(&absent{why: "the archive cannot be served: " + told, code: condition.StoreUnavailable})
 		if err := pause(ctx, max(p.config.Archive.Refresh, time.Second)); err != nil {
 			return nil, err
 		}

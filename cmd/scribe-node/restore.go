@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -38,7 +39,7 @@ func (p *process) prepareRestore(opts *node.Options) error {
 		return checkRestored(vfs.NewOS(), p.config.Node.DataDir, p.tier.store)
 	}
 	from := p.tier.store.Name()
-	p.slot.empty(&absent{why: "this node reads the archive in " + from})
+	p.slot.empty(starting("this node reads the archive in " + from))
 	var refused *identity.RefusedError
 	err = p.during(func(ctx context.Context) error {
 		return takeArchive(ctx, opts, func(err error) {
@@ -103,7 +104,7 @@ func (p *process) fetchAll(ctx context.Context) error {
 	for {
 		err := p.node.Ledger().FetchAll(ctx, 0, func(now ledger.FetchProgress) {
 			at = now
-			p.slot.empty(&absent{why: fmt.Sprintf("this node is fetching its segments; %d of %d are here, %d of %d MiB",
+			p.slot.empty(&absent{code: condition.Starting, why: fmt.Sprintf("this node is fetching its segments; %d of %d are here, %d of %d MiB",
 				now.SegmentsDone, now.Segments, now.BytesDone>>20, now.Bytes>>20)})
 		})
 		switch {

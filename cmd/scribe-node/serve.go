@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -106,7 +107,7 @@ func serve(c config.Config, stderr io.Writer) error {
 		err = nil
 	}
 	if err != nil {
-		p.slot.empty(&absent{why: err.Error(), failed: true}) // what failed answers nothing more, if it should be asked
+		p.slot.empty(failedWith(err)) // what failed answers nothing more, if it should be asked
 	}
 	return errors.Join(err, p.shutdown(err == nil && p.node != nil))
 }
@@ -188,7 +189,7 @@ func (p *process) run(join *joiner) error {
 		opened := time.Now()
 		err = p.watch(first, failedOver)
 		if failedOver = errors.Is(err, failover.ErrReopen); failedOver {
-			p.closeNode(&absent{why: err.Error()})
+			p.closeNode(&absent{why: err.Error(), code: condition.FailoverSwitch})
 			continue
 		}
 		if failedOver = errors.Is(err, errFailback); failedOver {
@@ -228,10 +229,12 @@ const failoverWait = 5 * time.Second
 func (p *process) watch(first, failedOver bool) error {
 	var leaderless <-chan time.Time
 	if failedOver {
-		p.slot.empty(&absent{why: failover.ErrReopen.Error(), rebuilt: p.node.Node})
+		p.slot.empty(&absent{why: failover.ErrReopen.Error(), code: condition.FailoverSwitch,
+			rebuilt: p.node.Node})
 		leaderless = time.After(failoverWait)
 	} else if !first {
-		p.slot.empty(&absent{why: "this node is being rebuilt from the other members", failed: true, rebuilt: p.node.Node})
+		p.slot.empty(&absent{why: "this node is being rebuilt from the other members",
+			code: condition.Corrupt, failed: true, rebuilt: p.node.Node})
 	}
 	ready := p.node.Ready()
 	var keyed <-chan struct{}
@@ -275,7 +278,7 @@ func (p *process) watch(first, failedOver bool) error {
 // takeOut closes a node that has failed and is to be opened again, after a wait.
 func (p *process) takeOut(why error, wait time.Duration) error {
 	p.logs.Error("this node is taken out and rebuilt from the other members", "reason", why)
-	p.closeNode(&absent{why: why.Error(), failed: true})
+	p.closeNode(&absent{why: why.Error(), code: condition.Corrupt, failed: true})
 	return p.during(func(ctx context.Context) error { return pause(ctx, wait) })
 }
 

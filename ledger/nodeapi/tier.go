@@ -18,10 +18,11 @@ type TierResult struct {
 
 // TierStatus is a node's view of its cold tier.
 type TierStatus struct {
-	Store   string // its name
-	Report  string // what the preflight found, in one line; empty before
-	Usable  bool   // the preflight went well, and the store is this ledger's
-	Problem string // why nothing is uploaded or evicted now, or read from the store; empty when all is well
+	Store   string    // its name
+	Report  string    // what the preflight found, in one line; empty before
+	Usable  bool      // the preflight went well, and the store is this ledger's
+	Problem string    // why nothing is uploaded or evicted now, or read from the store; empty when all is well
+	Code    Condition // the code of Problem
 
 	// The segments without objects that are old enough to be uploaded, and how long the oldest has been that.
 	Waiting      int

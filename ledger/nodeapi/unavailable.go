@@ -3,10 +3,14 @@ package nodeapi
 // Unavailable says that a member cannot do a thing now, and what became of it.
 type Unavailable struct {
 	Reason Reason
-	Detail string // for the client
+	Detail string    // for the client
+	Cause  Condition // set if /health reports the rejection as a condition of the node
 }
 
 func (e *Unavailable) Error() string { return string(e.Reason) + ": " + e.Detail }
+
+// Condition returns e.Cause.
+func (e *Unavailable) Condition() Condition { return e.Cause }
 
 // Reason is the error code of the contract.
 type Reason string

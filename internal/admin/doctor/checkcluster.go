@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
@@ -25,7 +26,7 @@ func (d *diagnosis) checkClusters() {
 		if d.reportFailover(n) {
 			continue
 		}
-		if runbook.OfDetail(n.Health.Detail) == runbook.Refused {
+		if n.Health.condition() == condition.Rejected {
 			d.report(Warning, runbook.Refused, n, n.Health.Detail)
 			continue
 		}
@@ -189,7 +190,7 @@ func (d *diagnosis) checkMembers() {
 	for _, m := range d.members {
 		n, name := d.node(m.NodeID), fmt.Sprintf("node %d", m.NodeID)
 		missed := !m.Healthy && d.best.Health.NodeID == d.leader // only the leader knows
-		switch heading := runbook.OfDetail(m.Detail); {
+		switch heading := runbook.For(conditionOf(m.Code, m.Detail)); {
 		case d.explained[m.NodeID]:
 		case missed && (heading == runbook.FullDisk || heading == runbook.Upgrade || heading == runbook.Refused):
 			problem, steps := d.advice(heading, m.NodeID, d.best.URL)

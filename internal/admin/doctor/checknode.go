@@ -3,8 +3,8 @@ package doctor
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
@@ -15,11 +15,11 @@ func (d *diagnosis) checkDetails() {
 		if h.Clock.Problem != "" { // first, because certificates and the store's signatures go by the clock
 			d.report(Warning, runbook.WrongClock, n, h.Clock.Problem)
 		}
-		if p := h.ClusterCertificate.Problem; hasExpired(p) {
+		if c := h.ClusterCertificate; c.condition() == condition.CertificateExpired {
 			d.explained[h.NodeID] = true
-			d.report(d.outage(), runbook.Certificate, n, "between members, "+p)
+			d.report(d.outage(), runbook.Certificate, n, "between members, "+c.Problem)
 		}
-		heading, urgency := runbook.OfDetail(h.Detail), Warning
+		heading, urgency := runbook.For(h.condition()), Warning
 		switch {
 		case h.Status == "ok", heading == runbook.MajorityLost, h.Detail == "" && d.waitsForLeader(n):
 			continue
@@ -32,7 +32,7 @@ func (d *diagnosis) checkDetails() {
 			urgency = Critical
 		case h.Status != "degraded":
 			urgency = d.outage()
-		case strings.HasPrefix(h.Detail, "writes are refused"):
+		case h.rejectsWrites():
 			urgency = Critical
 		}
 		if d.explained[h.NodeID] = true; h.Detail == "" {
@@ -44,29 +44,26 @@ func (d *diagnosis) checkDetails() {
 	}
 }
 
-func hasExpired(problem string) bool { return strings.Contains(problem, "expired") }
-
 // checkSections reports the rest of /health, but for what follows from an earlier finding.
 func (d *diagnosis) checkSections() {
 	writable := d.leader != 0 && !d.found(Critical, runbook.FullDisk)
 	for _, n := range d.nodes {
 		h := n.Health
 		tell := func(u Urgency, heading runbook.Heading, prefix, problem string) {
-			cause := runbook.OfDetail(problem)
-			if shortage := cause == runbook.FullDisk || cause == runbook.OpenFiles; problem != "" && (!shortage || cause != runbook.OfDetail(h.Detail)) {
+			if problem != "" {
 				d.report(u, heading, n, prefix+problem)
 			}
 		}
 		for _, bad := range h.Damaged {
-			if bad.What != "upload" || h.Tier.Problem == "" {
-				tell(Warning, runbook.OfDamage(bad.What, bad.Problem), bad.What+" of segment "+bad.Segment+": ", bad.Problem)
+			if (bad.What != "upload" || h.Tier.Problem == "") && !h.explains(bad.Section) {
+				tell(Warning, runbook.ForCopy(bad.What, bad.condition()), bad.What+" of segment "+bad.Segment+": ", bad.Problem)
 			}
 		}
-		if strings.Contains(h.Tier.Problem, "own folder is no store") { // a cluster need not have one
+		if h.Tier.condition() == condition.StoreIsPrivate { // a cluster need not have one
 			d.add(Notice, runbook.StoreAway, "the cluster has no object store", n.name()+": "+h.Tier.Problem,
 				Step{"For a cold tier, copy that folder to a store that all members reach, and name it on each", "scribe tier copy " + d.dir(h.NodeID) + "/cold NEW_STORE"})
-		} else {
-			tell(Warning, runbook.OfTier(h.Tier.Problem), "", h.Tier.Problem)
+		} else if !h.explains(h.Tier.Section) {
+			tell(Warning, runbook.ForTier(h.Tier.condition()), "", h.Tier.Problem)
 		}
 		if writable && h.Status == "ok" {
 			tell(Warning, runbook.NotSigned, "", h.Signing.Problem)
@@ -76,11 +73,17 @@ func (d *diagnosis) checkSections() {
 		}
 		tell(Warning, runbook.Certificate, "for clients, ", h.Certificate.Problem)
 		tell(Warning, runbook.Certificate, "between members, ", h.ClusterCertificate.Problem)
-		if n.FreeBytes < 2*n.ReserveBytes && runbook.OfDetail(h.Detail) != runbook.FullDisk {
+		if n.FreeBytes < 2*n.ReserveBytes && h.condition() != condition.DiskFull {
 			d.report(Notice, runbook.FullDisk, n, shortOfSpace(n.FreeBytes, n.ReserveBytes))
 		}
 		tell(Notice, runbook.OpenPort, "", h.Open)
 	}
+}
+
+// explains reports whether a section's problem is the same shortage that the node already reports.
+func (h *Health) explains(s Section) bool {
+	code := s.condition()
+	return code == h.condition() && (code == condition.DiskFull || code == condition.TooManyOpenFiles)
 }
 
 func shortOfSpace(free, reserve uint64) string {

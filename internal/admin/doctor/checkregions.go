@@ -3,9 +3,9 @@ package doctor
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
@@ -100,18 +100,18 @@ func (d *diagnosis) reportFailover(n *Node) bool {
 	add := func(u Urgency, problem string, steps ...Step) {
 		d.add(u, runbook.Failover, problem, n.name()+": "+detail, steps...)
 	}
-	switch {
-	case isFenced(n):
+	switch n.Health.condition() {
+	case condition.Fenced:
 		if at = " --endpoint SURVIVOR"; d.leader != 0 && d.best != nil && d.best.cluster() != n.cluster() {
 			at = " --endpoint " + word(d.best.URL)
 		}
 		add(Warning, "the ledger has failed over without a node", Step{"Keep its data, and see which writes only it has", "scribe reconcile" + at},
 			Step{"Once the line is steady, bring its region back", "scribe region failback" + at})
-	case strings.Contains(detail, "promised to a fail-over"):
+	case condition.FailoverPending:
 		add(d.outage(), "a fail-over is not finished", Step{"Only if nobody is running it now: finish it, or add --abort", "scribe region failover" + at})
-	case strings.Contains(detail, "cluster of a fail-over"):
+	case condition.FailoverSwitch:
 		add(d.outage(), "a node changes to the cluster of a fail-over", Step{"That takes seconds, so ask again", "scribe doctor" + at})
-	case strings.Contains(detail, "regions.fence_after"):
+	case condition.LeaseExpired:
 		add(Critical, "the leader hears too little of the other regions", Step{"See which are silent, and mend their lines", "scribe region" + at})
 	default:
 		return false
@@ -119,4 +119,4 @@ func (d *diagnosis) reportFailover(n *Node) bool {
 	return true
 }
 
-func isFenced(n *Node) bool { return strings.Contains(n.Health.Detail, "this node is fenced") }
+func isFenced(n *Node) bool { return n.Health.condition() == condition.Fenced }

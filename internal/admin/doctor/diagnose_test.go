@@ -92,6 +92,14 @@ func TestDiagnose(t *testing.T) {
 			f.Nodes[3].Status.ClusterID, f.Local = "x", &Local{Dir: "/d", NodeID: 1, ClusterID: "x"}
 		}, "warning A fail-over;"},
 		{"a fail-over was cut short", func(f *Facts) { f.says(3, "failed", "this node is promised to a fail-over") }, "warning A fail-over;failover"},
+		{"codes decide, whatever the messages say", func(f *Facts) {
+			h := f.says(1, "degraded", "this node is fenced")
+			h.Code, h.WritesRejected = "disk_full", true
+			h.Tier.Section = Section{Problem: "reworded", Code: "disk_full"}
+			f.says(2, "failed", "reworded").Code = "failover_pending"
+			f.Nodes[2].Health.Tier.Section = Section{Problem: "reworded", Code: "store_is_backup"}
+		}, "critical A full disk;warning A fail-over;failoverwarning A restore elsewhere;"},
+		{"a code of a newer version", func(f *Facts) { f.says(3, "degraded", "the disk is full").Code = "new" }, "warning Any other fault;"},
 		{"an upgrade waits", func(f *Facts) { f.Nodes[0].Status.Upgrade = &client.Upgrade{State: "unconfirmed"} }, "notice An upgrade is not finished;confirm"},
 		{"all run without a leader", func(f *Facts) { f.leaderless(1, 2, 3) }, "critical A majority is lost;"},
 		{"nobody answers", func(f *Facts) { f.silent(1, 2, 3) }, "critical A node cannot be asked;"},

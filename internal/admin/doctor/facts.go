@@ -2,8 +2,10 @@ package doctor
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 )
 
 // Facts are all that a diagnosis goes by.
@@ -27,9 +29,10 @@ type Node struct {
 // Health is the answer of /health, as far as a diagnosis reads it.
 type Health struct {
 	client.Health
-	Tier struct {
-		Usable  bool
-		Problem string
+	WritesRejected bool `json:"writes_rejected"`
+	Tier           struct {
+		Usable bool
+		Section
 	}
 	Clock, Certificate Section
 	ClusterCertificate Section `json:"cluster_certificate"`
@@ -37,11 +40,34 @@ type Health struct {
 		Problem   string
 		Witnesses []struct{ Name, Problem string }
 	}
-	Damaged []struct{ Segment, What, Problem string }
+	Damaged []struct {
+		Segment, What string
+		Section
+	}
 }
 
 // Section is a part of /health that may have a problem.
-type Section struct{ Problem string }
+type Section struct {
+	Problem string
+	Code    string
+}
+
+func (s Section) condition() condition.Code { return conditionOf(s.Code, s.Problem) }
+
+func (h *Health) condition() condition.Code { return conditionOf(h.Code, h.Detail) }
+
+// rejectsWrites reports whether the node serves reads but rejects writes.
+func (h *Health) rejectsWrites() bool {
+	return h.WritesRejected || h.Code == "" && strings.HasPrefix(h.Detail, condition.LegacyWritesRejected)
+}
+
+// conditionOf returns the code that a node reported. Nodes that predate codes send only a message.
+func conditionOf(code, message string) condition.Code {
+	if code == "" {
+		return condition.FromMessage(message)
+	}
+	return condition.Code(code)
+}
 
 // name is what a finding calls a node that has answered.
 func (n *Node) name() string {

@@ -1,11 +1,16 @@
 package runbook
 
-import "strings"
+import (
+	"strings"
 
-// Heading is the title of a section of the runbook.
+	"github.com/scribe-ledger/scribe/internal/base/condition"
+)
+
+// A Heading is the title of a runbook section. Its anchor appears in JSON responses and in
+// installed alert rules, so the text must not change.
 type Heading string
 
-// The headings that messages and findings lead to.
+// The sections that health reports and doctor findings link to.
 const (
 	MajorityLost     Heading = "A majority is lost"
 	AddressesChanged Heading = "All addresses changed"
@@ -32,12 +37,12 @@ const (
 	Other            Heading = "Any other fault"
 )
 
-// Link is the page with the heading's anchor.
+// Link returns the path of the runbook with the heading's anchor.
 func (h Heading) Link() string {
 	return "docs/runbook.md#" + strings.ReplaceAll(strings.ToLower(string(h)), " ", "-")
 }
 
-// LinkFor is the Link where there is a problem, and else empty.
+// LinkFor returns h.Link() if problem is not empty, and "" otherwise.
 func (h Heading) LinkFor(problem string) string {
 	if problem == "" {
 		return ""
@@ -45,53 +50,57 @@ func (h Heading) LinkFor(problem string) string {
 	return h.Link()
 }
 
-// OfDetail returns the heading for the detail of a node or a member; Other for an error that has none of its own.
-func OfDetail(detail string) Heading {
-	// The first match counts. Messages that quote another machine or file come before the causes, and those before their effects.
-	for _, row := range []struct {
-		heading Heading
-		phrases []string
-	}{
-		{Failover, []string{"this node is fenced", "promised to a fail-over", "cluster of a fail-over", "regions.fence_after"}},
-		{TwoClusters, []string{"two ledgers have the name"}},
-		{AuditGaps, []string{"the audit file cannot be written"}},
-		{NotSigned, []string{"does not agree with this ledger", "the witness policy", "no newer checkpoint"}},
-		{StoreAway, []string{"the archive cannot be served", "newer publications cannot be served"}},
-		{OpenFiles, []string{"too many open files"}},
-		{FullDisk, []string{"disk is full", "no space", "have disk space", "quota exceeded"}},
-		{Upgrade, []string{"program is too old"}},
-		{Refused, []string{"the cluster refuses this node", "was removed from the cluster", "its data directory is new, and", "was put back"}},
-		{DamagedDisk, []string{"corrupt: ", "has diverged", "rebuilding from peers", "is being rebuilt", "segments cannot be written",
-			"input/output error", "read-only file system"}},
-		{WrongClock, []string{"node's clock shows", "clocks differ", "is ahead of the clock"}},
-		{NotReady, []string{"has not caught up", "this node is starting", "this node is joining", "this node founds", "has agreed to found",
-			"discovery: ", "this node looks", "this node reads the archive", "this node is fetching"}},
-		{MajorityLost, []string{"knows of no leader"}},
-	} {
-		for _, phrase := range row.phrases {
-			if strings.Contains(detail, phrase) {
-				return row.heading
-			}
-		}
+// For returns the section that explains a condition.
+func For(code condition.Code) Heading {
+	switch code {
+	case condition.Starting, condition.CatchingUp:
+		return NotReady
+	case condition.NoLeader:
+		return MajorityLost
+	case condition.Rejected:
+		return Refused
+	case condition.Outdated:
+		return Upgrade
+	case condition.NameConflict:
+		return TwoClusters
+	case condition.DiskFull:
+		return FullDisk
+	case condition.DiskError, condition.Corrupt:
+		return DamagedDisk
+	case condition.TooManyOpenFiles:
+		return OpenFiles
+	case condition.ClockSkew:
+		return WrongClock
+	case condition.Fenced, condition.FailoverPending, condition.FailoverSwitch, condition.LeaseExpired:
+		return Failover
+	case condition.StoreUnavailable, condition.StoreIsPrivate:
+		return StoreAway
+	case condition.StoreIsBackup:
+		return Restore
+	case condition.NotSigned:
+		return NotSigned
+	case condition.CertificateExpiring, condition.CertificateExpired:
+		return Certificate
+	case condition.AuditGap:
+		return AuditGaps
 	}
 	return Other
 }
 
-// OfTier returns the heading for a problem of the cold tier.
-func OfTier(problem string) Heading {
-	switch {
-	case strings.Contains(problem, "was restored from this store"):
-		return Restore
-	case strings.Contains(problem, "corrupt: "):
-		return DamagedDisk
+// ForTier returns the section for a problem of the cold tier. Most causes are covered by the section
+// on the object store.
+func ForTier(code condition.Code) Heading {
+	if code == condition.StoreIsBackup || code == condition.Corrupt {
+		return For(code)
 	}
 	return StoreAway
 }
 
-// OfDamage returns the heading for a bad copy of a segment: a "file", an "object", or an "upload" that fails.
-func OfDamage(what, problem string) Heading {
+// ForCopy returns the section for a bad copy of a segment: a "file", an "object" or a failed
+// "upload".
+func ForCopy(what string, code condition.Code) Heading {
 	if what == "upload" {
-		return OfTier(problem)
+		return ForTier(code)
 	}
 	return DamagedDisk
 }

@@ -79,7 +79,7 @@ func (a *Agent) take(m *message) error {
 		return err
 	}
 	if a.own.Final = false; next.Halted {
-		a.host.Logger.Warn(a.Fault(), "asked_by", m.Ballot.Node)
+		a.host.Logger.Warn(a.Fault().Message, "asked_by", m.Ballot.Node)
 	} else {
 		a.host.Logger.Warn("the fail-over was aborted; this node follows its leader again", "asked_by", m.Ballot.Node)
 	}
@@ -137,7 +137,7 @@ func (a *Agent) learn(f *identity.Failover) {
 		fenced := *id
 		if fenced.Fenced = fenceBy(id, f); fenced.Fenced != nil {
 			a.id.Store(&fenced)
-			a.host.Logger.Error(a.Fault())
+			a.host.Logger.Error(a.Fault().Message)
 			a.unsaved = true
 			a.saveFence()
 			a.spread(a.host.Status())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -87,7 +88,7 @@ func New(host Host, opts Options) *Agent {
 	a.gate.opened = host.Now()
 	a.granted = a.gate.opened.Add(opts.FenceAfter) // the life before may have granted one
 	a.metrics = newMetrics(a)
-	if fault := a.Fault(); fault != "" {
+	if fault := a.Fault().Message; fault != "" {
 		host.Logger.Error(fault)
 	}
 	return a
@@ -131,20 +132,22 @@ func (a *Agent) TailsOutstanding() bool {
 }
 
 // Fault says why the member has halted; empty when it has not.
-func (a *Agent) Fault() string {
+func (a *Agent) Fault() condition.Report {
 	id := a.id.Load()
 	if f := id.Fenced; f != nil {
 		at := ""
 		if voters := roll(f.Members).voters(); len(voters) > 0 {
 			at = " at " + voters[0].HTTPAddr
 		}
-		return fmt.Sprintf("this node is fenced: after %d entries the ledger went on without it, as cluster %s in region %s%s; "+
+		message := fmt.Sprintf("this node is fenced: after %d entries the ledger went on without it, as cluster %s in region %s%s; "+
 			"scribe region failback brings it back", f.Size, f.Cluster, f.Region, at)
+		return condition.Report{Code: condition.Fenced, Message: message}
 	}
 	if id.Promise.Halted {
-		return "this node is promised to a fail-over, and follows no leader; scribe region failover finishes that, or ends it with --abort"
+		return condition.Report{Code: condition.FailoverPending, Message: "this node is promised to a fail-over " +
+			"and follows no leader; run scribe region failover to finish it, or add --abort"}
 	}
-	return ""
+	return condition.Report{}
 }
 
 // Passive says that the raft core must not stand for election. A survivor's log has the former voters until the head's has reached it.

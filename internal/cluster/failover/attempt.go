@@ -51,7 +51,7 @@ func (a *Agent) Begin(r Request) *Attempt {
 		(r.Region == f.Region || named == "" && !r.Force && st.Leader != 0) && (home == f.Region || a.Passive() || a.id.Load().Interim != 0))
 	switch {
 	case a.Fenced() != nil:
-		t.end(nil, refused("%s", a.Fault()))
+		t.end(nil, refused("%s", a.Fault().Message))
 	case repeated && a.host.Ready():
 		t.end(planOf(f, Done), nil)
 	case repeated:
@@ -168,7 +168,7 @@ func (t *Attempt) advance() {
 	case a.leaving:
 		t.end(nil, interrupted("this node changes its cluster, or stops"))
 	case a.Fenced() != nil:
-		t.end(nil, refused("%s", a.Fault()))
+		t.end(nil, refused("%s", a.Fault().Message))
 	case t.call.Step == stepSurvey:
 		needed := t.members.candidates(t.request.Region).where(func(m identity.RegionMember) bool { return t.waiting[m.NodeID] })
 		if len(t.waiting) == 0 || len(needed) == 0 && a.host.Now().Sub(t.began) >= lostPatience {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -87,8 +88,9 @@ func (a *Agent) Admit() (wait bool, refusal *nodeapi.Unavailable) {
 	case g.since(now)-g.followed.Load() < int64(leasePatience):
 		return true, nil
 	}
-	return false, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf("too few members in other regions have confirmed this "+
-		"leader within %s (regions.fence_after), so the ledger may have failed over", a.opts.FenceAfter)}
+	return false, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Cause: condition.LeaseExpired,
+		Detail: fmt.Sprintf("too few members in other regions have confirmed this "+
+			"leader within %s (regions.fence_after), so the ledger may have failed over", a.opts.FenceAfter)}
 }
 
 // Unleased says that this node leads without the lease that it needs. It must confirm no read, and so no signed time: another cluster may

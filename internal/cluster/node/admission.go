@@ -3,6 +3,7 @@ package node
 import (
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -36,12 +37,13 @@ func (a *admission) check() (wait bool, rejection *nodeapi.Unavailable) {
 	full, cause := a.ledger.Backlog()
 	switch {
 	case full && vfs.IsNoSpace(cause):
-		return false, &nodeapi.Unavailable{Reason: nodeapi.DiskFull,
+		return false, &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Cause: condition.DiskFull,
 			Detail: "the disk is full: segments cannot be written; free space and retry"}
 	case full && vfs.IsNoDescriptor(cause):
-		return false, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: a.descriptors.describeFault()}
+		return false, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Cause: condition.TooManyOpenFiles,
+			Detail: a.descriptors.describeFault()}
 	case full && cause != nil:
-		return false, &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
+		return false, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Cause: condition.DiskError,
 			Detail: "segments cannot be written: " + cause.Error()}
 	}
 	return full, nil
@@ -105,49 +107,54 @@ func (a *admission) lowDiskFault() string {
 	return ""
 }
 
-// spaceFault returns the reason why writes are rejected for lack of space, or "" if they are not.
-func (a *admission) spaceFault() string {
+// spaceFault returns the reason why writes are rejected for lack of space, or the zero Report if they are not.
+func (a *admission) spaceFault() condition.Report {
 	if fault := a.lowDiskFault(); fault != "" {
-		return fault
+		return diskFull(fault)
 	}
 	if _, rejection := a.check(); rejection != nil && rejection.Reason == nodeapi.DiskFull {
-		return rejection.Detail
+		return condition.Report{Code: rejection.Cause, Message: rejection.Detail}
 	}
 	if st := a.status.Load(); st.Leader != 0 && st.Role != raft.Leader {
-		return "" // writes go to the leader
+		return condition.Report{} // writes go to the leader
 	}
 	if a.descriptors.exhausted.Load() && a.disk.logBytesNeeded(smallWriteBytes, 1) > a.log.Rest() {
-		return a.descriptors.describeFault()
+		return condition.Report{Code: condition.TooManyOpenFiles, Message: a.descriptors.describeFault()}
 	}
 	if a.disk.logFull.Load() && !a.disk.fitsInLog(smallWriteBytes, 1) {
-		return "the disk is full: the last attempt to allocate log space failed"
+		return diskFull("the disk is full: the last attempt to allocate log space failed")
 	}
-	return ""
+	return condition.Report{}
 }
 
-// writesFault returns the reason why even a small write would be rejected, or "" if it would be
+// writesFault returns the reason why even a small write would be rejected, or the zero Report if it would be
 // accepted or only delayed.
-func (a *admission) writesFault() string {
+func (a *admission) writesFault() condition.Report {
 	if _, rejection := a.check(); rejection != nil {
-		return rejection.Detail
+		return condition.Report{Code: rejection.Cause, Message: rejection.Detail}
 	}
 	return a.spaceFault()
 }
 
 // warning describes an operation that keeps failing but does not cause rejections yet. It returns
 // "" if there is none.
-func (a *admission) warning() string {
+func (a *admission) warning() condition.Report {
 	if a.descriptors.exhausted.Load() {
-		return a.descriptors.describeFault()
+		return condition.Report{Code: condition.TooManyOpenFiles, Message: a.descriptors.describeFault()}
 	}
 	if _, err := a.ledger.Installed(); err != nil {
-		return "segments cannot be written, so the log is growing; retrying: " + err.Error()
+		return condition.Report{Code: condition.Of(err, condition.DiskError),
+			Message: "segments cannot be written, so the log is growing; retrying: " + err.Error()}
 	}
 	if d := a.disk.describeLowDisk(); d != "" && a.status.Load().Role != raft.Leader {
-		return "the disk is full: " + d + "; this node will fetch the missing entries once it has space"
+		return diskFull("the disk is full: " + d + "; this node will fetch the missing entries once it has space")
 	}
 	if a.disk.logFull.Load() {
-		return "no space for the next log file; writes are refused once the current one is full"
+		return diskFull("no space for the next log file; writes are refused once the current one is full")
 	}
-	return ""
+	return condition.Report{}
+}
+
+func diskFull(message string) condition.Report {
+	return condition.Report{Code: condition.DiskFull, Message: message}
 }

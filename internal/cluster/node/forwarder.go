@@ -229,7 +229,7 @@ func (fw *forwarder) expireInFlight(now instant) {
 // entries, but it serves no reads either, so it cannot contradict the acknowledgement.
 func (fw *forwarder) isAppliedLocally(o outcome) bool {
 	r := &o.result.Receipt
-	return o.err != nil || o.result.Err != nil || r.FirstSeq+r.Count <= fw.ledger.NextSeq() || fw.health.fault() != ""
+	return o.err != nil || o.result.Err != nil || r.FirstSeq+r.Count <= fw.ledger.NextSeq() || fw.health.fault().Message != ""
 }
 
 // confirmWrite resolves p with the leader's outcome, either now or once it is applied locally.

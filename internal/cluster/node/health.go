@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -37,23 +38,23 @@ type health struct {
 }
 
 // fault returns the reason why this node cannot serve requests, or "" if it can.
-func (h *health) fault() string {
+func (h *health) fault() condition.Report {
 	if err := h.lifecycle.err(); err != nil {
-		return err.Error()
+		return condition.Report{Code: condition.Of(err, condition.Other), Message: err.Error()}
 	}
-	if fault := h.failover.Fault(); fault != "" {
+	if fault := h.failover.Fault(); fault.Code != "" {
 		return fault
 	}
 	if h.removed.Load() {
-		return "this node was removed from the cluster"
+		return condition.Report{Code: condition.Rejected, Message: "this node was removed from the cluster"}
 	}
 	if reason := h.rejection.Load(); reason != nil {
-		return "the cluster refuses this node: " + *reason
+		return condition.Report{Code: condition.Rejected, Message: "the cluster refuses this node: " + *reason}
 	}
 	if h.rebuilding.Load() {
-		return "rebuilding from peers: " + h.copier.Progress()
+		return condition.Report{Code: condition.Corrupt, Message: "rebuilding from peers: " + h.copier.Progress()}
 	}
-	return ""
+	return condition.Report{}
 }
 
 // checkDaemonsAvailable returns a *nodeapi.Unavailable if the signer and the tier daemon are not
@@ -61,7 +62,7 @@ func (h *health) fault() string {
 func (h *health) checkDaemonsAvailable() error {
 	switch {
 	case h.failover.Halted():
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: h.failover.Fault()}
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: h.failover.Fault().Message}
 	case h.rebuilding.Load():
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is rebuilding its state"}
 	case h.lifecycle.err() != nil:
@@ -93,7 +94,7 @@ func (h *health) isReady() bool {
 	}
 	st := h.status.Load()
 	applied := h.applied.index.Load()
-	return h.lifecycle.caughtUp.Load() && st.Leader != 0 && st.Commit <= applied+readyLag && h.fault() == ""
+	return h.lifecycle.caughtUp.Load() && st.Leader != 0 && st.Commit <= applied+readyLag && h.fault().Code == ""
 }
 
 // awaitReady gives a newly started node up to startGrace to find its leader. It does not report the

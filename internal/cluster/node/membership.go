@@ -147,9 +147,9 @@ func (s *changeSubmitter) enqueue(c *confChange) error {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	if s.health.fault() != "" {
+	if s.health.fault().Message != "" {
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-			Detail: "this node cannot change the cluster: " + s.health.fault()}
+			Detail: "this node cannot change the cluster: " + s.health.fault().Message}
 	}
 	c.Keyed = s.ledger.Access().Protected()
 	if !s.inbox.addChange(c) {

@@ -42,7 +42,7 @@ func (p *leaderPlacement) tickRegions(now instant) {
 		return
 	}
 	healthy := p.lifecycle.caughtUp.Load() &&
-		p.health.fault()+p.admission.writesFault()+p.admission.warning() == ""
+		p.health.fault().Code+p.admission.writesFault().Code+p.admission.warning().Code == ""
 	self := regions.Self{Healthy: healthy, Heard: p.detector.Contacts()}
 	if size, at := p.signer.LastSigned(); !at.IsZero() {
 		self.Checkpoint = regions.Checkpoint{Seen: true, Size: size, Age: p.opts.Now().Sub(at)}
@@ -70,7 +70,7 @@ func (p *leaderPlacement) transferLeadershipIfDiskLow() {
 	st := p.status.Load()
 	if st.Role != raft.Leader || st.Members.SoleVoter(st.ID) || p.raft.ticks < p.nextDiskTransferAt ||
 		(!p.space.low.Load() && !p.disk.logFull.Load() && !p.descriptors.exhausted.Load() &&
-			p.admission.spaceFault() == "") {
+			p.admission.spaceFault().Message == "") {
 		return
 	}
 	to := p.memberDisks.pickTransferee(st)

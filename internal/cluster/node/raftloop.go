@@ -266,7 +266,7 @@ func (l *raftLoop) withdrawIfHalted() {
 	l.batch.frames = l.batch.frames[:0]
 	l.forwarder.markBroken(memberIDs(l.peers.current))
 	l.queue.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.NotReady,
-		Detail: "this node cannot accept writes: " + l.failover.Fault()})
+		Detail: "this node cannot accept writes: " + l.failover.Fault().Message})
 	l.waiters.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
 		Detail: "a failover started before the write was confirmed"})
 }

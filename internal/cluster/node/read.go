@@ -115,7 +115,7 @@ func (ri *readIndexer) beginPolled(deadline time.Time, notify func()) func() (er
 // enqueue passes r to the raft loop, unless too many reads are waiting. It returns a
 // *nodeapi.Unavailable.
 func (ri *readIndexer) enqueue(r *readRequest) error {
-	if fault := ri.health.fault(); fault != "" {
+	if fault := ri.health.fault().Message; fault != "" {
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot serve reads: " + fault}
 	}
 	if ri.count.Add(1) > int64(ri.opts.MaxQueue) {

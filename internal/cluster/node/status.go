@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
@@ -64,12 +65,15 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 		TreeSize:     size,
 		Root:         root,
 		Ready:        r.health.isReady(),
-		Fault:        r.health.fault(),
 		Level:        st.Members.Level,
 		Regions:      r.regionView(),
 	}
 	out.Failover, out.Fenced = r.failover.Failover(), r.fencingFailover(st)
-	out.WritesFault, out.Warning, out.Damaged = r.admission.writesFault(), r.admission.warning(), r.listCorruptions()
+	fault, writesFault, warning := r.health.fault(), r.admission.writesFault(), r.admission.warning()
+	out.FaultCode, out.Fault = fault.Code, fault.Message
+	out.WritesFaultCode, out.WritesFault = writesFault.Code, writesFault.Message
+	out.WarningCode, out.Warning = warning.Code, warning.Message
+	out.Damaged = r.listCorruptions()
 	if len(st.Members.Members) > 0 {
 		out.Upgrade = r.net.levels().Upgrade(st.Members)
 	}
@@ -98,6 +102,9 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 	out.Liveness, out.Version = r.detector.Liveness(m.ID, r.clock.reading().Wall)
 	if out.Liveness.State == nodeapi.Silent {
 		out.Detail = r.opts.Roster.Obstacle(st, r.peers.evidence(), m)
+		if out.Detail != "" {
+			out.Code = condition.Other
+		}
 	}
 	if out.Level, out.LevelKnown = r.net.peerLevel(m.ID); m.ID == r.opts.NodeID {
 		out.Version = r.opts.Version
@@ -105,14 +112,16 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 		out.Version = "" // it was downgraded to a version that does not report one
 	}
 	if out.LevelKnown && out.Level < st.Members.Level {
-		out.Healthy, out.Detail = false, fmt.Sprintf("its program is too old for this cluster: it supports feature level %d, but the cluster "+
-			"is at level %d; upgrade that node", out.Level, st.Members.Level)
+		out.Healthy, out.Code = false, condition.Outdated
+		out.Detail = fmt.Sprintf("its program is too old for this cluster: it supports feature "+
+			"level %d, but the cluster is at level %d; upgrade that node", out.Level, st.Members.Level)
 	}
 	if i := slices.IndexFunc(peers, func(p raft.PeerStatus) bool { return p.ID == m.ID }); i >= 0 && peers[i].Lost {
-		out.Healthy, out.Detail = false, rollbackReason(m.ID)
+		out.Healthy, out.Code, out.Detail = false, condition.Rejected, rollbackReason(m.ID)
 	}
 	if r.leaderStatus.isDiskLow(m.ID) {
-		out.Healthy, out.Detail = false, "its disk is full: free space is below the reserve"
+		out.Healthy, out.Code = false, condition.DiskFull
+		out.Detail = "its disk is full: free space is below the reserve"
 	}
 	out.Lag = last - min(out.MatchIndex, last)
 	return out
@@ -139,7 +148,8 @@ func (r *statusReporter) listCorruptions() []nodeapi.Damage {
 	var out []nodeapi.Damage
 	if c := r.copier; c != nil {
 		for id, problem := range c.Damaged() {
-			out = append(out, nodeapi.Damage{Segment: id, What: "file", Problem: problem})
+			out = append(out, nodeapi.Damage{Segment: id, What: "file", Problem: problem,
+				Code: condition.Corrupt})
 		}
 	}
 	out = r.tier.Damaged(out)

@@ -45,7 +45,7 @@ func (n *Node) Undecided(start, end []byte) error { return n.undecided.checkRang
 // checkRange implements [Node.Undecided].
 func (u *undecidedWrites) checkRange(start, end []byte) error {
 	if u.failover.Fenced() != nil {
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: u.failover.Fault()}
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: u.failover.Fault().Message}
 	}
 	if u.lifecycle.caughtUp.Load() || u.applied.index.Load() >= u.through.Load() {
 		return nil

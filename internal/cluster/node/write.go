@@ -184,7 +184,7 @@ func (s *submitter) applyBackpressure(ctx context.Context, bytes int) {
 // enqueue passes all proposals to the raft loop, or none if the queue is full. It returns a
 // *nodeapi.Unavailable.
 func (s *submitter) enqueue(proposals ...*proposal) error {
-	if fault := s.health.fault(); fault != "" {
+	if fault := s.health.fault().Message; fault != "" {
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot accept writes: " + fault}
 	}
 	for i, p := range proposals {

@@ -95,6 +95,9 @@ func (s *Server) Problem() string {
 	return problem
 }
 
+// HasExpired reports whether the certificate in use has expired.
+func (s *Server) HasExpired() bool { return !s.opt.Now().Before(s.Expires()) }
+
 // warnings are the times before the end at which the log warns.
 var warnings = [...]time.Duration{30 * 24 * time.Hour, 7 * 24 * time.Hour, 0}
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -207,6 +208,7 @@ func (a *Archive) Status() nodeapi.Status {
 	s := nodeapi.Status{ClusterID: e.State.ClusterID, Role: Role, TreeSize: e.Checkpoint.Size, Root: e.Checkpoint.Root,
 		CommitIndex: e.State.AppliedIndex, AppliedIndex: e.State.AppliedIndex, Ready: true}
 	if t := a.trouble.Load(); t != nil {
+		s.WarningCode = condition.StoreUnavailable
 		s.Warning = fmt.Sprintf("newer publications cannot be served, since %s: %v",
 			t.since.UTC().Format(time.RFC3339), t.err)
 	}
@@ -230,7 +232,7 @@ func (a *Archive) TierStatus() nodeapi.TierStatus {
 		s.ColdBytes += e.State.Segments[i].Object.Bytes
 	}
 	if t := a.trouble.Load(); t != nil {
-		s.Problem = t.err.Error()
+		s.Code, s.Problem = condition.Of(t.err, condition.StoreUnavailable), t.err.Error()
 	}
 	return s
 }

@@ -1,0 +1,80 @@
+package condition
+
+import (
+	"errors"
+
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// A Code identifies a kind of problem. The empty Code means that there is no problem.
+type Code string
+
+// Conditions of a node that is starting or has lost contact with its cluster.
+const (
+	Starting     Code = "starting"      // opening its data, discovering, bootstrapping or joining
+	CatchingUp   Code = "catching_up"   // has a leader, but has not applied the leader's log
+	NoLeader     Code = "no_leader"     // knows of no leader
+	Rejected     Code = "rejected"      // removed, or not accepted with this data directory
+	Outdated     Code = "outdated"      // too old for the cluster's feature level
+	NameConflict Code = "name_conflict" // another cluster has the same cluster.name
+)
+
+// Conditions of the machine.
+const (
+	DiskFull         Code = "disk_full"
+	DiskError        Code = "disk_error" // the disk fails, or files cannot be written
+	Corrupt          Code = "corrupt"    // data is corrupt or has diverged, or is being rebuilt
+	TooManyOpenFiles Code = "too_many_open_files"
+	ClockSkew        Code = "clock_skew"
+)
+
+// Conditions of a fail-over.
+const (
+	Fenced          Code = "fenced"           // the ledger has continued without this node
+	FailoverPending Code = "failover_pending" // halted by a fail-over that has not finished
+	FailoverSwitch  Code = "failover_switch"  // switching to the new cluster
+	LeaseExpired    Code = "lease_expired"    // see regions.fence_after
+)
+
+// Conditions of the object store.
+const (
+	StoreUnavailable Code = "store_unavailable"
+	StoreIsBackup    Code = "store_is_backup"  // the ledger was restored from it and only reads it
+	StoreIsPrivate   Code = "store_is_private" // the other members cannot reach it
+)
+
+// Conditions of signing, TLS and auditing.
+const (
+	NotSigned           Code = "not_signed"
+	CertificateExpiring Code = "certificate_expiring"
+	CertificateExpired  Code = "certificate_expired"
+	AuditGap            Code = "audit_gap"
+)
+
+// Other is a problem that has no code of its own.
+const Other Code = "other"
+
+// A Report is a problem's code together with its message. The zero value means no problem.
+type Report struct {
+	Code    Code
+	Message string
+}
+
+// Of returns the code for the cause of err, or fallback if the cause has none. An error type can
+// declare its code with a method Condition() Code.
+func Of(err error, fallback Code) Code {
+	var coded interface{ Condition() Code }
+	switch {
+	case vfs.IsNoDescriptor(err):
+		return TooManyOpenFiles
+	case vfs.IsNoSpace(err):
+		return DiskFull
+	case errors.As(err, &coded) && coded.Condition() != "":
+		return coded.Condition()
+	case vfs.IsCorrupt(err):
+		return Corrupt
+	case vfs.IsDiskError(err):
+		return DiskError
+	}
+	return fallback
+}

@@ -1,0 +1,56 @@
+package condition
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"syscall"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+type codedError Code
+
+func (e codedError) Error() string   { return "coded" }
+func (e codedError) Condition() Code { return Code(e) }
+
+func TestOf(t *testing.T) {
+	for _, c := range []struct {
+		cause error
+		want  Code
+	}{
+		{&fs.PathError{Op: "write", Err: syscall.ENOSPC}, DiskFull},
+		{&fs.PathError{Op: "open", Err: syscall.EMFILE}, TooManyOpenFiles},
+		{&fs.PathError{Op: "read", Err: syscall.EIO}, DiskError},
+		{&fs.PathError{Op: "open", Err: syscall.EROFS}, DiskError},
+		{&vfs.CorruptError{File: "f"}, Corrupt},
+		{codedError(Fenced), Fenced},
+		{codedError(""), Other},
+		{errors.New("the disk is full"), Other}, // The text must not matter.
+	} {
+		if got := Of(fmt.Errorf("wrapped: %w", c.cause), Other); got != c.want {
+			t.Errorf("Of(%v) = %q, want %q", c.cause, got, c.want)
+		}
+	}
+}
+
+// The messages are those of released versions.
+func TestFromMessage(t *testing.T) {
+	for message, want := range map[string]Code{
+		"segments cannot be written, so the log grows; it is tried again: no space left on device": DiskFull,
+		"writes are refused: segments cannot be written: permission denied":                        DiskError,
+		"writes are refused: node 1 has too many open files: close idle connections":               TooManyOpenFiles,
+		"the audit file cannot be written: no space left on device":                                AuditGap,
+		"the archive cannot be served: corrupt: latest at offset 0":                                StoreUnavailable,
+		"this node goes on in the cluster of a fail-over":                                          FailoverSwitch,
+		"this node's own folder is no store for a ledger of several members":                       StoreIsPrivate,
+		"its program is too old for this cluster: it understands level 3":                          Outdated,
+		"something new": Other,
+		"":              "",
+	} {
+		if got := FromMessage(message); got != want {
+			t.Errorf("FromMessage(%q) = %q, want %q", message, got, want)
+		}
+	}
+}
