@@ -1,5 +1,6 @@
-# Three nodes, an S3 server, Prometheus and Grafana on one machine, to try things out. docs/operations/containers.md has the steps.
-# The ledger is open and without TLS, so all ports are published on loopback only.
+# Three nodes, an S3 server, Prometheus and Grafana on one machine, for evaluation.
+# See docs/operations/containers.md.
+# The ledger has no access keys and no client TLS, so ports are published on loopback only.
 name: scribe
 
 x-service: &service
@@ -35,7 +36,7 @@ x-settings: &settings
   SCRIBE_TIER_S3_SECRET_ACCESS_KEY: ${S3_SECRET:?run deploy/compose/secrets.sh first}
   SCRIBE_TIER_POLICY_MIN_AGE: 1m
 
-# Members know each other by name, because a container may come back with another address.
+# Members address each other by name, because a container's IP address can change.
 services:
   node1:
     <<: *node
@@ -71,7 +72,7 @@ services:
     <<: *service
     image: docker.io/versity/versitygw:v1.8.0
     working_dir: /data
-    # Each folder of this server is a bucket.
+    # This server exposes each directory as a bucket.
     entrypoint: [sh, -c, "mkdir -p scribe && exec versitygw --port :7070 --quiet --keep-alive posix $$PWD"]
     environment:
       ROOT_ACCESS_KEY: scribe

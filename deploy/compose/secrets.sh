@@ -1,9 +1,10 @@
 #!/bin/sh
-# Writes random secrets into .env beside compose.yaml. A file that is there stays: the volumes were set up with it.
+# Writes random secrets to .env next to compose.yaml. An existing file is kept, because the volumes
+# were initialized with its secrets.
 set -eu
 file=$(dirname "$0")/.env
 if [ -e "$file" ]; then
-  echo "$file is there already, and stays as it is"
+  echo "$file already exists; keeping it"
   exit
 fi
 umask 077

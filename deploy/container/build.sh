@@ -1,19 +1,20 @@
 #!/bin/bash
-# Builds the container image from an archive of `make dist`, without a daemon and without pulling anything.
-# The same archive, buildah and CA roots give the same bytes.
+# Builds the container image from a `make dist` archive, without a daemon or any pulls.
+# The same archive, buildah version and CA roots produce the same bytes.
 set -euo pipefail
 umask 022
 
-refuse() { echo "image: $*" >&2; exit 1; }
-[[ $# == 2 && ${1##*/} =~ ^scribe_(.+)_linux_(.+)\.tar\.gz$ ]] || refuse "usage: $0 scribe_VERSION_linux_ARCH.tar.gz IMAGE.tar"
+die() { echo "image: $*" >&2; exit 1; }
+[[ $# == 2 && ${1##*/} =~ ^scribe_(.+)_linux_(.+)\.tar\.gz$ ]] || die "usage: $0 scribe_VERSION_linux_ARCH.tar.gz IMAGE.tar"
 version=${BASH_REMATCH[1]} arch=${BASH_REMATCH[2]} release=$1 archive=$2
 here=$(dirname "$0")
 roots=${CA_ROOTS:-/etc/ssl/certs/ca-certificates.crt}
-command -v buildah >/dev/null || refuse "buildah is not on the PATH; install the package buildah"
-grep -qs 'BEGIN CERTIFICATE' "$roots" || refuse "$roots has no certificates; install ca-certificates, or name a PEM file with CA_ROOTS"
+command -v buildah >/dev/null || die "buildah is not on the PATH; install the package buildah"
+grep -qs 'BEGIN CERTIFICATE' "$roots" || die "$roots has no certificates; install ca-certificates, or name a PEM file with CA_ROOTS"
 
 work=$(mktemp -d)
-# A store of its own leaves the user's images alone. Its files may belong to subordinate ids, so that only buildah can remove them.
+# Separate storage leaves the user's images untouched. Its files may be owned by subordinate ids, in
+# which case only buildah can remove them.
 builder() { buildah --root "$work/store" --runroot "$work/run" --storage-driver vfs "$@"; }
 trap 'builder rmi --all --force >/dev/null || true; rm -rf "$work"' EXIT
 
@@ -31,7 +32,7 @@ name=localhost/scribe:latest
 builder build --quiet --pull-never --isolation chroot --format oci --platform "linux/$arch" --timestamp "$epoch" --identity-label=false \
   --label "org.opencontainers.image.version=$version" --tag $name --file "$here/Containerfile" "$work/context" >/dev/null
 builder push --quiet $name "oci:$work/layout:$name"
-# The archive that buildah would write has the time of the build in it.
+# buildah's own archive output would embed the build time.
 tar -C "$work/layout" --format=ustar --sort=name --mtime="@$epoch" --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX \
   -cf "$archive" blobs index.json oci-layout
 sha256sum "$archive"

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Runs after an installation, an upgrade or a downgrade. dpkg passes "configure", and rpm the number of installed versions.
+# Runs after an installation, upgrade or downgrade. dpkg passes "configure", and rpm passes the
+# number of installed versions.
 set -e
 
 case "$1" in
@@ -7,7 +8,7 @@ configure | [1-9]*) ;;
 *) exit 0 ;;
 esac
 
-# The directory is no part of the package, so that neither dpkg nor rpm ever touches it.
+# The directory is not part of the package, so that dpkg and rpm never modify it.
 [ -e /var/lib/scribe ] || [ -L /var/lib/scribe ] || install -d -o scribe -g scribe -m 0700 /var/lib/scribe
 
 state=inactive
@@ -21,16 +22,17 @@ invoke=$(command -v deb-systemd-invoke) || invoke=systemctl
 
 case "$state" in
 active | activating | reloading)
-	# A reload has the new program check the configuration, with the user and the environment of the service.
+	# A reload makes the new binary check the configuration with the service's user and environment.
 	if [ "$state" = active ] && ! "$invoke" reload scribe.service; then
-		echo "scribe: the check of the configuration has failed, so the node was not restarted and runs the version before." >&2
-		echo "scribe: see 'journalctl -u scribe', mend /etc/scribe/scribe.toml, and run 'systemctl restart scribe'." >&2
+		echo "scribe: the configuration check failed, so the node was not restarted and still runs the previous version." >&2
+		echo "scribe: see 'journalctl -u scribe', fix /etc/scribe/scribe.toml, and run 'systemctl restart scribe'." >&2
 	elif ! "$invoke" try-restart scribe.service; then
-		echo "scribe: the node has not started again; see 'journalctl -u scribe'." >&2
+		echo "scribe: the node failed to restart; see 'journalctl -u scribe'." >&2
 	fi
 	;;
 *)
-	# The package never starts a node: the first start founds a ledger, and the configuration says with whom.
+	# The package never starts a node, because the first start bootstraps a ledger with whichever
+	# members are configured.
 	echo "scribe: the service is not running. Start it with 'systemctl enable --now scribe'."
 	echo "scribe: for a new member of a cluster, edit /etc/scribe/scribe.toml before its first start."
 	;;

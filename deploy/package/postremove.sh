@@ -1,14 +1,15 @@
 #!/bin/sh
-# Runs after the files have gone. Only dpkg knows "purge". The user stays, so that no other account gets its number and its files.
+# Runs after the files are removed. Only dpkg has "purge". The user is kept, so that no other
+# account inherits its uid and its files.
 set -e
 
 data=/var/lib/scribe
 
-# confirmed succeeds only when somebody at a terminal types the whole word in time.
+# confirmed succeeds only if the user types "yes" at a terminal before the timeout.
 confirmed() {
 	[ -t 0 ] && [ "$DEBIAN_FRONTEND" != noninteractive ] || return 1
 	echo "scribe: $data holds this node's copy of the ledger, which may be the only one."
-	printf "Delete it for good? Type 'yes' within 30 seconds [no]: "
+	printf "Delete it permanently? Type 'yes' within 30 seconds [no]: "
 	answer=$(timeout --foreground 30 head -n 1) || echo
 	[ "$answer" = yes ]
 }
@@ -25,10 +26,10 @@ purge() {
 			echo "scribe: $data is kept."
 			return
 		fi
-		# Another file system that is mounted below may be an archive which other nodes share.
+		# A file system mounted below the directory could be an archive that other nodes share.
 		find "$data/" -xdev -mindepth 1 -delete || echo "scribe: not all of $data was deleted." >&2
 	fi
-	rmdir "$data" 2>/dev/null || true # a mount point or a link stays
+	rmdir "$data" 2>/dev/null || true # a mount point or symlink is kept
 }
 
 case "$1" in

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs before dpkg or rpm unpacks the files, one of which belongs to the group.
+# Runs before dpkg or rpm unpacks the files, one of which is owned by the group scribe.
 set -e
 
 getent group scribe >/dev/null || groupadd --system scribe

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Runs before the files go. For a removal dpkg passes "remove", and rpm 0. During an upgrade the node goes on.
+# Runs before the files are removed. For a removal, dpkg passes "remove" and rpm passes 0. During an
+# upgrade, the node keeps running.
 set -e
 
 case "$1" in

@@ -1,11 +1,11 @@
-# Alert rules for Scribe Ledger. docs/alerts.md says how to load them, and what to do about each alert.
+# Alert rules for Scribe Ledger. docs/alerts.md explains how to load them and respond to each alert.
 #
-# The name of the scrape job contains "scribe". Targets with the same labels job, namespace and cluster are one cluster; the last two
-# may be missing.
+# The scrape job's name must contain "scribe". Targets with the same job, namespace and cluster
+# labels form one cluster. The last two labels are optional.
 groups:
   - name: scribe-service
     rules:
-      # The range keeps a cluster in sight whose targets have left service discovery, as deleted pods do.
+      # The range keeps the alert firing after targets leave service discovery, as deleted pods do.
       - alert: ScribeClusterDown
         expr: |
           group by (job, namespace, cluster) (last_over_time(up{job=~".*scribe.*"}[1h]))
@@ -13,7 +13,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No node of {{ or $labels.cluster $labels.job }} answers Prometheus."
+          summary: "No node of {{ or $labels.cluster $labels.job }} can be scraped."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeclusterdown
 
       - alert: ScribeNoLeader
@@ -21,10 +21,10 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ or $labels.cluster $labels.job }} has no leader: writes and confirmed reads fail."
+          summary: "{{ or $labels.cluster $labels.job }} has no leader: writes and linearizable reads are failing."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribenoleader
 
-      # Each route counts alone, so that many good reads do not hide writes that fail.
+      # Routes are evaluated separately, so that successful reads do not mask failing writes.
       - alert: ScribeRequestsFailing
         expr: |
           sum without (method, code) (rate(scribe_http_requests_total{route!~"health|metrics|admin|cluster", code="5xx"}[2m]))
@@ -33,10 +33,10 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} {{ with $labels.route }}fails over 5% of its {{ . }} requests{{ else }}refuses connections{{ end }}."
+          summary: "{{ $labels.instance }} {{ with $labels.route }}is failing more than 5% of its {{ . }} requests{{ else }}is rejecting connections{{ end }}."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scriberequestsfailing
 
-      # Outside the leader's region a write takes round trips between regions, so more is allowed there.
+      # The threshold is higher outside the leader's region, where writes cross regions.
       - alert: ScribeWritesSlow
         expr: |
           histogram_quantile(0.5, rate(scribe_http_request_duration_seconds_bucket{route=~"kv_put|kv_delete"}[5m])) > 0.5
@@ -55,7 +55,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Members of {{ or $labels.cluster $labels.job }} hear another ledger with the same name."
+          summary: "Members of {{ or $labels.cluster $labels.job }} have detected another ledger with the same name."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribetwoledgers
 
   - name: scribe-members
@@ -65,7 +65,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus."
+          summary: "{{ $labels.instance }} cannot be scraped."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribenodedown
 
       - alert: ScribeNodeNotServing
@@ -73,16 +73,16 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} runs and does not serve."
+          summary: "{{ $labels.instance }} is running but not serving."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribenodenotserving
 
-      # The leader also knows of members that are no targets of Prometheus.
+      # The leader also reports members that Prometheus does not scrape.
       - alert: ScribeMemberUnhealthy
         expr: max by (job, namespace, cluster, member) (scribe_health_member_healthy) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The leader of {{ or $labels.cluster $labels.job }} cannot count on member {{ $labels.member }}."
+          summary: "The leader of {{ or $labels.cluster $labels.job }} reports member {{ $labels.member }} as unhealthy."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribememberunhealthy
 
       - alert: ScribeMemberBehind
@@ -95,7 +95,7 @@ groups:
           summary: "{{ $labels.instance }} is more than five minutes behind the others."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribememberbehind
 
-      # A rolling restart of five members takes up to five elections.
+      # A rolling restart of five members causes up to five elections.
       - alert: ScribeLeaderUnstable
         expr: max by (job, namespace, cluster) (changes(scribe_node_term[15m])) > 5
         labels: {severity: warning}
@@ -115,7 +115,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has few file descriptors left, or none."
+          summary: "{{ $labels.instance }} is running out of file descriptors."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeoutoffiles
 
       - alert: ScribeClockWrong
@@ -123,7 +123,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} disagrees with other members' or with the ledger's time."
+          summary: "The clock of {{ $labels.instance }} disagrees with the other members or with the ledger's time."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeclockwrong
 
       - alert: ScribeUpgradeUnfinished
@@ -131,12 +131,13 @@ groups:
         for: 72h
         labels: {severity: warning}
         annotations:
-          summary: "The upgrade of {{ or $labels.cluster $labels.job }} began over three days ago, and is not confirmed."
+          summary: "The upgrade of {{ or $labels.cluster $labels.job }} began over three days ago and is not confirmed."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeupgradeunfinished
 
   - name: scribe-regions
     rules:
-      # A region that is cut off misses all the others, so the leader's word counts. Without a leader, all who answer must agree.
+      # A partitioned region sees all others as silent, so use the leader's view. Without a leader,
+      # all reporting nodes must agree.
       - alert: ScribeRegionUnreachable
         expr: |
           max by (job, namespace, cluster, peer_region)
@@ -145,7 +146,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ or $labels.cluster $labels.job }} hears no member in region {{ $labels.peer_region }}."
+          summary: "{{ or $labels.cluster $labels.job }} has no contact with any member in region {{ $labels.peer_region }}."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scriberegionunreachable
 
       - alert: ScribeRegionBehind
@@ -174,7 +175,8 @@ groups:
           summary: "The disk of {{ $labels.instance }} is full."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribediskfull
 
-      # The long range ignores what a merge takes for a while. The short one ends the alert once the growth has stopped.
+      # The long range ignores temporary space used by compactions. The short range resolves the alert
+      # once growth stops.
       - alert: ScribeDiskFillingUp
         expr: |
           predict_linear(scribe_node_disk_free_bytes[6h], 24 * 3600) < scribe_node_disk_reserve_bytes
@@ -191,14 +193,14 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot write segments, and will refuse writes."
+          summary: "{{ $labels.instance }} cannot write segments and will reject writes."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeflushesfailing
 
       - alert: ScribeDamageRepaired
         expr: sum without (source) (increase(scribe_scrub_repairs_total[1h])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has replaced a damaged copy of a segment ({{ $labels.what }})."
+          summary: "{{ $labels.instance }} has replaced a corrupt copy of a segment ({{ $labels.what }})."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribedamagerepaired
 
       - alert: ScribeDamageNotRepaired
@@ -206,10 +208,10 @@ groups:
         for: 15m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has damaged copies of segments that are not repaired."
+          summary: "{{ $labels.instance }} has corrupt segment copies that have not been repaired."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribedamagenotrepaired
 
-      # A segment that was just merged of old ones is overdue at once, so the age has to stay high.
+      # The output of compacting old segments is overdue immediately, so the age must stay high.
       - alert: ScribeStoreFailing
         expr: |
           max without (part) (scribe_health_problem{part="tier"}) == 1
@@ -234,7 +236,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ or $labels.cluster $labels.job }} publishes no signed checkpoints: clients that verify refuse new entries."
+          summary: "{{ or $labels.cluster $labels.job }} is not publishing signed checkpoints: verifying clients reject new entries."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribenotsigning
 
       - alert: ScribeWitnessFailing
@@ -242,7 +244,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Witness {{ $labels.witness }} does not cosign for {{ or $labels.cluster $labels.job }}."
+          summary: "Witness {{ $labels.witness }} is not cosigning for {{ or $labels.cluster $labels.job }}."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribewitnessfailing
 
       - alert: ScribeCertificateExpiring

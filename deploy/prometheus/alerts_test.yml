@@ -1,6 +1,7 @@
 # promtool test rules alerts_test.yml
 #
-# Each test has several clusters side by side. The alert fires once for each whose name begins with "bad". The others are near misses.
+# Each test has several clusters. The alert must fire once for each cluster whose name starts with
+# "bad". The others are near misses.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:

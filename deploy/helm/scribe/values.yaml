@@ -1,4 +1,4 @@
-# The image that `make image` builds, in your registry, with a tag or a digest.
+# The image built by `make image` and pushed to your registry, with a tag or digest.
 image: localhost/scribe:latest
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
@@ -6,32 +6,36 @@ imagePullSecrets: []
 # 1, 3, 5 or 7 voters. Read "Scaling" in docs/operations/containers.md before you lower it.
 replicas: 3
 
-# required: never two pods on one machine. preferred: for a Kubernetes with fewer machines than replicas.
+# "required" never schedules two pods on one machine. Use "preferred" if there are fewer machines
+# than replicas.
 spread: required
 
-# The volume of each pod. Kubernetes refuses a change of these after the installation.
+# Each pod's volume. Kubernetes does not allow changing these values after installation.
 storage:
   size: 20Gi
   className: ""
 
-# A node fits its caches to the limit of memory.
+# A node sizes its caches to the memory limit.
 resources:
   requests: {cpu: 500m, memory: 2Gi}
   limits: {memory: 2Gi}
 
-# Names of Secrets of yours.
+# Names of existing Secrets.
 secrets:
-  # With the key "secret", by which the members know each other. Empty makes a random one, once.
-  # Tools that use `helm template`, such as Argo CD, need a name here: they would get a new secret every time.
+  # Has the key "secret", with which members authenticate each other. If empty, the chart generates
+  # a random secret once.
+  # Tools that use `helm template`, such as Argo CD, must set this, or they would generate a new
+  # secret on every run.
   cluster: ""
-  # With tls.crt, tls.key and ca.crt: TLS for clients. Members have TLS by their secret.
+  # Has tls.crt, tls.key and ca.crt, and enables TLS for clients. Members use the cluster secret.
   tls: ""
-  # With admin.key, from `scribe key new`: every request takes a key.
+  # Has admin.key, from `scribe key new`. Every request then requires an access key.
   adminKey: ""
-  # With access_key_id and secret_access_key. Empty leaves the credentials to the AWS SDK, as for a service account's role.
+  # Has access_key_id and secret_access_key. If empty, the AWS SDK finds the credentials, for
+  # example from a service account role.
   s3: ""
 
-# Keys of docs/reference/configuration.md, for example:
+# Settings from docs/reference/configuration.md, for example:
 #   tier:
 #     backend: s3
 #     s3: {bucket: my-ledger, region: eu-central-1}
@@ -39,7 +43,7 @@ settings:
   log:
     format: json
 
-# Only the ledger's own pods reach the raft port.
+# Restricts the Raft port to the ledger's own pods.
 networkPolicy: true
 
 podSecurityContext:
@@ -47,7 +51,7 @@ podSecurityContext:
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
-  # With Always, each mount would let the group write to the ledger's private key until the node starts.
+  # With Always, every mount would make the signing key group-writable until the node starts.
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 

@@ -1,4 +1,4 @@
-{{/* The variables that the chart sets. Members know each other by name, because a pod comes back with another address. */}}
+{{/* Variables set by the chart. Members address each other by name, because pod IPs change. */}}
 {{- define "scribe.environment" -}}
 {{- $domain := include "scribe.domain" . -}}
 SCRIBE_NETWORK_LISTEN_ADDR: 0.0.0.0:8001
@@ -26,7 +26,7 @@ SCRIBE_TIER_S3_SECRET_ACCESS_KEY_FILE: /etc/scribe/s3/secret_access_key
 {{- end }}
 {{- end }}
 
-{{/* The variables for a table of settings. Numbers go through toJson, because Helm would print a million as 1e+06. */}}
+{{/* Variables for a settings table. Numbers use toJson, because Helm prints a million as 1e+06. */}}
 {{- define "scribe.settings" -}}
 {{- range $key, $value := .table }}
 {{- $name := print $.prefix "_" (upper $key) }}

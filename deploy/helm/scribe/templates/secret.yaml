@@ -1,6 +1,6 @@
 {{- if not .Values.secrets.cluster }}
 {{- $before := lookup "v1" "Secret" .Release.Namespace (include "scribe.name" .) -}}
-# The secret is made once. It outlasts upgrades, and an uninstallation as the volumes do.
+# The secret is generated once. Like the volumes, it survives upgrades and uninstallation.
 apiVersion: v1
 kind: Secret
 metadata:

@@ -1,4 +1,4 @@
-# Clients reach the pods that are ready.
+# The client Service routes only to ready pods.
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,7 +10,7 @@ spec:
   ports:
     - {name: http, port: 8001, targetPort: http}
 ---
-# Members reach all pods: none becomes ready before it has found the others.
+# The member Service includes all pods, because a pod is not ready until it has found the others.
 apiVersion: v1
 kind: Service
 metadata:

@@ -4,7 +4,7 @@
 {{- $environment := include "scribe.environment" . | fromYaml }}
 {{- range $variable, $value := include "scribe.settings" (dict "prefix" "SCRIBE" "table" .Values.settings) | fromYaml }}
   {{- if and (hasKey $environment $variable) (ne (get $environment $variable) $value) }}
-    {{- fail (print "the chart sets " $variable " itself; take it out of settings") }}
+    {{- fail (print "the chart sets " $variable " itself; remove it from settings") }}
   {{- end }}
   {{- $_ := set $environment $variable $value }}
 {{- end -}}
@@ -16,7 +16,7 @@ metadata:
 spec:
   serviceName: {{ $name }}-members
   replicas: {{ .Values.replicas }}
-  # No pod is ready without a majority, so none may wait for the one before it. Updates still take one pod at a time.
+  # No pod is ready without a majority, so pods must start in parallel. Updates are still rolling.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
@@ -78,13 +78,13 @@ spec:
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}
-          # The probes are commands, because those of HTTP cannot show a client's certificate.
+          # These are exec probes, because HTTP probes cannot present a client certificate.
           startupProbe:
             exec: {command: [scribe-node, health, live]}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 900
-          # A restart mends neither a lost majority nor a fault, so only a process that does not answer gets one.
+          # A restart cannot fix a lost majority or a fault, so only an unresponsive process is restarted.
           livenessProbe:
             exec: {command: [scribe-node, health, live]}
             periodSeconds: 10
@@ -111,7 +111,7 @@ spec:
         {{- range $volume, $secret := $secrets }}
         {{- if $secret }}
         - name: {{ $volume }}
-          secret: {secretName: {{ quote $secret }}, defaultMode: 288} # 0440: a node refuses what everyone can read
+          secret: {secretName: {{ quote $secret }}, defaultMode: 288} # 0440: a node rejects world-readable secrets
         {{- end }}
         {{- end }}
         {{- range .Values.extraVolumes }}
