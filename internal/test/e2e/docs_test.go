@@ -116,8 +116,9 @@ func TestOtherPages(t *testing.T) {
 func TestLinks(t *testing.T) {
 	pages := readPages(t)
 	link := regexp.MustCompile(`\]\(([^)#\s]*)(?:#([^)]*))?\)`)
+	code := regexp.MustCompile("(?s)```.*?```")
 	for page, text := range pages {
-		for _, m := range link.FindAllStringSubmatch(text, -1) {
+		for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(text, ""), -1) {
 			if strings.Contains(m[1], "://") {
 				continue
 			}

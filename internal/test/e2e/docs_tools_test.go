@@ -79,11 +79,11 @@ func selects(source, kind, pattern string) bool {
 
 func TestToolMistakes(t *testing.T) {
 	for line, want := range map[string]string{
-		"make sim SEEDS=1 simm SEED=1":                      "simm SEED=1",
-		"GOGC=off go run ./sim/run -seed 1 -sead 1":         "-sead",
-		"go test ./tlog ./tlogs -run Nope -bench .":         "./tlogs Nope",
-		"go test ./tlog -bench 'TreeInclusion|Nope'":        "TreeInclusion|Nope",
-		"go test -C bench/cold -bench 'Cold/(scan|nope)' .": "Cold/(scan|nope)",
+		"make sim SEEDS=1 simm SEED=1":                            "simm SEED=1",
+		"GOGC=off go run ./internal/test/sim/run -seed 1 -sead 1": "-sead",
+		"go test ./tlog ./tlogs -run Nope -bench .":               "./tlogs Nope",
+		"go test ./tlog -bench 'TreeInclusion|Nope'":              "TreeInclusion|Nope",
+		"go test -C bench/cold -bench 'Cold/(scan|nope)' .":       "Cold/(scan|nope)",
 	} {
 		if got := strings.Join(toolMistakes(t, line), " "); got != want {
 			t.Errorf("%s: got %q, want %q", line, got, want)
