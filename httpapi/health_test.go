@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -20,6 +21,7 @@ func (unhealthyModel) SigningStatus() nodeapi.SigningStatus {
 func TestEveryProblemHasRunbookLink(t *testing.T) {
 	m := unhealthyModel{&clockedModel{model: newModel()}}
 	m.status.WritesFault, m.status.Damaged = "the disk is full", []nodeapi.Damage{{What: "file", Problem: "p"}}
+	m.status.WritesFaultCode = condition.DiskFull
 	m.tiered = nodeapi.TierStatus{Store: "s", Problem: "p"}
 	old := Certificate{Expires: time.Now(), Problem: "p"}
 	api := New(Options{Backend: Always(m), Access: func() Access { return Access{Open: "p", Client: old, Cluster: old} }})
@@ -27,6 +29,10 @@ func TestEveryProblemHasRunbookLink(t *testing.T) {
 	if got != "#a-full-disk#the-store-is-away#checkpoints-are-not-signed#checkpoints-are-not-signed#a-wrong-clock#a-damaged-disk"+
 		"#a-port-is-open#a-certificate-expires#a-certificate-expires" {
 		t.Error(got)
+	}
+	if body := doRequest(api, "GET /health", "").body; !strings.Contains(body, `"code":"disk_full"`) ||
+		!strings.Contains(body, `"writes_rejected":true`) {
+		t.Errorf("the code of the rejection is missing: %s", body)
 	}
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[healthJSON]()) {
 		if kind := f.Type.Kind(); (kind == reflect.Pointer || kind == reflect.Slice) && f.Type.Elem().Kind() == reflect.Struct {

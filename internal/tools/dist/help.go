@@ -10,7 +10,7 @@ import (
 
 var (
 	heading     = regexp.MustCompile(`^[A-Z][a-z]+( [A-Z][a-z]+)?:$`)
-	commandList = regexp.MustCompile(`(?m)^Available Commands:\n(  .*\n)+`)
+	commandList = regexp.MustCompile(`(?m)^[A-Z][a-z]+ Commands:\n(  .*\n)+`)
 	commandLine = regexp.MustCompile(`(?m)^  (\S+) +(.*)$`)
 	flagLine    = regexp.MustCompile(`^ +(-\S+(?: \S+)*?)(?: +(SCRIBE_\w+) +|  +)(.*)$`)
 	nodeFlag    = regexp.MustCompile(`(?m)^  (--[a-z-]+)`)
@@ -61,7 +61,7 @@ func (b *builder) addPages(files tree, ask func(...string) (string, error), comm
 		return err
 	}
 	b.addPage(files, strings.Join(command, "-"), 1, summary, roff(help))
-	for _, m := range commandLine.FindAllStringSubmatch(commandList.FindString(help), -1) {
+	for _, m := range commandLine.FindAllStringSubmatch(strings.Join(commandList.FindAllString(help, -1), ""), -1) {
 		if err := b.addPages(files, ask, slices.Concat(command, m[1:2]), m[2]); err != nil {
 			return err
 		}
