@@ -6,8 +6,9 @@ import (
 	"net"
 )
 
-// Advice is what an operator can do about an error of a store, to stand behind its text: "; check the credentials".
-// Empty when only time helps, or when nothing is known. Settings are named as the configuration names them.
+// Advice returns a remedy for a store error, formatted to be appended to the error text, such as ";
+// check the credentials". It returns "" if the error is transient or no remedy is known. Settings
+// are referred to by their configuration names.
 func Advice(err error) string {
 	var dial *net.OpError
 	var name *net.DNSError
@@ -15,35 +16,36 @@ func Advice(err error) string {
 	case err == nil:
 		return ""
 	case errors.Is(err, ErrNoBucket):
-		return "; make the bucket or folder, or correct tier.s3.bucket or tier.dir"
+		return "; create the bucket or directory, or correct tier.s3.bucket or tier.dir"
 	case errors.Is(err, ErrRegion):
 		return "; correct tier.s3.region"
 	case errors.Is(err, ErrRefused):
-		return "; check the credentials, and that they may read, put, list and delete there"
+		return "; check the credentials and their read, put, list and delete permissions"
 	case errors.Is(err, ErrUnsupported):
-		return "; use a store that has conditional puts (If-None-Match)"
+		return "; use a store that supports conditional puts (If-None-Match)"
 	case errors.Is(err, ErrArchived):
-		return "; restore it, and keep the bucket's lifecycle rules from moving what is below the prefix there"
+		return "; restore the object, and exclude the prefix from the bucket's lifecycle transition rules"
 	case errors.Is(err, ErrNoStore):
 		return "; correct tier.s3.endpoint, or tier.s3.path_style"
 	case errors.Is(err, ErrInvalid):
 		return "; correct the settings under tier"
 	case errors.As(err, &name):
-		return "; correct tier.s3.endpoint, or set tier.s3.path_style if the bucket is no host name there"
+		return "; correct tier.s3.endpoint, or set tier.s3.path_style if the store does not support bucket host names"
 	case errors.As(err, &dial) && dial.Op == "dial":
-		return "; is the store up, and tier.s3.endpoint right?"
+		return "; check that the store is running and that tier.s3.endpoint is correct"
 	case errors.Is(err, context.DeadlineExceeded):
-		return "; the store does not answer in time"
+		return "; the store did not respond in time"
 	}
 	return ""
 }
 
-// Trouble is an error of a store in one line for an operator: the cause, the same at every try, and what to do about it.
+// Describe formats a store error as one line for an operator, with the cause and the remedy. The
+// text is stable across attempts.
 func Trouble(err error) string {
 	text := err.Error()
-	var of *Error
-	if errors.As(err, &of) {
-		text = of.Err.Error() // without the key, which differs from try to try
+	var storeErr *Error
+	if errors.As(err, &storeErr) {
+		text = storeErr.Err.Error() // omit the key, which varies between attempts
 	}
 	return text + Advice(err)
 }

@@ -11,13 +11,13 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-func TestTrouble(t *testing.T) {
+func TestAdvice(t *testing.T) {
 	of := func(err error) error {
 		return fmt.Errorf("s3://b cannot be used: %w", &objstore.Error{Op: "put", Key: "scratch/4711", Err: err})
 	}
 	for _, c := range []struct {
 		err  error
-		says string // of the advice; empty for none
+		want string // substring of the advice, or empty for none
 	}{
 		{of(fmt.Errorf("%w: HTTP status 404", objstore.ErrNoBucket)), "tier.s3.bucket"},
 		{of(objstore.ErrRegion), "tier.s3.region"},
@@ -25,13 +25,13 @@ func TestTrouble(t *testing.T) {
 		{of(objstore.ErrNoStore), "tier.s3.endpoint"},
 		{of(objstore.ErrInvalid), "under tier"},
 		{of(&net.OpError{Op: "dial", Net: "tcp", Err: &net.DNSError{Err: "no such host", Name: "b.h"}}), "path_style"},
-		{of(&net.OpError{Op: "dial", Net: "tcp", Err: errors.New("connection refused")}), "is the store up"},
+		{of(&net.OpError{Op: "dial", Net: "tcp", Err: errors.New("connection refused")}), "the store is running"},
 		{of(context.DeadlineExceeded), "in time"},
 		{of(errors.New("HTTP status 503")), ""},
 		{errors.New("something else"), ""},
 	} {
 		advice, trouble := objstore.Advice(c.err), objstore.Trouble(c.err)
-		if (advice == "") != (c.says == "") || !strings.Contains(advice, c.says) || advice != "" && !strings.HasPrefix(advice, "; ") {
+		if (advice == "") != (c.want == "") || !strings.Contains(advice, c.want) || advice != "" && !strings.HasPrefix(advice, "; ") {
 			t.Errorf("%v: %q", c.err, advice)
 		}
 		if strings.Contains(trouble, "4711") || !strings.HasSuffix(trouble, advice) || len(trouble) <= len(advice) {
@@ -39,6 +39,6 @@ func TestTrouble(t *testing.T) {
 		}
 	}
 	if objstore.Advice(nil) != "" {
-		t.Error("advice for nothing")
+		t.Error("got advice for a nil error")
 	}
 }

@@ -13,28 +13,30 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Body is what is to become an object. A store reads Bytes once, front to back, from one goroutine, so a ReaderAt that
-// counts, limits the rate or verifies sees every byte once. It must not change meanwhile; if it does, the put fails.
+// Body is the content of an object to be uploaded. A store reads Bytes once, sequentially, from one
+// goroutine, so a ReaderAt that counts, throttles or verifies sees each byte once. The put fails if
+// the content changes during the upload.
 type Body struct {
 	Bytes io.ReaderAt
-	// Again gives the same bytes to a store that reads a piece to hash it and then to send it, so that it need not hold the
-	// piece meanwhile; it reads from several goroutines. nil is Bytes.
+	// Again provides the same content for stores that read a part twice, to hash it and to send it,
+	// instead of buffering it. It may be read concurrently. If nil, Bytes is used.
 	Again  io.ReaderAt
 	Size   int64
-	SHA256 [sha256.Size]byte // of all Size bytes
+	SHA256 [sha256.Size]byte // hash of all Size bytes
 
-	// sum is the xxhash64 of the bytes that have the SHA-256 sumOf, which NewBody has read: enough to find that a later read
-	// gives others, at a tenth of the cost. It says nothing about another SHA-256.
+	// sum is the xxhash64 of the content that NewBody read, whose SHA-256 is sumOf. It detects a
+	// later read returning different bytes at a tenth of the cost of SHA-256. It is valid only
+	// while SHA256 equals sumOf.
 	sum   uint64
 	sumOf [sha256.Size]byte
 }
 
-// BytesBody is a body in memory.
+// BytesBody returns a Body for data.
 func BytesBody(data []byte) Body {
 	return Body{Bytes: bytes.NewReader(data), Size: int64(len(data)), SHA256: sha256.Sum256(data)}
 }
 
-// NewBody reads size bytes once for their SHA-256.
+// NewBody returns a Body for the first size bytes of r, reading them once to compute the SHA-256.
 func NewBody(r io.ReaderAt, size int64) (Body, error) {
 	h, x := sha256.New(), xxhash.New()
 	n, err := io.Copy(io.MultiWriter(h, x), io.NewSectionReader(r, 0, size))
@@ -48,7 +50,7 @@ func NewBody(r io.ReaderAt, size int64) (Body, error) {
 	return Body{Bytes: r, Size: size, SHA256: sha, sum: x.Sum64(), sumOf: sha}, nil
 }
 
-// Section returns n bytes from off on, read from Again.
+// Section returns a reader for the n bytes at off, using Again if it is set.
 func (b Body) Section(off, n int64) *io.SectionReader {
 	if b.Again != nil {
 		return io.NewSectionReader(b.Again, off, n)
@@ -56,14 +58,14 @@ func (b Body) Section(off, n int64) *io.SectionReader {
 	return io.NewSectionReader(b.Bytes, off, n)
 }
 
-// BodyCheck says whether the bytes that a store has read of a body, written to it front to back, are those that the body's
-// SHA-256 is of.
+// BodyCheck verifies that the bytes a store read from a Body match the body's SHA-256. The bytes
+// must be written to it in order.
 type BodyCheck struct {
 	hash.Hash
 	want []byte
 }
 
-// Check begins one.
+// Check returns a new BodyCheck for b.
 func (b Body) Check() BodyCheck {
 	if b.SHA256 == b.sumOf {
 		return BodyCheck{xxhash.New(), binary.BigEndian.AppendUint64(nil, b.sum)}
@@ -71,10 +73,10 @@ func (b Body) Check() BodyCheck {
 	return BodyCheck{sha256.New(), b.SHA256[:]}
 }
 
-// Passed says so of all that was written.
+// Passed reports whether the bytes written so far match the body.
 func (c BodyCheck) Passed() bool { return bytes.Equal(c.Sum(nil), c.want) }
 
-// ReadFull fills p with the body's bytes from off on, for those who write stores.
+// ReadFull fills p with the body's bytes at off. It is for Store implementations.
 func (b Body) ReadFull(p []byte, off int64) error {
 	n, err := b.Bytes.ReadAt(p, off)
 	if n == len(p) {
@@ -86,8 +88,8 @@ func (b Body) ReadFull(p []byte, off int64) error {
 	return fmt.Errorf("read the body at %d: %w", off, err)
 }
 
-// Pieces yields the n bytes of the body from off on, front to back, as many at a time as buf holds, in buf. It ends with an
-// error, if there is one.
+// Chunks yields the n bytes at off sequentially, reusing buf for each chunk. It stops after
+// yielding an error.
 func (b Body) Pieces(buf []byte, off, n int64) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for end := off + n; off < end; off += int64(len(buf)) {

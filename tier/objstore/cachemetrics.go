@@ -6,7 +6,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/metricset"
 )
 
-// cacheMetrics are those of a RangeCache.
+// cacheMetrics holds the metrics of a RangeCache.
 type cacheMetrics struct {
 	metricset.Set
 
@@ -16,12 +16,12 @@ type cacheMetrics struct {
 func newCacheMetrics(c *RangeCache, r prometheus.Registerer) *cacheMetrics {
 	m := &cacheMetrics{}
 	counter := func(name, help string) prometheus.Counter { return m.Counter("scribe_tier_cache_"+name, help) }
-	m.hits = counter("hits_total", "Ranges that the disk cache had.")
-	m.misses = counter("misses_total", "Ranges that the disk cache did not have.")
-	m.written = counter("written_bytes_total", "Bytes that the disk cache took in.")
-	m.evictions = counter("evictions_total", "Ranges that went for want of space.")
-	m.errors = counter("errors_total", "Files of the disk cache that could not be read or written, and damaged ranges.")
-	m.full = counter("full_total", "Times that the disk cache could not grow because the disk has no room for it.")
+	m.hits = counter("hits_total", "Ranges found in the disk cache.")
+	m.misses = counter("misses_total", "Ranges not found in the disk cache.")
+	m.written = counter("written_bytes_total", "Bytes written to the disk cache.")
+	m.evictions = counter("evictions_total", "Ranges evicted from the disk cache.")
+	m.errors = counter("errors_total", "Disk cache file read and write errors, and corrupt ranges.")
+	m.full = counter("full_total", "Times the disk cache could not grow because of insufficient disk space.")
 	gauge := func(name, help string, value func() float64) {
 		m.GaugeFunc("scribe_tier_cache_"+name, help, func() float64 {
 			c.mu.Lock()
@@ -29,7 +29,7 @@ func newCacheMetrics(c *RangeCache, r prometheus.Registerer) *cacheMetrics {
 			return value()
 		})
 	}
-	gauge("bytes", "Disk space that the disk cache takes.", func() float64 { return float64(c.bytes) })
+	gauge("bytes", "Disk space used by the disk cache.", func() float64 { return float64(c.bytes) })
 	gauge("ranges", "Ranges in the disk cache.", func() float64 { return float64(len(c.index)) })
 	m.MustRegister(r)
 	return m

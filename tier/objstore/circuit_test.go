@@ -14,39 +14,39 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// shelves is a store with objects of 64 KiB, of which a test can bend the gets of each.
-type shelves struct {
+// multiObjectStore holds 64 KiB objects and lets a test intercept each Get.
+type multiObjectStore struct {
 	*objstore.Mem
-	bend func(ctx context.Context, key string) error
+	intercept func(ctx context.Context, key string) error
 
 	mu   sync.Mutex
 	gets int // guarded by mu
 }
 
-func (s *shelves) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
+func (s *multiObjectStore) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
 	s.mu.Lock()
 	s.gets++
 	s.mu.Unlock()
-	if err := s.bend(ctx, key); err != nil {
+	if err := s.intercept(ctx, key); err != nil {
 		return nil, err
 	}
 	return s.Mem.Get(ctx, key, off, n)
 }
 
-const shelvedBytes = 64 << 10
+const testObjectBytes = 64 << 10
 
-// newShelves opens n objects of such a store.
-func newShelves(t *testing.T, n int, opts objstore.RangesOptions, bend func(context.Context, string) error,
-) (*shelves, *objstore.Ranges, []*objstore.Cold) {
+// newMultiObjectStore creates a store with n objects and opens them.
+func newMultiObjectStore(t *testing.T, n int, opts objstore.RangesOptions, intercept func(context.Context, string) error,
+) (*multiObjectStore, *objstore.Ranges, []*objstore.Cold) {
 	t.Helper()
-	s := &shelves{Mem: objstore.NewMem(objstore.MemOptions{}), bend: bend}
+	s := &multiObjectStore{Mem: objstore.NewMem(objstore.MemOptions{}), intercept: intercept}
 	opts.HedgeShare, opts.AheadBytes = -1, -1
 	r := objstore.NewRanges(s, opts)
-	data := make([]byte, shelvedBytes)
+	data := make([]byte, testObjectBytes)
 	var cold []*objstore.Cold
 	for i := range n {
-		o := objstore.SealedObject{Name: fmt.Sprintf("segments/%d", i), Bytes: shelvedBytes, SHA256: sha256.Sum256(data),
-			MetaOffset: shelvedBytes}
+		o := objstore.SealedObject{Name: fmt.Sprintf("segments/%d", i), Bytes: testObjectBytes, SHA256: sha256.Sum256(data),
+			MetaOffset: testObjectBytes}
 		if _, err := s.Put(t.Context(), o.Name, objstore.BytesBody(data), objstore.PutOptions{}); err != nil {
 			t.Fatal(err)
 		}
@@ -59,8 +59,8 @@ func newShelves(t *testing.T, n int, opts objstore.RangesOptions, bend func(cont
 	return s, r, cold
 }
 
-// TestFailingObjects: of ten objects some fail, in whatever way, and are read all the time. The others are read all the
-// same, and those that fail are not asked for each time.
+// TestFailingObjects checks that objects that keep failing are not requested on every read and do
+// not affect reads of a healthy object.
 func TestFailingObjects(t *testing.T) {
 	for name, x := range map[string]struct {
 		failing int
@@ -73,9 +73,9 @@ func TestFailingObjects(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				well := fmt.Sprintf("segments/%d", x.failing)
-				s, r, cold := newShelves(t, x.failing+1, objstore.RangesOptions{}, func(ctx context.Context, key string) error {
-					if key == well {
+				healthy := fmt.Sprintf("segments/%d", x.failing)
+				s, r, cold := newMultiObjectStore(t, x.failing+1, objstore.RangesOptions{}, func(ctx context.Context, key string) error {
+					if key == healthy {
 						return nil
 					}
 					return x.bend(ctx)
@@ -94,26 +94,27 @@ func TestFailingObjects(t *testing.T) {
 						time.Sleep(100 * time.Millisecond)
 					}
 					if _, err := cold[x.failing].ReadAt(make([]byte, 100), 0); err != nil {
-						t.Errorf("another object: %v", err)
+						t.Errorf("healthy object: %v", err)
 					}
 				}
 				wg.Wait()
-				synctest.Wait() // for requests that were given up
+				synctest.Wait() // wait for abandoned requests
 				if r.Failing() == nil {
-					t.Error("it is not said that reads of some objects fail")
+					t.Error("Failing returned nil while some objects fail")
 				}
 				if s.gets > 60+x.failing*40 {
-					t.Errorf("%d requests in a minute, of which 60 were for what can be read", s.gets)
+					t.Errorf("%d requests in a minute, of which 60 were for the healthy object", s.gets)
 				}
 			})
 		})
 	}
 }
 
-// TestCircuitOfTheStore: a store that is down is found to be by reads of a few objects, and the others are not asked for.
-func TestCircuitOfTheStore(t *testing.T) {
+// TestStoreCircuitBreaker checks that failures on a few objects open the store's breaker, so that
+// the rest are not requested.
+func TestStoreCircuitBreaker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, r, cold := newShelves(t, 100, objstore.RangesOptions{Attempts: 1}, func(context.Context, string) error { return overloaded() })
+		s, r, cold := newMultiObjectStore(t, 100, objstore.RangesOptions{Attempts: 1}, func(context.Context, string) error { return overloaded() })
 		defer r.Close()
 		for _, c := range cold {
 			if _, err := c.ReadAt(make([]byte, 100), 0); !errors.Is(err, objstore.ErrUnavailable) {
@@ -126,11 +127,11 @@ func TestCircuitOfTheStore(t *testing.T) {
 	})
 }
 
-// TestCrowdedReads: reads that are late because they waited for the requests of others say nothing of the store.
-func TestCrowdedReads(t *testing.T) {
+// TestQueuedReads checks that reads that time out in the queue do not count as store failures.
+func TestQueuedReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := true
-		s, r, cold := newShelves(t, 40, objstore.RangesOptions{InFlight: 2, Deadline: 3 * time.Second, Attempts: 1},
+		s, r, cold := newMultiObjectStore(t, 40, objstore.RangesOptions{InFlight: 2, Deadline: 3 * time.Second, Attempts: 1},
 			func(ctx context.Context, _ string) error {
 				if slow {
 					return after(ctx, 2*time.Second)
@@ -143,9 +144,9 @@ func TestCrowdedReads(t *testing.T) {
 			wg.Go(func() { _, _ = c.ReadAt(make([]byte, 100), 0) })
 		}
 		wg.Wait()
-		synctest.Wait() // for requests that were given up
+		synctest.Wait() // wait for abandoned requests
 		if err := r.Failing(); err != nil {
-			t.Errorf("the store answers %d requests, and is said to fail: %v", s.gets, err)
+			t.Errorf("the store served %d requests but is reported as failing: %v", s.gets, err)
 		}
 		slow = false
 		for _, c := range cold {

@@ -26,26 +26,26 @@ import (
 
 const (
 	coldEntries = 4000
-	coldLarge   = 400 // one entry in so many has a value of its own blocks
+	coldLarge   = 400 // every coldLarge-th entry has a large value
 )
 
-// coldSegment is a segment whose data is in a store that counts.
+// coldSegment is a segment in a store that records requests.
 type coldSegment struct {
 	file    []byte
 	info    sstable.Info
 	object  objstore.SealedObject
 	store   *objstore.Mem
 	ranges  *objstore.Ranges
-	entries []sstable.Entry // by key
-	largest uint64          // of the data blocks, as stored
+	entries []sstable.Entry // sorted by key
+	largest uint64          // largest stored data block
 
 	mu       sync.Mutex
 	requests []objstore.Request
 	fault    func(objstore.Request) objstore.Fault
 }
 
-// take returns the range requests since it was called last.
-func (c *coldSegment) take() []objstore.Request {
+// takeRequests returns the range requests made since the last call.
+func (c *coldSegment) takeRequests() []objstore.Request {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var gets []objstore.Request
@@ -69,7 +69,7 @@ func newColdSegment(t *testing.T, opts objstore.RangesOptions) *coldSegment {
 	return newColdSegmentOf(t, opts, coldEntries, 300)
 }
 
-// newColdSegmentOf makes one of n entries with values of so many bytes.
+// newColdSegmentOf creates a segment of n entries with values of valueBytes bytes.
 func newColdSegmentOf(t *testing.T, opts objstore.RangesOptions, n uint64, valueBytes int) *coldSegment {
 	t.Helper()
 	c := &coldSegment{}
@@ -142,29 +142,29 @@ func newColdSegmentOf(t *testing.T, opts objstore.RangesOptions, n uint64, value
 	return c
 }
 
-// table opens the segment with its meta tail at hand.
-func (c *coldSegment) table(t *testing.T, opts sstable.Options) *sstable.Table {
+// openTable opens the segment with a local meta tail.
+func (c *coldSegment) openTable(t *testing.T, opts sstable.Options) *sstable.Table {
 	t.Helper()
 	src, err := c.ranges.Open(c.object, bytes.NewReader(c.file[c.object.MetaOffset:]))
 	if err != nil {
 		t.Fatal(err)
 	}
 	opts.Expect = &c.info
-	c.take()
+	c.takeRequests()
 	table, err := sstable.Open(src, opts)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := c.take(); len(got) != 0 {
+	if got := c.takeRequests(); len(got) != 0 {
 		t.Fatalf("opening a cold table made %d requests: %v", len(got), got)
 	}
 	return table
 }
 
-// want fails unless just these requests were made, each of at most a block and 4 KiB.
-func (c *coldSegment) want(t *testing.T, what string, n int, most uint64) {
+// wantRequests checks that exactly n requests were made, each for at most most bytes plus 4 KiB.
+func (c *coldSegment) wantRequests(t *testing.T, what string, n int, most uint64) {
 	t.Helper()
-	got := c.take()
+	got := c.takeRequests()
 	if len(got) != n {
 		t.Fatalf("%s made %d requests, want %d: %v", what, len(got), n, got)
 	}
@@ -175,12 +175,12 @@ func (c *coldSegment) want(t *testing.T, what string, n int, most uint64) {
 	}
 }
 
-// TestColdReadsCount says what each kind of read of a cold segment costs.
-func TestColdReadsCount(t *testing.T) {
+// TestColdReadRequestCounts checks the number of requests for each kind of read.
+func TestColdReadRequestCounts(t *testing.T) {
 	c := newColdSegment(t, objstore.RangesOptions{HedgeShare: -1})
 	for name, resident := range map[string]int64{"index in memory": 0, "index read": -1} {
 		t.Run(name, func(t *testing.T) {
-			table := c.table(t, sstable.Options{ResidentBytes: resident})
+			table := c.openTable(t, sstable.Options{ResidentBytes: resident})
 			random := rand.New(rand.NewPCG(2, 2))
 			for range 100 {
 				e := &c.entries[random.IntN(coldEntries)]
@@ -189,21 +189,22 @@ func TestColdReadsCount(t *testing.T) {
 					t.Fatalf("Get(%s): %v, %v", e.Key, found, err)
 				}
 				if e.ValueSize > 32<<10 {
-					c.want(t, "Get of a large value", 3, 260<<10) // block, directory, and four pieces at once
+					// block, directory, and four chunks in one request
+					c.wantRequests(t, "Get of a large value", 3, 260<<10)
 				} else {
-					c.want(t, "Get", 1, c.largest)
+					c.wantRequests(t, "Get", 1, c.largest)
 				}
 				if _, _, found, err := table.Find(e.Key, math.MaxUint64); err != nil || !found {
 					t.Fatal(found, err)
 				}
-				c.want(t, "Find", 1, c.largest)
+				c.wantRequests(t, "Find", 1, c.largest)
 				if _, err := table.GetBySeq(e.Seq, true); err != nil {
 					t.Fatal(err)
 				}
-				c.want(t, "GetBySeq, large values left out", 1, c.largest)
+				c.wantRequests(t, "GetBySeq, large values left out", 1, c.largest)
 				it := table.Versions(e.Key, math.MaxUint64, true)
 				it.Next()
-				c.want(t, "Versions", 1, c.largest)
+				c.wantRequests(t, "Versions", 1, c.largest)
 				ordinal := uint64(random.IntN(coldEntries))
 				if _, err := table.Leaf(ordinal); err != nil {
 					t.Fatal(err)
@@ -211,34 +212,34 @@ func TestColdReadsCount(t *testing.T) {
 				if _, err := table.Inclusion(ordinal); err != nil {
 					t.Fatal(err)
 				}
-				c.want(t, "a proof", 0, 0)
+				c.wantRequests(t, "a proof", 0, 0)
 			}
 			for _, absent := range []string{"a", "z", "key-00001x", "key-0"} {
 				if _, found, err := table.Get([]byte(absent), math.MaxUint64, sstable.GetOptions{}); found || err != nil {
 					t.Fatal(absent, found, err)
 				}
 			}
-			if n := len(c.take()); n > 1 {
+			if n := len(c.takeRequests()); n > 1 {
 				t.Fatalf("%d requests for keys that are not there", n)
 			}
 			v, err := table.OpenValue(0)
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.want(t, "opening a large value", 2, c.largest)
+			c.wantRequests(t, "opening a large value", 2, c.largest)
 			if _, err := v.ReadAt(make([]byte, 100), 70<<10); err != nil {
 				t.Fatal(err)
 			}
-			c.want(t, "a range of a large value", 1, segfile.PieceBytes)
+			c.wantRequests(t, "a range of a large value", 1, segfile.PieceBytes)
 		})
 	}
 }
 
-// TestColdScan reads everything of a cold segment in every direction, in few requests, and gets what a local one gives.
+// TestColdScan checks that scans in each direction return the right entries using few requests.
 func TestColdScan(t *testing.T) {
 	fresh := func(t *testing.T) (*coldSegment, *sstable.Table) {
 		c := newColdSegment(t, objstore.RangesOptions{})
-		return c, c.table(t, sstable.Options{})
+		return c, c.openTable(t, sstable.Options{})
 	}
 	check := func(t *testing.T, c *coldSegment, it *sstable.Iter, move func() bool, want []sstable.Entry, values bool,
 		most int) {
@@ -252,9 +253,9 @@ func TestColdScan(t *testing.T) {
 			}
 		}
 		if move() || it.Err() != nil {
-			t.Fatal("goes on", it.Err())
+			t.Fatal("iterator did not stop", it.Err())
 		}
-		requests := c.take()
+		requests := c.takeRequests()
 		var sum int64
 		for _, q := range requests {
 			sum += q.Len
@@ -293,7 +294,7 @@ func TestColdScan(t *testing.T) {
 		c, table := fresh(t)
 		it := table.Iter(sstable.IterOptions{})
 		it.First()
-		if got := c.take(); len(got) > 7 {
+		if got := c.takeRequests(); len(got) > 7 {
 			t.Fatalf("one entry took %v", got)
 		}
 	})
@@ -310,7 +311,7 @@ func TestColdScan(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := c.take(); it.Err() != nil || len(got) > 24 {
+		if got := c.takeRequests(); it.Err() != nil || len(got) > 24 {
 			t.Fatal(it.Err(), len(got))
 		}
 	})
@@ -319,13 +320,13 @@ func TestColdScan(t *testing.T) {
 		if err := table.Verify(t.Context(), nil); err != nil {
 			t.Fatal(err)
 		}
-		if got := c.take(); len(got) > 24 {
+		if got := c.takeRequests(); len(got) > 24 {
 			t.Fatal(len(got))
 		}
 	})
-	t.Run("again out of memory", func(t *testing.T) {
+	t.Run("second scan from cache", func(t *testing.T) {
 		c, _ := fresh(t)
-		cached := c.table(t, sstable.Options{Cache: sstable.NewBlockCache(64 << 20)})
+		cached := c.openTable(t, sstable.Options{Cache: sstable.NewBlockCache(64 << 20)})
 		for range 2 {
 			it := cached.Iter(sstable.IterOptions{KeysOnly: true})
 			for it.Next() {
@@ -333,7 +334,7 @@ func TestColdScan(t *testing.T) {
 			}
 		}
 		var sum int64
-		for _, q := range c.take() {
+		for _, q := range c.takeRequests() {
 			sum += q.Len
 		}
 		if sum > int64(len(c.file))*3/2 {
@@ -342,8 +343,8 @@ func TestColdScan(t *testing.T) {
 	})
 }
 
-// TestColdBadByte: a byte that arrives wrong is asked for again, one that is wrong in the store is damage that names
-// the object, and neither is ever given.
+// TestColdBadByte checks that corruption in transit is retried, corruption at rest is reported with
+// the object's name, and bad data is never returned.
 func TestColdBadByte(t *testing.T) {
 	fsys := vfs.NewMem()
 	cache, err := objstore.OpenRangeCache(objstore.RangeCacheOptions{FS: fsys, Dir: "cache"})
@@ -352,7 +353,7 @@ func TestColdBadByte(t *testing.T) {
 	}
 	defer cache.Close()
 	c := newColdSegment(t, objstore.RangesOptions{Cache: cache, HedgeShare: -1})
-	table := c.table(t, sstable.Options{})
+	table := c.openTable(t, sstable.Options{})
 	flipped := 0
 	c.setFault(func(q objstore.Request) objstore.Fault {
 		if flipped++; flipped%2 == 1 {
@@ -361,7 +362,7 @@ func TestColdBadByte(t *testing.T) {
 		return objstore.Fault{}
 	})
 	for i := range 200 {
-		e := &c.entries[1+i%20] // often the same ones, so that the cache takes them in
+		e := &c.entries[1+i%20] // repeat keys so that the cache admits them
 		got, found, err := table.Get(e.Key, math.MaxUint64, sstable.GetOptions{})
 		if err != nil || !found || !bytes.Equal(got.Value, e.Value) {
 			t.Fatalf("Get(%s): %v, %v", e.Key, found, err)
@@ -377,11 +378,11 @@ func TestColdBadByte(t *testing.T) {
 	_, _, err = table.Get(c.entries[2000].Key, math.MaxUint64, sstable.GetOptions{})
 	var corrupt *vfs.CorruptError
 	if !errors.As(err, &corrupt) || corrupt.File != "mem/"+c.object.Name {
-		t.Fatalf("damage at rest: %v", err)
+		t.Fatalf("corruption at rest: %v", err)
 	}
 }
 
-// TestColdBadCopy: bytes that came damaged and were taken into the cache are not what a read ends with.
+// TestColdBadCopy checks that reads recover after corrupt bytes were admitted to the cache.
 func TestColdBadCopy(t *testing.T) {
 	cache, err := objstore.OpenRangeCache(objstore.RangeCacheOptions{FS: vfs.NewMem(), Dir: "cache"})
 	if err != nil {
@@ -389,16 +390,16 @@ func TestColdBadCopy(t *testing.T) {
 	}
 	defer cache.Close()
 	c := newColdSegment(t, objstore.RangesOptions{Cache: cache, HedgeShare: -1})
-	table := c.table(t, sstable.Options{})
+	table := c.openTable(t, sstable.Options{})
 	requests := 0
 	c.setFault(func(objstore.Request) objstore.Fault {
-		if requests++; requests <= 3 { // the third is the second one that the cache is offered
+		if requests++; requests <= 3 { // the third is the second offered to the cache
 			return objstore.Fault{Kind: objstore.Flipped, At: 1000}
 		}
 		return objstore.Fault{}
 	})
 	if _, _, err := table.Get(c.entries[5].Key, math.MaxUint64, sstable.GetOptions{}); !errors.As(err, new(*vfs.CorruptError)) {
-		t.Fatal("damaged twice:", err)
+		t.Fatal("corrupt twice:", err)
 	}
 	for range 3 {
 		got, found, err := table.Get(c.entries[5].Key, math.MaxUint64, sstable.GetOptions{})
@@ -408,8 +409,8 @@ func TestColdBadCopy(t *testing.T) {
 	}
 }
 
-// TestColdUnderFaults reads while the store does everything it can to make that fail: what comes is right or an error
-// within the deadline, never the absence of a key, and all is well once the store is.
+// TestColdUnderFaults checks that under each store fault a read returns the right data or an error
+// within the deadline, never a missing key, and that reads recover with the store.
 func TestColdUnderFaults(t *testing.T) {
 	kinds := map[string]func(objstore.Request) objstore.Fault{
 		"503":     func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Overloaded} },
@@ -423,12 +424,12 @@ func TestColdUnderFaults(t *testing.T) {
 	}
 	for name, fault := range kinds {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { coldUnder(t, fault, name == "flipped" || name == "mixed") })
+			synctest.Test(t, func(t *testing.T) { runColdReadsWithFault(t, fault, name == "flipped" || name == "mixed") })
 		})
 	}
 }
 
-func coldUnder(t *testing.T, fault func(objstore.Request) objstore.Fault, flips bool) {
+func runColdReadsWithFault(t *testing.T, fault func(objstore.Request) objstore.Fault, flips bool) {
 	const deadline = time.Second
 	cache, err := objstore.OpenRangeCache(objstore.RangeCacheOptions{FS: vfs.NewMem(), Dir: "cache"})
 	if err != nil {
@@ -436,7 +437,7 @@ func coldUnder(t *testing.T, fault func(objstore.Request) objstore.Fault, flips 
 	}
 	defer cache.Close()
 	c := newColdSegment(t, objstore.RangesOptions{Deadline: deadline, Cache: cache})
-	table := c.table(t, sstable.Options{})
+	table := c.openTable(t, sstable.Options{})
 	c.setFault(fault)
 	var wg sync.WaitGroup
 	for g := range 4 {
@@ -453,7 +454,7 @@ func coldUnder(t *testing.T, fault func(objstore.Request) objstore.Fault, flips 
 					t.Errorf("%s: %v, or a wrong value", e.Key, found)
 				case err != nil && !errors.Is(err, objstore.ErrUnavailable) && !(flips && errors.As(err, &corrupt)):
 					t.Errorf("%s: %v", e.Key, err)
-				case took > 2*deadline: // what comes damaged is read twice
+				case took > 2*deadline: // corrupt data is read twice
 					t.Errorf("%s took %v: %v", e.Key, took, err)
 				}
 				time.Sleep(time.Duration(random.IntN(500)) * time.Millisecond)
@@ -462,14 +463,14 @@ func coldUnder(t *testing.T, fault func(objstore.Request) objstore.Fault, flips 
 	}
 	wg.Wait()
 	c.setFault(nil)
-	// The store is back. The circuit lets a probe through before long.
+	// The store has recovered, and the breaker will soon allow a probe.
 	for back := time.Now(); ; time.Sleep(10 * time.Millisecond) {
 		_, found, err := table.Get(c.entries[7].Key, math.MaxUint64, sstable.GetOptions{})
 		if err == nil && found {
 			break
 		}
 		if time.Since(back) > 5*time.Second {
-			t.Fatalf("the store is back, reads are not: %v, %v", found, err)
+			t.Fatalf("reads did not recover with the store: %v, %v", found, err)
 		}
 	}
 	for i := 0; i < coldEntries; i += 37 {
@@ -480,7 +481,8 @@ func coldUnder(t *testing.T, fault func(objstore.Request) objstore.Fault, flips 
 	}
 }
 
-// TestColdForeignObject: an object that is not the recorded one is damage, never an unavailable store or a missing key.
+// TestColdForeignObject checks that an object that differs from its record is reported as corrupt,
+// not as unavailable or as a missing key.
 func TestColdForeignObject(t *testing.T) {
 	for name, change := range map[string]func(c *coldSegment){
 		"missing": func(c *coldSegment) {
@@ -504,7 +506,7 @@ func TestColdForeignObject(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newColdSegment(t, objstore.RangesOptions{})
-			table := c.table(t, sstable.Options{})
+			table := c.openTable(t, sstable.Options{})
 			change(c)
 			_, found, err := table.Get(c.entries[3000].Key, math.MaxUint64, sstable.GetOptions{})
 			var corrupt *vfs.CorruptError

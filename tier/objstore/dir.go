@@ -13,43 +13,46 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// DirOptions are the settings of a Dir. Zero values mean the defaults given.
+// DirOptions configures a Dir. Zero values select the defaults.
 type DirOptions struct {
-	// Existing refuses a folder that is not there, instead of making it.
+	// Existing makes a missing directory an error instead of creating it.
 	Existing bool
-	// Now is the clock that stamps objects. nil: the system's.
+	// Now provides object timestamps. The default is the system clock.
 	Now func() time.Time
-	// LockPoll is how often a lock that another process holds is tried again. Default 10 ms.
+	// LockPoll is the retry interval for a lock held by another process. The default is 10 ms.
 	LockPoll time.Duration
 }
 
-// Dir is an object store in a folder. An object is a file at the path that its key is, with a trailer of 4 KiB behind
-// its bytes. What is being written has a name that begins with a dot, as no element of a key does. Several processes,
-// on one machine or over a network file system that has flock, may use one folder at once.
+// Dir is an object store backed by a directory. Each object is a file whose path is the key and
+// whose content is followed by a 4 KiB trailer. Temporary files have names that start with a dot,
+// which no key element does. Multiple processes may share a directory, on one machine or over a
+// network file system that supports flock.
 //
-// A file that has no trailer was put there by hand: it is an object without SHA-256 and metadata.
+// A file without a trailer is assumed to have been added by hand, and is treated as an object with
+// no SHA-256 or metadata.
 type Dir struct {
 	fs   vfs.FS
 	root string
 	opts DirOptions
-	turn chan struct{} // held, with the folder's lock file, while an object is replaced or deleted
+	sem  chan struct{} // held, along with the lock file, while an object is replaced or deleted
 }
 
 var _ Store = (*Dir)(nil)
 
-// lockName is the lock file of the folder.
+// lockName is the name of the directory's lock file.
 const lockName = ".lock"
 
-// NewDir returns the store in the folder root. With opts.Existing it is ErrNoBucket when there is none.
+// NewDir returns a store rooted at root. If opts.Existing is set and the directory does not exist,
+// it returns ErrNoBucket.
 func NewDir(fsys vfs.FS, root string, opts DirOptions) (*Dir, error) {
 	opts.LockPoll = cmp.Or(opts.LockPoll, 10*time.Millisecond)
 	if opts.Now == nil {
 		opts.Now = time.Now
 	}
-	d := &Dir{fs: fsys, root: root, opts: opts, turn: make(chan struct{}, 1)}
+	d := &Dir{fs: fsys, root: root, opts: opts, sem: make(chan struct{}, 1)}
 	if !opts.Existing {
 		if err := fsys.MkdirAll(root); err != nil {
-			return nil, d.failed("open", "", err)
+			return nil, d.wrapError("open", "", err)
 		}
 	}
 	info, err := fsys.Stat(root)
@@ -57,7 +60,7 @@ func NewDir(fsys vfs.FS, root string, opts DirOptions) (*Dir, error) {
 		err = ErrNoBucket
 	}
 	if err != nil {
-		return nil, d.failed("open", "", err)
+		return nil, d.wrapError("open", "", err)
 	}
 	return d, nil
 }
@@ -65,10 +68,11 @@ func NewDir(fsys vfs.FS, root string, opts DirOptions) (*Dir, error) {
 // Name implements Store.
 func (d *Dir) Name() string { return "dir:" + d.root }
 
-func (d *Dir) path(key string) string { return path.Join(d.root, key) }
+func (d *Dir) keyPath(key string) string { return path.Join(d.root, key) }
 
-// failed translates an error of the file system. A want of space or of file descriptors is a temporary failure.
-func (d *Dir) failed(op, key string, err error) error {
+// wrapError converts a file system error to an *Error. Running out of space or file descriptors is
+// temporary.
+func (d *Dir) wrapError(op, key string, err error) error {
 	var known *Error
 	switch {
 	case errors.As(err, &known):
@@ -83,35 +87,36 @@ func (d *Dir) failed(op, key string, err error) error {
 	return &Error{Op: op, Key: key, Temporary: vfs.IsShortage(err), Err: err}
 }
 
-// open opens the file of an object and reads its trailer.
-func (d *Dir) open(key string) (vfs.File, Object, error) {
-	name := d.path(key)
+// openObject opens an object's file and reads its trailer.
+func (d *Dir) openObject(key string) (vfs.File, Object, error) {
+	name := d.keyPath(key)
 	if info, err := d.fs.Stat(name); err != nil {
-		return nil, Object{}, notAFile(err)
+		return nil, Object{}, mapNotDir(err)
 	} else if info.IsDir {
 		return nil, Object{}, ErrNotFound
 	}
 	f, err := d.fs.Open(name)
 	if err != nil {
-		return nil, Object{}, notAFile(err)
+		return nil, Object{}, mapNotDir(err)
 	}
-	o, err := describe(f, key)
+	o, err := readObjectInfo(f, key)
 	if err != nil {
 		return nil, Object{}, errors.Join(err, f.Close())
 	}
 	return f, o, nil
 }
 
-// notAFile turns the error for a path that leads through a file into that for one that leads nowhere.
-func notAFile(err error) error {
+// mapNotDir converts a "not a directory" error to ErrNotFound.
+func mapNotDir(err error) error {
 	if vfs.IsNotDir(err) {
 		return ErrNotFound
 	}
 	return err
 }
 
-// describe reads the trailer of an open file. A trailer that is damaged is a *vfs.CorruptError.
-func describe(f vfs.File, key string) (Object, error) {
+// readObjectInfo reads the trailer of an open file. It returns a *vfs.CorruptError if the trailer
+// is corrupt.
+func readObjectInfo(f vfs.File, key string) (Object, error) {
 	size, err := f.Size()
 	if err != nil {
 		return Object{}, err
@@ -126,7 +131,7 @@ func describe(f vfs.File, key string) (Object, error) {
 	}
 	t, err := decodeTrailer(b)
 	if err == nil && t.size != size-trailerBytes {
-		err = fmt.Errorf("the trailer is that of %d bytes, there are %d before it", t.size, size-trailerBytes)
+		err = fmt.Errorf("trailer records %d bytes, but %d precede it", t.size, size-trailerBytes)
 	}
 	switch {
 	case errors.Is(err, errNoTrailer):
@@ -134,10 +139,10 @@ func describe(f vfs.File, key string) (Object, error) {
 	case err != nil:
 		return Object{}, &vfs.CorruptError{File: f.Name(), Offset: size - trailerBytes, Reason: err.Error()}
 	}
-	return t.object(key), nil
+	return t.toObject(key), nil
 }
 
-func (t trailer) object(key string) Object {
+func (t trailer) toObject(key string) Object {
 	return Object{
 		Key: key, Size: t.size, ETag: fmt.Sprintf("%x-%x", t.sha256[:16], t.modified.UnixMicro()),
 		SHA256: t.sha256[:], Metadata: t.metadata, Modified: t.modified,
@@ -147,27 +152,27 @@ func (t trailer) object(key string) Object {
 // Get implements Store.
 func (d *Dir) Get(ctx context.Context, key string, off, n int64) (*Reader, error) {
 	if err := errors.Join(CheckKey(key), ctx.Err()); err != nil {
-		return nil, d.failed("get", key, err)
+		return nil, d.wrapError("get", key, err)
 	}
-	f, o, err := d.open(key)
+	f, o, err := d.openObject(key)
 	if err != nil {
-		return nil, d.failed("get", key, err)
+		return nil, d.wrapError("get", key, err)
 	}
 	length, err := Span(o.Size, off, n)
 	if err != nil {
-		return nil, d.failed("get", key, errors.Join(err, f.Close()))
+		return nil, d.wrapError("get", key, errors.Join(err, f.Close()))
 	}
 	return NewReader(o, length, &dirBody{ctx, io.NewSectionReader(f, off, length), f, d, key, off}), nil
 }
 
-// dirBody reads a part of a file.
+// dirBody reads a range of a file.
 type dirBody struct {
 	ctx  context.Context
 	r    io.Reader
 	file vfs.File
 	d    *Dir
 	key  string
-	off  int64 // of what is read next
+	off  int64 // offset of the next read
 }
 
 func (b *dirBody) Read(p []byte) (int, error) {
@@ -176,7 +181,7 @@ func (b *dirBody) Read(p []byte) (int, error) {
 	}
 	n, err := b.r.Read(p)
 	if b.off += int64(n); err != nil && !errors.Is(err, io.EOF) {
-		err = b.d.failed("get", b.key, vfs.Damage(b.file.Name(), b.off, err))
+		err = b.d.wrapError("get", b.key, vfs.Damage(b.file.Name(), b.off, err))
 	}
 	return n, err
 }
@@ -186,14 +191,14 @@ func (b *dirBody) Close() error { return b.file.Close() }
 // Head implements Store.
 func (d *Dir) Head(ctx context.Context, key string) (Object, error) {
 	if err := errors.Join(CheckKey(key), ctx.Err()); err != nil {
-		return Object{}, d.failed("head", key, err)
+		return Object{}, d.wrapError("head", key, err)
 	}
-	f, o, err := d.open(key)
+	f, o, err := d.openObject(key)
 	if err == nil {
 		err = f.Close()
 	}
 	if err != nil {
-		return Object{}, d.failed("head", key, err)
+		return Object{}, d.wrapError("head", key, err)
 	}
 	return o, nil
 }
@@ -201,21 +206,21 @@ func (d *Dir) Head(ctx context.Context, key string) (Object, error) {
 // Delete implements Store.
 func (d *Dir) Delete(ctx context.Context, key string) error {
 	if err := CheckKey(key); err != nil {
-		return d.failed("delete", key, err)
+		return d.wrapError("delete", key, err)
 	}
-	unlock, err := d.lock(ctx)
+	unlock, err := d.acquireLock(ctx)
 	if err != nil {
-		return d.failed("delete", key, err)
+		return d.wrapError("delete", key, err)
 	}
-	err = d.remove(key)
+	err = d.removeObject(key)
 	if err = errors.Join(err, unlock()); err != nil {
-		return d.failed("delete", key, err)
+		return d.wrapError("delete", key, err)
 	}
 	return nil
 }
 
-func (d *Dir) remove(key string) error {
-	name := d.path(key)
+func (d *Dir) removeObject(key string) error {
+	name := d.keyPath(key)
 	info, err := d.fs.Stat(name)
 	if errors.Is(err, fs.ErrNotExist) || vfs.IsNotDir(err) || err == nil && info.IsDir {
 		return nil
@@ -229,13 +234,13 @@ func (d *Dir) remove(key string) error {
 	return d.fs.SyncDir(path.Dir(name))
 }
 
-// lock waits for the folder's lock: first among the callers in this process, then among processes.
-func (d *Dir) lock(ctx context.Context) (unlock func() error, err error) {
+// acquireLock takes the in-process lock and then the directory's lock file.
+func (d *Dir) acquireLock(ctx context.Context) (unlock func() error, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	select {
-	case d.turn <- struct{}{}:
+	case d.sem <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -243,7 +248,7 @@ func (d *Dir) lock(ctx context.Context) (unlock func() error, err error) {
 		held, err := d.fs.Lock(path.Join(d.root, lockName))
 		if err == nil {
 			return func() error {
-				defer func() { <-d.turn }()
+				defer func() { <-d.sem }()
 				return held.Close()
 			}, nil
 		}
@@ -251,7 +256,7 @@ func (d *Dir) lock(ctx context.Context) (unlock func() error, err error) {
 			err = sleep(ctx, d.opts.LockPoll)
 		}
 		if err != nil {
-			<-d.turn
+			<-d.sem
 			return nil, err
 		}
 	}

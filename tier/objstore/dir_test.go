@@ -25,8 +25,8 @@ func openDir(t testing.TB, fsys vfs.FS) *objstore.Dir {
 	return d
 }
 
-// A power cut at any operation of a put or a replace leaves the object as it was before or as it is after, and never
-// takes away what the caller was told is there.
+// A power loss at any point of a put or replace leaves either the old or the new object, and never
+// loses an acknowledged one.
 func TestDirCrash(t *testing.T) {
 	old, made := bytes.Repeat([]byte("old"), 1000), bytes.Repeat([]byte("new"), 2000)
 	for name, c := range map[string]struct {
@@ -55,7 +55,7 @@ func TestDirCrash(t *testing.T) {
 				switch {
 				case err == nil && bytes.Equal(got, made) && o.Metadata["m"] == "1":
 				case finished:
-					t.Errorf("%s: what was put is gone: %d bytes, %+v, %v", when, len(got), o, err)
+					t.Errorf("%s: acknowledged object was lost: %d bytes, %+v, %v", when, len(got), o, err)
 				case err == nil && c.before != nil && bytes.Equal(got, c.before) && o.Metadata == nil:
 				case errors.Is(err, objstore.ErrNotFound) && c.before == nil:
 				default:
@@ -90,12 +90,12 @@ func TestDirCrash(t *testing.T) {
 			if points < 5 {
 				t.Errorf("only %d points", points)
 			}
-			crash("when it is done", true)
+			crash("after completion", true)
 		})
 	}
 }
 
-// sweepDir ends abandoned uploads, after which there are none.
+// sweepDir aborts abandoned uploads and checks that none remain.
 func sweepDir(t testing.TB, d *objstore.Dir) {
 	t.Helper()
 	page, err := d.Uploads(t.Context(), "", objstore.Upload{}, 0)
@@ -112,8 +112,8 @@ func sweepDir(t testing.TB, d *objstore.Dir) {
 	}
 }
 
-// Each operation in turn fails, done or not done: a put that says it succeeded did, and one that failed left the object
-// whole or not at all. Tried again it succeeds, or finds its own.
+// Each file operation fails in turn, with and without taking effect. A successful put creates the
+// object, a failed one leaves it complete or absent, and a retry succeeds.
 func TestDirFaults(t *testing.T) {
 	data := bytes.Repeat([]byte("data"), 700)
 	for _, done := range []bool{false, true} {
@@ -174,8 +174,8 @@ func TestDirFullDisk(t *testing.T) {
 	}
 }
 
-// Files that a person put into the folder are objects without a hash; damage to a trailer is named, not passed over.
-func TestDirForeignAndDamaged(t *testing.T) {
+// Files added by hand are objects without a hash. A corrupt trailer is reported, not ignored.
+func TestDirForeignAndCorruptFiles(t *testing.T) {
 	mem := vfs.NewMem()
 	d := openDir(t, mem)
 	plain := bytes.Repeat([]byte("plain"), 2000)
@@ -188,7 +188,7 @@ func TestDirForeignAndDamaged(t *testing.T) {
 	}
 	_, _, err = objstore.PutSame(t.Context(), d, "foreign", objstore.BytesBody(plain), objstore.PutOptions{})
 	if !errors.Is(err, objstore.ErrChanged) {
-		t.Errorf("a file of unknown hash passes for the same: %v", err)
+		t.Errorf("a file without a hash was accepted as identical: %v", err)
 	}
 	if _, err := d.Put(t.Context(), "k", objstore.BytesBody(plain), objstore.PutOptions{}); err != nil {
 		t.Fatal(err)
@@ -230,7 +230,7 @@ func TestDirForeignAndDamaged(t *testing.T) {
 func TestDirMustExist(t *testing.T) {
 	_, err := objstore.NewDir(vfs.NewMem(), "/none", objstore.DirOptions{Existing: true})
 	if !errors.Is(err, objstore.ErrNoBucket) {
-		t.Errorf("no folder: %v", err)
+		t.Errorf("missing directory: %v", err)
 	}
 	r, err := objstore.Preflight(t.Context(), openDir(t, vfs.NewMem()), "n1", false)
 	if err != nil || r.String() != "dir:/cold has all that is needed" || !r.Usable() {
@@ -238,20 +238,21 @@ func TestDirMustExist(t *testing.T) {
 	}
 }
 
-// mounted is a disk whose root has a directory for root alone, as ext4 makes it.
-type mounted struct{ vfs.FS }
+// lostFoundFS has a lost+found directory that only root can read, like ext4.
+type lostFoundFS struct{ vfs.FS }
 
-func (m mounted) List(dir string) ([]string, error) {
+func (m lostFoundFS) List(dir string) ([]string, error) {
 	if path.Base(dir) == "lost+found" {
 		return nil, &fs.PathError{Op: "open", Path: dir, Err: fs.ErrPermission}
 	}
 	return m.FS.List(dir)
 }
 
-// TestDirPassesOverStrangers: what a file system or a desktop puts into the store's folder is no object, and ends no list.
-func TestDirPassesOverStrangers(t *testing.T) {
+// TestDirIgnoresSystemFiles checks that files created by the file system or a desktop are not
+// listed and do not break listings.
+func TestDirIgnoresSystemFiles(t *testing.T) {
 	disk := vfs.NewMem()
-	d := openDir(t, mounted{disk})
+	d := openDir(t, lostFoundFS{disk})
 	put(t, d, "segments/a", false)
 	for _, dir := range []string{"lost+found", "segments/@eaDir"} {
 		if err := disk.MkdirAll(path.Join("/cold", dir)); err != nil {
@@ -264,14 +265,15 @@ func TestDirPassesOverStrangers(t *testing.T) {
 		}
 	}
 	if got := keysOf(t, d); !slices.Equal(got, []string{"segments/a"}) {
-		t.Errorf("listed are %q", got)
+		t.Errorf("listed %q", got)
 	}
 	if _, err := d.Uploads(t.Context(), "", objstore.Upload{}, 0); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestDirUnreadableSector: bytes that the disk does not give are damage of the object, whichever they are.
+// TestDirUnreadableSector checks that a read error in the content or the trailer is reported as
+// corruption.
 func TestDirUnreadableSector(t *testing.T) {
 	bad := int64(-1)
 	disk := vfs.NewMem()
@@ -288,7 +290,7 @@ func TestDirUnreadableSector(t *testing.T) {
 	}
 }
 
-// badSector is a disk that does not give one byte of its files.
+// badSector is a file system that fails reads of one offset in every file.
 type badSector struct {
 	vfs.FS
 	at *int64

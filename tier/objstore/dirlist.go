@@ -15,7 +15,7 @@ import (
 // List implements Store.
 func (d *Dir) List(ctx context.Context, prefix, after string, limit int) (Page, error) {
 	if err := CheckPrefix(prefix); err != nil {
-		return Page{}, d.failed("list", prefix, err)
+		return Page{}, d.wrapError("list", prefix, err)
 	}
 	var page Page
 	w := dirWalk{d: d, ctx: ctx, prefix: prefix, after: after}
@@ -24,27 +24,27 @@ func (d *Dir) List(ctx context.Context, prefix, after string, limit int) (Page, 
 			page.Next = page.Objects[len(page.Objects)-1].Key
 			return false, nil
 		}
-		o, err := d.listed(key)
+		o, err := d.listEntry(key)
 		if errors.Is(err, fs.ErrNotExist) {
-			return true, nil // it went meanwhile
+			return true, nil // deleted concurrently
 		}
 		page.Objects = append(page.Objects, o)
 		return true, err
 	}, nil)
 	if err != nil {
-		return Page{}, d.failed("list", prefix, err)
+		return Page{}, d.wrapError("list", prefix, err)
 	}
 	return page, nil
 }
 
-// listed describes an object for a list. One whose trailer is damaged is listed with the size of its file: it is there,
-// and whoever reads it finds what is wrong.
-func (d *Dir) listed(key string) (Object, error) {
-	f, err := d.fs.Open(d.path(key))
+// listEntry returns the listing entry for key. An object with a corrupt trailer is listed with its
+// file size, and the corruption is reported when it is read.
+func (d *Dir) listEntry(key string) (Object, error) {
+	f, err := d.fs.Open(d.keyPath(key))
 	if err != nil {
 		return Object{}, err
 	}
-	o, err := describe(f, key)
+	o, err := readObjectInfo(f, key)
 	var corrupt *vfs.CorruptError
 	if errors.As(err, &corrupt) {
 		o.Key = key
@@ -54,10 +54,10 @@ func (d *Dir) listed(key string) (Object, error) {
 	return o, errors.Join(err, f.Close())
 }
 
-// Uploads implements Store: files that were being written.
+// Uploads implements Store. It lists temporary files.
 func (d *Dir) Uploads(ctx context.Context, prefix string, after Upload, limit int) (UploadPage, error) {
 	if err := CheckPrefix(prefix); err != nil {
-		return UploadPage{}, d.failed("list uploads", prefix, err)
+		return UploadPage{}, d.wrapError("list uploads", prefix, err)
 	}
 	var all []Upload
 	w := dirWalk{d: d, ctx: ctx, prefix: prefix}
@@ -67,14 +67,14 @@ func (d *Dir) Uploads(ctx context.Context, prefix string, after Upload, limit in
 		}
 	})
 	if err != nil {
-		return UploadPage{}, d.failed("list uploads", prefix, err)
+		return UploadPage{}, d.wrapError("list uploads", prefix, err)
 	}
 	slices.SortFunc(all, Upload.Compare)
 	n := min(len(all), PageLimit(limit))
 	return UploadPage{Uploads: all[:n], More: n < len(all)}, nil
 }
 
-// AbortUpload implements Store. A put that is still writing the file fails.
+// AbortUpload implements Store. A put that is still writing the file will fail.
 func (d *Dir) AbortUpload(ctx context.Context, u Upload) error {
 	err := errors.Join(CheckKey(u.Key), ctx.Err())
 	if err == nil {
@@ -82,34 +82,34 @@ func (d *Dir) AbortUpload(ctx context.Context, u Upload) error {
 		if _, _, _, ok := parseTempName(temp); !ok {
 			err = ErrInvalid
 		} else {
-			err = d.discard(path.Join(path.Dir(d.path(u.Key)), temp))
+			err = d.removeTemp(path.Join(path.Dir(d.keyPath(u.Key)), temp))
 		}
 	}
 	if err != nil && !vfs.IsNotDir(err) {
-		return d.failed("abort upload", u.Key, err)
+		return d.wrapError("abort upload", u.Key, err)
 	}
 	return nil
 }
 
-// dirWalk visits the files below a folder in the order of their keys.
+// dirWalk visits the files under a directory in key order.
 type dirWalk struct {
 	d             *Dir
 	ctx           context.Context
 	prefix, after string
 }
 
-// walk visits what lies in the directory of the keys that begin with dir, which is empty or ends with a slash: files of
-// objects with object, until it says no, and files being written with temp. Either may be nil.
+// walk visits everything under dir, which is empty or ends with a slash. It calls object for each
+// object until that returns false, and temp for each temporary file. Either callback may be nil.
 func (w *dirWalk) walk(dir string, object func(key string) (bool, error), temp func(Upload)) error {
-	_, err := w.visit(dir, object, temp)
+	_, err := w.visitDir(dir, object, temp)
 	return err
 }
 
-func (w *dirWalk) visit(dir string, object func(string) (bool, error), temp func(Upload)) (bool, error) {
+func (w *dirWalk) visitDir(dir string, object func(string) (bool, error), temp func(Upload)) (bool, error) {
 	if err := w.ctx.Err(); err != nil {
 		return false, err
 	}
-	entries, err := w.entries(dir, temp)
+	entries, err := w.listDir(dir, temp)
 	if err != nil {
 		return false, err
 	}
@@ -117,7 +117,7 @@ func (w *dirWalk) visit(dir string, object func(string) (bool, error), temp func
 		more := true
 		switch {
 		case strings.HasSuffix(e, "/"):
-			more, err = w.visit(e, object, temp)
+			more, err = w.visitDir(e, object, temp)
 		case object != nil:
 			more, err = object(e)
 		}
@@ -128,9 +128,10 @@ func (w *dirWalk) visit(dir string, object func(string) (bool, error), temp func
 	return true, nil
 }
 
-// entries returns what is to be visited in a directory: keys of files and, with a slash at their end, of directories,
-// sorted. The slash is part of what is sorted by, as it is part of the keys below.
-func (w *dirWalk) entries(dir string, temp func(Upload)) ([]string, error) {
+// listDir returns the sorted keys of the files and subdirectories to visit. Subdirectories have a
+// trailing slash, which takes part in the sort so that the order matches that of the keys under
+// them.
+func (w *dirWalk) listDir(dir string, temp func(Upload)) ([]string, error) {
 	names, err := w.d.fs.List(path.Join(w.d.root, dir))
 	if errors.Is(err, fs.ErrNotExist) && dir != "" {
 		return nil, nil
@@ -144,12 +145,12 @@ func (w *dirWalk) entries(dir string, temp func(Upload)) ([]string, error) {
 			temp(Upload{Key: dir + base, ID: id, Started: started})
 		}
 		key := dir + name
-		if !Listed(key) || !w.wants(key) && !w.wants(key+"/") {
+		if !Listed(key) || !w.mayMatch(key) && !w.mayMatch(key+"/") {
 			continue
 		}
 		info, err := w.d.fs.Stat(path.Join(w.d.root, key))
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // it went meanwhile
+			continue // deleted concurrently
 		}
 		if err != nil {
 			return nil, err
@@ -157,7 +158,7 @@ func (w *dirWalk) entries(dir string, temp func(Upload)) ([]string, error) {
 		if info.IsDir {
 			key += "/"
 		}
-		if w.wants(key) {
+		if w.mayMatch(key) {
 			out = append(out, key)
 		}
 	}
@@ -165,8 +166,8 @@ func (w *dirWalk) entries(dir string, temp func(Upload)) ([]string, error) {
 	return out, nil
 }
 
-// wants says whether a file, or for a key that ends with a slash any file below it, can be among those asked for.
-func (w *dirWalk) wants(key string) bool {
+// mayMatch reports whether key, or any key under it if it ends with a slash, can be in the result.
+func (w *dirWalk) mayMatch(key string) bool {
 	if !strings.HasSuffix(key, "/") {
 		return strings.HasPrefix(key, w.prefix) && key > w.after
 	}

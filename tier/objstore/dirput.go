@@ -14,9 +14,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A put writes a file beside the place of the object, bytes and trailer, syncs it, gives it the object's name too,
-// syncs the directory, and takes the first name away. A crash leaves the object or leaves none, and may leave the file:
-// its name says which key was being written and since when.
+// A put writes the content and trailer to a temporary file in the object's directory, syncs it,
+// links it to the object's name, syncs the directory and removes the temporary name. After a crash
+// the object is either complete or absent. The temporary file may remain, and its name records the
+// key and the start time.
 const (
 	tempPrefix  = "."
 	tempSuffix  = ".tmp"
@@ -25,10 +26,10 @@ const (
 	dirBuffer   = 1 << 20
 )
 
-// tempName is the name of the file being written for an object whose file is base.
+// tempName returns the temporary file name for the object file base.
 func tempName(base, id string) string { return tempPrefix + base + "~" + id + tempSuffix }
 
-// parseTempName is the inverse of tempName; it says when the file was begun.
+// parseTempName is the inverse of tempName. It also returns the file's creation time.
 func parseTempName(name string) (base, id string, started time.Time, ok bool) {
 	rest, ok1 := strings.CutPrefix(name, tempPrefix)
 	rest, ok2 := strings.CutSuffix(rest, tempSuffix)
@@ -49,25 +50,25 @@ func tempID(micros int64, serial int) string { return fmt.Sprintf("%016x-%04x", 
 // Put implements Store.
 func (d *Dir) Put(ctx context.Context, key string, body Body, opts PutOptions) (Object, error) {
 	if err := CheckPut(key, body, opts); err != nil {
-		return Object{}, d.failed("put", key, err)
+		return Object{}, d.wrapError("put", key, err)
 	}
 	if opts.Instead != "" {
 		return d.replaceLocked(ctx, "put", key, body, opts.Instead, opts)
 	}
-	o, err := d.put(ctx, key, body, opts)
+	o, err := d.putNew(ctx, key, body, opts)
 	if err != nil {
-		return Object{}, d.failed("put", key, err)
+		return Object{}, d.wrapError("put", key, err)
 	}
 	return o, nil
 }
 
-func (d *Dir) put(ctx context.Context, key string, body Body, opts PutOptions) (Object, error) {
-	name := d.path(key)
+func (d *Dir) putNew(ctx context.Context, key string, body Body, opts PutOptions) (Object, error) {
+	name := d.keyPath(key)
 	dir := path.Dir(name)
-	if err := d.absent(name); err != nil {
+	if err := d.checkAbsent(name); err != nil {
 		return Object{}, err
 	}
-	temp, o, err := d.write(ctx, key, body, opts)
+	temp, o, err := d.writeTemp(ctx, key, body, opts)
 	if err != nil {
 		return Object{}, err
 	}
@@ -76,22 +77,23 @@ func (d *Dir) put(ctx context.Context, key string, body Body, opts PutOptions) (
 		err = ErrExists
 	}
 	if err == nil || errors.Is(err, ErrExists) {
-		// Whoever is told that it exists may rely on it, so the name is durable first, whoever made it.
+		// The caller may rely on ErrExists, so make the name durable even if another writer created
+		// it.
 		if serr := d.fs.SyncDir(dir); serr != nil {
 			err = serr
 		}
 	}
-	if rerr := d.discard(temp); err == nil {
+	if rerr := d.removeTemp(temp); err == nil {
 		err = rerr
 	}
 	return o, err
 }
 
-// absent returns ErrExists when the name is taken, durably then.
-func (d *Dir) absent(name string) error {
+// checkAbsent returns ErrExists if name exists, after making the name durable.
+func (d *Dir) checkAbsent(name string) error {
 	info, err := d.fs.Stat(name)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), vfs.IsNotDir(err): // MkdirAll will say what is wrong in the second case
+	case errors.Is(err, fs.ErrNotExist), vfs.IsNotDir(err): // MkdirAll will report the second case
 		return nil
 	case err != nil:
 		return err
@@ -107,24 +109,24 @@ func (d *Dir) absent(name string) error {
 // Replace implements Store.
 func (d *Dir) Replace(ctx context.Context, key string, body Body, ifMatch string, opts PutOptions) (Object, error) {
 	if err := CheckReplace(key, body, opts); err != nil {
-		return Object{}, d.failed("replace", key, err)
+		return Object{}, d.wrapError("replace", key, err)
 	}
 	return d.replaceLocked(ctx, "replace", key, body, ifMatch, opts)
 }
 
 func (d *Dir) replaceLocked(ctx context.Context, op, key string, body Body, ifMatch string, opts PutOptions) (Object, error) {
-	unlock, err := d.lock(ctx)
+	unlock, err := d.acquireLock(ctx)
 	if err != nil {
-		return Object{}, d.failed(op, key, err)
+		return Object{}, d.wrapError(op, key, err)
 	}
-	o, err := d.replace(ctx, key, body, ifMatch, opts)
+	o, err := d.replaceObject(ctx, key, body, ifMatch, opts)
 	if err = errors.Join(err, unlock()); err != nil {
-		return Object{}, d.failed(op, key, err)
+		return Object{}, d.wrapError(op, key, err)
 	}
 	return o, nil
 }
 
-func (d *Dir) replace(ctx context.Context, key string, body Body, ifMatch string, opts PutOptions) (Object, error) {
+func (d *Dir) replaceObject(ctx context.Context, key string, body Body, ifMatch string, opts PutOptions) (Object, error) {
 	if ifMatch != "" {
 		old, err := d.Head(ctx, key)
 		if err != nil && !errors.Is(err, ErrNotFound) {
@@ -134,22 +136,23 @@ func (d *Dir) replace(ctx context.Context, key string, body Body, ifMatch string
 			return Object{}, ErrChanged
 		}
 	}
-	if info, err := d.fs.Stat(d.path(key)); err == nil && info.IsDir {
+	if info, err := d.fs.Stat(d.keyPath(key)); err == nil && info.IsDir {
 		return Object{}, fmt.Errorf("%w: %s is a directory of other keys", ErrInvalid, key)
 	}
-	temp, o, err := d.write(ctx, key, body, opts)
+	temp, o, err := d.writeTemp(ctx, key, body, opts)
 	if err != nil {
 		return Object{}, err
 	}
-	if err := d.fs.Rename(temp, d.path(key)); err != nil {
-		return Object{}, errors.Join(err, d.discard(temp))
+	if err := d.fs.Rename(temp, d.keyPath(key)); err != nil {
+		return Object{}, errors.Join(err, d.removeTemp(temp))
 	}
 	return o, d.fs.SyncDir(path.Dir(temp))
 }
 
-// write makes the synced file of an object under a temporary name; when it fails it leaves none.
-func (d *Dir) write(ctx context.Context, key string, body Body, opts PutOptions) (temp string, o Object, err error) {
-	name := d.path(key)
+// writeTemp writes and syncs an object's file under a temporary name. It removes the file on
+// failure.
+func (d *Dir) writeTemp(ctx context.Context, key string, body Body, opts PutOptions) (temp string, o Object, err error) {
+	name := d.keyPath(key)
 	if err := d.fs.MkdirAll(path.Dir(name)); err != nil {
 		if vfs.IsNotDir(err) {
 			err = fmt.Errorf("%w: another key is a directory of %s: %w", ErrInvalid, key, err)
@@ -161,17 +164,17 @@ func (d *Dir) write(ctx context.Context, key string, body Body, opts PutOptions)
 	if err != nil {
 		return "", Object{}, err
 	}
-	err = fill(ctx, f, body, t)
+	err = writeBody(ctx, f, body, t)
 	if err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return "", Object{}, errors.Join(err, d.discard(temp))
+		return "", Object{}, errors.Join(err, d.removeTemp(temp))
 	}
-	return temp, t.object(key), nil
+	return temp, t.toObject(key), nil
 }
 
-// createTemp makes a file whose name nobody else has: several may be writing the same object.
+// createTemp creates a file with a unique name, since several writers may be putting the same key.
 func (d *Dir) createTemp(name string, micros int64) (vfs.File, string, error) {
 	for serial := 0; ; serial++ {
 		temp := path.Join(path.Dir(name), tempName(path.Base(name), tempID(micros, serial)))
@@ -182,8 +185,8 @@ func (d *Dir) createTemp(name string, micros int64) (vfs.File, string, error) {
 	}
 }
 
-// fill writes the body and its trailer, and checks the body's SHA-256 on the way.
-func fill(ctx context.Context, f vfs.File, body Body, t trailer) error {
+// writeBody writes the body and its trailer, verifying the body's SHA-256 as it goes.
+func writeBody(ctx context.Context, f vfs.File, body Body, t trailer) error {
 	h := sha256.New()
 	off := int64(0)
 	for p, err := range body.Pieces(make([]byte, min(dirBuffer, body.Size)), 0, body.Size) {
@@ -206,8 +209,9 @@ func fill(ctx context.Context, f vfs.File, body Body, t trailer) error {
 	return err
 }
 
-// discard takes a temporary name away. Its going need not be durable: one that comes back is an abandoned upload.
-func (d *Dir) discard(temp string) error {
+// removeTemp removes a temporary file. The removal need not be durable, because a file that
+// reappears is treated as an abandoned upload.
+func (d *Dir) removeTemp(temp string) error {
 	if err := d.fs.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -1,34 +1,46 @@
-// Package objstore keeps sealed segments, and the archive beside them, in object stores.
+// Package objstore stores sealed segments and the archive in object stores.
 //
-// A [Store] is the one way to an object store: S3 (package objstore/s3store, the only importer of the AWS SDK), a folder
-// ([Dir]), or memory with faults for the simulator ([Mem]). They pass one suite of tests, objstore/storetest.
+// [Store] is the object store interface. It has three implementations: S3 (package
+// objstore/s3store, the only importer of the AWS SDK), a directory ([Dir]), and an in-memory store
+// with fault injection for the simulator ([Mem]). All pass the conformance suite in
+// objstore/storetest.
 //
-// Invariants of every store:
-//   - An object appears whole or not at all. [Store.Put] never overwrites; two puts of one key, anywhere, at once, make
-//     one object, and exactly one of them is told so. Only the archive's moving pointers go through [Store.Replace].
-//   - An object never appears with bytes that do not hash to the SHA-256 announced with them. What was damaged since is
-//     for the reader to find: a block by its checksum, an object read whole by [ReadAll].
-//   - No success is short. A body that ends before the length asked for is an error, and nothing is read behind it.
-//   - An ETag is opaque: no hash of anything.
-//   - A listing is what the store said then, in pages; it is no proof that an object is there or is not.
-//   - "There is no such object" ([ErrNotFound]) is said only when the store said so. A refusal, a missing bucket, an
-//     overload and a cut answer are other errors, and callers must not turn one into the other.
+// Every store guarantees the following:
+//   - Objects are created atomically. [Store.Put] never overwrites. Concurrent puts of one key,
+//     from any process, create one object, and exactly one of them succeeds. Only the archive's
+//     mutable pointers use [Store.Replace].
+//   - An object is never created with contents that do not match the SHA-256 given with them.
+//     Readers detect later corruption, using the block checksum for a block and [ReadAll] for a
+//     whole object.
+//   - There are no short reads. A body that ends before the requested length is an error, and
+//     nothing is read past that length.
+//   - ETags are opaque and must not be treated as hashes.
+//   - Listings are paginated and may be stale. They do not prove that an object is present or
+//     absent.
+//   - [ErrNotFound] is returned only if the store reported that the object does not exist. Denied
+//     access, a missing bucket, overload and a truncated response are different errors, and callers
+//     must not conflate them.
 //
-// Over a store, for one ledger:
+// These components are built on a store, and each serves one ledger:
 //
-//   - [Ranges] reads sealed objects by range for all who read them, and [Cold] is one of them as a segfile.Source. A
-//     read ends within its deadline: with the bytes, with an [*UnavailableError], which says nothing about the object,
-//     or with a *vfs.CorruptError, when the object is missing or another one than recorded. The reader above verifies
-//     the bytes, by the block's checksum, and asks once more past all copies ([Cold.ReadFresh]). Ranges owns a goroutine
-//     for every request under way and joins them in Close; [RangeCache] has none.
-//   - [Uploader] puts a segment and reads it back. Nothing else makes a [SealedObject] to be recorded.
-//   - [Sweep] deletes what nobody names. Its Keep must know every object that is recorded, published or being uploaded.
+//   - [Ranges] performs range reads of sealed objects for all readers, and [Cold] exposes one
+//     object as a segfile.Source. A read returns within its deadline with the data, with an
+//     [*UnavailableError], which implies nothing about the object, or with a *vfs.CorruptError if
+//     the object is missing or differs from its record. The caller verifies the block checksum and,
+//     on a mismatch, retries once bypassing all caches ([Cold.ReadFresh]). Ranges runs one
+//     goroutine per request in flight and waits for them in Close. [RangeCache] runs none.
+//   - [Uploader] uploads a segment and reads it back. It is the only source of a [SealedObject]
+//     that may be recorded.
+//   - [Sweep] deletes unreferenced objects. Its Keep function must cover every object that is
+//     recorded, published or being uploaded.
 //
-// Nothing here holds a lock that a read of local data, or a write, could wait for.
+// This package never holds a lock that could block a write or a read of local data.
 //
-// Retries are the caller's policy ([Retry], [Budget]): stores make one attempt at a request, but for the parts of a
-// large upload, each of which may be sent a few times. Every request has a deadline of its own beside the caller's.
+// Retry policy belongs to the caller ([Retry], [Budget]). Stores attempt each request once, except
+// that each part of a large upload may be sent a few times. Every request has its own deadline in
+// addition to the caller's.
 //
-// Stores start goroutines only inside a call and join them before it returns. The body of a [Reader] holds a connection
-// or a file until it is closed. A caller must not trust an error to mean that nothing was done: an answer can be lost.
+// Stores start goroutines only within a call and wait for them before returning. The body of a
+// [Reader] holds a connection or file until it is closed. An error does not imply that the request
+// had no effect, because the response may have been lost.
 package objstore

@@ -1,22 +1,22 @@
 package objstore
 
-// doorkeeper remembers what was asked for of late, to keep out what is asked for once: a range is let into the cache at
-// its second request. It is two Bloom filters of a fixed size, the older of which is forgotten when the newer has
-// taken doorkeeperKeys. So it remembers the last 32,000 to 64,000 keys, and takes a new one for known in about one of a
-// hundred cases, which costs a write that was not needed. It is for one goroutine at a time.
+// doorkeeper is the cache's admission filter: a range is admitted on its second request. It
+// consists of two fixed-size Bloom filters. The older is discarded when the newer holds
+// doorkeeperKeys keys, so it remembers the last 32,000 to 64,000 keys. The false positive rate is
+// about 1%, and a false positive costs one unnecessary write. It is not safe for concurrent use.
 type doorkeeper struct {
 	newer, older [doorkeeperWords]uint64
-	taken        int // keys in newer
+	count        int // keys in newer
 }
 
 const (
 	doorkeeperKeys  = 32 << 10
-	doorkeeperWords = 8 << 10 // 16 bits a key: 64 KiB
-	doorkeeperBits  = 3       // set by a key
+	doorkeeperWords = 8 << 10 // 16 bits per key, 64 KiB in total
+	doorkeeperBits  = 3       // bits set per key
 )
 
-// seen says whether hash was asked for before, and remembers it.
-func (d *doorkeeper) seen(hash uint64) bool {
+// testAndAdd adds hash and reports whether it was already present.
+func (d *doorkeeper) testAndAdd(hash uint64) bool {
 	inNewer, inOlder := true, true
 	for i := range uint64(doorkeeperBits) {
 		bit := (hash + i*(hash>>32|1)) % (doorkeeperWords * 64)
@@ -26,8 +26,8 @@ func (d *doorkeeper) seen(hash uint64) bool {
 		d.newer[word] |= mask
 	}
 	if !inNewer {
-		if d.taken++; d.taken > doorkeeperKeys {
-			d.older, d.newer, d.taken = d.newer, [doorkeeperWords]uint64{}, 0
+		if d.count++; d.count > doorkeeperKeys {
+			d.older, d.newer, d.count = d.newer, [doorkeeperWords]uint64{}, 0
 		}
 	}
 	return inNewer || inOlder

@@ -12,11 +12,11 @@ import (
 // Op is a kind of request to a Mem.
 type Op uint8
 
-// The kinds of requests.
+// Request kinds.
 const (
 	OpPut Op = iota + 1
 	OpReplace
-	OpBegin // an upload in parts
+	OpBegin // starts a multipart upload
 	OpPart
 	OpComplete
 	OpGet
@@ -28,7 +28,7 @@ const (
 	opEnd
 )
 
-// opNames is read only.
+// opNames is read-only.
 var opNames = [opEnd]string{
 	OpPut: "put", OpReplace: "replace", OpBegin: "begin upload", OpPart: "upload part", OpComplete: "complete upload",
 	OpGet: "get", OpHead: "head", OpList: "list", OpDelete: "delete", OpUploads: "list uploads", OpAbort: "abort upload",
@@ -41,46 +41,48 @@ func (o Op) String() string {
 	return fmt.Sprintf("operation %d", uint8(o))
 }
 
-// Request is one request about to be answered.
+// Request describes a request that a Mem is about to serve.
 type Request struct {
-	N        int64 // how many came before it
+	N        int64 // number of earlier requests
 	Op       Op
-	Key      string // or prefix
-	Off, Len int64  // of a Get, of a part; the size of a Put
+	Key      string // key or prefix
+	Off, Len int64  // range of a Get or part; Len is the size of a Put
 }
 
-// FaultKind is what goes wrong with a request.
+// FaultKind is a kind of injected fault.
 type FaultKind uint8
 
-// The kinds of faults.
+// Fault kinds.
 const (
 	NoFault    FaultKind = iota
-	Overloaded           // 503 SlowDown, nothing done
-	Stalled              // no answer before the timeout, nothing done
-	AnswerLost           // the work is done, the caller hears a timeout
-	Slow                 // bodies come at Fault.BytesPerSecond
-	Cut                  // a body ends after Fault.At bytes; a put is cut off before it does anything
-	Flipped              // bit Fault.At of a body, modulo its length, is flipped; the store refuses a put
-	Refused              // 403, nothing done
-	faultKinds           // how many there are
+	Overloaded           // 503 SlowDown; no effect
+	Stalled              // times out; no effect
+	AnswerLost           // takes effect, but the caller sees a timeout
+	Slow                 // bodies arrive at Fault.BytesPerSecond
+	Cut                  // truncates a body after Fault.At bytes; a put has no effect
+	Flipped              // flips bit Fault.At, modulo the body length; a put is rejected
+	Refused              // 403; no effect
+	faultKinds           // number of kinds
 )
 
-// Fault is what becomes of a request. The zero Fault lets it be.
+// Fault is the fault to inject into a request. The zero value injects none.
 type Fault struct {
 	Kind           FaultKind
-	Delay          time.Duration // before anything is done, whatever the kind
-	RetryAfter     time.Duration // of Overloaded
-	At             int64         // of Cut and Flipped
-	BytesPerSecond int64         // of Slow; default 10,240
+	Delay          time.Duration // initial delay, for any kind
+	RetryAfter     time.Duration // for Overloaded
+	At             int64         // for Cut and Flipped
+	BytesPerSecond int64         // for Slow; default 10,240
 }
 
-// FaultMix draws faults: each field is how probable its kind is, between 0 and 1; together at most 1.
+// FaultMix gives the probability of each fault kind. The probabilities must sum to at most 1.
 type FaultMix struct {
 	Overloaded, Stalled, AnswerLost, Slow, Cut, Flipped, Refused float64
-	MaxDelay                                                     time.Duration // each request waits up to this
+	// maximum random delay per request
+	MaxDelay time.Duration
 }
 
-// Draw returns a function for MemOptions.Faults that is determined by the seed and the order of requests.
+// Draw returns a function for MemOptions.Faults. Its results depend only on the seed and the order
+// of requests.
 func (x FaultMix) Draw(seed uint64) func(Request) Fault {
 	r := rand.New(rand.NewPCG(seed, 0x7469657200000000))
 	shares := [faultKinds]float64{
@@ -108,14 +110,14 @@ func (x FaultMix) Draw(seed uint64) func(Request) Fault {
 	}
 }
 
-// errOverloaded is the cause of a 503 that a Mem made up.
+// errOverloaded is the cause of an injected 503.
 var errOverloaded = errors.New("503 SlowDown")
 
-// do answers a request: it checks, numbers and counts it, lets its fault happen, and does the work under mu.
-func (m *Mem) do(ctx context.Context, q Request, invalid error, work func() error) (Fault, error) {
+// serveRequest numbers and counts a valid request, applies its fault, and runs work with mu held.
+func (m *Mem) serveRequest(ctx context.Context, q Request, invalid error, work func() error) (Fault, error) {
 	op := q.Op.String()
 	if invalid != nil {
-		return Fault{}, failed(op, q.Key, invalid)
+		return Fault{}, permanentError(op, q.Key, invalid)
 	}
 	m.mu.Lock()
 	q.N = m.requests
@@ -140,7 +142,7 @@ func (m *Mem) do(ctx context.Context, q Request, invalid error, work func() erro
 	if err := ctx.Err(); err != nil {
 		return f, Ended(op, q.Key, err)
 	}
-	if err := f.refuse(q); err != nil {
+	if err := f.rejectionError(q); err != nil {
 		return f, err
 	}
 	m.mu.Lock()
@@ -150,13 +152,14 @@ func (m *Mem) do(ctx context.Context, q Request, invalid error, work func() erro
 	case f.Kind == AnswerLost:
 		return f, Ended(op, q.Key, context.DeadlineExceeded)
 	case err != nil:
-		return f, failed(op, q.Key, err)
+		return f, permanentError(op, q.Key, err)
 	}
 	return f, nil
 }
 
-// refuse is the error of a request to which the fault leaves nothing to do.
-func (f Fault) refuse(q Request) error {
+// rejectionError returns the error for a request that the fault prevents from taking effect, or
+// nil.
+func (f Fault) rejectionError(q Request) error {
 	e := &Error{Op: q.Op.String(), Key: q.Key, Temporary: true}
 	sends := q.Op == OpPut || q.Op == OpReplace || q.Op == OpPart
 	switch {
@@ -174,13 +177,13 @@ func (f Fault) refuse(q Request) error {
 	return e
 }
 
-// spoil puts the faults of bodies into a reader.
-func (m *Mem) spoil(ctx context.Context, r *Reader, f Fault) {
+// injectBodyFault wraps r's body to apply f, if f is a body fault.
+func (m *Mem) injectBodyFault(ctx context.Context, r *Reader, f Fault) {
 	if f.Kind != Slow && f.Kind != Cut && f.Kind != Flipped {
 		return
 	}
-	x := r.ReadCloser.(*exact)
-	b := &spoiledBody{ctx: ctx, mem: m, body: x.body, fault: f}
+	x := r.ReadCloser.(*exactReader)
+	b := &faultyBody{ctx: ctx, mem: m, body: x.body, fault: f}
 	if b.fault.BytesPerSecond <= 0 {
 		b.fault.BytesPerSecond = 10 << 10
 	}
@@ -190,17 +193,17 @@ func (m *Mem) spoil(ctx context.Context, r *Reader, f Fault) {
 	x.body = b
 }
 
-// spoiledBody is the body of an answer that has a fault.
-type spoiledBody struct {
+// faultyBody is a response body with an injected fault.
+type faultyBody struct {
 	ctx   context.Context
 	mem   *Mem
 	body  io.ReadCloser
 	fault Fault
-	flip  int64 // which bit of the body is flipped
-	off   int64 // bytes given
+	flip  int64 // index of the bit to flip
+	off   int64 // bytes returned so far
 }
 
-func (b *spoiledBody) Read(p []byte) (int, error) {
+func (b *faultyBody) Read(p []byte) (int, error) {
 	switch b.fault.Kind {
 	case Cut:
 		if b.off >= b.fault.At {
@@ -224,4 +227,4 @@ func (b *spoiledBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (b *spoiledBody) Close() error { return b.body.Close() }
+func (b *faultyBody) Close() error { return b.body.Close() }

@@ -14,15 +14,15 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// faulty is a Mem in virtual time whose next faults the test sets.
-type faulty struct {
+// faultyStore is a Mem in virtual time whose faults the test controls.
+type faultyStore struct {
 	*objstore.Mem
 	next   func(objstore.Request) objstore.Fault
 	passed time.Duration
 }
 
-func newFaulty() *faulty {
-	f := &faulty{}
+func newFaultyStore() *faultyStore {
+	f := &faultyStore{}
 	f.Mem = objstore.NewMem(objstore.MemOptions{
 		PartBytes: 1000,
 		Faults: func(q objstore.Request) objstore.Fault {
@@ -40,15 +40,15 @@ func always(x objstore.Fault) func(objstore.Request) objstore.Fault {
 	return func(objstore.Request) objstore.Fault { return x }
 }
 
-// Each kind of fault is what it says, to a read and to a put.
+// TestMemFaults checks the effect of each fault kind on a read and a put.
 func TestMemFaults(t *testing.T) {
 	data := bytes.Repeat([]byte("x"), 500)
 	for _, c := range []struct {
 		fault    objstore.Fault
-		readFail bool // a read fails, temporarily
-		made     bool // a put has done its work all the same
+		readFail bool // the read fails temporarily
+		made     bool // the put takes effect
 		putFail  bool
-		want     error // of both, if they fail; nil: whatever
+		want     error // expected error on failure; nil accepts any
 		passed   time.Duration
 	}{
 		{objstore.Fault{}, false, true, false, nil, 0},
@@ -60,7 +60,7 @@ func TestMemFaults(t *testing.T) {
 		{objstore.Fault{Kind: objstore.Slow, BytesPerSecond: 50}, false, true, false, nil, 10 * time.Second},
 		{objstore.Fault{Kind: objstore.Cut, At: 77}, true, false, true, io.ErrUnexpectedEOF, 0},
 	} {
-		f := newFaulty()
+		f := newFaultyStore()
 		if _, err := f.Put(t.Context(), "k", objstore.BytesBody(data), objstore.PutOptions{}); err != nil {
 			t.Fatal(err)
 		}
@@ -85,8 +85,8 @@ func TestMemFaults(t *testing.T) {
 	}
 }
 
-func TestMemRefusesAndFlips(t *testing.T) {
-	f := newFaulty()
+func TestMemDeniedAccessAndBitFlips(t *testing.T) {
+	f := newFaultyStore()
 	data := bytes.Repeat([]byte("x"), 500)
 	if _, err := f.Put(t.Context(), "k", objstore.BytesBody(data), objstore.PutOptions{}); err != nil {
 		t.Fatal(err)
@@ -104,7 +104,7 @@ func TestMemRefusesAndFlips(t *testing.T) {
 	want := bytes.Clone(data)
 	want[123] ^= 4
 	if !bytes.Equal(p, want) {
-		t.Error("not the bit that was to be flipped")
+		t.Error("the wrong bit was flipped")
 	}
 	if _, _, err := objstore.ReadAll(t.Context(), f, "k", 1000); !errors.Is(err, objstore.ErrMismatch) {
 		t.Errorf("a whole read of flipped bits: %v", err)
@@ -119,9 +119,9 @@ func TestMemRefusesAndFlips(t *testing.T) {
 	}
 }
 
-// An upload whose abort fails too is left, found, and ended later.
+// An upload whose abort also fails is left behind, and can be listed and aborted later.
 func TestMemAbandonedUpload(t *testing.T) {
-	f := newFaulty()
+	f := newFaultyStore()
 	f.next = func(q objstore.Request) objstore.Fault {
 		if q.Op == objstore.OpAbort || q.Op == objstore.OpPart && q.Off > 0 {
 			return objstore.Fault{Kind: objstore.Overloaded}
@@ -147,8 +147,8 @@ func TestMemAbandonedUpload(t *testing.T) {
 	}
 }
 
-// One seed is one history, and its shares come true.
-func TestFaultMixIsDetermined(t *testing.T) {
+// A seed determines the sequence of faults, and their frequencies match the mix.
+func TestFaultMixIsDeterministic(t *testing.T) {
 	mix := objstore.FaultMix{Overloaded: .1, Stalled: .1, AnswerLost: .1, Slow: .1, Cut: .1, Flipped: .1, Refused: .1,
 		MaxDelay: time.Second}
 	a, b, other := mix.Draw(7), mix.Draw(7), mix.Draw(8)
@@ -166,7 +166,7 @@ func TestFaultMixIsDetermined(t *testing.T) {
 		counts[x.Kind]++
 	}
 	if !differ {
-		t.Error("another seed is the same history")
+		t.Error("a different seed gave the same faults")
 	}
 	for kind := objstore.NoFault; kind <= objstore.Refused; kind++ {
 		want := 200
@@ -179,59 +179,59 @@ func TestFaultMixIsDetermined(t *testing.T) {
 	}
 }
 
-// lacking is a store that breaks one promise.
-type lacking struct {
+// deficientStore violates one Store guarantee.
+type deficientStore struct {
 	*objstore.Mem
 	overwrites, laxMatch, longer, hides, raced bool
 }
 
-func (l *lacking) Put(ctx context.Context, key string, b objstore.Body, o objstore.PutOptions) (objstore.Object, error) {
+func (l *deficientStore) Put(ctx context.Context, key string, b objstore.Body, o objstore.PutOptions) (objstore.Object, error) {
 	if l.overwrites {
 		return l.Mem.Replace(ctx, key, b, "", o)
 	}
 	x, err := l.Mem.Put(ctx, key, b, o)
 	if l.raced && bytes.Contains([]byte(key), []byte("race")) {
-		return x, nil // everybody is told that he won
+		return x, nil // every concurrent put succeeds
 	}
 	return x, err
 }
 
-func (l *lacking) Replace(ctx context.Context, key string, b objstore.Body, m string, o objstore.PutOptions) (objstore.Object, error) {
+func (l *deficientStore) Replace(ctx context.Context, key string, b objstore.Body, m string, o objstore.PutOptions) (objstore.Object, error) {
 	if l.laxMatch {
 		m = ""
 	}
 	return l.Mem.Replace(ctx, key, b, m, o)
 }
 
-func (l *lacking) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
+func (l *deficientStore) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
 	if l.longer && n != objstore.Rest {
 		off = 0
 	}
 	return l.Mem.Get(ctx, key, off, n)
 }
 
-func (l *lacking) List(ctx context.Context, prefix, after string, limit int) (objstore.Page, error) {
+func (l *deficientStore) List(ctx context.Context, prefix, after string, limit int) (objstore.Page, error) {
 	if l.hides {
 		return objstore.Page{}, nil
 	}
 	return l.Mem.List(ctx, prefix, after, limit)
 }
 
-func TestPreflightFindsWhatIsLacking(t *testing.T) {
+func TestPreflightDetectsMissingCapabilities(t *testing.T) {
 	for _, c := range []struct {
-		store  lacking
+		store  deficientStore
 		want   string
 		usable bool
 	}{
-		{lacking{}, "lacks Object Lock", false},
-		{lacking{overwrites: true}, "lacks conditional puts, conditional completion of uploads, Object Lock", false},
-		{lacking{raced: true}, "lacks conditional puts, conditional completion of uploads, Object Lock", false},
-		{lacking{laxMatch: true}, "lacks conditional overwrites, Object Lock", false},
-		{lacking{longer: true}, "lacks exact range reads, Object Lock", false},
-		{lacking{hides: true}, "lacks listings of what was just put, Object Lock", false},
+		{deficientStore{}, "lacks Object Lock", false},
+		{deficientStore{overwrites: true}, "lacks conditional puts, conditional completion of uploads, Object Lock", false},
+		{deficientStore{raced: true}, "lacks conditional puts, conditional completion of uploads, Object Lock", false},
+		{deficientStore{laxMatch: true}, "lacks conditional overwrites, Object Lock", false},
+		{deficientStore{longer: true}, "lacks exact range reads, Object Lock", false},
+		{deficientStore{hides: true}, "lacks consistent listings, Object Lock", false},
 	} {
 		c.store.Mem = objstore.NewMem(objstore.MemOptions{})
-		r, err := objstore.PreflightIn(t.Context(), &c.store, "n", true, atOnceSleep)
+		r, err := objstore.PreflightIn(t.Context(), &c.store, "n", true, noSleep)
 		if err != nil || r.String() != "mem "+c.want || r.Usable() != c.usable {
 			t.Errorf("%+v: %s, usable %v, %v", c.store, r, r.Usable(), err)
 		}
@@ -240,33 +240,34 @@ func TestPreflightFindsWhatIsLacking(t *testing.T) {
 		}
 	}
 	locked := objstore.NewMem(objstore.MemOptions{Retention: time.Hour})
-	if r, err := objstore.PreflightIn(t.Context(), locked, "n", true, atOnceSleep); err != nil || !r.Usable() || len(r.Lacks()) > 0 {
+	if r, err := objstore.PreflightIn(t.Context(), locked, "n", true, noSleep); err != nil || !r.Usable() || len(r.Lacks()) > 0 {
 		t.Errorf("%s, %v", r, err)
 	}
 	for _, kind := range []objstore.FaultKind{objstore.Refused, objstore.Overloaded, objstore.Stalled} {
-		f := newFaulty()
+		f := newFaultyStore()
 		f.next = always(objstore.Fault{Kind: kind})
-		if r, err := objstore.PreflightIn(t.Context(), f, "n", false, atOnceSleep); err == nil {
+		if r, err := objstore.PreflightIn(t.Context(), f, "n", false, noSleep); err == nil {
 			t.Errorf("fault %d: %s", kind, r)
 		}
 	}
-	_, err := objstore.PreflightIn(t.Context(), newFaulty(), "../n", false, atOnceSleep)
+	_, err := objstore.PreflightIn(t.Context(), newFaultyStore(), "../n", false, noSleep)
 	if !errors.Is(err, objstore.ErrInvalid) {
-		t.Error(fmt.Errorf("a token that leads elsewhere: %w", err))
+		t.Error(fmt.Errorf("token with a parent directory: %w", err))
 	}
 }
 
-// slowNames is a store that takes one write a second of each name, and has no conditional puts if it is told so.
-type slowNames struct {
+// rateLimitedStore allows one write per second to each key. If none is set, it does not support
+// conditional puts.
+type rateLimitedStore struct {
 	*objstore.Mem
 	none bool
 
 	mu   sync.Mutex
-	now  time.Duration            // guarded by mu, as is last
-	last map[string]time.Duration // write of a name
+	now  time.Duration            // mu guards now and last
+	last map[string]time.Duration // time of the last write, by key
 }
 
-func (s *slowNames) write(key string) error {
+func (s *rateLimitedStore) write(key string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.none {
@@ -279,31 +280,31 @@ func (s *slowNames) write(key string) error {
 	return nil
 }
 
-func (s *slowNames) Put(ctx context.Context, key string, body objstore.Body, opts objstore.PutOptions) (objstore.Object, error) {
+func (s *rateLimitedStore) Put(ctx context.Context, key string, body objstore.Body, opts objstore.PutOptions) (objstore.Object, error) {
 	if err := s.write(key); err != nil {
 		return objstore.Object{}, err
 	}
 	return s.Mem.Put(ctx, key, body, opts)
 }
 
-func (s *slowNames) Replace(ctx context.Context, key string, body objstore.Body, match string, opts objstore.PutOptions) (objstore.Object, error) {
+func (s *rateLimitedStore) Replace(ctx context.Context, key string, body objstore.Body, match string, opts objstore.PutOptions) (objstore.Object, error) {
 	if err := s.write(key); err != nil {
 		return objstore.Object{}, err
 	}
 	return s.Mem.Replace(ctx, key, body, match, opts)
 }
 
-func (s *slowNames) sleep(_ context.Context, d time.Duration) error {
+func (s *rateLimitedStore) sleep(_ context.Context, d time.Duration) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.now += d
 	return nil
 }
 
-// TestPreflightTakesItsTime: a store that takes one write a second of a name has all that is needed; of one that knows no
-// conditions it is said that these are what is missing.
-func TestPreflightTakesItsTime(t *testing.T) {
-	s := &slowNames{Mem: objstore.NewMem(objstore.MemOptions{}), last: map[string]time.Duration{}}
+// TestPreflightRateLimitedStore checks that a store limited to one write per second per key passes,
+// and that missing conditional puts are named in the error.
+func TestPreflightRateLimitedStore(t *testing.T) {
+	s := &rateLimitedStore{Mem: objstore.NewMem(objstore.MemOptions{}), last: map[string]time.Duration{}}
 	if r, err := objstore.PreflightIn(t.Context(), s, "n", false, s.sleep); err != nil || r.String() != "mem has all that is needed" {
 		t.Errorf("%s, %v", r, err)
 	}

@@ -7,31 +7,31 @@ import (
 	"time"
 )
 
-// hedged makes a request, and a second one when the first takes longer than most have of late. The first answer wins,
-// the other request is cancelled. An error counts as the answer only when no request is left that could do better. The caller
-// has a slot for the first one.
-func (r *Ranges) hedged(ctx context.Context, o *SealedObject, off, n int64) ([]byte, error) {
+// readHedged sends a request, and a second one if the first is slower than most recent requests.
+// The first success wins and the other request is canceled. An error is returned only when no
+// request is left in flight. The caller must hold a slot for the first request.
+func (r *Ranges) readHedged(ctx context.Context, o *SealedObject, off, n int64) ([]byte, error) {
 	if r.opts.Inline {
-		return r.attempt(ctx, o, off, n, nil)
+		return r.attemptRead(ctx, o, off, n, nil)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	type answer struct {
+	type result struct {
 		data   []byte
 		err    error
 		second bool
 	}
-	answers := make(chan answer, 2) // room for both: the loser's goroutine does not wait for anybody
+	results := make(chan result, 2) // buffered so that the losing goroutine never blocks
 	send := func(second bool) bool {
-		return r.start(func() {
-			var a answer
+		return r.startGoroutine(func() {
+			var a result
 			if a.second = second; second {
-				a.err = r.slot(ctx, o)
+				a.err = r.acquireSlot(ctx, o)
 			}
 			if a.err == nil {
-				a.data, a.err = r.attempt(ctx, o, off, n, nil)
+				a.data, a.err = r.attemptRead(ctx, o, off, n, nil)
 			}
-			answers <- a
+			results <- a
 		})
 	}
 	if !send(false) {
@@ -40,14 +40,14 @@ func (r *Ranges) hedged(ctx context.Context, o *SealedObject, off, n int64) ([]b
 	}
 	var late <-chan time.Time
 	if d, ok := r.recent.p95(); ok && n <= sampledBytes && r.opts.HedgeShare > 0 {
-		t := time.NewTimer(max(d+d/8, minHedgeDelay)) // beyond it: a store may well take always the same
+		t := time.NewTimer(max(d+d/8, minHedgeDelay)) // add a margin in case the store's latency is constant
 		defer t.Stop()
 		late = t.C
 	}
 	var failed error
 	for pending := 1; ; {
 		select {
-		case a := <-answers:
+		case a := <-results:
 			pending--
 			if a.err == nil {
 				if a.second {
@@ -74,34 +74,35 @@ func (r *Ranges) hedged(ctx context.Context, o *SealedObject, off, n int64) ([]b
 }
 
 const (
-	sampledBytes  = 512 << 10 // larger requests are no measure of the others
-	keptLatencies = 128
-	fewLatencies  = 32                    // fewer say nothing about the slowest twentieth
-	minHedgeDelay = 20 * time.Millisecond // a store that is quicker needs no help
+	sampledBytes      = 512 << 10 // larger requests are not representative
+	latencyWindow     = 128
+	minLatencySamples = 32                    // minimum sample count for a 95th percentile
+	minHedgeDelay     = 20 * time.Millisecond // faster stores do not need hedging
 )
 
-// latencies keeps how long the last requests took. It is safe for concurrent use.
+// latencies tracks recent request latencies. It is safe for concurrent use.
 type latencies struct {
 	mu    sync.Mutex
-	last  [keptLatencies]time.Duration // guarded by mu, as is all below
-	count int                          // of all that were added
-	at95  time.Duration                // of last, as of when count was a multiple of 16
+	last  [latencyWindow]time.Duration // mu guards this and the fields below
+	count int                          // total samples added
+	at95  time.Duration                // 95th percentile of last, updated every 16 samples
 }
 
 func (l *latencies) add(d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.last[l.count%keptLatencies] = d
-	if l.count++; l.count >= fewLatencies && l.count%16 == 0 {
-		kept := slices.Clone(l.last[:min(l.count, keptLatencies)])
+	l.last[l.count%latencyWindow] = d
+	if l.count++; l.count >= minLatencySamples && l.count%16 == 0 {
+		kept := slices.Clone(l.last[:min(l.count, latencyWindow)])
 		slices.Sort(kept)
 		l.at95 = kept[len(kept)*95/100]
 	}
 }
 
-// p95 is what 95 of 100 recent requests did not exceed; false while there are too few to say.
+// p95 returns the 95th percentile of recent latencies. It returns false if there are too few
+// samples.
 func (l *latencies) p95() (time.Duration, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.at95, l.count >= fewLatencies
+	return l.at95, l.count >= minLatencySamples
 }

@@ -7,19 +7,20 @@ import (
 	"strings"
 )
 
-// Bounds of keys. With a prefix of 256 bytes before it a key stays within the 1,024 that S3 allows.
+// Key limits. With a 256-byte prefix, a key stays within S3's limit of 1,024 bytes.
 const (
 	MaxKeyBytes     = 512
-	maxElementBytes = 200 // of a key between slashes: it is a file name in some stores
+	maxElementBytes = 200 // per path element, which some stores use as a file name
 )
 
-// CheckKey says whether key may name an object: elements of letters, digits and "!_.=+@,~-" with single slashes between
-// them, none of which begins with a dot. So a key is the same in a URL, in XML, in a path and in a log, and leads out of
-// no folder. Stores that keep files hold a directory for every element but the last: where one key is, or once was, a
-// directory of another ("a" and "a/b") they may refuse the second.
+// CheckKey validates an object key. A key consists of elements separated by single slashes.
+// Elements contain letters, digits and "!_.=+@,~-", and do not start with a dot. A key therefore
+// needs no escaping in URLs, XML, paths or logs, and cannot escape a directory. File-based stores
+// create a directory for every element but the last, so if one key is or was a directory of another
+// ("a" and "a/b") they may reject the second.
 func CheckKey(key string) error {
 	if len(key) == 0 || len(key) > MaxKeyBytes {
-		return fmt.Errorf("%w: a key of %d bytes, it has 1 to %d", ErrInvalid, len(key), MaxKeyBytes)
+		return fmt.Errorf("%w: key has %d bytes, must have 1 to %d", ErrInvalid, len(key), MaxKeyBytes)
 	}
 	for element := range strings.SplitSeq(key, "/") {
 		if len(element) == 0 || len(element) > maxElementBytes || element[0] == '.' {
@@ -30,29 +31,30 @@ func CheckKey(key string) error {
 	return checkChars(key)
 }
 
-// strangers are names that file systems and desktops give to what they put wherever they come. They could be elements of keys, and
-// are of none: stores do not list them. It is read only.
-var strangers = [...]string{"lost+found", "@eaDir", "__MACOSX", "Thumbs.db", "ehthumbs.db", "desktop.ini", "aquota.user",
+// systemFileNames are files that file systems and desktops create on their own. They are valid key
+// elements but are never used in keys, and stores do not list them. The array is read-only.
+var systemFileNames = [...]string{"lost+found", "@eaDir", "__MACOSX", "Thumbs.db", "ehthumbs.db", "desktop.ini", "aquota.user",
 	"aquota.group"}
 
-// Listed says whether a store lists what it finds under a name: that is a key, and not a stranger's.
+// IsListable reports whether a store lists name, that is, whether it is a valid key that contains
+// no system file name.
 func Listed(name string) bool {
 	if CheckKey(name) != nil {
 		return false
 	}
 	for element := range strings.SplitSeq(name, "/") {
-		if slices.Contains(strangers[:], element) {
+		if slices.Contains(systemFileNames[:], element) {
 			return false
 		}
 	}
 	return true
 }
 
-// CheckPrefix says whether prefix may begin a key; the empty one may.
+// CheckPrefix validates a key prefix. The empty prefix is valid.
 func CheckPrefix(prefix string) error {
 	if len(prefix) > MaxKeyBytes || strings.HasPrefix(prefix, "/") || strings.Contains(prefix, "//") ||
 		strings.HasPrefix(prefix, ".") || strings.Contains(prefix, "/.") {
-		return fmt.Errorf("%w: prefix %.80q begins no key", ErrInvalid, prefix)
+		return fmt.Errorf("%w: invalid key prefix %.80q", ErrInvalid, prefix)
 	}
 	return checkChars(prefix)
 }
@@ -61,7 +63,7 @@ func checkChars(s string) error {
 	for i := range len(s) {
 		c := s[i]
 		if !isAlnum(c) && strings.IndexByte("!_.=+@,~-/", c) < 0 {
-			return fmt.Errorf("%w: %.80q has the byte %q, which keys do not have", ErrInvalid, s, c)
+			return fmt.Errorf("%w: %.80q contains the byte %q, which is not allowed in keys", ErrInvalid, s, c)
 		}
 	}
 	return nil
@@ -71,39 +73,40 @@ func isAlnum(c byte) bool {
 	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
 }
 
-// Metadata is what a caller keeps with an object: at most 16 names of small letters, digits and dashes, 1 to 40 bytes
-// each, with values of at most 512 bytes of printable ASCII that neither begin nor end with a space, 1,536 bytes
-// altogether. S3 allows 2,048, and the names that begin with "scribe-" are the stores' own.
+// Metadata holds caller-defined attributes of an object. It has at most 16 names of 1 to 40
+// lower-case letters, digits and dashes. Values are at most 512 bytes of printable ASCII with no
+// leading or trailing space. The total is at most 1,536 bytes. S3 allows 2,048, which leaves space
+// for the names starting with "scribe-" that are reserved for stores.
 type Metadata map[string]string
 
-// Bounds of metadata; see Metadata.
+// Metadata limits. See Metadata.
 const (
 	maxMetaNames      = 16
 	maxMetaNameBytes  = 40
 	maxMetaValueBytes = 512
 	maxMetaBytes      = 1536
-	// ReservedMetadata begins the names that stores keep for themselves.
+	// ReservedMetadata is the prefix of names reserved for stores.
 	ReservedMetadata = "scribe-"
 )
 
-// Check says whether m keeps its bounds.
+// Check returns an error if m exceeds the limits.
 func (m Metadata) Check() error {
 	if len(m) > maxMetaNames {
-		return fmt.Errorf("%w: %d names of metadata, at most %d are kept", ErrInvalid, len(m), maxMetaNames)
+		return fmt.Errorf("%w: %d metadata names, limit is %d", ErrInvalid, len(m), maxMetaNames)
 	}
 	total := 0
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		value := m[name]
 		total += len(name) + len(value)
 		if !isMetaName(name) {
-			return fmt.Errorf("%w: metadata cannot be named %.80q", ErrInvalid, name)
+			return fmt.Errorf("%w: invalid metadata name %.80q", ErrInvalid, name)
 		}
 		if !isMetaValue(value) {
-			return fmt.Errorf("%w: metadata %s cannot be %.80q", ErrInvalid, name, value)
+			return fmt.Errorf("%w: metadata %s has invalid value %.80q", ErrInvalid, name, value)
 		}
 	}
 	if total > maxMetaBytes {
-		return fmt.Errorf("%w: %d bytes of metadata, at most %d are kept", ErrInvalid, total, maxMetaBytes)
+		return fmt.Errorf("%w: %d bytes of metadata, limit is %d", ErrInvalid, total, maxMetaBytes)
 	}
 	return nil
 }

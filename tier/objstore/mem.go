@@ -15,43 +15,45 @@ import (
 	"time"
 )
 
-// MemOptions are the settings of a Mem. Zero values mean the defaults given.
+// MemOptions configures a Mem. Zero values select the defaults.
 type MemOptions struct {
-	// PartBytes is the size from which on a body goes up in parts, of this size. Default 8 MiB.
+	// PartBytes is the multipart upload threshold and part size. The default is 8 MiB.
 	PartBytes int64
-	// Retention locks sealed objects for so long from their making. 0: no Object Lock.
+	// Retention is how long sealed objects are locked after creation. Zero disables Object Lock.
 	Retention time.Duration
-	// Timeout is how long a request may take: one that is delayed for longer, or stalls, fails then. Default 30 s.
+	// Timeout is the request timeout, after which a delayed or stalled request fails. The default
+	// is 30 s.
 	Timeout time.Duration
-	// Faults is asked about every request, one at a time, in the order in which they come. It must not use the store.
-	// nil: no faults.
+	// Faults chooses the fault for each request. It is called serially in request order and must
+	// not use the store. If nil, no faults are injected.
 	Faults func(Request) Fault
-	// Now is the store's clock. nil: a clock that stands still at the Unix epoch.
+	// Now is the store's clock. The default always returns the Unix epoch.
 	Now func() time.Time
-	// Sleep waits for d or until ctx ends, and returns the context's error then. nil: it waits in real time.
+	// Sleep waits for d, or returns the context's error if ctx is done first. The default uses real
+	// time.
 	Sleep func(ctx context.Context, d time.Duration) error
 }
 
-// Mem is an object store in memory, with faults. Without goroutines on the caller's side its answers depend on the
-// calls and the options alone.
+// Mem is an in-memory object store with fault injection. It is deterministic when called from one
+// goroutine.
 type Mem struct {
 	opts MemOptions
 
-	mu       sync.Mutex // guards everything below, and is held while Faults runs
+	mu       sync.Mutex // guards the fields below; held while Faults runs
 	objects  map[string]*memObject
 	uploads  map[string]*memUpload // by id
 	requests int64
 	counts   [opEnd]int64
-	serial   int64 // of what was made last: gives upload ids and ETags
+	serial   int64 // last serial number used for upload IDs and ETags
 }
 
 var _ Store = (*Mem)(nil)
 
-// memObject is an object. Its data is never changed in place, so readers need no lock.
+// memObject is a stored object. data is immutable, so readers need no lock.
 type memObject struct {
 	Object
-	data   []byte
-	locked time.Time // until when it may be neither deleted nor overwritten
+	data        []byte
+	lockedUntil time.Time // end of the retention period
 }
 
 type memUpload struct {
@@ -78,15 +80,16 @@ func (m *Mem) Name() string { return "mem" }
 // LockAvailable implements [Locking].
 func (m *Mem) LockAvailable(context.Context) (bool, error) { return m.opts.Retention > 0, nil }
 
-// Count returns how many requests of a kind were made, failed ones included.
+// Count returns the number of requests of a kind, including failed ones.
 func (m *Mem) Count(op Op) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.counts[op]
 }
 
-// Tamper replaces the bytes of an object and nothing else of it but its size, as damage at rest would. change gets a
-// copy; what it returns is the store's. It returns whether there is such an object.
+// Tamper simulates corruption at rest by replacing an object's content and size, leaving its other
+// attributes unchanged. change receives a copy, and the store takes ownership of its result. Tamper
+// reports whether the object exists.
 func (m *Mem) Tamper(key string, change func([]byte) []byte) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -104,7 +107,7 @@ func (m *Mem) Tamper(key string, change func([]byte) []byte) bool {
 // Get implements Store.
 func (m *Mem) Get(ctx context.Context, key string, off, n int64) (*Reader, error) {
 	var r *Reader
-	f, err := m.do(ctx, Request{Op: OpGet, Key: key, Off: off, Len: n}, CheckKey(key), func() error {
+	f, err := m.serveRequest(ctx, Request{Op: OpGet, Key: key, Off: off, Len: n}, CheckKey(key), func() error {
 		o := m.objects[key]
 		if o == nil {
 			return ErrNotFound
@@ -113,17 +116,17 @@ func (m *Mem) Get(ctx context.Context, key string, off, n int64) (*Reader, error
 		if err != nil {
 			return err
 		}
-		r = NewReader(o.copy(), length, io.NopCloser(bytes.NewReader(o.data[off:off+length])))
+		r = NewReader(o.cloneInfo(), length, io.NopCloser(bytes.NewReader(o.data[off:off+length])))
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	m.spoil(ctx, r, f)
+	m.injectBodyFault(ctx, r, f)
 	return r, nil
 }
 
-func (o *memObject) copy() Object {
+func (o *memObject) cloneInfo() Object {
 	c := o.Object
 	c.Metadata, c.SHA256 = maps.Clone(o.Metadata), bytes.Clone(o.SHA256)
 	return c
@@ -132,12 +135,12 @@ func (o *memObject) copy() Object {
 // Head implements Store.
 func (m *Mem) Head(ctx context.Context, key string) (Object, error) {
 	var found Object
-	_, err := m.do(ctx, Request{Op: OpHead, Key: key}, CheckKey(key), func() error {
+	_, err := m.serveRequest(ctx, Request{Op: OpHead, Key: key}, CheckKey(key), func() error {
 		o := m.objects[key]
 		if o == nil {
 			return ErrNotFound
 		}
-		found = o.copy()
+		found = o.cloneInfo()
 		return nil
 	})
 	return found, err
@@ -146,7 +149,7 @@ func (m *Mem) Head(ctx context.Context, key string) (Object, error) {
 // List implements Store.
 func (m *Mem) List(ctx context.Context, prefix, after string, limit int) (Page, error) {
 	var page Page
-	_, err := m.do(ctx, Request{Op: OpList, Key: prefix}, CheckPrefix(prefix), func() error {
+	_, err := m.serveRequest(ctx, Request{Op: OpList, Key: prefix}, CheckPrefix(prefix), func() error {
 		for _, key := range slices.Sorted(maps.Keys(m.objects)) {
 			if !strings.HasPrefix(key, prefix) || key <= after {
 				continue
@@ -166,8 +169,8 @@ func (m *Mem) List(ctx context.Context, prefix, after string, limit int) (Page, 
 
 // Delete implements Store.
 func (m *Mem) Delete(ctx context.Context, key string) error {
-	_, err := m.do(ctx, Request{Op: OpDelete, Key: key}, CheckKey(key), func() error {
-		if o := m.objects[key]; o != nil && m.opts.Now().Before(o.locked) {
+	_, err := m.serveRequest(ctx, Request{Op: OpDelete, Key: key}, CheckKey(key), func() error {
+		if o := m.objects[key]; o != nil && m.opts.Now().Before(o.lockedUntil) {
 			return ErrLocked
 		}
 		delete(m.objects, key)
@@ -179,68 +182,69 @@ func (m *Mem) Delete(ctx context.Context, key string) error {
 // Replace implements Store.
 func (m *Mem) Replace(ctx context.Context, key string, body Body, ifMatch string, opts PutOptions) (Object, error) {
 	if err := CheckReplace(key, body, opts); err != nil {
-		return Object{}, failed("replace", key, err)
+		return Object{}, permanentError("replace", key, err)
 	}
-	return m.put(ctx, OpReplace, key, body, opts, m.instead(ifMatch))
+	return m.putSingle(ctx, OpReplace, key, body, opts, m.replaceCondition(ifMatch))
 }
 
 // Put implements Store.
 func (m *Mem) Put(ctx context.Context, key string, body Body, opts PutOptions) (Object, error) {
 	if err := CheckPut(key, body, opts); err != nil {
-		return Object{}, failed("put", key, err)
+		return Object{}, permanentError("put", key, err)
 	}
-	may := func(old *memObject) error {
+	precondition := func(old *memObject) error {
 		if old != nil {
 			return ErrExists
 		}
 		return nil
 	}
 	if opts.Instead != "" {
-		may = m.instead(opts.Instead)
+		precondition = m.replaceCondition(opts.Instead)
 	}
 	if body.Size > m.opts.PartBytes {
-		return m.putParts(ctx, key, body, opts, may)
+		return m.putParts(ctx, key, body, opts, precondition)
 	}
-	return m.put(ctx, OpPut, key, body, opts, may)
+	return m.putSingle(ctx, OpPut, key, body, opts, precondition)
 }
 
-// instead is the rule for taking the place of an object: with this ETag, unless that is empty, and not locked.
-func (m *Mem) instead(ifMatch string) func(old *memObject) error {
+// replaceCondition returns the precondition for replacing an object: it must not be locked, and
+// must have the ETag ifMatch unless that is empty.
+func (m *Mem) replaceCondition(ifMatch string) func(old *memObject) error {
 	return func(old *memObject) error {
 		switch {
 		case ifMatch != "" && (old == nil || old.ETag != ifMatch):
 			return ErrChanged
-		case old != nil && m.opts.Now().Before(old.locked):
+		case old != nil && m.opts.Now().Before(old.lockedUntil):
 			return ErrLocked
 		}
 		return nil
 	}
 }
 
-// put makes an object in one request, if what stands there allows it.
-func (m *Mem) put(ctx context.Context, op Op, key string, body Body, opts PutOptions, may func(*memObject) error,
+// putSingle creates an object in one request if the precondition holds.
+func (m *Mem) putSingle(ctx context.Context, op Op, key string, body Body, opts PutOptions, precondition func(*memObject) error,
 ) (Object, error) {
 	data := make([]byte, body.Size)
 	if err := body.ReadFull(data, 0); err != nil {
-		return Object{}, failed(op.String(), key, err)
+		return Object{}, permanentError(op.String(), key, err)
 	}
 	if sha256.Sum256(data) != body.SHA256 {
-		return Object{}, failed(op.String(), key, ErrMismatch)
+		return Object{}, permanentError(op.String(), key, ErrMismatch)
 	}
 	var made Object
-	_, err := m.do(ctx, Request{Op: op, Key: key, Len: body.Size}, nil, func() error {
-		if err := m.may(key, may); err != nil {
+	_, err := m.serveRequest(ctx, Request{Op: op, Key: key, Len: body.Size}, nil, func() error {
+		if err := m.checkCreate(key, precondition); err != nil {
 			return err
 		}
-		made = m.store(key, data, body, opts)
+		made = m.storeObject(key, data, body, opts)
 		return nil
 	})
 	return made, err
 }
 
-// may says whether an object may be made: what stands there allows it, and no key is a directory of another, which
-// stores that keep files refuse. The caller holds mu.
-func (m *Mem) may(key string, rule func(old *memObject) error) error {
+// checkCreate checks the precondition and that neither key nor an existing key is a directory of
+// the other, which file-based stores reject. The caller must hold mu.
+func (m *Mem) checkCreate(key string, rule func(old *memObject) error) error {
 	if err := rule(m.objects[key]); err != nil {
 		return err
 	}
@@ -252,8 +256,8 @@ func (m *Mem) may(key string, rule func(old *memObject) error) error {
 	return nil
 }
 
-// store makes the object. The caller holds mu.
-func (m *Mem) store(key string, data []byte, body Body, opts PutOptions) Object {
+// storeObject creates the object. The caller must hold mu.
+func (m *Mem) storeObject(key string, data []byte, body Body, opts PutOptions) Object {
 	m.serial++
 	now := m.opts.Now()
 	o := &memObject{data: data, Object: Object{
@@ -261,8 +265,8 @@ func (m *Mem) store(key string, data []byte, body Body, opts PutOptions) Object 
 		SHA256: bytes.Clone(body.SHA256[:]), Metadata: maps.Clone(opts.Metadata), Modified: now,
 	}}
 	if opts.Sealed {
-		o.locked = now.Add(m.opts.Retention)
+		o.lockedUntil = now.Add(m.opts.Retention)
 	}
 	m.objects[key] = o
-	return o.copy()
+	return o.cloneInfo()
 }

@@ -9,11 +9,11 @@ import (
 	"strings"
 )
 
-// putParts makes an object of several parts, one after the other.
-func (m *Mem) putParts(ctx context.Context, key string, body Body, opts PutOptions, may func(*memObject) error,
+// putParts creates an object with a sequential multipart upload.
+func (m *Mem) putParts(ctx context.Context, key string, body Body, opts PutOptions, precondition func(*memObject) error,
 ) (Object, error) {
 	var up *memUpload
-	_, err := m.do(ctx, Request{Op: OpBegin, Key: key}, nil, func() error {
+	_, err := m.serveRequest(ctx, Request{Op: OpBegin, Key: key}, nil, func() error {
 		m.serial++
 		up = &memUpload{Upload: Upload{Key: key, ID: fmt.Sprintf("upload-%08d", m.serial), Started: m.opts.Now()}}
 		m.uploads[up.ID] = up
@@ -22,26 +22,26 @@ func (m *Mem) putParts(ctx context.Context, key string, body Body, opts PutOptio
 	if err != nil {
 		return Object{}, err
 	}
-	made, err := m.finish(ctx, up, body, opts, may)
+	made, err := m.completeUpload(ctx, up, body, opts, precondition)
 	if err != nil {
 		actx, cancel := Cleanup(ctx)
 		defer cancel()
-		// The error that led here is the one to report; what stays is found by Uploads.
+		// Report the original error. Uploads will list anything left over.
 		_ = m.AbortUpload(actx, up.Upload)
 	}
 	return made, err
 }
 
-func (m *Mem) finish(ctx context.Context, up *memUpload, body Body, opts PutOptions, may func(*memObject) error,
+func (m *Mem) completeUpload(ctx context.Context, up *memUpload, body Body, opts PutOptions, precondition func(*memObject) error,
 ) (Object, error) {
 	h := sha256.New()
 	for off := int64(0); off < body.Size; off += m.opts.PartBytes {
 		part := make([]byte, min(m.opts.PartBytes, body.Size-off))
 		if err := body.ReadFull(part, off); err != nil {
-			return Object{}, failed("put", up.Key, err)
+			return Object{}, permanentError("put", up.Key, err)
 		}
 		h.Write(part)
-		_, err := m.do(ctx, Request{Op: OpPart, Key: up.Key, Off: off, Len: int64(len(part))}, nil, func() error {
+		_, err := m.serveRequest(ctx, Request{Op: OpPart, Key: up.Key, Off: off, Len: int64(len(part))}, nil, func() error {
 			if m.uploads[up.ID] == nil {
 				return fmt.Errorf("%w: the upload was aborted", ErrNotFound)
 			}
@@ -53,17 +53,17 @@ func (m *Mem) finish(ctx context.Context, up *memUpload, body Body, opts PutOpti
 		}
 	}
 	if [sha256.Size]byte(h.Sum(nil)) != body.SHA256 {
-		return Object{}, failed("put", up.Key, ErrMismatch)
+		return Object{}, permanentError("put", up.Key, ErrMismatch)
 	}
 	var made Object
-	_, err := m.do(ctx, Request{Op: OpComplete, Key: up.Key, Len: body.Size}, nil, func() error {
+	_, err := m.serveRequest(ctx, Request{Op: OpComplete, Key: up.Key, Len: body.Size}, nil, func() error {
 		if m.uploads[up.ID] == nil {
 			return fmt.Errorf("%w: the upload was aborted", ErrNotFound)
 		}
-		if err := m.may(up.Key, may); err != nil {
+		if err := m.checkCreate(up.Key, precondition); err != nil {
 			return err
 		}
-		made = m.store(up.Key, slices.Concat(up.parts...), body, opts)
+		made = m.storeObject(up.Key, slices.Concat(up.parts...), body, opts)
 		delete(m.uploads, up.ID)
 		return nil
 	})
@@ -73,7 +73,7 @@ func (m *Mem) finish(ctx context.Context, up *memUpload, body Body, opts PutOpti
 // Uploads implements Store.
 func (m *Mem) Uploads(ctx context.Context, prefix string, after Upload, limit int) (UploadPage, error) {
 	var page UploadPage
-	_, err := m.do(ctx, Request{Op: OpUploads, Key: prefix}, CheckPrefix(prefix), func() error {
+	_, err := m.serveRequest(ctx, Request{Op: OpUploads, Key: prefix}, CheckPrefix(prefix), func() error {
 		var all []Upload
 		for u := range maps.Values(m.uploads) {
 			if strings.HasPrefix(u.Key, prefix) && u.Compare(after) > 0 {
@@ -90,7 +90,7 @@ func (m *Mem) Uploads(ctx context.Context, prefix string, after Upload, limit in
 
 // AbortUpload implements Store.
 func (m *Mem) AbortUpload(ctx context.Context, u Upload) error {
-	_, err := m.do(ctx, Request{Op: OpAbort, Key: u.Key}, CheckKey(u.Key), func() error {
+	_, err := m.serveRequest(ctx, Request{Op: OpAbort, Key: u.Key}, CheckKey(u.Key), func() error {
 		delete(m.uploads, u.ID)
 		return nil
 	})

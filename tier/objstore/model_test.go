@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// model is a store as it is promised, without how.
+// model is the reference model of a store.
 type model map[string]modelObject
 
 type modelObject struct {
@@ -22,7 +22,7 @@ type modelObject struct {
 	meta string
 }
 
-// outcome is what a call came to, comparable between stores.
+// outcome normalizes an error for comparison between stores.
 func outcome(err error) string {
 	for _, want := range []error{objstore.ErrNotFound, objstore.ErrExists, objstore.ErrChanged, objstore.ErrMismatch, objstore.ErrRange,
 		objstore.ErrTooLarge, objstore.ErrInvalid} {
@@ -40,8 +40,8 @@ func metaOf(s string) objstore.Metadata {
 	return objstore.Metadata{"m": s}
 }
 
-// Property: whatever is done to them, a folder and memory are what the model is.
-func TestStoresAreTheModel(t *testing.T) {
+// Dir and Mem match the model for any sequence of operations.
+func TestStoresMatchModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		dir, err := objstore.NewDir(vfs.NewMem(), "/cold", objstore.DirOptions{})
 		if err != nil {
@@ -126,7 +126,7 @@ func TestStoresAreTheModel(t *testing.T) {
 					want = objstore.ErrNotFound.Error()
 				}
 				if _, err := objstore.Span(1<<62, off, n); err != nil && !there {
-					return // no range of anything: which error comes first is not promised
+					return // both errors apply, and their precedence is unspecified
 				}
 				each(t, "get "+key, want, func(_ int, s objstore.Store) error {
 					r, err := s.Get(t.Context(), key, off, n)

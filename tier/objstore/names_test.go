@@ -55,7 +55,7 @@ func TestNames(t *testing.T) {
 	})
 }
 
-// FuzzNames: a name that is read is written the same again, so that no two names mean one object.
+// FuzzNames checks that parsed names round-trip, so that no object has two names.
 func FuzzNames(f *testing.F) {
 	f.Add(objstore.SegmentName(1, 2, merkle.Hash{1}))
 	f.Add(objstore.SegmentNameN(1, 2, merkle.Hash{1}, 9))
@@ -121,7 +121,7 @@ func TestSegmentMetadata(t *testing.T) {
 	})
 }
 
-// FuzzSegmentMetadata gives the parser lines of "name=value".
+// FuzzSegmentMetadata feeds the parser lines of "name=value".
 func FuzzSegmentMetadata(f *testing.F) {
 	m := objstore.SegmentMetadata{FirstSeq: 1, LastSeq: 9, Entries: 9, MetaOffset: 4711,
 		MinKey: []byte("a"), MaxKey: []byte("b")}

@@ -9,34 +9,36 @@ import (
 	"time"
 )
 
-// Locking is a Store that can say whether it would honour the retention of sealed objects.
+// Locking is implemented by stores that can report whether they enforce retention of sealed
+// objects.
 type Locking interface {
 	LockAvailable(ctx context.Context) (bool, error)
 }
 
-// Probing is a Store over a server that may lack what the store promises. A Store that is none keeps its promises
-// itself.
+// Probing is implemented by stores whose server may not provide the Store guarantees. Other stores
+// provide them on their own.
 type Probing interface {
-	// ProbeChecksum sends bytes under the SHA-256 of others, and says whether the server refused them.
+	// ProbeChecksum sends a body with the wrong SHA-256 and reports whether the server rejected it.
 	ProbeChecksum(ctx context.Context, key string) (refused bool, err error)
-	// PutInParts is Put, by way of an upload in parts, however small the body.
+	// PutInParts is like Put but always uses a multipart upload.
 	PutInParts(ctx context.Context, key string, body Body, opts PutOptions) (Object, error)
 }
 
-// Preflight finds out what a store can do, with a few small objects under ScratchPrefix, which it deletes. token goes
-// into their keys, and must differ between those who may run it at once, and from call to call. An error means that the
-// store could not be asked: it is not there, refuses access, or failed; a store that merely lacks something is no error.
-// It pauses for a second and more between tries, since some stores take one write a second of a name.
+// Preflight tests a store's capabilities using a few small objects under ScratchPrefix, which it
+// then deletes. token is part of their keys and must be unique to the call. An error means that the
+// store is unreachable, denied access or failed. A missing capability is not an error. Retries wait
+// at least a second, because some stores allow only one write per second to a key.
 func Preflight(ctx context.Context, s Store, token string, wantLock bool) (Report, error) {
 	return PreflightIn(ctx, s, token, wantLock, nil)
 }
 
-// PreflightIn is Preflight in another time than the real one, which sleep lets pass; nil: the real one.
+// PreflightIn is like Preflight but waits with sleep, for simulated time. If sleep is nil it uses
+// real time.
 func PreflightIn(ctx context.Context, s Store, token string, wantLock bool, sleep func(context.Context, time.Duration) error,
 ) (Report, error) {
 	p := preflight{s: s, retry: Retry{Tries: 4, Backoff: Backoff{Base: 2 * time.Second}, Sleep: sleep}, dir: ScratchPrefix + token, report: Report{Store: s.Name(), LockWanted: wantLock}}
 	err := CheckKey(p.dir + "/x")
-	for _, step := range []func(context.Context) error{p.puts, p.parts, p.checksums, p.ranges, p.replaces, p.lists, p.lock} {
+	for _, step := range []func(context.Context) error{p.checkPuts, p.checkParts, p.checkChecksums, p.checkRanges, p.checkReplace, p.checkList, p.checkObjectLock} {
 		if err == nil {
 			err = step(ctx)
 		}
@@ -48,16 +50,16 @@ func PreflightIn(ctx context.Context, s Store, token string, wantLock bool, slee
 	return p.report, nil
 }
 
-// preflight is one run of it, in one goroutine but for race.
+// preflight holds the state of one Preflight run. Only checkConcurrentPuts uses goroutines.
 type preflight struct {
 	s      Store
 	retry  Retry
 	dir    string
-	keys   []string // what was put, or may have been
+	keys   []string // keys that may have been created
 	report Report
 }
 
-func (p *preflight) key(name string) string {
+func (p *preflight) scratchKey(name string) string {
 	key := p.dir + "/" + name
 	p.keys = append(p.keys, key)
 	return key
@@ -65,26 +67,26 @@ func (p *preflight) key(name string) string {
 
 type putFunc func(context.Context, string, Body, PutOptions) (Object, error)
 
-// puts comes first: its first put finds out whether the store is there at all.
-func (p *preflight) puts(ctx context.Context) (err error) {
-	p.report.ConditionalPuts, err = p.onlyOnce(ctx, "put", p.s.Put)
+// checkPuts runs first, so its first put also checks that the store is reachable.
+func (p *preflight) checkPuts(ctx context.Context) (err error) {
+	p.report.ConditionalPuts, err = p.checkWriteOnce(ctx, "put", p.s.Put)
 	return err
 }
 
-func (p *preflight) parts(ctx context.Context) (err error) {
+func (p *preflight) checkParts(ctx context.Context) (err error) {
 	probing, ok := p.s.(Probing)
 	if !ok {
 		p.report.ConditionalParts = p.report.ConditionalPuts
 		return nil
 	}
-	p.report.ConditionalParts, err = p.onlyOnce(ctx, "parts", probing.PutInParts)
+	p.report.ConditionalParts, err = p.checkWriteOnce(ctx, "parts", probing.PutInParts)
 	return err
 }
 
-// onlyOnce says whether a key can be put once only: one after the other, and several at once.
-func (p *preflight) onlyOnce(ctx context.Context, name string, put putFunc) (bool, error) {
-	key, first := p.key(name), []byte("first")
-	// Tried once: who waits for a store is to know soon that it is not there.
+// checkWriteOnce reports whether a key can be put only once, both sequentially and concurrently.
+func (p *preflight) checkWriteOnce(ctx context.Context, name string, put putFunc) (bool, error) {
+	key, first := p.scratchKey(name), []byte("first")
+	// Do not retry, so that an unreachable store is reported quickly.
 	if _, err := put(ctx, key, BytesBody(first), PutOptions{}); err != nil {
 		return false, err
 	}
@@ -106,15 +108,15 @@ func (p *preflight) onlyOnce(ctx context.Context, name string, put putFunc) (boo
 	if err != nil || !bytes.Equal(data, first) {
 		return false, err
 	}
-	return p.race(ctx, name, put)
+	return p.checkConcurrentPuts(ctx, name, put)
 }
 
-// race puts one key several times at once. More than one success is one too many; what fails for another reason, a
-// conflict with the others for one, proves nothing.
-func (p *preflight) race(ctx context.Context, name string, put putFunc) (bool, error) {
+// checkConcurrentPuts puts one key concurrently and reports whether at most one put succeeds.
+// Failures, such as conflicts between the puts, are ignored.
+func (p *preflight) checkConcurrentPuts(ctx context.Context, name string, put putFunc) (bool, error) {
 	const rounds, racers = 3, 4
 	for round := range rounds {
-		key := p.key(fmt.Sprintf("%s-race-%d", name, round))
+		key := p.scratchKey(fmt.Sprintf("%s-race-%d", name, round))
 		var made [racers]bool
 		var wg sync.WaitGroup
 		for i := range racers {
@@ -137,25 +139,25 @@ func (p *preflight) race(ctx context.Context, name string, put putFunc) (bool, e
 	return true, ctx.Err()
 }
 
-func (p *preflight) checksums(ctx context.Context) (err error) {
+func (p *preflight) checkChecksums(ctx context.Context) (err error) {
 	probing, ok := p.s.(Probing)
 	if !ok {
 		p.report.Checksums = true
 		return nil
 	}
-	key := p.key("checksum")
+	key := p.scratchKey("checksum")
 	return p.retry.Do(ctx, func(ctx context.Context) (err error) {
 		p.report.Checksums, err = probing.ProbeChecksum(ctx, key)
 		return err
 	})
 }
 
-func (p *preflight) ranges(ctx context.Context) error {
+func (p *preflight) checkRanges(ctx context.Context) error {
 	data := make([]byte, 1000)
 	for i := range data {
 		data[i] = byte(i * i)
 	}
-	key := p.key("range")
+	key := p.scratchKey("range")
 	err := p.retry.Do(ctx, func(ctx context.Context) error {
 		_, _, err := PutSame(ctx, p.s, key, BytesBody(data), PutOptions{})
 		return err
@@ -182,8 +184,8 @@ func (p *preflight) ranges(ctx context.Context) error {
 	return nil
 }
 
-func (p *preflight) replaces(ctx context.Context) error {
-	key := p.key("replace")
+func (p *preflight) checkReplace(ctx context.Context) error {
+	key := p.scratchKey("replace")
 	var old, now Object
 	err := p.retry.Do(ctx, func(ctx context.Context) (err error) {
 		old, _, err = PutSame(ctx, p.s, key, BytesBody([]byte("old")), PutOptions{})
@@ -199,7 +201,7 @@ func (p *preflight) replaces(ctx context.Context) error {
 		})
 	}
 	err = replace("new")
-	if errors.Is(err, ErrChanged) { // by an earlier try, whose answer was lost
+	if errors.Is(err, ErrChanged) { // changed by an earlier attempt whose response was lost
 		now, err = p.s.Head(ctx, key)
 	}
 	if _, again := Temporary(err); again {
@@ -214,7 +216,7 @@ func (p *preflight) replaces(ctx context.Context) error {
 	return nil
 }
 
-func (p *preflight) lists(ctx context.Context) error {
+func (p *preflight) checkList(ctx context.Context) error {
 	var page Page
 	err := p.retry.Do(ctx, func(ctx context.Context) (err error) {
 		page, err = p.s.List(ctx, p.dir+"/", "", 0)
@@ -231,14 +233,14 @@ func (p *preflight) lists(ctx context.Context) error {
 	return nil
 }
 
-func (p *preflight) lock(ctx context.Context) (err error) {
+func (p *preflight) checkObjectLock(ctx context.Context) (err error) {
 	if locking, ok := p.s.(Locking); ok && p.report.LockWanted {
 		p.report.ObjectLock, err = locking.LockAvailable(ctx)
 	}
 	return err
 }
 
-// cleanup deletes what was put. A bucket may keep it by a retention of its own.
+// cleanup deletes the scratch objects. A bucket's default retention may prevent that.
 func (p *preflight) cleanup(ctx context.Context) {
 	ctx, cancel := Cleanup(ctx)
 	defer cancel()

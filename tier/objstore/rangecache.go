@@ -15,79 +15,80 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// RangeCacheOptions are the settings of a RangeCache. Zero values mean the defaults given.
+// RangeCacheOptions configures a RangeCache. Zero values select the defaults.
 type RangeCacheOptions struct {
 	FS  vfs.FS // required
-	Dir string // required; made if need be, and used by nothing else
-	// MaxBytes bounds the files, and with them the disk space taken. Default 1 GiB, at least 1 MiB.
+	Dir string // required; created if missing; must not be shared
+	// MaxBytes limits the disk space used. The default is 1 GiB and the minimum is 1 MiB.
 	MaxBytes int64
-	// MaxRanges bounds the index in memory, about 150 bytes each. Default 262,144.
+	// MaxRanges limits the in-memory index, at about 150 bytes per range. The default is 262,144.
 	MaxRanges int
-	// ReserveBytes says how much of the disk must stay free: the cache does not grow into it, and gives way to it as it
-	// takes in what is new. nil: nothing is reserved.
+	// ReserveBytes returns the disk space that must remain free. The cache does not grow into the
+	// reserve, and evicts old files to restore it when it admits new ranges. If nil, nothing is
+	// reserved.
 	ReserveBytes func() int64
-	Now          func() time.Time // nil: time.Now
-	Logger       *slog.Logger     // nil: none
+	Now          func() time.Time // default time.Now
+	Logger       *slog.Logger     // optional
 	Registerer   prometheus.Registerer
 }
 
-// RangeCache keeps ranges of objects in files, bounded by bytes, so that what is read often is read from the disk. A
-// range is taken in at its second request of late. It goes in the order in which it came, but once more to the front if
-// it was used meanwhile. What it gives was verified as it was read from the disk; what fails is forgotten. It is safe
-// for concurrent use. Nothing of it is ever needed: an error of the disk, or a full one, only makes it keep less. A nil
-// RangeCache keeps nothing.
+// RangeCache is a size-limited disk cache for ranges of objects. A range is admitted on its second
+// recent request. Eviction is FIFO with a second chance for ranges used since they were written.
+// Ranges are verified on every read and dropped if they are corrupt. The cache is best-effort: a
+// disk error or a full disk only reduces what it holds. A nil RangeCache caches nothing.
 //
-// It starts no goroutines.
+// It is safe for concurrent use and starts no goroutines.
 type RangeCache struct {
 	opts      RangeCacheOptions
 	fileBytes int64
 	metrics   *cacheMetrics
 
-	// writing is held by the one who adds a range; others do not wait for it, they add nothing. It guards scratch and
-	// is taken before mu.
+	// writing is held while adding a range. Other writers skip their range instead of waiting. It
+	// guards scratch and is acquired before mu.
 	writing sync.Mutex
 	scratch []byte
 
-	mu     sync.Mutex
-	index  map[cacheID]*cachedRange // guarded by mu, as is all below
-	files  []*cacheFile             // oldest first; the last one is being written unless it is finished
-	next   uint64                   // number of the next file
-	bytes  int64                    // of all files, as far as space is taken for them
-	known  doorkeeper
-	paused time.Time // nothing is taken in before, because the disk failed or is full
-	closed bool
+	mu          sync.Mutex
+	index       map[cacheID]*cachedRange // mu guards this and the fields below
+	files       []*cacheFile             // oldest first; the last is the active file unless it is finished
+	next        uint64                   // number of the next file
+	bytes       int64                    // space allocated to all files
+	admission   doorkeeper
+	pausedUntil time.Time // after a disk error or full disk, nothing is admitted until then
+	closed      bool
 }
 
-// cachedRange is a range in the cache.
+// cachedRange is an index entry.
 type cachedRange struct {
 	file *cacheFile
 	at   uint32
-	used bool // since it was written; guarded by RangeCache.mu
+	used bool // read since it was written; guarded by RangeCache.mu
 }
 
-// cacheFile is one file. It is closed and removed with its last reader.
+// cacheFile is a file of cached ranges. Once evicted, it is closed and removed when its last reader
+// finishes.
 type cacheFile struct {
-	file   vfs.File
-	name   string
-	places []cachePlace // guarded by RangeCache.writing while it is written, then not changed
-	end    int64        // of its records; as places
-	taken  int64        // what counts for it in RangeCache.bytes; guarded by RangeCache.mu
+	file      vfs.File
+	name      string
+	locations []cacheLocation // guarded by RangeCache.writing until finished, then immutable
+	end       int64           // end of the records; guarded like locations
+	allocated int64           // its share of RangeCache.bytes; guarded by RangeCache.mu
 
-	finished bool // guarded by RangeCache.mu, as is all below
+	finished bool // RangeCache.mu guards this and the fields below
 	readers  int
-	doomed   bool // remove it with the last reader
+	evicted  bool // remove when the last reader finishes
 }
 
 const (
-	cacheFiles     = 32 // that the space is divided into
-	maxCacheFile   = 32 << 20
-	minCacheFile   = 64 << 10
-	cacheShareOf   = 2 // a range takes at most that part of a file
-	cachePause     = 10 * time.Second
-	maxCacheListed = 1 << 16
+	cacheFiles      = 32 // number of files that the space is divided into
+	maxCacheFile    = 32 << 20
+	minCacheFile    = 64 << 10
+	maxRangeDivisor = 2 // a range may take at most 1/maxRangeDivisor of a file
+	cachePause      = 10 * time.Second
+	maxCacheListed  = 1 << 16
 )
 
-// OpenRangeCache returns the cache in a directory, with what an earlier one left there, as far as it is whole.
+// OpenRangeCache opens the cache in opts.Dir, reusing intact files from a previous run.
 func OpenRangeCache(opts RangeCacheOptions) (*RangeCache, error) {
 	opts.MaxBytes = max(cmp.Or(opts.MaxBytes, 1<<30), 1<<20)
 	opts.MaxRanges = cmp.Or(opts.MaxRanges, 256<<10)
@@ -101,18 +102,18 @@ func OpenRangeCache(opts RangeCacheOptions) (*RangeCache, error) {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
 	if err := opts.FS.MkdirAll(opts.Dir); err != nil {
-		return nil, fmt.Errorf("make the cache of ranges: %w", err)
+		return nil, fmt.Errorf("create range cache: %w", err)
 	}
 	c := &RangeCache{opts: opts, index: make(map[cacheID]*cachedRange),
 		fileBytes: min(max(opts.MaxBytes/cacheFiles, minCacheFile), maxCacheFile)}
-	if err := c.load(); err != nil {
+	if err := c.loadFiles(); err != nil {
 		return nil, err
 	}
 	c.metrics = newCacheMetrics(c, opts.Registerer)
 	return c, nil
 }
 
-// Get fills p with the bytes of o from off on, if it has them.
+// Get fills p with the bytes of o at off and reports whether they were cached.
 func (c *RangeCache) Get(o *SealedObject, p []byte, off int64) bool {
 	if c == nil {
 		return false
@@ -128,17 +129,17 @@ func (c *RangeCache) Get(o *SealedObject, p []byte, off int64) bool {
 	r.used = true
 	r.file.readers++
 	c.mu.Unlock()
-	ok := r.read(id, p)
+	ok := r.readVerified(id, p)
 	c.mu.Lock()
 	if !ok && c.index[id] == r {
 		delete(c.index, id)
 	}
-	c.release(r.file)
+	c.releaseFile(r.file)
 	c.mu.Unlock()
 	if !ok {
 		c.metrics.misses.Inc()
 		c.metrics.errors.Inc()
-		c.opts.Logger.Warn("a cached range cannot be read or is damaged, and was dropped",
+		c.opts.Logger.Warn("dropped unreadable or corrupt cached range",
 			"file", r.file.name, "offset", r.at)
 		return false
 	}
@@ -146,8 +147,8 @@ func (c *RangeCache) Get(o *SealedObject, p []byte, off int64) bool {
 	return true
 }
 
-// read fills p with the range, and verifies it.
-func (r *cachedRange) read(id cacheID, p []byte) bool {
+// readVerified reads the range into p and reports whether it is intact.
+func (r *cachedRange) readVerified(id cacheID, p []byte) bool {
 	record := make([]byte, cacheRecordLen+len(p))
 	if n, _ := r.file.file.ReadAt(record, int64(r.at)); n != len(record) {
 		return false
@@ -157,7 +158,7 @@ func (r *cachedRange) read(id cacheID, p []byte) bool {
 	return ok
 }
 
-// Drop forgets a range.
+// Drop removes a range from the cache.
 func (c *RangeCache) Drop(o *SealedObject, off int64, n int) {
 	if c == nil {
 		return
@@ -167,41 +168,42 @@ func (c *RangeCache) Drop(o *SealedObject, off int64, n int) {
 	delete(c.index, cacheIDOf(o, off, n))
 }
 
-// Offer gives the cache a range that was just read from the store. It takes it in if it was offered before of late.
+// Offer presents a range just read from the store. The cache admits it if it was also offered
+// recently.
 func (c *RangeCache) Offer(o *SealedObject, data []byte, off int64) {
-	if c == nil || len(data) == 0 || int64(len(data)) > c.fileBytes/cacheShareOf {
+	if c == nil || len(data) == 0 || int64(len(data)) > c.fileBytes/maxRangeDivisor {
 		return
 	}
 	id := cacheIDOf(o, off, len(data))
 	c.mu.Lock()
-	known := c.known.seen(id.hash())
+	known := c.admission.testAndAdd(id.hash())
 	_, here := c.index[id]
-	refuse := !known || here || c.closed || c.opts.Now().Before(c.paused)
+	skip := !known || here || c.closed || c.opts.Now().Before(c.pausedUntil)
 	c.mu.Unlock()
-	if refuse || !c.writing.TryLock() {
+	if skip || !c.writing.TryLock() {
 		return
 	}
 	defer c.writing.Unlock()
-	if err := c.add(id, data); err != nil {
-		c.pause(err)
+	if err := c.addRange(id, data); err != nil {
+		c.pauseAdmission(err)
 	}
 }
 
-// pause stops taking in ranges for a while.
-func (c *RangeCache) pause(err error) {
+// pauseAdmission stops admitting ranges for cachePause.
+func (c *RangeCache) pauseAdmission(err error) {
 	c.mu.Lock()
-	c.paused = c.opts.Now().Add(cachePause)
+	c.pausedUntil = c.opts.Now().Add(cachePause)
 	c.mu.Unlock()
 	if vfs.IsNoSpace(err) {
 		c.metrics.full.Inc()
-		c.opts.Logger.Info("the cache of ranges does not grow", "reason", err)
+		c.opts.Logger.Info("range cache cannot grow", "reason", err)
 		return
 	}
 	c.metrics.errors.Inc()
-	c.opts.Logger.Warn("the cache of ranges cannot be written", "error", err)
+	c.opts.Logger.Warn("failed to write range cache", "error", err)
 }
 
-// Close finishes the file being written, so that the next one finds it, and closes all.
+// Close finishes the active file so that the next run can use it, and closes all files.
 func (c *RangeCache) Close() error {
 	if c == nil {
 		return nil
@@ -215,41 +217,41 @@ func (c *RangeCache) Close() error {
 	}
 	c.closed = true
 	c.mu.Unlock()
-	err := c.finish()
+	err := c.finishFile()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, f := range c.files {
 		if f.readers == 0 {
 			err = errors.Join(err, f.file.Close())
 		}
-		f.doomed = false // a reader that is left only closes it
+		f.evicted = false // a remaining reader only closes it
 	}
 	c.metrics.Unregister()
 	return err
 }
 
-// release gives back a file that was read. The caller holds mu.
-func (c *RangeCache) release(f *cacheFile) {
+// releaseFile drops a reader's reference to f. The caller must hold mu.
+func (c *RangeCache) releaseFile(f *cacheFile) {
 	if f.readers--; f.readers > 0 {
 		return
 	}
-	if f.doomed || c.closed {
-		c.discard(f, f.doomed)
+	if f.evicted || c.closed {
+		c.closeFile(f, f.evicted)
 	}
 }
 
-// discard closes a file, and removes it if it is not to be found again. The caller holds mu.
-func (c *RangeCache) discard(f *cacheFile, remove bool) {
+// closeFile closes f and optionally removes it. The caller must hold mu.
+func (c *RangeCache) closeFile(f *cacheFile, remove bool) {
 	err := f.file.Close()
 	if remove {
 		if rerr := c.opts.FS.Remove(f.name); rerr != nil && !errors.Is(rerr, fs.ErrNotExist) {
 			err = errors.Join(err, rerr)
 		}
-		c.bytes -= f.taken
+		c.bytes -= f.allocated
 	}
 	if err != nil {
 		c.metrics.errors.Inc()
-		c.opts.Logger.Warn("a file of the cache of ranges cannot be removed", "file", f.name, "error", err)
+		c.opts.Logger.Warn("failed to remove range cache file", "file", f.name, "error", err)
 	}
 }
 

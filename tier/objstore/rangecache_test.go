@@ -17,7 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// cacheObject is an object whose bytes are told by their place.
+// cacheObject returns an object whose content is a function of the offset.
 func cacheObject(number byte) *objstore.SealedObject {
 	return &objstore.SealedObject{Name: fmt.Sprintf("segments/%d", number), Bytes: 1 << 40, SHA256: [32]byte{number, 1}}
 }
@@ -37,8 +37,9 @@ func openCache(t testing.TB, fsys vfs.FS, maxBytes int64) *objstore.RangeCache {
 	return c
 }
 
-// offer reads a range as a reader does: from the cache, else from elsewhere. It says which.
-func offer(t testing.TB, c *objstore.RangeCache, o *objstore.SealedObject, off int64, n int) (hit bool) {
+// readThrough reads a range from the cache, or offers it on a miss. It reports whether it was a
+// hit.
+func readThrough(t testing.TB, c *objstore.RangeCache, o *objstore.SealedObject, off int64, n int) (hit bool) {
 	t.Helper()
 	p := make([]byte, n)
 	want := cacheBytes(o, off, n)
@@ -56,27 +57,27 @@ func TestRangeCache(t *testing.T) {
 	fsys := vfs.NewMem()
 	c := openCache(t, fsys, 0)
 	a, b := cacheObject(1), cacheObject(2)
-	for i, want := range []bool{false, false, true, true} { // in at the second request
-		if got := offer(t, c, a, 100, 8000); got != want {
+	for i, want := range []bool{false, false, true, true} { // admitted on the second request
+		if got := readThrough(t, c, a, 100, 8000); got != want {
 			t.Fatalf("request %d: %v", i, got)
 		}
 	}
-	if offer(t, c, b, 100, 8000) || offer(t, c, a, 101, 8000) || offer(t, c, a, 100, 7999) {
-		t.Fatal("another range is taken for it")
+	if readThrough(t, c, b, 100, 8000) || readThrough(t, c, a, 101, 8000) || readThrough(t, c, a, 100, 7999) {
+		t.Fatal("hit for a different range")
 	}
 	c.Drop(a, 100, 8000)
-	if offer(t, c, a, 100, 8000) || !offer(t, c, a, 100, 8000) {
-		t.Fatal("what was dropped is not read again")
+	if readThrough(t, c, a, 100, 8000) || !readThrough(t, c, a, 100, 8000) {
+		t.Fatal("a dropped range was not readmitted")
 	}
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if offer(t, c, a, 100, 8000) {
-		t.Fatal("a closed cache gives")
+	if readThrough(t, c, a, 100, 8000) {
+		t.Fatal("hit on a closed cache")
 	}
 	c = openCache(t, fsys, 0)
-	if !offer(t, c, a, 100, 8000) || offer(t, c, b, 100, 8000) {
-		t.Fatal("an opened cache does not have what it had")
+	if !readThrough(t, c, a, 100, 8000) || readThrough(t, c, b, 100, 8000) {
+		t.Fatal("the reopened cache has different contents")
 	}
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
@@ -89,7 +90,8 @@ func TestRangeCache(t *testing.T) {
 	}
 }
 
-// TestRangeCacheBounds: the space is bounded, what is read often stays, and one pass over much does not push it out.
+// TestRangeCacheBounds checks that the size is bounded, hot ranges stay, and a one-time scan does
+// not evict them.
 func TestRangeCacheBounds(t *testing.T) {
 	fsys := vfs.NewMem()
 	const most = 4 << 20
@@ -98,7 +100,7 @@ func TestRangeCacheBounds(t *testing.T) {
 	o := cacheObject(1)
 	hot := func() (hits int) {
 		for i := range int64(50) {
-			if offer(t, c, o, i*10_000, 8000) {
+			if readThrough(t, c, o, i*10_000, 8000) {
 				hits++
 			}
 		}
@@ -108,7 +110,7 @@ func TestRangeCacheBounds(t *testing.T) {
 	hot()
 	for i := range int64(5000) {
 		off := 1<<30 + i/2*10_000
-		offer(t, c, o, off, 8000) // each twice: it is let in
+		readThrough(t, c, o, off, 8000) // read twice, so admitted
 		if i%20 == 0 {
 			hot()
 		}
@@ -121,21 +123,22 @@ func TestRangeCacheBounds(t *testing.T) {
 	}
 	used := fsys.Used()
 	for i := range int64(5000) {
-		offer(t, c, o, 1<<35+i*10_000, 8000) // each once
+		readThrough(t, c, o, 1<<35+i*10_000, 8000) // read once
 	}
 	if fsys.Used() != used {
-		t.Fatal("a pass over much that is read once was written")
+		t.Fatal("a one-time scan was written to the cache")
 	}
 }
 
-// TestRangeCacheDamage flips every byte of the files in turn: nothing wrong is ever given, and the range comes back.
-func TestRangeCacheDamage(t *testing.T) {
+// TestRangeCacheCorruption corrupts each byte of a file in turn. The cache never returns bad data,
+// and readmits the range.
+func TestRangeCacheCorruption(t *testing.T) {
 	fsys := vfs.NewMem()
 	c := openCache(t, fsys, 0)
 	o := cacheObject(1)
 	for range 2 {
 		for i := range int64(4) {
-			offer(t, c, o, i*1000, 40)
+			readThrough(t, c, o, i*1000, 40)
 		}
 	}
 	if err := c.Close(); err != nil {
@@ -164,7 +167,7 @@ func TestRangeCacheDamage(t *testing.T) {
 		f.Close()
 	}
 	for at := range whole {
-		for _, open := range []bool{false, true} { // damaged before it is opened, and while it is
+		for _, open := range []bool{false, true} { // corrupt before opening, and while open
 			fsys := vfs.NewMem()
 			if err := fsys.MkdirAll("cache"); err != nil {
 				t.Fatal(err)
@@ -194,11 +197,11 @@ func TestRangeCacheDamage(t *testing.T) {
 			}
 			for range 3 {
 				for i := range int64(4) {
-					offer(t, c, o, i*1000, 40)
+					readThrough(t, c, o, i*1000, 40)
 				}
 			}
 			for i := range int64(4) {
-				if !offer(t, c, o, i*1000, 40) {
+				if !readThrough(t, c, o, i*1000, 40) {
 					t.Fatalf("byte %d: range %d does not come back", at, i)
 				}
 			}
@@ -209,7 +212,7 @@ func TestRangeCacheDamage(t *testing.T) {
 	}
 }
 
-// TestRangeCacheCrash cuts the power at any moment, over and over: what is given afterwards is right.
+// TestRangeCacheCrash checks that the cache returns correct data after repeated power losses.
 func TestRangeCacheCrash(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		fsys := vfs.NewMem()
@@ -217,7 +220,7 @@ func TestRangeCacheCrash(t *testing.T) {
 		o := cacheObject(1)
 		for range rapid.IntRange(1, 8).Draw(rt, "lives") {
 			for range rapid.IntRange(0, 150).Draw(rt, "reads") {
-				offer(t, c, o, rapid.Int64Range(0, 100).Draw(rt, "at")*5000,
+				readThrough(t, c, o, rapid.Int64Range(0, 100).Draw(rt, "at")*5000,
 					rapid.SampledFrom([]int{100, 4000, 20_000}).Draw(rt, "n"))
 			}
 			if rapid.Bool().Draw(rt, "closed") {
@@ -235,7 +238,7 @@ func TestRangeCacheCrash(t *testing.T) {
 	})
 }
 
-// TestRangeCacheFullDisk: a disk that is full, or nearly, keeps the cache from growing and nothing else.
+// TestRangeCacheFullDisk checks that a full or nearly full disk only stops the cache from growing.
 func TestRangeCacheFullDisk(t *testing.T) {
 	fsys := vfs.NewMem()
 	now := time.Unix(1e9, 0)
@@ -249,7 +252,7 @@ func TestRangeCacheFullDisk(t *testing.T) {
 	o := cacheObject(1)
 	all := func(n int64) (hits int) {
 		for i := range n {
-			if offer(t, c, o, i*10_000, 8000) {
+			if readThrough(t, c, o, i*10_000, 8000) {
 				hits++
 			}
 		}
@@ -266,19 +269,19 @@ func TestRangeCacheFullDisk(t *testing.T) {
 	fsys.SetLimit(8 << 20)
 	all(300)
 	if hits := all(300); hits != 300 {
-		t.Fatalf("%d hits once there is room", hits)
+		t.Fatalf("%d hits after space was freed", hits)
 	}
 	reserve, now = 7<<20, now.Add(time.Minute)
-	for i := range int64(600) { // new ones make it give way
-		offer(t, c, o, 1<<30+i/2*10_000, 8000)
+	for i := range int64(600) { // new ranges trigger eviction
+		readThrough(t, c, o, 1<<30+i/2*10_000, 8000)
 	}
 	if used := fsys.Used(); used > 1<<20+64<<10 {
 		t.Fatalf("%d bytes are used, the reserve leaves 1 MiB", used)
 	}
 }
 
-// TestRangeCacheErrors fails each call to the file system in turn, done or not done: reads go on, and give what is
-// right.
+// TestRangeCacheErrors fails file system calls in turn, with and without effect. Reads still return
+// correct data.
 func TestRangeCacheErrors(t *testing.T) {
 	run := func(hook vfs.Hook) (ops int64) {
 		inner := vfs.NewMem()
@@ -292,10 +295,10 @@ func TestRangeCacheErrors(t *testing.T) {
 				if !errors.Is(err, unix.EIO) {
 					t.Fatal(err)
 				}
-				continue // the node goes on without a cache
+				continue // the node runs without a cache
 			}
 			for i := range int64(160) {
-				offer(t, c, o, i%40*10_000, 16_000)
+				readThrough(t, c, o, i%40*10_000, 16_000)
 				now = now.Add(time.Second)
 			}
 			if err := c.Close(); err != nil && !errors.Is(err, unix.EIO) {

@@ -15,23 +15,23 @@ import (
 
 const cacheSuffix = ".ranges"
 
-// add writes a range behind the others. The caller holds writing.
-func (c *RangeCache) add(id cacheID, data []byte) error {
-	f, err := c.current(cacheRecordLen + len(data) + cacheTableRecord)
+// addRange appends a range to the active file. The caller must hold writing.
+func (c *RangeCache) addRange(id cacheID, data []byte) error {
+	f, err := c.activeFile(cacheRecordLen + len(data) + cacheTableRecord)
 	if f == nil || err != nil {
 		return err
 	}
-	return c.write(f, id, data)
+	return c.writeRecord(f, id, data)
 }
 
-func (c *RangeCache) write(f *cacheFile, id cacheID, data []byte) error {
+func (c *RangeCache) writeRecord(f *cacheFile, id cacheID, data []byte) error {
 	at := uint32(f.end)
 	c.scratch = appendCacheRecord(c.scratch[:0], id, at, data)
 	if _, err := f.file.WriteAt(c.scratch, f.end); err != nil {
 		return fmt.Errorf("write %s: %w", f.name, err)
 	}
 	f.end += int64(len(c.scratch))
-	f.places = append(f.places, cachePlace{id, at})
+	f.locations = append(f.locations, cacheLocation{id, at})
 	c.mu.Lock()
 	c.index[id] = &cachedRange{file: f, at: at}
 	c.mu.Unlock()
@@ -39,9 +39,9 @@ func (c *RangeCache) write(f *cacheFile, id cacheID, data []byte) error {
 	return nil
 }
 
-// current returns the file being written if it has room for n bytes more, its table included, else a new one. The
-// caller holds writing.
-func (c *RangeCache) current(n int) (*cacheFile, error) {
+// activeFile returns the active file if n more bytes and its table fit, and otherwise starts a new
+// file. The caller must hold writing.
+func (c *RangeCache) activeFile(n int) (*cacheFile, error) {
 	c.mu.Lock()
 	var last *cacheFile
 	if len(c.files) > 0 {
@@ -50,20 +50,20 @@ func (c *RangeCache) current(n int) (*cacheFile, error) {
 	ranges := len(c.index)
 	c.mu.Unlock()
 	if last != nil && !last.finished && ranges < c.opts.MaxRanges {
-		table := int64(len(last.places))*cacheTableRecord + cacheTrailerLen
+		table := int64(len(last.locations))*cacheTableRecord + cacheTrailerLen
 		if last.end+table+int64(n) <= c.fileBytes {
 			return last, nil
 		}
 	}
-	if err := c.finish(); err != nil {
+	if err := c.finishFile(); err != nil {
 		return nil, err
 	}
-	return c.begin()
+	return c.startFile()
 }
 
-// finish writes the table of the file being written. No sync: after a crash that took some of it the file is dropped,
-// or its ranges fail their checksums. The caller holds writing.
-func (c *RangeCache) finish() error {
+// finishFile writes the table of the active file. It does not sync: if a crash loses data, the file
+// is dropped or its ranges fail their checksums. The caller must hold writing.
+func (c *RangeCache) finishFile() error {
 	c.mu.Lock()
 	var f *cacheFile
 	if len(c.files) > 0 && !c.files[len(c.files)-1].finished {
@@ -74,26 +74,27 @@ func (c *RangeCache) finish() error {
 	if f == nil {
 		return nil
 	}
-	c.scratch = appendCacheTable(c.scratch[:0], f.places, uint32(f.end))
+	c.scratch = appendCacheTable(c.scratch[:0], f.locations, uint32(f.end))
 	_, err := f.file.WriteAt(c.scratch, f.end)
 	size := f.end + int64(len(c.scratch))
 	if err == nil {
-		err = f.file.Truncate(size) // what was set aside for more
+		err = f.file.Truncate(size) // release unused preallocated space
 	}
 	if err != nil {
 		return fmt.Errorf("finish %s: %w", f.name, err)
 	}
 	c.mu.Lock()
-	c.bytes += size - f.taken
-	f.taken = size
+	c.bytes += size - f.allocated
+	f.allocated = size
 	c.mu.Unlock()
 	return nil
 }
 
-// begin makes room and starts a file, whose space is taken at once: so a record never meets a full disk. Ranges of
-// files that had to go and were used since they were written move into it. The caller holds writing.
-func (c *RangeCache) begin() (*cacheFile, error) {
-	moved, err := c.makeRoom()
+// startFile evicts as needed and creates a file. The file is preallocated so that record writes
+// cannot hit a full disk. Recently used ranges from the evicted files are copied into it. The
+// caller must hold writing.
+func (c *RangeCache) startFile() (*cacheFile, error) {
+	moved, err := c.evictFiles()
 	if err != nil {
 		return nil, err
 	}
@@ -101,12 +102,12 @@ func (c *RangeCache) begin() (*cacheFile, error) {
 	number := c.next
 	c.next++
 	c.mu.Unlock()
-	f := &cacheFile{name: c.fileName(number), taken: c.fileBytes}
+	f := &cacheFile{name: c.fileName(number), allocated: c.fileBytes}
 	if f.file, err = c.opts.FS.Create(f.name); err != nil {
 		return nil, fmt.Errorf("create %s: %w", f.name, err)
 	}
 	if err = f.file.Preallocate(c.fileBytes); err != nil {
-		err = errors.Join(fmt.Errorf("set space aside for %s: %w", f.name, err), f.file.Close())
+		err = errors.Join(fmt.Errorf("preallocate %s: %w", f.name, err), f.file.Close())
 		if rerr := c.opts.FS.Remove(f.name); rerr != nil {
 			err = errors.Join(err, rerr)
 		}
@@ -114,25 +115,25 @@ func (c *RangeCache) begin() (*cacheFile, error) {
 	}
 	c.mu.Lock()
 	c.files = append(c.files, f)
-	c.bytes += f.taken
+	c.bytes += f.allocated
 	c.mu.Unlock()
 	for _, m := range moved {
-		if err := c.write(f, m.id, m.data); err != nil {
+		if err := c.writeRecord(f, m.id, m.data); err != nil {
 			return nil, err
 		}
 	}
 	return f, nil
 }
 
-// movedRange is one that outlives its file.
+// movedRange is a range that is carried over from an evicted file.
 type movedRange struct {
 	id   cacheID
 	data []byte
 }
 
-// makeRoom drops the oldest files until another one fits, and returns what of them was used: up to a quarter of a file.
-// The caller holds writing.
-func (c *RangeCache) makeRoom() ([]movedRange, error) {
+// evictFiles evicts the oldest files until a new one fits. It returns their recently used ranges,
+// up to a quarter of a file. The caller must hold writing.
+func (c *RangeCache) evictFiles() ([]movedRange, error) {
 	var moved []movedRange
 	left := c.fileBytes / 4
 	for {
@@ -152,13 +153,13 @@ func (c *RangeCache) makeRoom() ([]movedRange, error) {
 			}
 		}
 		if none {
-			return nil, fmt.Errorf("%w: files of %s that are still being read take it all", vfs.ErrReserved, c.opts.Dir)
+			return nil, fmt.Errorf("%w: all space in %s is held by files that are still being read", vfs.ErrReserved, c.opts.Dir)
 		}
 		moved = c.dropOldest(moved, &left)
 	}
 }
 
-// lacksSpace says whether another file would reach into the disk's reserve.
+// lacksSpace reports whether another file would use the disk's reserve.
 func (c *RangeCache) lacksSpace() (bool, error) {
 	space, err := c.opts.FS.Space(c.opts.Dir)
 	if err != nil {
@@ -167,16 +168,16 @@ func (c *RangeCache) lacksSpace() (bool, error) {
 	return space.Free < uint64(max(0, c.opts.ReserveBytes()))+uint64(c.fileBytes), nil
 }
 
-// dropOldest drops the oldest file and returns moved with those of its ranges that were used, as far as left reaches.
-// The caller holds writing.
+// dropOldest evicts the oldest file and appends its recently used ranges to moved, up to *left
+// bytes. The caller must hold writing.
 func (c *RangeCache) dropOldest(moved []movedRange, left *int64) []movedRange {
 	c.mu.Lock()
 	f := c.files[0]
 	c.files = c.files[1:]
-	f.doomed = true
+	f.evicted = true
 	f.readers++
-	var used []cachePlace
-	for _, p := range f.places {
+	var used []cacheLocation
+	for _, p := range f.locations {
 		r := c.index[p.id]
 		if r == nil || r.file != f {
 			continue
@@ -190,25 +191,25 @@ func (c *RangeCache) dropOldest(moved []movedRange, left *int64) []movedRange {
 		c.metrics.evictions.Inc()
 	}
 	c.mu.Unlock()
-	for _, p := range used { // without mu: reads go on meanwhile
+	for _, p := range used { // mu is not held, so reads can continue
 		data := make([]byte, p.id.n)
-		if r := (cachedRange{file: f, at: p.at}); r.read(p.id, data) {
+		if r := (cachedRange{file: f, at: p.at}); r.readVerified(p.id, data) {
 			moved = append(moved, movedRange{p.id, data})
 		}
 	}
 	c.mu.Lock()
-	c.release(f)
+	c.releaseFile(f)
 	c.mu.Unlock()
 	return moved
 }
 
-// load takes over the files that are whole and removes the others.
-func (c *RangeCache) load() error {
+// loadFiles opens the intact files and removes the rest.
+func (c *RangeCache) loadFiles() error {
 	names, err := c.opts.FS.List(c.opts.Dir)
 	if err != nil {
-		return fmt.Errorf("list the cache of ranges: %w", err)
+		return fmt.Errorf("list range cache: %w", err)
 	}
-	for i, base := range slices.Backward(names) { // the newest first
+	for i, base := range slices.Backward(names) { // newest first
 		number, ours := parseCacheName(base)
 		if !ours {
 			continue
@@ -216,32 +217,33 @@ func (c *RangeCache) load() error {
 		c.next = max(c.next, number+1)
 		if f := c.openFile(path.Join(c.opts.Dir, base)); f != nil && i >= len(names)-maxCacheListed {
 			c.files = append(c.files, f)
-			c.bytes += f.taken
-			for _, p := range f.places {
+			c.bytes += f.allocated
+			for _, p := range f.locations {
 				if _, newer := c.index[p.id]; !newer {
 					c.index[p.id] = &cachedRange{file: f, at: p.at}
 				}
 			}
 			continue
 		} else if f != nil {
-			_ = f.file.Close() // it was only read
+			_ = f.file.Close() // read-only
 		}
 		if err := c.opts.FS.Remove(path.Join(c.opts.Dir, base)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("remove an unfinished file of the cache of ranges: %w", err)
+			return fmt.Errorf("remove unfinished range cache file: %w", err)
 		}
 	}
 	slices.Reverse(c.files)
 	return nil
 }
 
-// parseCacheName reads what fileName makes.
+// parseCacheName is the inverse of fileName.
 func parseCacheName(base string) (number uint64, ours bool) {
 	digits, ours := strings.CutSuffix(base, cacheSuffix)
 	number, err := strconv.ParseUint(digits, 16, 64)
 	return number, ours && err == nil && len(digits) == 16 && number < math.MaxUint64
 }
 
-// openFile opens a finished file; nil for one that is not, or that would take the cache beyond its bounds.
+// openFile opens a finished file. It returns nil if the file is unfinished or would exceed the
+// cache's limits.
 func (c *RangeCache) openFile(name string) *cacheFile {
 	file, err := c.opts.FS.Open(name)
 	if err != nil {
@@ -249,13 +251,13 @@ func (c *RangeCache) openFile(name string) *cacheFile {
 	}
 	places, tableAt, size, ok := readCacheTable(file)
 	if !ok || c.bytes+size > c.opts.MaxBytes || len(c.index)+len(places) > c.opts.MaxRanges {
-		_ = file.Close() // it was only read
+		_ = file.Close() // read-only
 		return nil
 	}
-	return &cacheFile{file: file, name: name, places: places, end: tableAt, taken: size, finished: true}
+	return &cacheFile{file: file, name: name, locations: places, end: tableAt, allocated: size, finished: true}
 }
 
-func readCacheTable(file vfs.File) (places []cachePlace, tableAt, size int64, ok bool) {
+func readCacheTable(file vfs.File) (places []cacheLocation, tableAt, size int64, ok bool) {
 	size, err := file.Size()
 	if err != nil || size < cacheTrailerLen || size > maxCacheFile {
 		return nil, 0, 0, false

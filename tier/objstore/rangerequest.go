@@ -11,19 +11,19 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// request asks the store for a range, and again within bounds when it fails.
-func (r *Ranges) request(ctx context.Context, o *SealedObject, off, n int64) ([]byte, error) {
+// fetchWithRetry reads a range from the store, with a limited number of retries.
+func (r *Ranges) fetchWithRetry(ctx context.Context, o *SealedObject, off, n int64) ([]byte, error) {
 	for try := 1; ; try++ {
-		if wait, err := r.circuit.allow(o.Name, r.opts.Now()); err != nil {
+		if wait, err := r.circuit.allowRequest(o.Name, r.opts.Now()); err != nil {
 			r.metrics.rejected.Inc()
 			return nil, &UnavailableError{Object: o.Name, RetryAfter: wait, Err: err}
 		}
 		var data []byte
-		err := r.inTurn(ctx, o, func() (err error) {
-			data, err = r.hedged(ctx, o, off, n)
+		err := r.withSlot(ctx, o, func() (err error) {
+			data, err = r.readHedged(ctx, o, off, n)
 			return err
 		})
-		if err = r.judge(o, err); err == nil {
+		if err = r.recordOutcome(o, err); err == nil {
 			r.hedges.Succeeded()
 			r.retries.Succeeded()
 			return data, nil
@@ -45,28 +45,29 @@ func (r *Ranges) request(ctx context.Context, o *SealedObject, off, n int64) ([]
 	}
 }
 
-// A tenth of the reads that succeed may be tried again, and maxRetries at once after a quiet time.
+// Each successful read earns a tenth of a retry, up to a burst of maxRetries.
 const (
 	retryShare = 0.1
 	maxRetries = 10
 	maxHedges  = 4
 )
 
-// judge makes of the store's error what a reader gets, and tells the circuit.
-func (r *Ranges) judge(o *SealedObject, err error) error {
+// recordOutcome updates the circuit breaker and converts a store error to the error that readers
+// see.
+func (r *Ranges) recordOutcome(o *SealedObject, err error) error {
 	switch {
 	case err == nil:
-		r.circuit.worked(o.Name)
+		r.circuit.recordSuccess(o.Name)
 		return nil
 	case errors.As(err, new(*vfs.CorruptError)):
-		r.circuit.worked(o.Name) // the store is there, the object is not
+		r.circuit.recordSuccess(o.Name) // the store is up; only the object is bad
 		return err
 	case r.ctx.Err() != nil:
 		return &UnavailableError{Object: o.Name, Err: errClosed}
 	}
 	u := Unavailable(o.Name, err)
-	if !errors.Is(err, errCrowded) {
-		r.circuit.failed(o.Name, r.opts.Now(), u.Err)
+	if !errors.Is(err, errQueued) {
+		r.circuit.recordFailure(o.Name, r.opts.Now(), u.Err)
 	}
 	if u.Timeout {
 		r.metrics.timeouts.Inc()
@@ -76,58 +77,60 @@ func (r *Ranges) judge(o *SealedObject, err error) error {
 	return u
 }
 
-// ended is the error of a read whose time is over, or which Close ended.
-func (r *Ranges) ended(ctx context.Context, o *SealedObject) error {
+// canceledError returns the error for a read that timed out or was canceled by Close.
+func (r *Ranges) canceledError(ctx context.Context, o *SealedObject) error {
 	if r.ctx.Err() != nil {
 		return &UnavailableError{Object: o.Name, Err: errClosed}
 	}
 	return Unavailable(o.Name, Ended("get", o.Name, ctx.Err()))
 }
 
-// errCrowded: a request ran out of time because of the others that were under way, which says nothing of the store.
-var errCrowded = errors.New("too many requests are under way")
+// errQueued means that a request timed out because it waited behind other requests. It does not
+// count as a store failure.
+var errQueued = errors.New("too many requests in flight")
 
-// inTurn has a request made once there is a slot for it, which the request gives back. One that had less time than it
-// waited for that, and was late, is errCrowded.
-func (r *Ranges) inTurn(ctx context.Context, o *SealedObject, request func() error) error {
+// withSlot acquires a slot and calls request, which must release it. If the request times out after
+// running for less time than it was queued, the error is errQueued.
+func (r *Ranges) withSlot(ctx context.Context, o *SealedObject, request func() error) error {
 	begun := r.opts.Now()
-	err := r.slot(ctx, o)
+	err := r.acquireSlot(ctx, o)
 	if err != nil {
 		return err
 	}
-	asked := r.opts.Now()
+	sent := r.opts.Now()
 	err = request()
-	if errors.Is(err, context.DeadlineExceeded) && r.opts.Now().Sub(asked) < asked.Sub(begun) {
-		err = Ended("get", o.Name, fmt.Errorf("%w: %w", errCrowded, context.DeadlineExceeded))
+	if errors.Is(err, context.DeadlineExceeded) && r.opts.Now().Sub(sent) < sent.Sub(begun) {
+		err = Ended("get", o.Name, fmt.Errorf("%w: %w", errQueued, context.DeadlineExceeded))
 	}
 	return err
 }
 
-// slot waits for a slot, which attempt gives back.
-func (r *Ranges) slot(ctx context.Context, o *SealedObject) error {
+// acquireSlot waits for a slot, which attemptRead releases.
+func (r *Ranges) acquireSlot(ctx context.Context, o *SealedObject) error {
 	select {
 	case r.slots <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return Ended("get", o.Name, fmt.Errorf("%w: %w", errCrowded, ctx.Err()))
+		return Ended("get", o.Name, fmt.Errorf("%w: %w", errQueued, ctx.Err()))
 	}
 }
 
-// attempt makes one request, and gives the caller's slot back. What it returns lies in room, if that is large enough.
-func (r *Ranges) attempt(ctx context.Context, o *SealedObject, off, n int64, room []byte) ([]byte, error) {
+// attemptRead makes one request and releases the caller's slot. The result uses buf if it is large
+// enough.
+func (r *Ranges) attemptRead(ctx context.Context, o *SealedObject, off, n int64, buf []byte) ([]byte, error) {
 	defer func() { <-r.slots }()
 	begun := r.opts.Now()
-	data, err := r.get(ctx, o, off, n, room)
+	data, err := r.getRange(ctx, o, off, n, buf)
 	if took := r.opts.Now().Sub(begun); n <= sampledBytes && (err == nil || errors.Is(ctx.Err(), context.Canceled)) {
-		r.recent.add(took) // one that lost against its hedge took at least so long
+		r.recent.add(took) // a lower bound if the request lost to its hedge
 	}
 	r.metrics.requests.Inc()
 	r.metrics.bytes.Add(float64(len(data)))
 	return data, err
 }
 
-// get makes one request and reads its body.
-func (r *Ranges) get(ctx context.Context, o *SealedObject, off, n int64, room []byte) (data []byte, err error) {
+// getRange makes one request and reads its body.
+func (r *Ranges) getRange(ctx context.Context, o *SealedObject, off, n int64, buf []byte) (data []byte, err error) {
 	body, err := GetSealed(ctx, r.store, o, off, n)
 	if err != nil {
 		return nil, err
@@ -137,9 +140,9 @@ func (r *Ranges) get(ctx context.Context, o *SealedObject, off, n int64, room []
 			data, err = nil, cerr
 		}
 	}()
-	data = slices.Grow(room[:0], int(n))[:n]
+	data = slices.Grow(buf[:0], int(n))[:n]
 	if _, err := io.ReadFull(body, data); err != nil {
-		return nil, cut(o.Name, err)
+		return nil, bodyError(o.Name, err)
 	}
 	return data, nil
 }

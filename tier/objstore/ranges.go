@@ -11,78 +11,79 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// ReadAheadBytes is the most memory that a Ranges holds of what is read ahead, unless it is told otherwise.
+// ReadAheadBytes is the default memory limit for read-ahead.
 const ReadAheadBytes = 64 << 20
 
-// RangesOptions are the settings of a Ranges. Zero values mean the defaults given.
+// RangesOptions configures a Ranges. Zero values select the defaults.
 type RangesOptions struct {
-	// Deadline of one read, waiting and retries included. Default 10 s.
+	// Deadline limits one read, including queueing and retries. The default is 10 s.
 	Deadline time.Duration
-	// InFlight bounds the requests under way at one time; those that read ahead have half of it. Default 64.
+	// InFlight limits concurrent requests. Read-ahead may use half of them. The default is 64.
 	InFlight int
-	// Attempts bounds how often one read is tried when the store fails. Default 3.
+	// Attempts limits the attempts per read. The default is 3.
 	Attempts int
-	// HedgeShare is the share of reads for which a second request may be sent because the first one takes longer than
-	// most have of late. Default 0.05; negative: none.
+	// HedgeShare is the fraction of reads that may send a second request when the first is
+	// unusually slow. The default is 0.05. A negative value disables hedging.
 	HedgeShare float64
-	// AheadBytes bounds what is held of ranges that were announced and not read yet. Default ReadAheadBytes; negative: none
-	// are.
+	// AheadBytes limits the memory for prefetched ranges. The default is ReadAheadBytes. A negative
+	// value disables read-ahead.
 	AheadBytes int64
-	// Cache keeps ranges on disk. It stays the caller's. nil: none.
+	// Cache is an optional disk cache. The caller retains ownership.
 	Cache *RangeCache
-	// Inline makes reads use no goroutine, for simulations: no hedging, nothing read ahead, and a store that
-	// does not return holds its caller beyond the deadline.
+	// Inline makes reads run without goroutines, for simulations. It disables hedging and
+	// read-ahead, and a store that hangs blocks the caller past the deadline.
 	Inline bool
-	// Now and Sleep are the clock, Random draws from [0, 1) and is safe for concurrent use. nil: the real ones.
+	// Now, Sleep and Random override the real clock and random source. Random returns a value in
+	// [0, 1) and must be safe for concurrent use.
 	Now    func() time.Time
 	Sleep  func(ctx context.Context, d time.Duration) error
 	Random func() float64
-	// Registerer gets the metrics. nil: none.
+	// Registerer, if set, receives the metrics.
 	Registerer prometheus.Registerer
 }
 
-// Ranges reads ranges of the objects of one store: each range once for all who ask for it at a time, within a deadline,
-// with a bound on the requests under way, and at once with an error while the store is known to be down. It is
-// safe for concurrent use.
+// Ranges reads ranges of the objects in one store. It deduplicates concurrent reads of a range,
+// applies a deadline, limits the requests in flight, and fails fast while the store is known to be
+// down. It is safe for concurrent use.
 //
-// It owns a goroutine for every request under way; Close ends and joins them.
+// Each request in flight has a goroutine. Close cancels them and waits for them.
 type Ranges struct {
 	store   Store
 	opts    RangesOptions
-	slots   chan struct{} // one for every request under way
+	slots   chan struct{} // one token per request in flight
 	circuit circuit
 	recent  latencies
 	hedges  *Budget
 	retries *Budget
-	ahead   *ahead
+	ahead   *readAhead
 	metrics *rangeMetrics
 
-	ctx    context.Context // ended by Close
+	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // of requests under way
+	wg     sync.WaitGroup // counts requests in flight
 
 	mu      sync.Mutex
-	closed  bool                 // guarded by mu: wg grows no more
+	closed  bool                 // guarded by mu; once set, nothing is added to wg
 	flights map[rangeKey]*flight // guarded by mu
 }
 
-// rangeKey names a range of an object.
+// rangeKey identifies a range of an object.
 type rangeKey struct {
 	object string
 	off, n int64
 }
 
-// flight is a request that several reads wait for.
+// flight is a request shared by concurrent reads.
 type flight struct {
 	done chan struct{}
-	data []byte // set before done is closed, and not changed any more
+	data []byte // set before done is closed, then immutable
 	err  error
 }
 
-// errClosed is the cause of reads after Close.
-var errClosed = errors.New("reading of the object store has ended")
+// errClosed is returned by reads after Close.
+var errClosed = errors.New("the object store reader is closed")
 
-// NewRanges returns a reader of the store's objects.
+// NewRanges returns a Ranges that reads from store.
 func NewRanges(store Store, opts RangesOptions) *Ranges {
 	opts.Deadline = cmp.Or(opts.Deadline, 10*time.Second)
 	opts.InFlight = max(2, cmp.Or(opts.InFlight, 64))
@@ -104,12 +105,12 @@ func NewRanges(store Store, opts RangesOptions) *Ranges {
 	}
 	r.circuit = circuit{random: opts.Random, objects: make(map[string]*breaker)}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
-	r.ahead = newAhead(r)
+	r.ahead = newReadAhead(r)
 	r.metrics = newRangeMetrics(r, opts.Registerer)
 	return r
 }
 
-// Close ends all reads, which fail, and waits for the requests under way.
+// Close fails all reads and waits for the requests in flight.
 func (r *Ranges) Close() error {
 	r.mu.Lock()
 	r.closed = true
@@ -120,8 +121,8 @@ func (r *Ranges) Close() error {
 	return nil
 }
 
-// start runs f in a goroutine that Close joins; false after Close.
-func (r *Ranges) start(f func()) bool {
+// startGoroutine runs f in a goroutine that Close waits for. It returns false after Close.
+func (r *Ranges) startGoroutine(f func()) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed {
@@ -131,17 +132,17 @@ func (r *Ranges) start(f func()) bool {
 	return true
 }
 
-// copies says what a read may be answered from.
-type copies uint8
+// cachePolicy selects the sources that may serve a read.
+type cachePolicy uint8
 
 const (
-	allCaches copies = iota
-	noCache          // what was read ahead, and what another read is reading, but not the disk
-	fromStore        // a request of its own alone
+	allCaches cachePolicy = iota
+	noCache               // read-ahead and shared requests, but not the disk cache
+	fromStore             // only a new request
 )
 
-// read fills p with the bytes of o from off on, which lie within it.
-func (r *Ranges) read(o *SealedObject, p []byte, off int64, from copies) error {
+// readRange fills p with the bytes of o at off. The range must be within the object.
+func (r *Ranges) readRange(o *SealedObject, p []byte, off int64, from cachePolicy) error {
 	deadline := time.Now().Add(r.opts.Deadline)
 	if from != fromStore && r.ahead.read(o, p, off, deadline) {
 		return nil
@@ -150,15 +151,15 @@ func (r *Ranges) read(o *SealedObject, p []byte, off int64, from copies) error {
 	defer cancel()
 	if from == fromStore {
 		r.opts.Cache.Drop(o, off, len(p))
-		r.ahead.drop(o, off, int64(len(p)))
-		data, err := r.request(ctx, o, off, int64(len(p)))
+		r.ahead.dropRange(o, off, int64(len(p)))
+		data, err := r.fetchWithRetry(ctx, o, off, int64(len(p)))
 		copy(p, data)
 		return err
 	}
 	if from == allCaches && r.opts.Cache.Get(o, p, off) {
 		return nil
 	}
-	data, led, err := r.shared(ctx, o, off, int64(len(p)))
+	data, led, err := r.fetchShared(ctx, o, off, int64(len(p)))
 	if err != nil {
 		return err
 	}
@@ -169,8 +170,9 @@ func (r *Ranges) read(o *SealedObject, p []byte, off int64, from copies) error {
 	return nil
 }
 
-// shared requests a range, or waits for the same request of another read. led says that it was this read's own.
-func (r *Ranges) shared(ctx context.Context, o *SealedObject, off, n int64) (data []byte, led bool, err error) {
+// fetchShared requests a range, or joins an identical request in flight. led reports whether this
+// call made the request.
+func (r *Ranges) fetchShared(ctx context.Context, o *SealedObject, off, n int64) (data []byte, led bool, err error) {
 	key := rangeKey{o.Name, off, n}
 	for waited := false; ; waited = true {
 		r.mu.Lock()
@@ -179,7 +181,7 @@ func (r *Ranges) shared(ctx context.Context, o *SealedObject, off, n int64) (dat
 			f = &flight{done: make(chan struct{})}
 			r.flights[key] = f
 			r.mu.Unlock()
-			f.data, f.err = r.request(ctx, o, off, n)
+			f.data, f.err = r.fetchWithRetry(ctx, o, off, n)
 			r.mu.Lock()
 			delete(r.flights, key)
 			r.mu.Unlock()
@@ -191,15 +193,16 @@ func (r *Ranges) shared(ctx context.Context, o *SealedObject, off, n int64) (dat
 		select {
 		case <-f.done:
 		case <-ctx.Done():
-			return nil, false, r.ended(ctx, o)
+			return nil, false, r.canceledError(ctx, o)
 		}
 		var late *UnavailableError
 		if errors.As(f.err, &late) && late.Timeout && ctx.Err() == nil && !waited {
-			continue // its deadline may have been earlier than this one's
+			continue // the other read may have had an earlier deadline
 		}
 		return f.data, false, f.err
 	}
 }
 
-// Failing is why reads fail at once, of all objects or of some, as far as the last minute has shown; nil when none do.
-func (r *Ranges) Failing() error { return r.circuit.why(r.opts.Now()) }
+// Failing returns the error that opened the circuit breaker for the store or for any object, if it
+// occurred in the last minute.
+func (r *Ranges) Failing() error { return r.circuit.openCause(r.opts.Now()) }

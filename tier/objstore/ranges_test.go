@@ -16,22 +16,22 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// shelf is a store with one object of 4 MiB, whose gets a test can bend.
-type shelf struct {
+// testStore holds one 4 MiB object and lets a test intercept each Get.
+type testStore struct {
 	*objstore.Mem
 	data   []byte
 	object objstore.SealedObject
 
-	mu     sync.Mutex
-	gets   int                                               // guarded by mu, as is all below
-	flying int                                               // gets under way
-	most   int                                               // of flying
-	bend   func(ctx context.Context, n int, off int64) error // called with the number of the get, from 1 on; nil: nothing
+	mu          sync.Mutex
+	gets        int                                               // mu guards this and the fields below
+	inFlight    int                                               // gets in flight
+	maxInFlight int                                               // peak of inFlight
+	intercept   func(ctx context.Context, n int, off int64) error // optional; n numbers the gets from 1
 }
 
-func newShelf(t *testing.T) *shelf {
+func newTestStore(t *testing.T) *testStore {
 	t.Helper()
-	s := &shelf{Mem: objstore.NewMem(objstore.MemOptions{}), data: make([]byte, 4<<20)}
+	s := &testStore{Mem: objstore.NewMem(objstore.MemOptions{}), data: make([]byte, 4<<20)}
 	rand.NewChaCha8([32]byte{9}).Read(s.data)
 	s.object = objstore.SealedObject{Name: "segments/x", Bytes: int64(len(s.data)), SHA256: sha256.Sum256(s.data),
 		MetaOffset: 3 << 20}
@@ -41,39 +41,39 @@ func newShelf(t *testing.T) *shelf {
 	return s
 }
 
-func (s *shelf) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
+func (s *testStore) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
 	s.mu.Lock()
 	s.gets++
-	number, bend := s.gets, s.bend
-	s.flying++
-	s.most = max(s.most, s.flying)
+	number, intercept := s.gets, s.intercept
+	s.inFlight++
+	s.maxInFlight = max(s.maxInFlight, s.inFlight)
 	s.mu.Unlock()
 	defer func() {
 		s.mu.Lock()
-		s.flying--
+		s.inFlight--
 		s.mu.Unlock()
 	}()
-	if bend != nil {
-		if err := bend(ctx, number, off); err != nil {
+	if intercept != nil {
+		if err := intercept(ctx, number, off); err != nil {
 			return nil, err
 		}
 	}
 	return s.Mem.Get(ctx, key, off, n)
 }
 
-func (s *shelf) setBend(bend func(ctx context.Context, n int, off int64) error) {
+func (s *testStore) setIntercept(intercept func(ctx context.Context, n int, off int64) error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.bend, s.gets = bend, 0
+	s.intercept, s.gets = intercept, 0
 }
 
-func (s *shelf) count() int {
+func (s *testStore) count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.gets
 }
 
-func (s *shelf) open(t *testing.T, opts objstore.RangesOptions) (*objstore.Ranges, *objstore.Cold) {
+func (s *testStore) open(t *testing.T, opts objstore.RangesOptions) (*objstore.Ranges, *objstore.Cold) {
 	t.Helper()
 	r := objstore.NewRanges(s, opts)
 	cold, err := r.Open(s.object, bytes.NewReader(s.data[s.object.MetaOffset:]))
@@ -83,8 +83,8 @@ func (s *shelf) open(t *testing.T, opts objstore.RangesOptions) (*objstore.Range
 	return r, cold
 }
 
-// read reads n bytes at off, and fails if they are wrong.
-func (s *shelf) read(t *testing.T, cold *objstore.Cold, off, n int64) error {
+// read reads n bytes at off and fails the test if they are wrong.
+func (s *testStore) read(t *testing.T, cold *objstore.Cold, off, n int64) error {
 	p := make([]byte, n)
 	got, err := cold.ReadAt(p, off)
 	if err == nil && (int64(got) != n || !bytes.Equal(p, s.data[off:off+n])) {
@@ -95,7 +95,7 @@ func (s *shelf) read(t *testing.T, cold *objstore.Cold, off, n int64) error {
 
 func overloaded() error { return &objstore.Error{Op: "get", Temporary: true, Err: errors.New("503")} }
 
-// after waits in the bubble's time, as a store does that answers late.
+// after simulates a slow response by waiting for d.
 func after(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):
@@ -106,7 +106,7 @@ func after(ctx context.Context, d time.Duration) error {
 }
 
 func TestColdBoundary(t *testing.T) {
-	s := newShelf(t)
+	s := newTestStore(t)
 	r, cold := s.open(t, objstore.RangesOptions{})
 	defer r.Close()
 	at := s.object.MetaOffset
@@ -114,7 +114,7 @@ func TestColdBoundary(t *testing.T) {
 		{0, 10, 1}, {at - 10, 10, 1}, {at - 10, 20, 1}, {at, 10, 0},
 		{int64(len(s.data)) - 1, 1, 0}, {0, int64(len(s.data)), 1},
 	} {
-		s.setBend(nil)
+		s.setIntercept(nil)
 		if err := s.read(t, cold, c.off, c.n); err != nil || int64(s.count()) != c.requests {
 			t.Fatalf("%+v: %v, %d requests", c, err, s.count())
 		}
@@ -135,11 +135,11 @@ func TestColdBoundary(t *testing.T) {
 }
 
 func TestSingleFlight(t *testing.T) {
-	s := newShelf(t)
+	s := newTestStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, cold := s.open(t, objstore.RangesOptions{})
 		defer r.Close()
-		s.setBend(func(ctx context.Context, _ int, _ int64) error { return after(ctx, time.Second) })
+		s.setIntercept(func(ctx context.Context, _ int, _ int64) error { return after(ctx, time.Second) })
 		var wg sync.WaitGroup
 		for range 50 {
 			wg.Go(func() {
@@ -155,13 +155,13 @@ func TestSingleFlight(t *testing.T) {
 	})
 }
 
-// TestJoinedDeadline: who waits for the request of a read whose time runs out has its own time.
+// TestJoinedDeadline checks that a read that joins another's request keeps its own deadline.
 func TestJoinedDeadline(t *testing.T) {
-	s := newShelf(t)
+	s := newTestStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, cold := s.open(t, objstore.RangesOptions{})
 		defer r.Close()
-		s.setBend(func(ctx context.Context, n int, _ int64) error {
+		s.setIntercept(func(ctx context.Context, n int, _ int64) error {
 			if n == 1 {
 				return after(ctx, time.Hour)
 			}
@@ -186,15 +186,15 @@ func TestJoinedDeadline(t *testing.T) {
 	})
 }
 
-// TestDeadline: a store that answers nobody, and one that does not even notice that it is given up, cost a reader its
-// deadline and no more.
+// TestDeadline checks that reads return at their deadline when the store hangs, even if it ignores
+// cancellation.
 func TestDeadline(t *testing.T) {
 	for name, deaf := range map[string]bool{"stalls": false, "deaf": true} {
 		t.Run(name, func(t *testing.T) {
-			s := newShelf(t)
+			s := newTestStore(t)
 			synctest.Test(t, func(t *testing.T) {
 				r, cold := s.open(t, objstore.RangesOptions{Deadline: 3 * time.Second, InFlight: 4})
-				s.setBend(func(ctx context.Context, _ int, _ int64) error {
+				s.setIntercept(func(ctx context.Context, _ int, _ int64) error {
 					if deaf {
 						time.Sleep(time.Minute)
 						return nil
@@ -202,7 +202,7 @@ func TestDeadline(t *testing.T) {
 					return after(ctx, time.Hour)
 				})
 				var wg sync.WaitGroup
-				for i := range int64(20) { // more than may be under way: waiting counts
+				for i := range int64(20) { // more than InFlight; queueing counts toward the deadline
 					wg.Go(func() {
 						begun := time.Now()
 						err := s.read(t, cold, i*100, 100)
@@ -217,8 +217,8 @@ func TestDeadline(t *testing.T) {
 				}
 				wg.Wait()
 				r.Close()
-				if s.most > 4 {
-					t.Errorf("%d requests at one time", s.most)
+				if s.maxInFlight > 4 {
+					t.Errorf("%d requests at one time", s.maxInFlight)
 				}
 			})
 		})
@@ -226,19 +226,19 @@ func TestDeadline(t *testing.T) {
 }
 
 func TestHedge(t *testing.T) {
-	s := newShelf(t)
+	s := newTestStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, cold := s.open(t, objstore.RangesOptions{})
 		defer r.Close()
 		var cancelled, extra atomic.Int64
 		slow := func(n int) bool { return n%10 == 7 }
-		s.setBend(func(ctx context.Context, n int, _ int64) error {
+		s.setIntercept(func(ctx context.Context, n int, _ int64) error {
 			if n > 200 && slow(n) {
 				err := after(ctx, time.Hour)
 				if errors.Is(ctx.Err(), context.Canceled) {
 					cancelled.Add(1)
 				}
-				return err // of the loser: nobody must see it
+				return err // the loser's error must not reach the caller
 			}
 			return after(ctx, 30*time.Millisecond)
 		})
@@ -262,7 +262,7 @@ func TestHedge(t *testing.T) {
 			case err != nil && (!errors.As(err, &u) || !u.Timeout):
 				t.Fatal(err)
 			case err != nil:
-				failed++ // the allowance for second requests is used up
+				failed++ // the hedging budget is exhausted
 			}
 		}
 		synctest.Wait()
@@ -275,11 +275,11 @@ func TestHedge(t *testing.T) {
 	})
 }
 
-// TestHedgeError: when the second request fails first, the first one's answer counts, and the other way round.
+// TestHedgeError checks that when either request fails first, the other's result is used.
 func TestHedgeError(t *testing.T) {
 	for name, bad := range map[string]int{"the second fails": 1, "the first fails": 0} {
 		t.Run(name, func(t *testing.T) {
-			s := newShelf(t)
+			s := newTestStore(t)
 			synctest.Test(t, func(t *testing.T) {
 				r, cold := s.open(t, objstore.RangesOptions{Attempts: 1})
 				defer r.Close()
@@ -288,7 +288,7 @@ func TestHedgeError(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				s.setBend(func(ctx context.Context, n int, _ int64) error {
+				s.setIntercept(func(ctx context.Context, n int, _ int64) error {
 					if n-1 == bad {
 						if err := after(ctx, time.Second/10); err != nil {
 							return err
@@ -306,11 +306,11 @@ func TestHedgeError(t *testing.T) {
 }
 
 func TestCircuit(t *testing.T) {
-	s := newShelf(t)
+	s := newTestStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, cold := s.open(t, objstore.RangesOptions{})
 		defer r.Close()
-		s.setBend(func(context.Context, int, int64) error { return overloaded() })
+		s.setIntercept(func(context.Context, int, int64) error { return overloaded() })
 		var longest time.Duration
 		begun, last := time.Now(), 0
 		for i := int64(0); time.Since(begun) < 5*time.Minute; i++ { // a read every 10 ms for five minutes
@@ -329,12 +329,12 @@ func TestCircuit(t *testing.T) {
 			t.Errorf("%d requests to a store that is down for five minutes", s.count())
 		}
 		if longest > 0 {
-			t.Errorf("failing at once took %v", longest)
+			t.Errorf("a rejected read took %v", longest)
 		}
 		if err := r.Failing(); err == nil {
-			t.Error("it is not said that reads fail")
+			t.Error("Failing returned nil while reads fail")
 		}
-		s.setBend(nil)
+		s.setIntercept(nil)
 		back := time.Now()
 		for s.read(t, cold, 0, 1000) != nil {
 			time.Sleep(10 * time.Millisecond)
@@ -348,9 +348,9 @@ func TestCircuit(t *testing.T) {
 			}
 		}
 		if err := r.Failing(); err != nil {
-			t.Errorf("reads work, and it is said that they fail: %v", err)
+			t.Errorf("Failing returned an error after recovery: %v", err)
 		}
-		s.setBend(func(context.Context, int, int64) error { return overloaded() })
+		s.setIntercept(func(context.Context, int, int64) error { return overloaded() })
 		for range 5 {
 			_ = s.read(t, cold, 0, 1000)
 		}
@@ -361,14 +361,14 @@ func TestCircuit(t *testing.T) {
 	})
 }
 
-// TestReadsRetryWithinABudget: a store that fails twice for each time that it answers is not asked three times by every
-// read; no failure in a row opens the circuit.
+// TestReadsRetryWithinABudget checks that the budget limits retries when two of three requests
+// fail, which is too few in a row to open the breaker.
 func TestReadsRetryWithinABudget(t *testing.T) {
-	s := newShelf(t)
+	s := newTestStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, cold := s.open(t, objstore.RangesOptions{HedgeShare: -1})
 		defer r.Close()
-		s.setBend(func(_ context.Context, n int, _ int64) error {
+		s.setIntercept(func(_ context.Context, n int, _ int64) error {
 			if n%3 == 0 {
 				return nil
 			}
@@ -381,25 +381,25 @@ func TestReadsRetryWithinABudget(t *testing.T) {
 				came++
 			}
 		}
-		// Ten at once, and one for every ten that succeed.
+		// A burst of ten, plus one per ten successes.
 		if most := reads + 10 + came/10 + 1; s.count() > most || came < reads/4 {
 			t.Errorf("%d requests for %d reads, %d of which succeeded; at most %d", s.count(), reads, came, most)
 		}
 	})
 }
 
-// TestCircuitProbeStalls: a probe that is not answered does not keep reads from a store that is back.
+// TestCircuitProbeStalls checks that a hung probe does not block reads after the store recovers.
 func TestCircuitProbeStalls(t *testing.T) {
-	s := newShelf(t)
+	s := newTestStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, cold := s.open(t, objstore.RangesOptions{Attempts: 1})
 		defer r.Close()
-		s.setBend(func(context.Context, int, int64) error { return overloaded() })
+		s.setIntercept(func(context.Context, int, int64) error { return overloaded() })
 		for range 5 {
 			_ = s.read(t, cold, 0, 1000)
 		}
 		time.Sleep(time.Second)
-		s.setBend(func(ctx context.Context, n int, _ int64) error {
+		s.setIntercept(func(ctx context.Context, n int, _ int64) error {
 			if n == 1 {
 				return after(ctx, time.Hour)
 			}
@@ -418,11 +418,11 @@ func TestCircuitProbeStalls(t *testing.T) {
 }
 
 func TestRetries(t *testing.T) {
-	s := newShelf(t)
+	s := newTestStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, cold := s.open(t, objstore.RangesOptions{})
 		defer r.Close()
-		s.setBend(func(_ context.Context, n int, _ int64) error {
+		s.setIntercept(func(_ context.Context, n int, _ int64) error {
 			if n < 3 {
 				return overloaded()
 			}
@@ -431,7 +431,7 @@ func TestRetries(t *testing.T) {
 		if err := s.read(t, cold, 0, 1000); err != nil || s.count() != 3 {
 			t.Fatal(err, s.count())
 		}
-		s.setBend(func(context.Context, int, int64) error { return &objstore.Error{Err: objstore.ErrRefused} })
+		s.setIntercept(func(context.Context, int, int64) error { return &objstore.Error{Err: objstore.ErrRefused} })
 		err := s.read(t, cold, 0, 1000)
 		if !errors.Is(err, objstore.ErrRefused) || !errors.Is(err, objstore.ErrUnavailable) || s.count() != 1 {
 			t.Fatal(err, s.count())
@@ -439,14 +439,14 @@ func TestRetries(t *testing.T) {
 	})
 }
 
-func TestAhead(t *testing.T) {
-	s := newShelf(t)
+func TestReadAhead(t *testing.T) {
+	s := newTestStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, cold := s.open(t, objstore.RangesOptions{AheadBytes: 2 << 20})
 		defer r.Close()
-		s.setBend(func(ctx context.Context, n int, _ int64) error { return after(ctx, 100*time.Millisecond) })
+		s.setIntercept(func(ctx context.Context, n int, _ int64) error { return after(ctx, 100*time.Millisecond) })
 		begun := time.Now()
-		cold.Prefetch(0, 3<<20) // a piece more than there is room for
+		cold.Prefetch(0, 3<<20) // one chunk more than fits
 		for off := int64(0); off < 2<<20; off += 10_000 {
 			if err := s.read(t, cold, off, min(10_000, 2<<20-off)); err != nil {
 				t.Fatal(err)
@@ -458,14 +458,14 @@ func TestAhead(t *testing.T) {
 		if err := s.read(t, cold, 2<<20, 1000); err != nil || s.count() != 3 {
 			t.Fatal(err, s.count())
 		}
-		cold.Prefetch(2<<20, 1<<20) // what was read makes room at once
+		cold.Prefetch(2<<20, 1<<20) // consumed chunks are evicted immediately
 		synctest.Wait()
 		if s.count() != 4 {
 			t.Fatal(s.count())
 		}
-		// Pieces that fail, or stall, leave the reader its own request.
+		// If a chunk fails or stalls, the reader makes its own request.
 		time.Sleep(time.Minute)
-		s.setBend(func(ctx context.Context, n int, _ int64) error {
+		s.setIntercept(func(ctx context.Context, n int, _ int64) error {
 			switch n {
 			case 1:
 				return overloaded()
@@ -488,16 +488,17 @@ func TestAhead(t *testing.T) {
 	})
 }
 
-// TestAheadMemory: the memory of a piece that was read serves the next one, once nobody looks at it any more.
-func TestAheadMemory(t *testing.T) {
-	s := newShelf(t)
+// TestReadAheadReusesBuffers checks that a consumed chunk's buffer is reused only after its loans
+// are returned.
+func TestReadAheadReusesBuffers(t *testing.T) {
+	s := newTestStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, cold := s.open(t, objstore.RangesOptions{AheadBytes: 2 << 20})
 		defer r.Close()
 		lend := func(at int64) ([]byte, segfile.Loan) {
 			t.Helper()
 			if !cold.Prefetch(at, 1<<20) {
-				t.Fatal("no room")
+				t.Fatal("prefetch did not fit")
 			}
 			synctest.Wait()
 			b, loan := cold.Lend(at, 1<<20)
@@ -507,13 +508,13 @@ func TestAheadMemory(t *testing.T) {
 			return b, loan
 		}
 		if b, loan := cold.Lend(0, 10); loan != nil {
-			t.Fatal("lent what nobody has read", len(b))
+			t.Fatal("lent a range that was not prefetched", len(b))
 		}
 		first, loan := lend(0)
 		second, other := lend(1 << 20)
-		third, last := lend(2 << 20) // the first piece goes; its bytes are still looked at
+		third, last := lend(2 << 20) // evicts the first chunk while it is on loan
 		if !bytes.Equal(first, s.data[:1<<20]) || &third[0] == &first[0] {
-			t.Fatal("what is lent was written over")
+			t.Fatal("a lent buffer was overwritten")
 		}
 		loan.Return()
 		other.Return()
@@ -521,20 +522,20 @@ func TestAheadMemory(t *testing.T) {
 		again, loan := lend(0)
 		defer loan.Return()
 		if &again[0] != &first[0] && &again[0] != &second[0] {
-			t.Error("the memory of pieces that are gone is not used again")
+			t.Error("buffers of evicted chunks were not reused")
 		}
 		if b, loan := cold.Lend(0, 1<<20+1); loan != nil {
-			t.Error("lent from two pieces", len(b))
+			t.Error("lent a range that spans two chunks", len(b))
 		}
 	})
 }
 
-// TestCloseRanges: Close ends what is under way, and reads after it fail.
+// TestCloseRanges checks that Close fails reads in flight and later reads.
 func TestCloseRanges(t *testing.T) {
-	s := newShelf(t)
+	s := newTestStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, cold := s.open(t, objstore.RangesOptions{})
-		s.setBend(func(ctx context.Context, _ int, _ int64) error { return after(ctx, time.Hour) })
+		s.setIntercept(func(ctx context.Context, _ int, _ int64) error { return after(ctx, time.Hour) })
 		begun := time.Now()
 		cold.Prefetch(1<<20, 1<<20)
 		var wg sync.WaitGroup
@@ -542,7 +543,7 @@ func TestCloseRanges(t *testing.T) {
 			wg.Go(func() {
 				at := i / 2 * 100
 				if i == 9 {
-					at = 1<<20 + 5 // waits for what is read ahead
+					at = 1<<20 + 5 // waits for a prefetched chunk
 				}
 				if err := s.read(t, cold, at, 100); !errors.Is(err, objstore.ErrUnavailable) {
 					t.Error(err)

@@ -8,7 +8,7 @@ import (
 	"io"
 )
 
-// ReadAt fills p with the bytes of an object from off on, all of p or an error. It is one request.
+// ReadAt fills all of p with the bytes of an object at off, using one request.
 func ReadAt(ctx context.Context, s Store, key string, p []byte, off int64) error {
 	if len(p) == 0 {
 		return nil
@@ -21,29 +21,30 @@ func ReadAt(ctx context.Context, s Store, key string, p []byte, off int64) error
 	return errors.Join(err, r.Close())
 }
 
-// ReasonMissing is the damage of a recorded object that does not exist.
+// ReasonMissing is the corruption reason for a recorded object that does not exist.
 const ReasonMissing = "the object is recorded, and missing in the store"
 
-// GetSealed opens the bytes [off, off+n) of a recorded object. It is one request. When the object is missing, or is another one
-// than recorded, the error is a *vfs.CorruptError. Any other error is the store's, and says nothing about the object.
+// GetSealed opens the range [off, off+n) of a recorded object, using one request. It returns a
+// *vfs.CorruptError if the object is missing or differs from its record. Any other error comes from
+// the store and implies nothing about the object.
 func GetSealed(ctx context.Context, s Store, o *SealedObject, off, n int64) (*Reader, error) {
 	r, err := s.Get(ctx, o.Name, off, n)
 	switch {
 	case errors.Is(err, ErrNotFound):
-		return nil, o.damaged(s.Name(), 0, ReasonMissing)
+		return nil, o.corruptError(s.Name(), 0, ReasonMissing)
 	case errors.Is(err, ErrRange):
-		return nil, o.damaged(s.Name(), off, "the object is shorter than the %d bytes that are recorded", o.Bytes)
+		return nil, o.corruptError(s.Name(), off, "the object is shorter than the recorded %d bytes", o.Bytes)
 	case err != nil:
 		return nil, err
 	}
-	if err := o.check(s.Name(), r.Object); err != nil {
+	if err := o.checkAttributes(s.Name(), r.Object); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
 }
 
-// ReadAll returns a whole object of at most limit bytes in one request, and what it is. ErrTooLarge when it is larger;
-// ErrMismatch when its bytes do not have the SHA-256 it was put with.
+// ReadAll returns an object's content and attributes, using one request. It returns ErrTooLarge if
+// the object exceeds limit bytes, and ErrMismatch if the content does not match the stored SHA-256.
 func ReadAll(ctx context.Context, s Store, key string, limit int64) ([]byte, Object, error) {
 	r, err := s.Get(ctx, key, 0, Rest)
 	if err != nil {
@@ -58,21 +59,22 @@ func ReadAll(ctx context.Context, s Store, key string, limit int64) ([]byte, Obj
 
 func readAll(r *Reader, key string, limit int64) ([]byte, error) {
 	if r.Length > limit {
-		return nil, failed("get", key, ErrTooLarge)
+		return nil, permanentError("get", key, ErrTooLarge)
 	}
 	data := make([]byte, r.Length)
 	if _, err := io.ReadFull(r, data); err != nil {
 		return nil, err
 	}
 	if sum := sha256.Sum256(data); r.Object.SHA256 != nil && !bytes.Equal(sum[:], r.Object.SHA256) {
-		return nil, failed("get", key, ErrMismatch)
+		return nil, permanentError("get", key, ErrMismatch)
 	}
 	return data, nil
 }
 
-// PutSame is Put where the same object may be there already, from an earlier try or another uploader: that is success.
-// It tells them apart by size and recorded SHA-256, and returns the object that stands there and whether it was made
-// now. When that is another object, the error is ErrChanged; whoever relies on its bytes reads them back.
+// PutSame is an idempotent Put: it also succeeds if an earlier attempt or another uploader already
+// created an object with the same size and stored SHA-256. It returns the object and whether this
+// call created it, or ErrChanged if a different object exists. Callers that depend on the content
+// must read it back.
 func PutSame(ctx context.Context, s Store, key string, body Body, opts PutOptions) (o Object, made bool, err error) {
 	o, err = s.Put(ctx, key, body, opts)
 	if !errors.Is(err, ErrExists) {
@@ -82,7 +84,7 @@ func PutSame(ctx context.Context, s Store, key string, body Body, opts PutOption
 		return Object{}, false, err
 	}
 	if o.Size != body.Size || !bytes.Equal(o.SHA256, body.SHA256[:]) {
-		return o, false, failed("put", key, ErrChanged)
+		return o, false, permanentError("put", key, ErrChanged)
 	}
 	return o, false, nil
 }

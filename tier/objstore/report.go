@@ -5,21 +5,21 @@ import (
 	"strings"
 )
 
-// Report says what a store can do; see Preflight.
+// Report lists the capabilities of a store. See Preflight.
 type Report struct {
 	Store            string
-	ConditionalPuts  bool // a second put of a key is refused, also of two at once
-	ConditionalParts bool // the same for objects made of parts
-	Checksums        bool // bytes that do not match their SHA-256 are refused
-	Ranges           bool // a range is exactly what was asked for
-	Replaces         bool // If-Match holds for objects that may be replaced
-	Lists            bool // what was put is listed
-	ObjectLock       bool // retention would be honoured
+	ConditionalPuts  bool // a second put of a key is rejected, even a concurrent one
+	ConditionalParts bool // the same for multipart uploads
+	Checksums        bool // content that does not match its SHA-256 is rejected
+	Ranges           bool // range reads return exactly the requested bytes
+	Replaces         bool // If-Match is enforced on replace
+	Lists            bool // new objects appear in listings
+	ObjectLock       bool // retention is enforced
 	LockWanted       bool
 	Left             []string // scratch objects that could not be deleted
 }
 
-// Lacks names what the store lacks of what was wanted.
+// Lacks returns the names of the wanted capabilities that the store lacks.
 func (r Report) Lacks() []string {
 	var out []string
 	for _, c := range []struct {
@@ -28,7 +28,7 @@ func (r Report) Lacks() []string {
 	}{
 		{r.ConditionalPuts, "conditional puts"}, {r.ConditionalParts, "conditional completion of uploads"},
 		{r.Checksums, "SHA-256 checksums"}, {r.Ranges, "exact range reads"}, {r.Replaces, "conditional overwrites"},
-		{r.Lists, "listings of what was just put"}, {r.ObjectLock || !r.LockWanted, "Object Lock"},
+		{r.Lists, "consistent listings"}, {r.ObjectLock || !r.LockWanted, "Object Lock"},
 	} {
 		if !c.ok {
 			out = append(out, c.what)
@@ -37,13 +37,14 @@ func (r Report) Lacks() []string {
 	return out
 }
 
-// Usable says whether segments may be entrusted to the store: nothing it holds is overwritten, it reads by range, and it
-// locks what is to be locked. What it lacks beside that is made up for by reading back.
+// Usable reports whether the store is safe for segments: it never overwrites, supports range reads,
+// and supports Object Lock if that is wanted. Reading uploads back compensates for the other
+// capabilities.
 func (r Report) Usable() bool {
 	return r.ConditionalPuts && r.ConditionalParts && r.Ranges && (r.ObjectLock || !r.LockWanted)
 }
 
-// String is the report in one line.
+// String returns a one-line summary.
 func (r Report) String() string {
 	var b strings.Builder
 	b.WriteString(r.Store)

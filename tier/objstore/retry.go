@@ -10,37 +10,39 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
-// Backoff says how long to wait between tries. Delays double from Base up to Max; of each, the second half is drawn at
-// random, so that those who failed together do not come back together.
+// Backoff computes exponential retry delays, doubling from Base up to Max. The second half of each
+// delay is random, so that clients that fail together do not retry together.
 type Backoff struct {
 	Base time.Duration // default 100 ms
 	Max  time.Duration // default 30 s
 }
 
-// Delay is how long to wait before another try when failures tries have failed, at least 1: at least after, which is
-// what the store asked for ([Temporary]). random is in [0, 1).
+// Delay returns the wait after the given number of failures, which is at least 1. The result is at
+// least after, the delay requested by the store (see [Temporary]). random is in [0, 1).
 func (b Backoff) Delay(failures int, after time.Duration, random float64) time.Duration {
-	base, most := cmp.Or(b.Base, 100*time.Millisecond), cmp.Or(b.Max, 30*time.Second)
-	return max(backoff.Delay(base, most, failures, random), after)
+	base, limit := cmp.Or(b.Base, 100*time.Millisecond), cmp.Or(b.Max, 30*time.Second)
+	return max(backoff.Delay(base, limit, failures, random), after)
 }
 
-// StoreFails is how many things fail in a row, each of them another one, before that is taken for a failure of the store
-// and not of each.
+// StoreFails is the number of consecutive failures, each on a different object, after which the
+// store itself is considered to be failing.
 const StoreFails = 5
 
-// Budget bounds retries as a share of the calls that succeed, over all users of a store: when most calls fail, tries
-// beyond the first only add to what overloads it. It starts full. All methods are safe for concurrent use.
+// Budget limits retries to a fraction of successful calls across all users of a store, since
+// retries only add load when most calls fail. It starts full and is safe for concurrent use.
 type Budget struct {
-	most, refill float64
+	capacity, refill float64
 
 	mu   sync.Mutex
-	left float64 // of retries; between 0 and most
+	left float64 // retries available, between 0 and capacity
 }
 
-// NewBudget returns a budget of at most most retries, of which every success gives back refill.
-func NewBudget(most, refill float64) *Budget { return &Budget{most: most, refill: refill, left: most} }
+// NewBudget returns a budget of capacity retries, to which each success adds refill.
+func NewBudget(capacity, refill float64) *Budget {
+	return &Budget{capacity: capacity, refill: refill, left: capacity}
+}
 
-// Take takes one retry, if there is one.
+// Take consumes one retry and reports whether one was available.
 func (b *Budget) Take() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -51,26 +53,27 @@ func (b *Budget) Take() bool {
 	return true
 }
 
-// Succeeded gives back for a call that succeeded.
+// Succeeded credits the budget for a successful call.
 func (b *Budget) Succeeded() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.left = min(b.left+b.refill, b.most)
+	b.left = min(b.left+b.refill, b.capacity)
 }
 
-// Retry repeats calls that fail temporarily. Zero values mean the defaults given.
+// Retry retries calls that fail temporarily. Zero values select the defaults.
 type Retry struct {
 	Backoff Backoff
-	Tries   int     // calls altogether. Default 3
-	Budget  *Budget // nil: none but Tries
-	// Random returns numbers in [0, 1). nil: math/rand/v2.
+	Tries   int     // total attempts; default 3
+	Budget  *Budget // optional
+	// Random returns a value in [0, 1). The default uses math/rand/v2.
 	Random func() float64
-	// Sleep waits for d or until ctx ends, and returns the context's error then. nil: it waits in real time.
+	// Sleep waits for d, or returns the context's error if ctx is done first. The default uses real
+	// time.
 	Sleep func(ctx context.Context, d time.Duration) error
 }
 
-// Do calls until one call succeeds, fails for good, or no more are allowed, and returns the last one's error. When the
-// context would end during the wait for another try, there is none.
+// Do runs call until it succeeds, fails permanently or runs out of attempts, and returns the last
+// error. It stops if ctx is done while waiting to retry.
 func (r Retry) Do(ctx context.Context, call func(ctx context.Context) error) error {
 	random, wait := r.Random, r.Sleep
 	if random == nil {
@@ -97,7 +100,7 @@ func (r Retry) Do(ctx context.Context, call func(ctx context.Context) error) err
 	}
 }
 
-// sleep waits for d or until ctx ends, and returns the context's error then.
+// sleep waits for d, or returns the context's error if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -109,8 +112,8 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Cleanup returns a context for tidying up after a call whose own context may have ended: it has 5 seconds, which the end of a
-// process may have to wait for. What is left of an upload then is swept.
+// Cleanup returns a context for cleaning up after a call whose own context may be done. Its timeout
+// is 5 seconds, since it may delay process exit. Sweep removes whatever an upload leaves behind.
 func Cleanup(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 }

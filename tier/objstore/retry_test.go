@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Property: delays are between half of the doubled base and all of it, never above the maximum but for what the store
-// asks, and never below that.
+// A delay is between half and all of the doubled base. It is never less than the delay that the
+// store requested, and exceeds the maximum only for that reason.
 func TestBackoffDelay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := objstore.Backoff{
@@ -23,7 +23,7 @@ func TestBackoffDelay(t *testing.T) {
 		random := rapid.Float64Range(0, 0.999999).Draw(t, "random")
 		full := b.Base
 		for range n - 1 {
-			full = min(2*full, b.Max) // at most two hours: it cannot overflow
+			full = min(2*full, b.Max) // at most two hours, so no overflow
 		}
 		full = min(full, b.Max)
 		d := b.Delay(n, after, random)
@@ -31,7 +31,7 @@ func TestBackoffDelay(t *testing.T) {
 			t.Fatalf("delay %v, full %v, after %v", d, full, after)
 		}
 		if d0 := b.Delay(n, 0, 0); d0 > b.Delay(n, 0, random) || b.Delay(n+1, 0, 0) < d0 {
-			t.Fatalf("delay %v is not monotonous", d0)
+			t.Fatalf("delay %v is not monotonic", d0)
 		}
 	})
 }
@@ -41,18 +41,18 @@ func TestRetry(t *testing.T) {
 	final := &objstore.Error{Op: "get", Err: objstore.ErrRefused}
 	for _, c := range []struct {
 		what   string
-		answer []error // of each call; the last one again and again
+		answer []error // result of each call; the last one repeats
 		tries  int
 		budget float64
 		calls  int
 		want   error
 	}{
-		{"at once", []error{nil}, 3, 9, 1, nil},
-		{"the third time", []error{temporary, temporary, nil}, 3, 9, 3, nil},
+		{"first attempt", []error{nil}, 3, 9, 1, nil},
+		{"third attempt", []error{temporary, temporary, nil}, 3, 9, 3, nil},
 		{"never", []error{temporary}, 4, 9, 4, temporary},
-		{"for good", []error{temporary, final}, 4, 9, 2, final},
+		{"permanent error", []error{temporary, final}, 4, 9, 2, final},
 		{"no budget", []error{temporary}, 4, 1, 2, temporary},
-		{"not ours", []error{errors.ErrUnsupported}, 4, 9, 1, errors.ErrUnsupported},
+		{"not a store error", []error{errors.ErrUnsupported}, 4, 9, 1, errors.ErrUnsupported},
 	} {
 		calls, slept := 0, time.Duration(0)
 		budget := objstore.NewBudget(c.budget, 0.1)
@@ -68,8 +68,8 @@ func TestRetry(t *testing.T) {
 	}
 }
 
-// When the context ends while it waits, the last failure is what is told, and there is no further call.
-func TestRetryEnds(t *testing.T) {
+// If the context is canceled during the wait, Do returns the last failure without another call.
+func TestRetryStopsOnCancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	calls := 0
 	busy := &objstore.Error{Temporary: true, Err: errors.New("busy")}
@@ -80,7 +80,7 @@ func TestRetryEnds(t *testing.T) {
 	}
 }
 
-// Property: of many calls, the retries are at most the budget and the share of the successes that refills it.
+// Retries never exceed the initial budget plus the refill from successes.
 func TestBudget(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		most, refill := float64(rapid.IntRange(0, 20).Draw(t, "most")), rapid.Float64Range(0, 1).Draw(t, "refill")

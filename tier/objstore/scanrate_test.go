@@ -13,7 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// farStore answers after 20 ms, and then gives each request 50 MB a second.
+// farStore has 20 ms of latency and 50 MB/s of bandwidth per request.
 type farStore struct{ *objstore.Mem }
 
 func (s farStore) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
@@ -23,8 +23,8 @@ func (s farStore) Get(ctx context.Context, key string, off, n int64) (*objstore.
 	return s.Mem.Get(ctx, key, off, n)
 }
 
-// TestColdScanRate holds a scan of a cold segment against eight plain gets at a time of the same bytes. In the bubble's
-// time only the store takes any: what is compared is how well the scan keeps it busy.
+// TestColdScanRate compares a scan of a cold segment with eight parallel gets of the same bytes.
+// Only the store consumes fake time, so this measures how well the scan keeps it busy.
 func TestColdScanRate(t *testing.T) {
 	c := newColdSegmentOf(t, objstore.RangesOptions{}, 2000, 20<<10)
 	end := c.object.MetaOffset
@@ -73,8 +73,8 @@ func TestColdScanRate(t *testing.T) {
 	})
 }
 
-// walkFar walks a cold segment of a far store, and takes so long over each entry.
-func (c *coldSegment) walkFar(t *testing.T, ranges *objstore.Ranges, pause time.Duration) (took time.Duration) {
+// timeScan scans the segment, pausing after each entry, and returns the elapsed time.
+func (c *coldSegment) timeScan(t *testing.T, ranges *objstore.Ranges, pause time.Duration) (took time.Duration) {
 	src, err := ranges.Open(c.object, bytes.NewReader(c.file[c.object.MetaOffset:]))
 	if err != nil {
 		t.Error(err)
@@ -98,8 +98,9 @@ func (c *coldSegment) walkFar(t *testing.T, ranges *objstore.Ranges, pause time.
 	return time.Since(begun)
 }
 
-// TestManyColdScans has more walk at a time than there is room to read ahead for, so that what one has announced is taken by
-// others and given up before it comes there: each gets its part again and again. One block at a time would take them 31 s.
+// TestManyColdScans runs more concurrent scans than fit in the read-ahead buffer, so prefetched
+// chunks are evicted before use and must be announced again. Reading one block at a time would take
+// 31 s.
 func TestManyColdScans(t *testing.T) {
 	c := newColdSegmentOf(t, objstore.RangesOptions{}, 1500, 20<<10)
 	for _, x := range []struct {
@@ -116,17 +117,17 @@ func TestManyColdScans(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ranges := objstore.NewRanges(farStore{c.store}, objstore.RangesOptions{AheadBytes: x.ahead})
 			defer ranges.Close()
-			c.take()
+			c.takeRequests()
 			begun := time.Now()
 			var wg sync.WaitGroup
 			for i := range x.walks {
 				wg.Go(func() {
 					time.Sleep(time.Duration(i) * x.apart)
-					c.walkFar(t, ranges, 0)
+					c.timeScan(t, ranges, 0)
 				})
 			}
 			wg.Wait()
-			took, requests := time.Since(begun), len(c.take())
+			took, requests := time.Since(begun), len(c.takeRequests())
 			t.Logf("%d walks over %d blocks with %d MiB: %v, %d requests", x.walks, len(c.entries), x.ahead>>20, took, requests)
 			if took > x.most || requests > x.requests {
 				t.Errorf("at most %v and %d requests were expected", x.most, x.requests)
@@ -135,20 +136,20 @@ func TestManyColdScans(t *testing.T) {
 	}
 }
 
-// TestSlowColdScan: what was announced is given up before one who takes his time comes there. He does not wait for a block
-// at a time from then on.
+// TestSlowColdScan checks that a slow reader whose prefetched chunks expire does not fall back to
+// reading one block at a time.
 func TestSlowColdScan(t *testing.T) {
 	c := newColdSegmentOf(t, objstore.RangesOptions{}, 2000, 20<<10)
 	for _, pause := range []time.Duration{15 * time.Millisecond, 30 * time.Millisecond, 100 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			ranges := objstore.NewRanges(farStore{c.store}, objstore.RangesOptions{})
 			defer ranges.Close()
-			c.take()
-			took, own := c.walkFar(t, ranges, pause), time.Duration(len(c.entries))*pause
-			requests := len(c.take())
+			c.takeRequests()
+			took, own := c.timeScan(t, ranges, pause), time.Duration(len(c.entries))*pause
+			requests := len(c.takeRequests())
 			t.Logf("a walk that takes %v itself: %v, %d requests", own, took, requests)
 			if took > own+own/20 || requests > 300 {
-				t.Error("it waits for the store")
+				t.Error("the scan waited for the store")
 			}
 		})
 	}

@@ -10,51 +10,51 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// SealedObject is the verified copy of a segment in a store, as the log records it.
+// SealedObject describes the verified copy of a segment in a store, as recorded in the log.
 type SealedObject struct {
-	Name       string // below the store's prefix, by SegmentName
+	Name       string // relative to the store's prefix; see SegmentName
 	Bytes      int64
 	SHA256     [sha256.Size]byte
-	MetaOffset int64 // where the segment's meta tail begins
+	MetaOffset int64 // start of the segment's meta tail
 }
 
-// check holds what a store says of the object against what is recorded. A store that keeps no SHA-256 with its objects,
-// or lost it, leaves the size; the blocks have checksums of their own. ETags are not compared: a copy that was
-// made good again has another one.
-func (o *SealedObject) check(store string, got Object) error {
+// checkAttributes compares the attributes reported by the store with the record. If the store has
+// no SHA-256 for the object, only the size is compared, and block checksums cover the rest. ETags
+// are not compared because a repaired copy has a different one.
+func (o *SealedObject) checkAttributes(store string, got Object) error {
 	if got.Size != o.Bytes {
-		return o.damaged(store, min(got.Size, o.Bytes), "the object has %d bytes, %d are recorded", got.Size, o.Bytes)
+		return o.corruptError(store, min(got.Size, o.Bytes), "the object has %d bytes, expected %d", got.Size, o.Bytes)
 	}
 	if got.SHA256 != nil && !bytes.Equal(got.SHA256, o.SHA256[:]) {
-		return o.damaged(store, 0, "the object was put with SHA-256 %x, %x is recorded", got.SHA256, o.SHA256)
+		return o.corruptError(store, 0, "the object has SHA-256 %x, expected %x", got.SHA256, o.SHA256)
 	}
 	return nil
 }
 
-// damaged is the error of an object that is not what is recorded, or is not there.
-func (o *SealedObject) damaged(store string, at int64, format string, args ...any) error {
+// corruptError returns the error for an object that is missing or differs from its record.
+func (o *SealedObject) corruptError(store string, at int64, format string, args ...any) error {
 	return &vfs.CorruptError{File: objectPath(store, o.Name), Offset: at, Reason: fmt.Sprintf(format, args...)}
 }
 
-// objectPath names an object in errors of damage.
+// objectPath returns the name of an object as used in corruption errors.
 func objectPath(store, name string) string { return store + "/" + name }
 
-// Cold is a segfile.Source over a sealed object: its meta tail is at hand, everything before it is read by range, each
-// ReadAt one request for exactly the bytes asked for, unless they are in the cache or were announced by Prefetch. It is
-// safe for concurrent use.
+// Cold is a segfile.Source backed by a sealed object. The meta tail is read locally and everything
+// before it by range. Each ReadAt makes one request for exactly the requested bytes, unless they
+// are cached or prefetched. It is safe for concurrent use.
 //
-// Errors of reads are a *vfs.CorruptError, when the object is missing or another one than recorded, or an
-// *UnavailableError. It cannot tell a bad byte from a good one: the reader above does, by the block's checksum,
-// and asks once more with ReadFresh.
+// Reads fail with a *vfs.CorruptError if the object is missing or differs from its record, and
+// otherwise with an *UnavailableError. Cold does not verify content. The caller checks the block
+// checksum and retries once with ReadFresh.
 type Cold struct {
-	ranges *Ranges
-	object SealedObject
-	raw    bool        // pass the cache by
-	meta   io.ReaderAt // [MetaOffset, Bytes) of the object, from its own 0 on; nil when it is in the store alone
+	ranges   *Ranges
+	object   SealedObject
+	uncached bool        // bypass the disk cache
+	meta     io.ReaderAt // [MetaOffset, Bytes) of the object, at offset 0; nil if not local
 }
 
-// Open returns a source over an object. meta is the meta tail, which stays the caller's and must stay open; nil reads
-// it from the store as well, for those who have nothing else. No request is made.
+// Open returns a source for an object without making a request. meta is the object's meta tail,
+// which the caller owns and must keep open. If meta is nil, the tail is also read from the store.
 func (r *Ranges) Open(o SealedObject, meta io.ReaderAt) (*Cold, error) {
 	if err := CheckKey(o.Name); err != nil {
 		return nil, err
@@ -66,40 +66,41 @@ func (r *Ranges) Open(o SealedObject, meta io.ReaderAt) (*Cold, error) {
 	return &Cold{ranges: r, object: o, meta: meta}, nil
 }
 
-// Uncached returns a source over the same object that neither uses nor fills the cache of ranges: for whoever verifies
-// the object itself.
+// Uncached returns a source for the same object that bypasses the range cache, for verifying the
+// object itself.
 func (c *Cold) Uncached() *Cold {
 	u := *c
-	u.raw = true
+	u.uncached = true
 	return &u
 }
 
-// Name is the object's name with its store's.
+// Name returns the object's name, prefixed with the store's.
 func (c *Cold) Name() string { return objectPath(c.ranges.store.Name(), c.object.Name) }
 
-// Size is the object's size.
+// Size returns the object's size.
 func (c *Cold) Size() int64 { return c.object.Bytes }
 
-// ReadAt follows io.ReaderAt.
+// ReadAt implements io.ReaderAt.
 func (c *Cold) ReadAt(p []byte, off int64) (int, error) {
-	if c.raw {
+	if c.uncached {
 		return c.readAt(p, off, noCache)
 	}
 	return c.readAt(p, off, allCaches)
 }
 
-// Lend gives what lies in memory because it was announced, and whole in one piece of that. It implements segfile.Lender.
+// Lend implements segfile.Lender. It returns the range if it is within a single prefetched chunk.
 func (c *Cold) Lend(off, n int64) ([]byte, segfile.Loan) {
-	if b, p := c.ranges.ahead.lend(&c.object, off, n); p != nil {
+	if b, p := c.ranges.ahead.lendRange(&c.object, off, n); p != nil {
 		return b, p
 	}
 	return nil, nil
 }
 
-// ReadFresh is ReadAt past every cache, and drops what they hold of these bytes: for whoever found them damaged.
+// ReadFresh is like ReadAt but bypasses and invalidates all caches for the range. Use it after
+// finding the bytes corrupt.
 func (c *Cold) ReadFresh(p []byte, off int64) (int, error) { return c.readAt(p, off, fromStore) }
 
-func (c *Cold) readAt(p []byte, off int64, from copies) (int, error) {
+func (c *Cold) readAt(p []byte, off int64, from cachePolicy) (int, error) {
 	if off < 0 {
 		return 0, fmt.Errorf("negative offset in %s", c.object.Name)
 	}
@@ -115,21 +116,21 @@ func (c *Cold) readAt(p []byte, off int64, from copies) (int, error) {
 		remote = p[:max(0, min(int64(len(p)), c.object.MetaOffset-off))]
 	}
 	if len(remote) > 0 {
-		if err := c.ranges.read(&c.object, remote, off, from); err != nil {
+		if err := c.ranges.readRange(&c.object, remote, off, from); err != nil {
 			return 0, err
 		}
 	}
 	if n := len(remote); n < len(p) {
 		got, err := c.meta.ReadAt(p[n:], off+int64(n)-c.object.MetaOffset)
 		if got += n; got < len(p) {
-			return got, err // of the local file, which is shorter than it should be when this is io.EOF
+			return got, err // from the local file; io.EOF means that it is truncated
 		}
 	}
 	return len(p), end
 }
 
-// Prefetch says that [off, off+n) will be read soon, front to back. False: there is no room for all of it now. It never
-// waits.
+// Prefetch announces that [off, off+n) will soon be read sequentially. It returns false if the
+// whole range does not currently fit. It never blocks.
 func (c *Cold) Prefetch(off, n int64) bool {
 	end := c.object.Bytes
 	if c.meta != nil {
@@ -141,8 +142,8 @@ func (c *Cold) Prefetch(off, n int64) bool {
 	return c.ranges.ahead.announce(&c.object, off, min(n, end-off))
 }
 
-// Coming says whether the byte at off was announced, and is here or under way; true also where nothing is ever read ahead. It
-// implements segfile.Prefetcher.
+// IsPrefetched implements segfile.Prefetcher. It reports whether the byte at off is buffered or in
+// flight, and returns true for bytes that are never prefetched.
 func (c *Cold) Coming(off int64) bool {
-	return c.meta != nil && off >= c.object.MetaOffset || c.ranges.ahead.holds(&c.object, off)
+	return c.meta != nil && off >= c.object.MetaOffset || c.ranges.ahead.contains(&c.object, off)
 }

@@ -11,14 +11,15 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// SegmentMetadata is what an object says of the segment in it, for people and for those who find another's copy.
+// SegmentMetadata describes the segment in an object, for operators and for uploaders that find an
+// existing copy.
 type SegmentMetadata struct {
 	FirstSeq, LastSeq uint64
 	Entries           uint64
 	Root              merkle.Hash
 	MetaOffset        int64
-	// MinKey and MaxKey bound the segment's keys: the first and the last one as they are when they have at most
-	// 256 bytes, else something shorter before the one and behind the other. No MaxKey bounds nothing.
+	// MinKey and MaxKey bound the segment's keys. Keys of up to 256 bytes are stored exactly, and
+	// longer ones are replaced by a shorter bound. An empty MaxKey means no upper bound.
 	MinKey, MaxKey []byte
 }
 
@@ -50,7 +51,8 @@ func (m *SegmentMetadata) Metadata() Metadata {
 	return out
 }
 
-// shortBound returns key, or something of at most maxBoundBytes that sorts behind it; nil when there is none.
+// shortBound returns key or, if it exceeds maxBoundBytes, a shorter key that sorts after it. It
+// returns nil if none exists.
 func shortBound(key []byte) []byte {
 	if len(key) <= maxBoundBytes {
 		return key
@@ -64,7 +66,8 @@ func shortBound(key []byte) []byte {
 	return b
 }
 
-// ParseSegmentMetadata reads what Metadata writes; other names in it are passed over. Anything else is ErrInvalid.
+// ParseSegmentMetadata is the inverse of SegmentMetadata.Metadata. It ignores unknown names and
+// returns ErrInvalid for malformed input.
 func ParseSegmentMetadata(in Metadata) (SegmentMetadata, error) {
 	var m SegmentMetadata
 	var errs [6]error
@@ -81,7 +84,7 @@ func ParseSegmentMetadata(in Metadata) (SegmentMetadata, error) {
 	m.MaxKey, errs[5] = parseBound(in[metaMaxKey])
 	for _, err := range errs {
 		if err != nil {
-			return SegmentMetadata{}, fmt.Errorf("%w: metadata of no segment: %v", ErrInvalid, err)
+			return SegmentMetadata{}, fmt.Errorf("%w: invalid segment metadata: %v", ErrInvalid, err)
 		}
 	}
 	return m, nil
@@ -90,7 +93,7 @@ func ParseSegmentMetadata(in Metadata) (SegmentMetadata, error) {
 func parseBound(s string) ([]byte, error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
 	if err != nil || len(b) > maxBoundBytes {
-		return nil, fmt.Errorf("a bound of keys in %d characters", len(s))
+		return nil, fmt.Errorf("invalid key bound of %d characters", len(s))
 	}
 	if len(b) == 0 {
 		return nil, nil

@@ -6,21 +6,22 @@ import (
 	"io"
 )
 
-// NewReader makes the Reader of a Get, for those who write stores: n bytes of body, then io.EOF. When body ends before
-// that, or fails with anything that is no [*Error], the error is a temporary one; what it has behind n is not read.
+// NewReader returns a Reader that yields exactly n bytes of body and then io.EOF. It is for Store
+// implementations. If body ends early or fails with anything other than an [*Error], the reader
+// returns a temporary error. It never reads past n bytes.
 func NewReader(o Object, n int64, body io.ReadCloser) *Reader {
-	return &Reader{ReadCloser: &exact{key: o.Key, left: n, body: body}, Object: o, Length: n}
+	return &Reader{ReadCloser: &exactReader{key: o.Key, left: n, body: body}, Object: o, Length: n}
 }
 
-// exact gives exactly left bytes of body, or an error.
-type exact struct {
+// exactReader returns exactly left bytes of body, or an error.
+type exactReader struct {
 	key  string
 	left int64
 	body io.ReadCloser
-	err  error // what every later Read returns
+	err  error // sticky error
 }
 
-func (x *exact) Read(p []byte) (int, error) {
+func (x *exactReader) Read(p []byte) (int, error) {
 	if x.err != nil {
 		return 0, x.err
 	}
@@ -38,14 +39,14 @@ func (x *exact) Read(p []byte) (int, error) {
 	case errors.Is(err, io.EOF):
 		err = io.ErrUnexpectedEOF
 	}
-	x.err = cut(x.key, err)
+	x.err = bodyError(x.key, err)
 	return n, x.err
 }
 
-func (x *exact) Close() error { return x.body.Close() }
+func (x *exactReader) Close() error { return x.body.Close() }
 
-// cut is the error of a body that broke off.
-func cut(key string, err error) error {
+// bodyError wraps an error from reading a response body.
+func bodyError(key string, err error) error {
 	var known *Error
 	if errors.As(err, &known) {
 		return err
@@ -53,7 +54,7 @@ func cut(key string, err error) error {
 	return &Error{Op: "get", Key: key, Temporary: !errors.Is(err, context.Canceled), Err: err}
 }
 
-// Span resolves the range of a Get against the size of the object: how many bytes it is, or ErrRange.
+// Span returns the length of a Get range in an object of the given size, or ErrRange.
 func Span(size, off, n int64) (int64, error) {
 	if n == Rest && off >= 0 && off <= size {
 		return size - off, nil

@@ -11,64 +11,65 @@ import (
 	"time"
 )
 
-// SweepOptions are the settings of a Sweep. Zero values mean the defaults given.
+// SweepOptions configures Sweep. Zero values select the defaults.
 type SweepOptions struct {
-	// Keep says of a segment's object whether it is needed, or may be: that the state of the ledger or a published
-	// manifest names it, or that an upload of this process is about it. Required. It is asked just before the object
-	// would be deleted.
+	// Keep reports whether a segment object may still be needed, because the ledger state or a
+	// published manifest references it or this process is uploading it. It is called just before
+	// the object would be deleted. It is required.
 	Keep func(name string) bool
-	// Instead names the object that has taken the place of one that Keep gives up; empty: none has. The one goes only once the
-	// other, too, is as old as what goes: whoever reads the one has that long to learn of the other, however old the one
-	// is. nil: none has of any.
+	// Instead returns the object that superseded one rejected by Keep, or "" if there is none. The
+	// old object is deleted only when its replacement is also older than Age, which gives its
+	// readers that long to switch. It is optional.
 	Instead func(name string) string
-	// Known is for how long it has been known that such an other object is recorded: its own time may be that at which its
-	// making began. nil: its own time is all that counts.
+	// Known returns how long a replacement object has been known to be recorded, since its own
+	// timestamp may be from the start of its upload. If nil, only the timestamp is used.
 	Known func(name string) time.Duration
-	// Published is the size of the tree that is published, which the caller has read, and owns: states published before it may
-	// go. 0: none go.
+	// Published is the size of the published tree, which the caller has read and owns. Earlier
+	// manifests may be deleted. If it is 0, none are.
 	Published uint64
-	// Uploading says of a key whether this process is making its object: however long that takes, its upload stays, and so do
-	// the abandoned ones of that key until then. nil: of none.
+	// Uploading reports whether this process is uploading key. While it is, no upload of that key
+	// is aborted, regardless of age. It is optional.
 	Uploading func(key string) bool
-	// Age is how old, by the store's clock, what goes must be at least. Default 1 h. It must be longer than it takes from
-	// an object's making until Keep knows it.
+	// Age is the minimum age, by the store's clock, of anything deleted. It must exceed the time
+	// from an object's creation until Keep knows about it. The default is 1 h.
 	Age time.Duration
-	// Pages bounds the listings that one call asks for. Default 16, of up to MaxListed each.
+	// Pages limits the list requests per call, each of up to MaxListed entries. The default is 16.
 	Pages int
-	// Nonce names the object that the store's clock is read from. nil: drawn.
+	// Nonce names the object used to read the store's clock. The default is random.
 	Nonce func() uint64
-	// Now is the clock here, of which only what passes counts. nil: the system's.
+	// Now is the local clock, used only to measure elapsed time. The default is the system clock.
 	Now func() time.Time
 }
 
-// SweepCursor is where a sweep stands. The zero value begins one; Done ends it, and a new one may begin. It is the
-// caller's to keep, in memory: a sweep that begins anew only lists more.
+// SweepCursor is the position of a sweep. The zero value starts a sweep, and after Done the next
+// call starts another. It need not be persisted, since restarting a sweep only costs extra
+// listings.
 type SweepCursor struct {
 	stage       int
-	after       string // key that was listed last
+	after       string // last key listed
 	afterUpload Upload
 	clock       clockReading
 }
 
-// clockReading is what the store's clock said, and when that was by the one here. It is kept, for clockHolds, where the store keeps
-// the object that it was read from.
-type clockReading struct{ store, here time.Time }
+// clockReading pairs a reading of the store's clock with the local time. If the store does not
+// allow deleting the clock object, the reading is reused for clockReadingTTL.
+type clockReading struct{ store, local time.Time }
 
-const clockHolds = 24 * time.Hour
+const clockReadingTTL = 24 * time.Hour
 
-// SweepResult counts what a call has found and done.
+// SweepResult summarizes one call to Sweep.
 type SweepResult struct {
 	Listed  int // objects and uploads
-	Deleted int // objects, without tiles
+	Deleted int // objects, excluding tiles
 	Bytes   int64
-	Locked  int // objects, without tiles, that nobody needs and the store's retention keeps; that is normal
-	Foreign int // objects below segments/ whose names are no segments'; they are left alone
+	Locked  int // unneeded objects, excluding tiles, that are under retention; this is normal
+	Foreign int // objects under segments/ with non-segment names, which are left alone
 	Aborted int // uploads
-	Failed  int // objects and uploads that were passed over, since the store failed at them
+	Failed  int // objects and uploads skipped because of store errors
 	Done    bool
 }
 
-// The stages of a sweep.
+// Sweep stages.
 const (
 	sweepSegments = iota
 	sweepManifests
@@ -77,11 +78,11 @@ const (
 	sweepDone
 )
 
-// Sweep deletes what is left over: segments' objects that nobody needs, states that were published before the newest one,
-// what preflights tried the store with, and uploads that were begun and never ended. It goes on from the cursor, by at most
-// opts.Pages pages. What the store refuses, or fails at, is passed over, and met again by the next sweep: the first of these errors
-// is returned in the end. After StoreFails temporary ones in a row it returns at once. The same cursor goes on behind them. Only one
-// node may sweep at a time, the one that uploads.
+// Sweep garbage-collects unneeded segment objects, superseded manifests, preflight scratch objects
+// and abandoned uploads. It resumes from the cursor and processes at most opts.Pages pages. Items
+// that fail are skipped until the next sweep, and the first such error is returned at the end.
+// After StoreFails consecutive temporary errors it returns immediately, with the cursor past the
+// failed items. Only the uploading node may sweep.
 func Sweep(ctx context.Context, store Store, opts SweepOptions, at *SweepCursor) (SweepResult, error) {
 	opts.Age = cmp.Or(opts.Age, time.Hour)
 	opts.Pages = cmp.Or(opts.Pages, 16)
@@ -91,7 +92,7 @@ func Sweep(ctx context.Context, store Store, opts SweepOptions, at *SweepCursor)
 	if opts.Now == nil {
 		opts.Now = time.Now
 	}
-	s := sweep{store: store, opts: opts, at: at, ripe: make(map[string]bool)}
+	s := sweep{store: store, opts: opts, at: at, aged: make(map[string]bool)}
 	if at.stage == sweepDone {
 		*at = SweepCursor{clock: at.clock}
 	}
@@ -99,59 +100,61 @@ func Sweep(ctx context.Context, store Store, opts SweepOptions, at *SweepCursor)
 	if err != nil {
 		return s.result, fmt.Errorf("read the store's clock: %w", err)
 	}
-	s.before = now.Add(-opts.Age)
+	s.cutoff = now.Add(-opts.Age)
 	for page := 0; page < opts.Pages && at.stage != sweepDone && err == nil; page++ {
 		switch at.stage {
 		case sweepSegments:
-			err = s.objects(ctx, SegmentPrefix, s.unneeded)
+			err = s.sweepObjectPage(ctx, SegmentPrefix, s.isGarbageSegment)
 		case sweepManifests:
-			err = s.manifests(ctx)
+			err = s.sweepManifestPage(ctx)
 		case sweepScratch:
-			err = s.objects(ctx, ScratchPrefix, func(context.Context, string) (bool, error) { return true, nil })
+			err = s.sweepObjectPage(ctx, ScratchPrefix, func(context.Context, string) (bool, error) { return true, nil })
 		case sweepUploads:
-			err = s.uploads(ctx)
+			err = s.sweepUploadPage(ctx)
 		}
 	}
 	s.result.Done = at.stage == sweepDone
-	return s.result, cmp.Or(err, s.first)
+	return s.result, cmp.Or(err, s.firstErr)
 }
 
 type sweep struct {
-	store  Store
-	opts   SweepOptions
-	at     *SweepCursor
-	before time.Time       // what is older may go
-	ripe   map[string]bool // whether objects that took the place of others are that old
-	first  error           // of those at what was passed over
-	inARow int             // of these, temporary ones
-	result SweepResult
+	store    Store
+	opts     SweepOptions
+	at       *SweepCursor
+	cutoff   time.Time       // anything older may be deleted
+	aged     map[string]bool // whether each replacement object is older than Age
+	firstErr error           // first error among the skipped items
+	failures int             // consecutive temporary errors
+	result   SweepResult
 }
 
-// passOver takes note of what came of one object or upload. An error ends the sweep for now: the store itself fails.
-func (s *sweep) passOver(ctx context.Context, err error) error {
+// recordOutcome records the result for one object or upload. It returns an error, which ends the
+// call, if the store itself appears to be failing.
+func (s *sweep) recordOutcome(ctx context.Context, err error) error {
 	if err == nil {
-		s.inARow = 0
+		s.failures = 0
 		return nil
 	}
 	if ctx.Err() != nil {
 		return err
 	}
 	s.result.Failed++
-	s.first = cmp.Or(s.first, err)
+	s.firstErr = cmp.Or(s.firstErr, err)
 	after, again := Temporary(err)
 	if again {
-		s.inARow++
+		s.failures++
 	}
-	if after > 0 || s.inARow >= StoreFails {
+	if after > 0 || s.failures >= StoreFails {
 		return err
 	}
 	return nil
 }
 
-// storeTime reads the store's clock off an object made for that: ages must not depend on the clocks of nodes.
+// storeTime reads the store's clock from a temporary object, so that ages do not depend on node
+// clocks.
 func (s *sweep) storeTime(ctx context.Context) (time.Time, error) {
 	if c := s.at.clock; !c.store.IsZero() {
-		if passed := s.opts.Now().Sub(c.here); 0 <= passed && passed < clockHolds {
+		if passed := s.opts.Now().Sub(c.local); 0 <= passed && passed < clockReadingTTL {
 			return c.store.Add(passed), nil
 		}
 		s.at.clock = clockReading{}
@@ -170,14 +173,15 @@ func (s *sweep) storeTime(ctx context.Context) (time.Time, error) {
 		return time.Time{}, err
 	}
 	err = s.store.Delete(ctx, name)
-	if errors.Is(err, ErrLocked) { // by a retention that the bucket gives to all
+	if errors.Is(err, ErrLocked) { // the bucket has a default retention
 		s.at.clock, err = clockReading{o.Modified, s.opts.Now()}, nil
 	}
 	return o.Modified, err
 }
 
-// objects sweeps one page of the objects below a prefix. The cursor moves with each object that is done.
-func (s *sweep) objects(ctx context.Context, prefix string,
+// sweepObjectPage sweeps one page of the objects under prefix, advancing the cursor after each
+// object.
+func (s *sweep) sweepObjectPage(ctx context.Context, prefix string,
 	unneeded func(ctx context.Context, name string) (bool, error)) error {
 	page, err := s.store.List(ctx, prefix, s.at.after, 0)
 	if err != nil {
@@ -186,14 +190,14 @@ func (s *sweep) objects(ctx context.Context, prefix string,
 	for _, o := range page.Objects {
 		s.result.Listed++
 		s.at.after = o.Key
-		if !o.Modified.Before(s.before) || !strings.HasPrefix(o.Key, prefix) {
+		if !o.Modified.Before(s.cutoff) || !strings.HasPrefix(o.Key, prefix) {
 			continue
 		}
-		goes, err := unneeded(ctx, o.Key)
-		if err == nil && goes {
-			err = s.remove(ctx, o)
+		garbage, err := unneeded(ctx, o.Key)
+		if err == nil && garbage {
+			err = s.deleteObject(ctx, o)
 		}
-		if err = s.passOver(ctx, err); err != nil {
+		if err = s.recordOutcome(ctx, err); err != nil {
 			return err
 		}
 	}
@@ -203,8 +207,8 @@ func (s *sweep) objects(ctx context.Context, prefix string,
 	return nil
 }
 
-// remove deletes an object, unless the store's retention keeps it.
-func (s *sweep) remove(ctx context.Context, o Object) error {
+// deleteObject deletes an object unless it is under retention.
+func (s *sweep) deleteObject(ctx context.Context, o Object) error {
 	err := s.store.Delete(ctx, o.Key)
 	switch {
 	case errors.Is(err, ErrLocked):
@@ -217,7 +221,7 @@ func (s *sweep) remove(ctx context.Context, o Object) error {
 	return err
 }
 
-func (s *sweep) unneeded(ctx context.Context, name string) (bool, error) {
+func (s *sweep) isGarbageSegment(ctx context.Context, name string) (bool, error) {
 	if _, err := ParseSegmentName(name); err != nil {
 		s.result.Foreign++
 		return false, nil
@@ -232,25 +236,25 @@ func (s *sweep) unneeded(ctx context.Context, name string) (bool, error) {
 	if instead == "" {
 		return true, nil
 	}
-	ripe, asked := s.ripe[instead]
-	if asked {
-		return ripe, nil
+	aged, cached := s.aged[instead]
+	if cached {
+		return aged, nil
 	}
 	switch o, err := s.store.Head(ctx, instead); {
 	case err == nil:
-		ripe = o.Modified.Before(s.before)
+		aged = o.Modified.Before(s.cutoff)
 		if s.opts.Known != nil && s.opts.Known(instead) < s.opts.Age {
-			ripe = false
+			aged = false
 		}
-	case !errors.Is(err, ErrNotFound): // then there is only the one
+	case !errors.Is(err, ErrNotFound): // if the replacement is missing, keep the only copy
 		return false, err
 	}
-	s.ripe[instead] = ripe
-	return ripe, nil
+	s.aged[instead] = aged
+	return aged, nil
 }
 
-// uploads sweeps one page of the uploads, of all prefixes.
-func (s *sweep) uploads(ctx context.Context) error {
+// sweepUploadPage sweeps one page of uploads across all prefixes.
+func (s *sweep) sweepUploadPage(ctx context.Context) error {
 	page, err := s.store.Uploads(ctx, "", s.at.afterUpload, 0)
 	if err != nil {
 		return err
@@ -258,14 +262,14 @@ func (s *sweep) uploads(ctx context.Context) error {
 	for _, u := range page.Uploads {
 		s.result.Listed++
 		s.at.afterUpload = u
-		if !u.Started.Before(s.before) || s.opts.Uploading != nil && s.opts.Uploading(u.Key) {
+		if !u.Started.Before(s.cutoff) || s.opts.Uploading != nil && s.opts.Uploading(u.Key) {
 			continue
 		}
 		err := s.store.AbortUpload(ctx, u)
 		if err == nil {
 			s.result.Aborted++
 		}
-		if err = s.passOver(ctx, err); err != nil {
+		if err = s.recordOutcome(ctx, err); err != nil {
 			return err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// sweepAll sweeps to the end, as often as the store fails.
+// sweepAll runs a sweep to completion, retrying temporary errors.
 func sweepAll(t *testing.T, store objstore.Store, opts objstore.SweepOptions) (sum objstore.SweepResult) {
 	t.Helper()
 	var at objstore.SweepCursor
@@ -30,7 +30,7 @@ func sweepAll(t *testing.T, store objstore.Store, opts objstore.SweepOptions) (s
 			return sum
 		}
 	}
-	t.Fatal("a sweep does not end")
+	t.Fatal("the sweep did not finish")
 	return sum
 }
 
@@ -93,7 +93,7 @@ func TestSweep(t *testing.T) {
 	opts := objstore.SweepOptions{Keep: func(name string) bool { return kept[name] }, Pages: 1}
 	now = now.Add(59 * time.Minute)
 	if r := sweepAll(t, store, opts); r.Deleted != 0 || r.Aborted != 0 {
-		t.Fatalf("what is young went: %+v", r)
+		t.Fatalf("recent objects were deleted: %+v", r)
 	}
 	now = now.Add(2 * time.Minute)
 	young := objstore.SegmentName(5000, 5000, merkle.Hash{})
@@ -113,7 +113,7 @@ func TestSweep(t *testing.T) {
 	slices.Sort(want)
 	now = now.Add(2 * time.Hour)
 	kept[young] = true
-	sweepAll(t, store, opts) // what the faults have left behind of the sweep itself
+	sweepAll(t, store, opts) // remove scratch objects left by faults in the previous sweep
 	if got := keysOf(t, store); !slices.Equal(got, want) {
 		t.Fatalf("%d objects are left, want %d", len(got), len(want))
 	}
@@ -123,8 +123,8 @@ func TestSweep(t *testing.T) {
 	}
 }
 
-// TestSweepLeavesOwnUploads: an upload that takes longer than the age of what goes is not ended by its own process. Once
-// it is over, what others have left of that key goes too.
+// TestSweepLeavesOwnUploads checks that a process does not abort its own upload, however old.
+// Abandoned uploads of the same key are aborted after it finishes.
 func TestSweepLeavesOwnUploads(t *testing.T) {
 	now, fail, busy := time.Unix(1e9, 0), true, ""
 	name := objstore.SegmentName(0, 9, merkle.Hash{1})
@@ -146,7 +146,7 @@ func TestSweepLeavesOwnUploads(t *testing.T) {
 		if off == 2<<10 {
 			now = now.Add(2 * time.Hour)
 			if r := sweepAll(t, store, opts); r.Aborted != 0 {
-				t.Errorf("%d uploads were ended while one is under way", r.Aborted)
+				t.Errorf("%d uploads were aborted while one was in progress", r.Aborted)
 			}
 		}
 		return len(p), nil
@@ -155,16 +155,17 @@ func TestSweepLeavesOwnUploads(t *testing.T) {
 		t.Fatal(now, err)
 	}
 	if busy = ""; sweepAll(t, store, opts).Aborted != 1 {
-		t.Fatal("the abandoned upload stays")
+		t.Fatal("the abandoned upload was not aborted")
 	}
 }
 
-// readerAt is a function as an io.ReaderAt.
+// readerAt adapts a function to io.ReaderAt.
 type readerAt func(p []byte, off int64) (int, error)
 
 func (f readerAt) ReadAt(p []byte, off int64) (int, error) { return f(p, off) }
 
-// TestSweepLocked: what the store's retention keeps is no error, and is met again by the next sweep.
+// TestSweepLocked checks that objects under retention are not errors and are retried by the next
+// sweep.
 func TestSweepLocked(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	store := objstore.NewMem(objstore.MemOptions{Retention: 24 * time.Hour, Now: func() time.Time { return now }})
@@ -182,9 +183,9 @@ func TestSweepLocked(t *testing.T) {
 	}
 }
 
-// TestSweepInstead: what another object has taken the place of goes once that one is old enough, too, and stays while it is
-// not there.
-func TestSweepInstead(t *testing.T) {
+// TestSweepSupersededObjects checks that a superseded object is deleted only when its replacement
+// exists and is old enough.
+func TestSweepSupersededObjects(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	store := objstore.NewMem(objstore.MemOptions{Now: func() time.Time { return now }})
 	merged := objstore.SegmentName(0, 9, merkle.Hash{1})
@@ -207,12 +208,12 @@ func TestSweepInstead(t *testing.T) {
 		}
 	}
 	if asked == 0 {
-		t.Fatal("nobody was asked")
+		t.Fatal("Instead was not called")
 	}
 }
 
-// TestSweepAsksLast: Keep is asked at the moment of deletion, and its answer counts.
-func TestSweepAsksLast(t *testing.T) {
+// TestSweepCallsKeepBeforeDelete checks that Keep is consulted immediately before each deletion.
+func TestSweepCallsKeepBeforeDelete(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	deleted := 0
 	store := objstore.NewMem(objstore.MemOptions{Now: func() time.Time { return now }, Faults: func(q objstore.Request) objstore.Fault {
@@ -228,7 +229,7 @@ func TestSweepAsksLast(t *testing.T) {
 	asked := 0
 	r, err := objstore.Sweep(t.Context(), store, objstore.SweepOptions{Keep: func(name string) bool {
 		asked++
-		return asked > 3 // recorded since the sweep began
+		return asked > 3 // recorded after the sweep started
 	}}, new(objstore.SweepCursor))
 	if err != nil || r.Deleted != 3 || deleted != 3+1 || len(keysOf(t, store)) != 7 {
 		t.Fatal(fmt.Sprintf("%+v, %d deletions", r, deleted), err)

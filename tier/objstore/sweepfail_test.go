@@ -12,8 +12,9 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// TestSweepPastFailures: the store refuses to delete some objects, or never answers for them. All others go, in one sweep.
-func TestSweepPastFailures(t *testing.T) {
+// TestSweepSkipsFailures checks that failed deletions do not stop the same sweep from deleting the
+// other objects.
+func TestSweepSkipsFailures(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	bad := map[string]objstore.FaultKind{}
 	store := objstore.NewMem(objstore.MemOptions{Now: func() time.Time { return now }, Faults: func(q objstore.Request) objstore.Fault {
@@ -44,8 +45,8 @@ func TestSweepPastFailures(t *testing.T) {
 	}
 }
 
-// TestSweepStopsWithTheStore: a store that fails at everything is not asked for all.
-func TestSweepStopsWithTheStore(t *testing.T) {
+// TestSweepStopsWhenStoreFails checks that the sweep gives up early if every deletion fails.
+func TestSweepStopsWhenStoreFails(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	store := objstore.NewMem(objstore.MemOptions{Now: func() time.Time { return now }, Faults: func(q objstore.Request) objstore.Fault {
 		if q.Op == objstore.OpDelete && strings.HasPrefix(q.Key, objstore.SegmentPrefix) {
@@ -64,11 +65,11 @@ func TestSweepStopsWithTheStore(t *testing.T) {
 	}
 }
 
-// TestSweepWithDefaultRetention: a bucket that locks whatever is put, what the sweep reads the clock from too, is swept, and does not
-// get an object more from every sweep.
+// TestSweepWithDefaultRetention checks that a bucket that locks every object, including the clock
+// object, can be swept without gaining an object per sweep.
 func TestSweepWithDefaultRetention(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	store := sealing{objstore.NewMem(objstore.MemOptions{Retention: 100 * time.Hour, Now: func() time.Time { return now }})}
+	store := defaultRetentionStore{objstore.NewMem(objstore.MemOptions{Retention: 100 * time.Hour, Now: func() time.Time { return now }})}
 	put(t, store, objstore.SegmentName(0, 9, merkle.Hash{}), false)
 	now = now.Add(101 * time.Hour)
 	opts := objstore.SweepOptions{Keep: func(string) bool { return false }, Now: func() time.Time { return now.Add(-time.Hour) }}
@@ -84,21 +85,21 @@ func TestSweepWithDefaultRetention(t *testing.T) {
 	}
 	left := slices.DeleteFunc(keysOf(t, store), func(key string) bool { return !strings.HasPrefix(key, objstore.ScratchPrefix) })
 	if deleted != 1 || len(left) > 3 {
-		t.Fatalf("%d objects are deleted, and %d are left of the sweeps", deleted, len(left))
+		t.Fatalf("%d objects were deleted, and %d clock objects remain", deleted, len(left))
 	}
 }
 
-// sealing is a store over a bucket with a default retention.
-type sealing struct{ *objstore.Mem }
+// defaultRetentionStore simulates a bucket with a default retention.
+type defaultRetentionStore struct{ *objstore.Mem }
 
-func (s sealing) Put(ctx context.Context, key string, body objstore.Body, opts objstore.PutOptions) (objstore.Object, error) {
+func (s defaultRetentionStore) Put(ctx context.Context, key string, body objstore.Body, opts objstore.PutOptions) (objstore.Object, error) {
 	opts.Sealed = true
 	return s.Mem.Put(ctx, key, body, opts)
 }
 
-// TestSweepCountsFromTheRecord: the time of an object that was made of parts is when that began. What it takes the place of stays
-// until it has been recorded for long enough.
-func TestSweepCountsFromTheRecord(t *testing.T) {
+// TestSweepAgeCountsFromRecord checks that a superseded object is kept until its replacement has
+// been recorded for long enough. A multipart object's timestamp is only the start of its upload.
+func TestSweepAgeCountsFromRecord(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	store := objstore.NewMem(objstore.MemOptions{Now: func() time.Time { return now }})
 	merged, recorded := objstore.SegmentName(0, 9, merkle.Hash{1}), 10*time.Minute

@@ -15,19 +15,19 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 )
 
-// trailer is what a Dir keeps of an object behind its bytes, so that both become visible by one link. It has a fixed
-// size: an object is its file but the last 4,096 bytes. All numbers are little-endian.
+// trailer holds an object's attributes. Dir stores it after the content so that one link makes both
+// visible. It is always the last 4,096 bytes of the file. Integers are little-endian.
 //
 //	   0   8  magic "scribobj"
 //	   8   2  version, 1
-//	  10   2  names of metadata, at most 16
+//	  10   2  metadata count, at most 16
 //	  12   4  zero
-//	  16   8  size of the object
-//	  24   8  modified, microseconds since 1970
+//	  16   8  object size
+//	  24   8  modification time, microseconds since 1970
 //	  32  32  SHA-256 of the object
-//	  64   .  metadata in order of names: length of name (1), length of value (2), name, value
+//	  64   .  metadata sorted by name: name length (1), value length (2), name, value
 //	   .   .  zeros
-//	4088   8  xxhash64 of the 4,088 bytes before
+//	4088   8  xxhash64 of the preceding 4,088 bytes
 type trailer struct {
 	size     int64
 	modified time.Time
@@ -42,10 +42,10 @@ const (
 	trailerHead    = 64
 )
 
-// errNoTrailer: the bytes are no trailer at all, so the file was not written by a Dir.
+// errNoTrailer means that the file has no trailer and so was not written by a Dir.
 var errNoTrailer = errors.New("no trailer")
 
-// encode returns the trailerBytes of t, whose metadata passed its Check.
+// encode returns the encoded trailer. The metadata must have passed Check.
 func (t trailer) encode() []byte {
 	b := make([]byte, trailerHead, trailerBytes)
 	copy(b, trailerMagic)
@@ -60,25 +60,26 @@ func (t trailer) encode() []byte {
 		b = binary.LittleEndian.AppendUint16(b, uint16(len(value)))
 		b = append(append(b, name...), value...)
 	}
-	return seal(b[:trailerBytes]) // maxMetaBytes and the lengths leave room; make cleared the rest
+	return setTrailerChecksum(b[:trailerBytes]) // maxMetaBytes guarantees a fit; make zeroed the rest
 }
 
-// seal writes the checksum of a trailer.
-func seal(b []byte) []byte {
+// setTrailerChecksum writes the checksum into an encoded trailer.
+func setTrailerChecksum(b []byte) []byte {
 	binary.LittleEndian.PutUint64(b[trailerBytes-8:], xxhash.Sum64(b[:trailerBytes-8]))
 	return b
 }
 
-// decodeTrailer reads what encode wrote, and nothing else: errNoTrailer when the magic is not there.
+// decodeTrailer accepts only the exact output of encode. It returns errNoTrailer if the magic is
+// missing.
 func decodeTrailer(b []byte) (trailer, error) {
 	if len(b) != trailerBytes || string(b[:8]) != trailerMagic {
 		return trailer{}, errNoTrailer
 	}
 	if got, want := xxhash.Sum64(b[:trailerBytes-8]), binary.LittleEndian.Uint64(b[trailerBytes-8:]); got != want {
-		return trailer{}, fmt.Errorf("the trailer has checksum %016x, its bytes give %016x", want, got)
+		return trailer{}, fmt.Errorf("trailer checksum mismatch: stored %016x, computed %016x", want, got)
 	}
 	if v := binary.LittleEndian.Uint16(b[8:]); v != trailerVersion {
-		return trailer{}, fmt.Errorf("the trailer has version %d, this program knows %d", v, trailerVersion)
+		return trailer{}, fmt.Errorf("the trailer has version %d, this binary supports %d", v, trailerVersion)
 	}
 	t := trailer{
 		size:     int64(binary.LittleEndian.Uint64(b[16:])),
@@ -87,7 +88,7 @@ func decodeTrailer(b []byte) (trailer, error) {
 	}
 	count := int(binary.LittleEndian.Uint16(b[10:]))
 	if count > maxMetaNames {
-		return trailer{}, fmt.Errorf("the trailer has %d names of metadata, at most %d are written", count, maxMetaNames)
+		return trailer{}, fmt.Errorf("the trailer has %d metadata names, limit is %d", count, maxMetaNames)
 	}
 	if count > 0 {
 		t.metadata = make(Metadata, count)
@@ -98,13 +99,13 @@ func decodeTrailer(b []byte) (trailer, error) {
 		t.metadata[string(d.Take(name))] = string(d.Take(value))
 	}
 	if d.Failed() {
-		return trailer{}, errors.New("the trailer's metadata is cut off")
+		return trailer{}, errors.New("the trailer's metadata is truncated")
 	}
 	if err := t.metadata.Check(); err != nil {
 		return trailer{}, fmt.Errorf("the trailer's metadata: %w", err)
 	}
 	if t.size < 0 || !bytes.Equal(t.encode(), b) {
-		return trailer{}, errors.New("the trailer is not as it would be written")
+		return trailer{}, errors.New("the trailer is not in canonical form")
 	}
 	return t, nil
 }

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawMetadata draws metadata within its bounds.
+// drawMetadata draws valid metadata.
 func drawMetadata(t *rapid.T) Metadata {
 	m := rapid.MapOfN(rapid.StringMatching(`[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?`),
 		rapid.StringMatching(`([!-~]([ -~]{0,60}[!-~])?)?`), 0, maxMetaNames).Draw(t, "metadata")
@@ -47,13 +47,13 @@ func TestTrailerRoundTrip(t *testing.T) {
 		if _, err := decodeTrailer(b); err == nil {
 			t.Fatalf("with bit %d flipped it still passes", at)
 		} else if at >= 64 && errors.Is(err, errNoTrailer) {
-			t.Fatalf("with bit %d flipped it is taken for something else", at)
+			t.Fatalf("with bit %d flipped it is not recognized as a trailer", at)
 		}
 	})
 }
 
-// The largest metadata that passes its check has room in a trailer.
-func TestTrailerHasRoom(t *testing.T) {
+// The largest valid metadata fits in a trailer.
+func TestTrailerFitsMaxMetadata(t *testing.T) {
 	const most = trailerHead + maxMetaNames*3 + maxMetaBytes + 8
 	if most > trailerBytes {
 		t.Fatalf("a trailer may need %d bytes, it has %d", most, trailerBytes)
@@ -65,10 +65,10 @@ func FuzzTrailer(f *testing.F) {
 	f.Add(trailer{}.encode())
 	f.Add([]byte(trailerMagic))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if len(b) >= 8 { // let the checksum pass, or little else would be reached
+		if len(b) >= 8 { // fix the checksum to reach the rest of the parser
 			b = bytes.Clone(b)
 			b = append(b, make([]byte, max(0, trailerBytes-len(b)))...)[:trailerBytes]
-			b = seal(b)
+			b = setTrailerChecksum(b)
 		}
 		x, err := decodeTrailer(b)
 		if err != nil {
@@ -83,7 +83,7 @@ func FuzzTrailer(f *testing.F) {
 	})
 }
 
-// FuzzTempName: what is taken for the name of a file being written is one, and no element of a key ever is.
+// FuzzTempName checks that temporary names round-trip and are never valid keys.
 func FuzzTempName(f *testing.F) {
 	f.Add(tempName("a.seg", tempID(1764000000000000, 3)))
 	f.Add(".x~.tmp")
@@ -111,18 +111,18 @@ func FuzzKey(f *testing.F) {
 		if CheckKey(key) != nil {
 			return
 		}
-		if d.path(key) != "/root/cold/"+key {
-			t.Fatalf("%q is kept at %q", key, d.path(key))
+		if d.keyPath(key) != "/root/cold/"+key {
+			t.Fatalf("%q is kept at %q", key, d.keyPath(key))
 		}
 		for i := range key {
 			if err := CheckPrefix(key[:i]); err != nil {
-				t.Fatalf("%q is a key, its prefix %q is none: %v", key, key[:i], err)
+				t.Fatalf("%q is a valid key, but its prefix %q is rejected: %v", key, key[:i], err)
 			}
 		}
 	})
 }
 
-// The bytes of version 1 do not change: folders hold them.
+// The version 1 format is stored on disk and must not change.
 func TestTrailerGolden(t *testing.T) {
 	in := trailer{size: 1234567, modified: time.UnixMicro(1764000000000001), sha256: [32]byte{1, 2, 31: 9},
 		metadata: Metadata{"root": "ab cd", "first-seq": "17"}}

@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// ErrUnavailable matches every *UnavailableError, with errors.Is.
-var ErrUnavailable = errors.New("the object store does not give the bytes now")
+// ErrUnavailable matches every *UnavailableError with errors.Is.
+var ErrUnavailable = errors.New("the object store is unavailable")
 
-// UnavailableError says that bytes of an object could not be read in time, or not at all at the moment. Nothing is
-// known to be wrong with the object: the same read may succeed later. It never means that something does not exist.
+// UnavailableError means that a read of an object timed out or cannot currently be served. The same
+// read may succeed later. It never implies that the object is corrupt or missing.
 type UnavailableError struct {
 	Object  string
-	Timeout bool // the deadline passed; else the store failed, or is known to be failing
-	// RetryAfter is when another try makes sense, as far as that is known.
+	Timeout bool // the deadline passed; otherwise the store failed or its breaker is open
+	// RetryAfter is the suggested delay before retrying, if known.
 	RetryAfter time.Duration
-	Err        error // what the store said last
+	Err        error // last store error
 }
 
 func (e *UnavailableError) Error() string {
@@ -29,24 +29,25 @@ func (e *UnavailableError) Error() string {
 	return fmt.Sprintf("object %s %s: %v", e.Object, what, e.Err)
 }
 
-// Unwrap is the store's error.
+// Unwrap returns the store's error.
 func (e *UnavailableError) Unwrap() error { return e.Err }
 
-// Refused says that the store answers, and does not let these credentials read the object.
+// Refused reports whether the store denied these credentials access to the object.
 func (e *UnavailableError) Refused() bool { return errors.Is(e.Err, ErrRefused) }
 
 // Is makes every UnavailableError match ErrUnavailable.
 func (e *UnavailableError) Is(target error) bool { return target == ErrUnavailable }
 
-// errCutShort stands for an io.ErrUnexpectedEOF of the store's: readers above take an end of file for a truncated one.
-var errCutShort = errors.New("the answer was cut short")
+// errTruncatedResponse replaces an EOF error from the store, which callers would mistake for a
+// truncated file.
+var errTruncatedResponse = errors.New("the response was truncated")
 
-// Unavailable wraps what a read of an object ended with, where that says nothing about the object.
+// Unavailable wraps a read error that implies nothing about the object.
 func Unavailable(object string, err error) *UnavailableError {
 	after, _ := Temporary(err)
 	u := &UnavailableError{Object: object, Timeout: errors.Is(err, context.DeadlineExceeded), RetryAfter: after, Err: err}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		u.Err = &Error{Op: "get", Key: object, Temporary: true, Err: errCutShort}
+		u.Err = &Error{Op: "get", Key: object, Temporary: true, Err: errTruncatedResponse}
 	}
 	return u
 }

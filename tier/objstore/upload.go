@@ -11,90 +11,92 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// SegmentFile is a segment to be uploaded. The file must not change or be closed meanwhile.
+// SegmentFile is a segment to upload. The file must stay open and unchanged during the upload.
 type SegmentFile struct {
 	SegmentMetadata
 	Bytes  io.ReaderAt
 	Size   int64
-	SHA256 *[sha256.Size]byte // of all Size bytes; nil: they are read once more for it
+	SHA256 *[sha256.Size]byte // hash of all Size bytes; if nil, computed with an extra read
 }
 
-// Limiter is a token bucket of bytes, such as a *rate.Limiter. It is asked for at most LimiterBytes at a time.
+// Limiter is a token bucket of bytes, such as a *rate.Limiter. No request exceeds LimiterBytes.
 type Limiter interface {
 	WaitN(ctx context.Context, n int) error
 }
 
-// LimiterBytes is the least burst that a Limiter must allow.
+// LimiterBytes is the minimum burst that a Limiter must allow.
 const LimiterBytes = 64 << 10
 
-// UploaderOptions are the settings of an Uploader. Zero values mean the defaults given.
+// UploaderOptions configures an Uploader. Zero values select the defaults.
 type UploaderOptions struct {
-	// Retry is how often an upload is tried, and how. Its Tries are 6 by default. A Budget shared with others keeps them
-	// from adding to what overloads the store.
+	// Retry is the retry policy for uploads. Tries defaults to 6. A shared Budget keeps retries
+	// from overloading the store.
 	Retry Retry
-	// Sent and Received limit the bytes sent and read back. nil: no limit.
+	// Sent and Received, if set, limit the rate of bytes sent and read back.
 	Sent, Received Limiter
-	// CheckOther is asked when another file of the same segment is the object already, with an object whose bytes have
-	// the SHA-256 that was announced for them. It says whether they are this segment: by its root, from the
-	// bytes. nil: such an upload fails with ErrChanged.
+	// CheckOther is called if the object already exists as a different file of the same segment,
+	// after its content was verified against its SHA-256. It must check that the content is this
+	// segment by recomputing the root. If it is nil, such an upload fails with ErrChanged.
 	CheckOther func(ctx context.Context, o SealedObject, want SegmentMetadata) error
-	// OtherNames says whether the object may have another name, when what stands under the first one is wrong and stays:
-	// whether everybody who reads the archive knows such names. nil: it may not.
+	// OtherNames reports whether an alternate name may be used when the first holds a wrong object
+	// that cannot be replaced, which requires all archive readers to support such names. If nil,
+	// alternate names are not used.
 	OtherNames func() bool
 }
 
-// Uploader puts segments into a store and reads them back. It is safe for concurrent use; how many uploads there are
-// at a time, and their memory with it, is the caller's to bound: an upload holds what the store's Put does, and one
-// buffer of LimiterBytes. It starts no goroutines of its own.
+// Uploader uploads segments and verifies them by reading them back. It is safe for concurrent use
+// and starts no goroutines. The caller must limit concurrent uploads, each of which uses the memory
+// of the store's Put plus a buffer of LimiterBytes.
 type Uploader struct {
 	store Store
 	opts  UploaderOptions
 }
 
-// NewUploader returns an uploader to the store.
+// NewUploader returns an Uploader for store.
 func NewUploader(store Store, opts UploaderOptions) *Uploader {
 	opts.Retry.Tries = cmp.Or(opts.Retry.Tries, 6)
 	return &Uploader{store, opts}
 }
 
-// Upload makes the object of a segment, unless there is one, reads it back whole, and returns what to record of it.
-// made says that it was made now; another uploader, or an earlier try whose answer was lost, may have been before it,
-// and then the object may be another file of the same segment.
+// Upload creates a segment's object if it does not exist, reads it back in full, and returns its
+// record. made reports whether this call created it. If another uploader or an earlier attempt
+// created it, the object may be a different file of the same segment.
 //
-// What stands in the object's place and is damaged is replaced (uploadplace.go), so the caller must know that nobody relies on
-// it yet: no object of the segment is recorded. A *vfs.CorruptError names what is there and wrong, and stays; with ErrMismatch,
-// what was put in its place came back wrong, too. Other errors are the store's, the file's or the context's, and nothing is known
-// of the object then: the same call may be made again.
+// Upload replaces a corrupt existing object (see uploadrepair.go), so the caller must ensure that
+// no object of the segment is recorded yet. A *vfs.CorruptError identifies a wrong object that
+// remains in the store. If the error also matches ErrMismatch, the replacement read back corrupt
+// too. Other errors come from the store, the file or the context. They imply nothing about the
+// object, and the call may be retried.
 func (u *Uploader) Upload(ctx context.Context, f SegmentFile) (o SealedObject, made bool, err error) {
-	body, err := u.body(ctx, f)
+	body, err := u.throttledBody(ctx, f)
 	if err != nil {
 		return SealedObject{}, false, err
 	}
 	for n := 0; ; n++ {
 		name := SegmentNameN(f.FirstSeq, f.LastSeq, f.Root, n)
-		o, made, err = u.place(ctx, f, body, name)
+		o, made, err = u.putOrRepair(ctx, f, body, name)
 		if err == nil {
 			return o, made, nil
 		}
-		if !errors.Is(err, errStays) || n == MaxSegmentNames-1 || u.opts.OtherNames == nil || !u.opts.OtherNames() {
+		if !errors.Is(err, errNotReplaced) || n == MaxSegmentNames-1 || u.opts.OtherNames == nil || !u.opts.OtherNames() {
 			return SealedObject{}, made, fmt.Errorf("upload %s: %w", name, err)
 		}
 	}
 }
 
-// Remake makes the object of a segment again, under the name that is recorded of it, whichever that is. Errors are those of Upload.
+// Remake uploads a segment again under its recorded name. It returns the same errors as Upload.
 func (u *Uploader) Remake(ctx context.Context, f SegmentFile, name string) (SealedObject, error) {
-	body, err := u.body(ctx, f)
+	body, err := u.throttledBody(ctx, f)
 	if err != nil {
 		return SealedObject{}, err
 	}
-	o, _, err := u.place(ctx, f, body, name)
+	o, _, err := u.putOrRepair(ctx, f, body, name)
 	return o, err
 }
 
-// put makes one object of a segment, or finds it there, and reads it back. With instead it takes the place of the object with
-// that ETag. What stands there and is wrong is a *standing.
-func (u *Uploader) put(ctx context.Context, f SegmentFile, body Body, name, instead string) (o SealedObject, made bool,
+// putAndVerify creates or finds a segment's object and reads it back. If instead is set, it
+// replaces the object with that ETag. It returns a *conflictError if the existing object is wrong.
+func (u *Uploader) putAndVerify(ctx context.Context, f SegmentFile, body Body, name, instead string) (o SealedObject, made bool,
 	err error) {
 	o.Name = name
 	other := false
@@ -104,8 +106,9 @@ func (u *Uploader) put(ctx context.Context, f SegmentFile, body Body, name, inst
 		if err == nil {
 			made = true
 		}
-		if errors.Is(err, ErrExists) || instead != "" && errors.Is(err, ErrChanged) { // by an earlier try, or another uploader
-			other, err = u.existing(ctx, f, body, &o)
+		// created by an earlier attempt or another uploader
+		if errors.Is(err, ErrExists) || instead != "" && errors.Is(err, ErrChanged) {
+			other, err = u.inspectExisting(ctx, f, body, &o)
 		}
 		if err == nil {
 			err = u.readBack(ctx, &o)
@@ -116,20 +119,20 @@ func (u *Uploader) put(ctx context.Context, f SegmentFile, body Body, name, inst
 		return o, made, err
 	}
 	if u.opts.CheckOther == nil {
-		return o, false, fmt.Errorf("another file of the segment is there: %w", ErrChanged)
+		return o, false, fmt.Errorf("a different file of the segment already exists: %w", ErrChanged)
 	}
 	if err := u.opts.CheckOther(ctx, o, f.SegmentMetadata); err != nil {
-		err = fmt.Errorf("another file of the segment is there: %w", err)
+		err = fmt.Errorf("a different file of the segment already exists: %w", err)
 		if errors.As(err, new(*vfs.CorruptError)) {
-			err = &standing{whole: true, err: err}
+			err = &conflictError{intact: true, err: err}
 		}
 		return o, false, err
 	}
 	return o, false, nil
 }
 
-// body is a segment's file as the store is to read it: at the rate that is allowed.
-func (u *Uploader) body(ctx context.Context, f SegmentFile) (body Body, err error) {
+// throttledBody returns a rate-limited Body for f.
+func (u *Uploader) throttledBody(ctx context.Context, f SegmentFile) (body Body, err error) {
 	if f.Size <= 0 || f.MetaOffset < 0 || f.MetaOffset > f.Size {
 		return Body{}, fmt.Errorf("%w: a segment of %d bytes with its meta tail at %d", ErrInvalid, f.Size, f.MetaOffset)
 	}
@@ -142,45 +145,46 @@ func (u *Uploader) body(ctx context.Context, f SegmentFile) (body Body, err erro
 	return body, nil
 }
 
-// existing describes in o the object that stands in the segment's place. other says that it is not the file f.
-func (u *Uploader) existing(ctx context.Context, f SegmentFile, body Body, o *SealedObject) (other bool, err error) {
-	there, err := u.store.Head(ctx, o.Name)
+// inspectExisting fills in o from the existing object. other reports whether it differs from f.
+func (u *Uploader) inspectExisting(ctx context.Context, f SegmentFile, body Body, o *SealedObject) (other bool, err error) {
+	info, err := u.store.Head(ctx, o.Name)
 	if errors.As(err, new(*vfs.CorruptError)) {
-		return false, &standing{err: err}
+		return false, &conflictError{err: err}
 	}
 	if err != nil {
-		return false, swept(err)
+		return false, retryIfDeleted(err)
 	}
 	store := u.store.Name()
-	if len(there.SHA256) != sha256.Size {
-		return false, &standing{etag: there.ETag, err: o.damaged(store, 0, "an object without a SHA-256 stands in the segment's place")}
+	if len(info.SHA256) != sha256.Size {
+		return false, &conflictError{etag: info.ETag, err: o.corruptError(store, 0, "an object without a SHA-256 exists under the segment's name")}
 	}
-	o.Bytes, o.SHA256 = there.Size, [sha256.Size]byte(there.SHA256)
+	o.Bytes, o.SHA256 = info.Size, [sha256.Size]byte(info.SHA256)
 	if o.Bytes == body.Size && o.SHA256 == body.SHA256 {
 		o.MetaOffset = f.MetaOffset
 		return false, nil
 	}
-	m, err := ParseSegmentMetadata(there.Metadata)
+	m, err := ParseSegmentMetadata(info.Metadata)
 	switch {
 	case err != nil:
-		err = o.damaged(store, 0, "an object stands in the segment's place that says of itself: %v", err)
+		err = o.corruptError(store, 0, "the object under the segment's name has invalid metadata: %v", err)
 	case m.FirstSeq != f.FirstSeq || m.LastSeq != f.LastSeq || m.Entries != f.Entries || m.Root != f.Root:
-		err = o.damaged(store, 0, "the object says that it is segment %d-%d with %d entries and root %s, "+
-			"not %d-%d with %d and %s", m.FirstSeq, m.LastSeq, m.Entries, m.Root, f.FirstSeq, f.LastSeq, f.Entries, f.Root)
+		err = o.corruptError(store, 0, "the object's metadata describes segment %d-%d with %d entries and root %s, not %d-%d with %d and %s", m.FirstSeq, m.LastSeq, m.Entries, m.Root, f.FirstSeq, f.LastSeq, f.Entries, f.Root)
 	case m.MetaOffset > o.Bytes:
-		err = o.damaged(store, 0, "the object of %d bytes says that its meta tail begins at %d", o.Bytes, m.MetaOffset)
+		err = o.corruptError(store, 0, "the object has %d bytes, but its metadata puts the meta tail at %d", o.Bytes, m.MetaOffset)
 	default:
 		o.MetaOffset = m.MetaOffset
 		return true, nil
 	}
-	if damage := u.readBack(ctx, o); damage != nil { // whatever it says of itself, its bytes are not what was put
-		return false, damage
+	// corrupt content takes precedence over wrong metadata
+	if corruption := u.readBack(ctx, o); corruption != nil {
+		return false, corruption
 	}
-	return false, &standing{whole: true, err: err}
+	return false, &conflictError{intact: true, err: err}
 }
 
-// swept is the error of an object that was there and is not any more: it can be put anew.
-func swept(err error) error {
+// retryIfDeleted makes ErrNotFound temporary, since an object that was just deleted can be uploaded
+// again.
+func retryIfDeleted(err error) error {
 	var e *Error
 	if errors.As(err, &e) && errors.Is(err, ErrNotFound) {
 		return &Error{Op: e.Op, Key: e.Key, Temporary: true, Err: ErrNotFound}
@@ -188,7 +192,7 @@ func swept(err error) error {
 	return err
 }
 
-// limitedReader takes what it reads from a limiter.
+// limitedReader is a ReaderAt throttled by a Limiter.
 type limitedReader struct {
 	ctx   context.Context
 	r     io.ReaderAt
@@ -200,18 +204,18 @@ func (l *limitedReader) ReadAt(p []byte, off int64) (n int, err error) {
 		return l.r.ReadAt(p, off)
 	}
 	for n < len(p) && err == nil {
-		piece := min(len(p)-n, LimiterBytes)
-		if err := wait(l.ctx, l.limit, piece); err != nil {
+		chunk := min(len(p)-n, LimiterBytes)
+		if err := waitForTokens(l.ctx, l.limit, chunk); err != nil {
 			return n, err
 		}
 		var got int
-		got, err = l.r.ReadAt(p[n:n+piece], off+int64(n))
+		got, err = l.r.ReadAt(p[n:n+chunk], off+int64(n))
 		n += got
 	}
 	return n, err
 }
 
-func wait(ctx context.Context, l Limiter, n int) error {
+func waitForTokens(ctx context.Context, l Limiter, n int) error {
 	if l == nil {
 		return nil
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// segmentOf is a file that passes for a segment's.
+// segmentOf returns random data posing as a segment file.
 func segmentOf(seed uint64, size int) ([]byte, objstore.SegmentFile) {
 	data := make([]byte, size)
 	var key [32]byte
@@ -33,12 +33,12 @@ func segmentOf(seed uint64, size int) ([]byte, objstore.SegmentFile) {
 	}
 }
 
-// atOnce is a Retry that waits for nothing.
-func atOnce(tries int) objstore.Retry {
-	return objstore.Retry{Tries: tries, Sleep: atOnceSleep}
+// instantRetry returns a Retry that does not wait.
+func instantRetry(tries int) objstore.Retry {
+	return objstore.Retry{Tries: tries, Sleep: noSleep}
 }
 
-func atOnceSleep(ctx context.Context, _ time.Duration) error { return ctx.Err() }
+func noSleep(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 
 func TestUpload(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
@@ -65,7 +65,8 @@ func TestUpload(t *testing.T) {
 	}
 }
 
-// TestUploadOther: another file of the same segment was first. It is the object, once it is known to be the segment.
+// TestUploadOther checks that an existing, different file of the same segment is accepted once it
+// is verified.
 func TestUploadOther(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	theirs, f := segmentOf(1, 100<<10)
@@ -83,7 +84,7 @@ func TestUploadOther(t *testing.T) {
 		CheckOther: func(_ context.Context, o objstore.SealedObject, want objstore.SegmentMetadata) error {
 			asked++
 			if o.SHA256 != sha256.Sum256(theirs) || o.MetaOffset != f.MetaOffset || want.Root != mine.Root {
-				t.Errorf("asked about %+v", o)
+				t.Errorf("CheckOther called with %+v", o)
 			}
 			return answer
 		}})
@@ -95,22 +96,22 @@ func TestUploadOther(t *testing.T) {
 	if _, _, err := up.Upload(t.Context(), mine); !errors.As(err, new(*vfs.CorruptError)) {
 		t.Fatal(err)
 	}
-	mine.Root[31]++ // same name, another segment
-	if _, _, err := up.Upload(t.Context(), mine); !damagedObject(err, o.Name) || asked != 2 {
+	mine.Root[31]++ // same name, different segment
+	if _, _, err := up.Upload(t.Context(), mine); !isCorruptObject(err, o.Name) || asked != 2 {
 		t.Fatal(err)
 	}
 	if got, _, err := objstore.ReadAll(t.Context(), store, o.Name, 1<<20); err != nil || !bytes.Equal(got, theirs) {
-		t.Fatalf("what is whole was replaced: %v", err)
+		t.Fatalf("an intact object was replaced: %v", err)
 	}
 }
 
-func damagedObject(err error, name string) bool {
+func isCorruptObject(err error, name string) bool {
 	var corrupt *vfs.CorruptError
 	return errors.As(err, &corrupt) && strings.HasSuffix(corrupt.File, name)
 }
 
-// TestUploadUnderFaults: whatever the store does, an upload that succeeds has made the object, whole, and one that
-// fails can be made again. Two uploaders at once make one object.
+// TestUploadUnderFaults checks that under any store fault a successful upload creates the complete
+// object and a failed one can be retried. Two concurrent uploaders create one object.
 func TestUploadUnderFaults(t *testing.T) {
 	kinds := map[string]objstore.FaultMix{
 		"503": {Overloaded: .5}, "stall": {Stalled: .4}, "lost": {AnswerLost: .5}, "slow": {Slow: .5}, "short": {Cut: .4},
@@ -133,8 +134,8 @@ func TestUploadUnderFaults(t *testing.T) {
 				files := make([]objstore.SegmentFile, 2)
 				data := make([][]byte, 2)
 				data[0], files[0] = segmentOf(seed, 200<<10)
-				data[1], files[1] = segmentOf(seed+seed%2, 200<<10) // of the same bytes half of the time
-				up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: atOnce(4),
+				data[1], files[1] = segmentOf(seed+seed%2, 200<<10) // identical bytes for half of the seeds
+				up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: instantRetry(4),
 					CheckOther: func(context.Context, objstore.SealedObject, objstore.SegmentMetadata) error { return nil }})
 				var objects [2]objstore.SealedObject
 				var wg sync.WaitGroup
@@ -142,7 +143,7 @@ func TestUploadUnderFaults(t *testing.T) {
 					wg.Go(func() {
 						o, _, err := up.Upload(t.Context(), files[i])
 						if err != nil && errors.As(err, new(*vfs.CorruptError)) && mix.Flipped == 0 {
-							t.Errorf("seed %d: no object is damaged: %v", seed, err)
+							t.Errorf("seed %d: spurious corruption error: %v", seed, err)
 						}
 						if err == nil {
 							objects[i] = o
@@ -174,14 +175,14 @@ func TestUploadUnderFaults(t *testing.T) {
 	}
 }
 
-// sunk is a store of one object that gives it back without having kept it.
-type sunk struct {
+// discardStore discards the one object put into it and reads back zeros.
+type discardStore struct {
 	*objstore.Mem
 	body objstore.Body
 	opts objstore.PutOptions
 }
 
-func (s *sunk) Put(_ context.Context, key string, body objstore.Body, opts objstore.PutOptions) (objstore.Object, error) {
+func (s *discardStore) Put(_ context.Context, key string, body objstore.Body, opts objstore.PutOptions) (objstore.Object, error) {
 	if _, err := io.Copy(io.Discard, io.NewSectionReader(body.Bytes, 0, body.Size)); err != nil {
 		return objstore.Object{}, err
 	}
@@ -189,11 +190,11 @@ func (s *sunk) Put(_ context.Context, key string, body objstore.Body, opts objst
 	return s.object(key), nil
 }
 
-func (s *sunk) object(key string) objstore.Object {
+func (s *discardStore) object(key string) objstore.Object {
 	return objstore.Object{Key: key, Size: s.body.Size, SHA256: s.body.SHA256[:], Metadata: s.opts.Metadata}
 }
 
-func (s *sunk) Get(_ context.Context, key string, off, n int64) (*objstore.Reader, error) {
+func (s *discardStore) Get(_ context.Context, key string, off, n int64) (*objstore.Reader, error) {
 	return objstore.NewReader(s.object(key), s.body.Size, io.NopCloser(io.NewSectionReader(zeros{}, 0, s.body.Size))), nil
 }
 
@@ -204,9 +205,9 @@ func (zeros) ReadAt(p []byte, _ int64) (int, error) {
 	return len(p), nil
 }
 
-// TestUploadMemory: what an upload holds does not grow with the segment.
+// TestUploadMemory checks that an upload's memory use is independent of the segment size.
 func TestUploadMemory(t *testing.T) {
-	up := objstore.NewUploader(&sunk{Mem: objstore.NewMem(objstore.MemOptions{})}, objstore.UploaderOptions{})
+	up := objstore.NewUploader(&discardStore{Mem: objstore.NewMem(objstore.MemOptions{})}, objstore.UploaderOptions{})
 	_, f := segmentOf(1, 100)
 	f.Bytes, f.Size = zeros{}, 64<<20
 	var before, after runtime.MemStats

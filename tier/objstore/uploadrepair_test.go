@@ -12,15 +12,15 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// spoilers are the ways in which an object can be damaged in a store.
-var spoilers = map[string]func([]byte) []byte{
+// corruptions lists ways to corrupt a stored object.
+var corruptions = map[string]func([]byte) []byte{
 	"flipped": func(b []byte) []byte { b[len(b)/2] ^= 4; return b },
 	"cut":     func(b []byte) []byte { return b[:len(b)-1] },
 	"longer":  func(b []byte) []byte { return append(b, 1) },
 	"empty":   func([]byte) []byte { return nil },
 }
 
-// wantObject fails unless the store has these bytes under the name that an upload gave.
+// wantObject checks that the store holds data under the name that the upload returned.
 func wantObject(t *testing.T, store objstore.Store, o objstore.SealedObject, data []byte) {
 	t.Helper()
 	b, there, err := objstore.ReadAll(t.Context(), store, o.Name, 1<<20)
@@ -29,15 +29,15 @@ func wantObject(t *testing.T, store objstore.Store, o objstore.SealedObject, dat
 	}
 }
 
-// TestUploadReplacesDamaged: what stands in a segment's place and is damaged, be it on its way up, be it since, gives way, in one
-// part and in many.
-func TestUploadReplacesDamaged(t *testing.T) {
+// TestUploadReplacesCorrupt checks that a corrupt object under the segment's name is replaced, for
+// single and multipart uploads.
+func TestUploadReplacesCorrupt(t *testing.T) {
 	data, f := segmentOf(1, 100<<10)
 	name := objstore.SegmentName(10, 19, f.Root)
-	for what, spoil := range spoilers {
+	for what, spoil := range corruptions {
 		for _, part := range []int64{0, 32 << 10} {
 			store := objstore.NewMem(objstore.MemOptions{PartBytes: part})
-			up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: atOnce(3)})
+			up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: instantRetry(3)})
 			if _, _, err := up.Upload(t.Context(), f); err != nil {
 				t.Fatal(err)
 			}
@@ -53,36 +53,36 @@ func TestUploadReplacesDamaged(t *testing.T) {
 	if _, err := store.Put(t.Context(), name, objstore.BytesBody([]byte("x")), objstore.PutOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if o, _, err := objstore.NewUploader(store, objstore.UploaderOptions{}).Upload(t.Context(), f); !damagedObject(err, name) {
-		t.Fatalf("what is whole, and no segment, was replaced: %+v, %v", o, err)
+	if o, _, err := objstore.NewUploader(store, objstore.UploaderOptions{}).Upload(t.Context(), f); !isCorruptObject(err, name) {
+		t.Fatalf("an intact non-segment object was replaced: %+v, %v", o, err)
 	}
 	wrong := sha256.Sum256([]byte("another file"))
 	f.SHA256 = &wrong
 	up := objstore.NewUploader(objstore.NewMem(objstore.MemOptions{}), objstore.UploaderOptions{})
 	if _, _, err := up.Upload(t.Context(), f); !errors.Is(err, objstore.ErrMismatch) {
-		t.Fatal("a file that is not what it should be was uploaded:", err)
+		t.Fatal("a file with the wrong SHA-256 was uploaded:", err)
 	}
 }
 
-// TestUploadBesideLocked: a damaged object that the store keeps stays, and the segment's gets another name, the same one each time,
-// if everybody knows such names.
-func TestUploadBesideLocked(t *testing.T) {
+// TestUploadUsesAlternateName checks that if a corrupt object is locked, the segment consistently
+// gets the same alternate name, provided that all readers support such names.
+func TestUploadUsesAlternateName(t *testing.T) {
 	data, f := segmentOf(1, 100<<10)
 	store := objstore.NewMem(objstore.MemOptions{Retention: time.Hour})
 	known := false
-	up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: atOnce(3), OtherNames: func() bool { return known }})
+	up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: instantRetry(3), OtherNames: func() bool { return known }})
 	if _, _, err := up.Upload(t.Context(), f); err != nil {
 		t.Fatal(err)
 	}
-	store.Tamper(objstore.SegmentName(10, 19, f.Root), spoilers["flipped"])
-	if _, _, err := up.Upload(t.Context(), f); !damagedObject(err, objstore.SegmentName(10, 19, f.Root)) || !errors.Is(err, objstore.ErrLocked) {
+	store.Tamper(objstore.SegmentName(10, 19, f.Root), corruptions["flipped"])
+	if _, _, err := up.Upload(t.Context(), f); !isCorruptObject(err, objstore.SegmentName(10, 19, f.Root)) || !errors.Is(err, objstore.ErrLocked) {
 		t.Fatal(err)
 	}
 	known = true
 	for _, n := range []int{1, 1, 2} {
 		o, _, err := up.Upload(t.Context(), f)
 		if err == nil && n == 2 {
-			store.Tamper(o.Name, spoilers["cut"])
+			store.Tamper(o.Name, corruptions["cut"])
 			o, _, err = up.Upload(t.Context(), f)
 		}
 		if err != nil || o.Name != objstore.SegmentNameN(10, 19, f.Root, n) {
@@ -92,9 +92,9 @@ func TestUploadBesideLocked(t *testing.T) {
 	}
 }
 
-// TestUploadOnABadWay: what comes back wrong in another way each time is not replaced, for it is not the object that is damaged; and
-// what comes back wrong in the same way each time, whatever is put, is not put for ever.
-func TestUploadOnABadWay(t *testing.T) {
+// TestUploadWithCorruptDownloads checks that an object is not replaced if the corruption differs
+// between reads, and is not uploaded endlessly if every read shows the same corruption.
+func TestUploadWithCorruptDownloads(t *testing.T) {
 	_, f := segmentOf(1, 100<<10)
 	gets, steady := int64(0), false
 	store := objstore.NewMem(objstore.MemOptions{Faults: func(r objstore.Request) objstore.Fault {
@@ -106,7 +106,7 @@ func TestUploadOnABadWay(t *testing.T) {
 		}
 		return objstore.Fault{Kind: objstore.Flipped, At: 100 + gets}
 	}})
-	up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: atOnce(3)})
+	up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: instantRetry(3)})
 	if _, _, err := up.Upload(t.Context(), f); !errors.Is(err, objstore.ErrMismatch) || errors.As(err, new(*vfs.CorruptError)) {
 		t.Fatal(err)
 	}
@@ -130,8 +130,9 @@ func TestUploadOnABadWay(t *testing.T) {
 	}
 }
 
-// TestUploadReplacesDamagedInFolder: the same where the file's trailer is damaged, which says what it is.
-func TestUploadReplacesDamagedInFolder(t *testing.T) {
+// TestUploadReplacesCorruptInDir checks replacement in a Dir, including when the trailer is
+// corrupt.
+func TestUploadReplacesCorruptInDir(t *testing.T) {
 	data, f := segmentOf(1, 100<<10)
 	for _, at := range []int64{100, 100<<10 + 3, 100<<10 + 40, 100<<10 + 2000} {
 		disk := vfs.NewMem()
@@ -139,14 +140,14 @@ func TestUploadReplacesDamagedInFolder(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: atOnce(3)})
+		up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: instantRetry(3)})
 		o, _, err := up.Upload(context.Background(), f)
 		if err != nil {
 			t.Fatal(err)
 		}
 		flipByte(t, disk, "store/"+o.Name, at)
 		if o, _, err = up.Upload(context.Background(), f); err != nil {
-			t.Fatalf("damaged at %d: %v", at, err)
+			t.Fatalf("corrupt at %d: %v", at, err)
 		}
 		wantObject(t, store, o, data)
 	}

@@ -13,32 +13,33 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// states is an archive of states, as far as the sweep goes by names, and what it must still have.
-type states struct {
-	store *objstore.Mem
-	now   time.Time
-	lock  bool // all objects are locked
-	size  uint64
-	made  []shelved
-	full  map[string]bool // complete tiles
-	ends  map[string]bool // checkpoints
+// fakeArchive models an archive by its object names and tracks which must be kept.
+type fakeArchive struct {
+	store       *objstore.Mem
+	now         time.Time
+	lock        bool // all objects are locked
+	size        uint64
+	made        []publishedState
+	full        map[string]bool // complete tiles
+	checkpoints map[string]bool // checkpoints
 }
 
-// shelved is a state, the tiles at the right edge of its tree, and when another one took its place.
-type shelved struct {
+// publishedState is a manifest, the tiles at the right edge of its tree, and when it was
+// superseded.
+type publishedState struct {
 	name  string
 	size  uint64
 	edge  []string
-	until time.Time // zero: it is the newest
+	until time.Time // zero for the newest
 }
 
-func newStates() *states {
-	s := &states{now: time.Unix(1e9, 0), full: map[string]bool{}, ends: map[string]bool{}}
+func newFakeArchive() *fakeArchive {
+	s := &fakeArchive{now: time.Unix(1e9, 0), full: map[string]bool{}, checkpoints: map[string]bool{}}
 	s.store = objstore.NewMem(objstore.MemOptions{Now: func() time.Time { return s.now }, Retention: time.Hour * 1000})
 	return s
 }
 
-func (s *states) put(key string) error {
+func (s *fakeArchive) put(key string) error {
 	_, err := s.store.Put(context.Background(), key, objstore.BytesBody([]byte(key)), objstore.PutOptions{Sealed: s.lock})
 	if errors.Is(err, objstore.ErrExists) {
 		return nil
@@ -46,11 +47,12 @@ func (s *states) put(key string) error {
 	return err
 }
 
-// publish makes a state the newest. Two of one size are of leaders that have merged more or less.
-func (s *states) publish(size uint64, which byte) error {
-	g := shelved{name: objstore.ManifestName(size, merkle.Hash{which}), size: size}
-	if slices.ContainsFunc(s.made, func(o shelved) bool { return o.name == g.name }) {
-		return nil // it was published, and another one since; nobody goes back
+// publish publishes a manifest. Two of the same size come from leaders at different stages of
+// compaction.
+func (s *fakeArchive) publish(size uint64, which byte) error {
+	g := publishedState{name: objstore.ManifestName(size, merkle.Hash{which}), size: size}
+	if slices.ContainsFunc(s.made, func(o publishedState) bool { return o.name == g.name }) {
+		return nil // a superseded manifest is never published again
 	}
 	for level, n := 0, size; n > 0; level, n = level+1, n>>merkle.TileHeight {
 		t := merkle.Tile{Level: level, Index: n / merkle.TileWidth, Width: merkle.TileWidth}
@@ -64,7 +66,7 @@ func (s *states) publish(size uint64, which byte) error {
 		}
 	}
 	end := objstore.CheckpointNameAt(size)
-	s.ends[end] = true
+	s.checkpoints[end] = true
 	for _, key := range slices.Concat(g.edge, keysIn(s.full), []string{end, g.name}) {
 		if err := s.put(key); err != nil {
 			return err
@@ -85,10 +87,10 @@ func keysIn(set map[string]bool) (keys []string) {
 	return keys
 }
 
-// mustHave are the keys that no sweep may have taken by now.
-func (s *states) mustHave(age time.Duration) map[string]bool {
+// mustHave returns the keys that must not have been deleted yet.
+func (s *fakeArchive) mustHave(age time.Duration) map[string]bool {
 	keys := map[string]bool{}
-	for _, set := range []map[string]bool{s.full, s.ends} {
+	for _, set := range []map[string]bool{s.full, s.checkpoints} {
 		for k := range set {
 			keys[k] = true
 		}
@@ -109,18 +111,19 @@ func (s *states) mustHave(age time.Duration) map[string]bool {
 	return keys
 }
 
-// isFull says whether a tile, by its name, is full in the newest state.
-func (s *states) isFull(name string) bool {
+// isFull reports whether the named tile is full in the newest state.
+func (s *fakeArchive) isFull(name string) bool {
 	t, err := objstore.ParseTileName(name)
 	return err == nil && merkle.TileWidthAt(t.Level, t.Index, s.size) == merkle.TileWidth
 }
 
-// TestSweepOfStates: whatever is published and swept in whatever order, the newest state is whole, and so is each one for an
-// hour after the next; no partial tile goes before the full one is there; and in the end there is no other state, nor a partial
-// tile beside its full one.
-func TestSweepOfStates(t *testing.T) {
+// TestSweepManifests checks, for any order of publishing and sweeping, that the newest state is
+// complete, as is each earlier one for an hour after it is superseded, and that no partial tile is
+// deleted before its full tile exists. Eventually no older manifests or superseded partial tiles
+// remain.
+func TestSweepManifests(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		s := newStates()
+		s := newFakeArchive()
 		sweep := func() map[string]bool {
 			var at objstore.SweepCursor
 			for done := false; !done; {
@@ -167,10 +170,10 @@ func TestSweepOfStates(t *testing.T) {
 	})
 }
 
-// TestSweepOfLockedStates: states that the store's retention keeps stay, with their tiles, and do not make a sweep ask for each
-// of them; they go when that ends.
-func TestSweepOfLockedStates(t *testing.T) {
-	s := newStates()
+// TestSweepLockedManifests checks that manifests under retention are kept with their tiles, are not
+// each tried by every sweep, and are deleted when retention ends.
+func TestSweepLockedManifests(t *testing.T) {
+	s := newFakeArchive()
 	s.lock = true
 	for size := uint64(1); size <= 100; size++ {
 		if err := s.publish(size, 0); err != nil {
@@ -192,14 +195,16 @@ func TestSweepOfLockedStates(t *testing.T) {
 	if r = sweepAll(t, s.store, opts); r.Deleted != 99 || r.Locked != 0 {
 		t.Fatalf("%+v", r)
 	}
-	if got := keysOf(t, s.store); len(got) != 100+1+100 { // checkpoints, the newest state, and partial tiles of one that is not full
+	// checkpoints, the newest manifest, and partial tiles with no full tile
+	if got := keysOf(t, s.store); len(got) != 100+1+100 {
 		t.Fatalf("%q", got)
 	}
 }
 
-// TestSweepOfNoStates: who has not read what is published sweeps none.
-func TestSweepOfNoStates(t *testing.T) {
-	s := newStates()
+// TestSweepWithoutPublishedSize checks that no manifests are deleted if the published size is
+// unknown.
+func TestSweepWithoutPublishedSize(t *testing.T) {
+	s := newFakeArchive()
 	for size := uint64(1); size < 9; size++ {
 		if err := s.publish(size, 0); err != nil {
 			t.Fatal(err)
@@ -210,7 +215,8 @@ func TestSweepOfNoStates(t *testing.T) {
 	if r := sweepAll(t, s.store, objstore.SweepOptions{Keep: func(string) bool { return true }}); r.Deleted != 0 {
 		t.Fatalf("%+v", r)
 	}
-	// Nor those of more entries than are published: they may be about to be.
+	// Manifests larger than the published size are also kept, since they may be about to be
+	// published.
 	if r := sweepAll(t, s.store, objstore.SweepOptions{Published: 4, Keep: func(string) bool { return true }}); r.Deleted != 3 {
 		t.Fatalf("%+v", r)
 	}

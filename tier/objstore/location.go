@@ -5,18 +5,19 @@ import (
 	"strings"
 )
 
-// maxRootPrefixBytes leaves room for the keys behind the prefix.
+// maxRootPrefixBytes leaves space for the key that follows the prefix.
 const maxRootPrefixBytes = 256
 
-// CheckBucket says why a name cannot be that of a bucket. The error is ErrInvalid.
+// CheckBucket returns an error wrapping ErrInvalid if name is not a valid bucket name.
 func CheckBucket(name string) error {
 	if name == "" || strings.ContainsAny(name, "/ ?#") {
-		return fmt.Errorf("%w: the bucket is %q; it must be a name alone, without a slash, a space, ? or #", ErrInvalid, name)
+		return fmt.Errorf("%w: bucket %q must be a plain name without a slash, a space, ? or #", ErrInvalid, name)
 	}
 	return nil
 }
 
-// CheckRootPrefix says why a prefix cannot stand before all keys of a store. It may be empty. The error is ErrInvalid.
+// CheckRootPrefix returns an error wrapping ErrInvalid if prefix is not a valid prefix for all keys
+// of a store. The empty prefix is valid.
 func CheckRootPrefix(prefix string) error {
 	switch {
 	case prefix == "":
