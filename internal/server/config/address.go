@@ -12,21 +12,20 @@ import (
 type addrValue struct{ p *string }
 
 func (v addrValue) set(s string) bool {
-	if !validAddr(s, true) {
+	if !isValidAddr(s, true) {
 		return false
 	}
 	*v.p = s
 	return true
 }
 func (v addrValue) text() string { return *v.p }
-func (v addrValue) want() string {
+func (v addrValue) expected() string {
 	return "host:port, with a port from 0 to 65535, such as 127.0.0.1:8001"
 }
-func (v addrValue) accepts(t any) bool { return isString(t) }
+func (v addrValue) acceptsType(t any) bool { return isString(t) }
 
-// validAddr says whether s is host:port. An address to listen on may lack the host and may have port 0; one to dial
-// may not.
-func validAddr(s string, listen bool) bool {
+// isValidAddr reports whether s is host:port. Only a listen address may omit the host or use port 0.
+func isValidAddr(s string, listen bool) bool {
 	host, port, err := net.SplitHostPort(s)
 	if err != nil || strings.ContainsAny(host, " \t\r\n/\\@?#\x00") {
 		return false
@@ -35,24 +34,24 @@ func validAddr(s string, listen bool) bool {
 	return err == nil && (listen || (n > 0 && host != ""))
 }
 
-// advertiseValue is an address that others dial, or empty.
+// advertiseValue is an address for other machines to dial, or empty.
 type advertiseValue struct{ p *string }
 
 func (v advertiseValue) set(s string) bool {
-	if s != "" && (!validAddr(s, false) || everyInterface(s)) {
+	if s != "" && (!isValidAddr(s, false) || isWildcardAddr(s)) {
 		return false
 	}
 	*v.p = s
 	return true
 }
 func (v advertiseValue) text() string { return *v.p }
-func (v advertiseValue) want() string {
-	return "host:port that can be reached from outside, such as 10.0.0.1:8001"
+func (v advertiseValue) expected() string {
+	return "a host:port that other machines can reach, such as 10.0.0.1:8001"
 }
-func (v advertiseValue) accepts(t any) bool { return isString(t) }
+func (v advertiseValue) acceptsType(t any) bool { return isString(t) }
 
-// everyInterface says whether addr is one to listen on only, such as 0.0.0.0:8001.
-func everyInterface(addr string) bool {
+// isWildcardAddr reports whether addr can be listened on but not dialed, such as 0.0.0.0:8001.
+func isWildcardAddr(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil || host == "" {
 		return true
@@ -61,7 +60,7 @@ func everyInterface(addr string) bool {
 	return ip != nil && ip.IsUnspecified()
 }
 
-// hostValue is a name as certificates have it, or empty.
+// hostValue is a host name as it appears in a certificate, or empty.
 type hostValue struct{ p *string }
 
 func (v hostValue) set(s string) bool {
@@ -71,51 +70,53 @@ func (v hostValue) set(s string) bool {
 	*v.p = s
 	return true
 }
-func (v hostValue) text() string       { return *v.p }
-func (v hostValue) want() string       { return "a name without a port, such as ledger.example.com" }
-func (v hostValue) accepts(t any) bool { return isString(t) }
+func (v hostValue) text() string           { return *v.p }
+func (v hostValue) expected() string       { return "a name without a port, such as ledger.example.com" }
+func (v hostValue) acceptsType(t any) bool { return isString(t) }
 
-// joinValue has HTTP addresses of members: host:port or URLs without path, query or user.
+// joinValue is a list of members' HTTP addresses, each host:port or a URL without path, query or
+// user.
 type joinValue struct{ p *string }
 
 func (v joinValue) set(s string) bool {
 	var list []string
-	if !(listValue{&list}).setValid(s, func(item string) bool { return validAddr(item, false) || validURL(item) }) {
+	if !(listValue{&list}).setValid(s, func(item string) bool { return isValidAddr(item, false) || isValidURL(item) }) {
 		return false
 	}
 	*v.p = strings.Join(list, ",")
 	return true
 }
 func (v joinValue) text() string { return *v.p }
-func (v joinValue) want() string {
+func (v joinValue) expected() string {
 	return "a member's HTTP address, such as 10.0.0.1:8001, or a list of them"
 }
-func (v joinValue) accepts(t any) bool { return isList(t) }
+func (v joinValue) acceptsType(t any) bool { return isList(t) }
 
 // urlValue is an http or https URL, or empty.
 type urlValue struct{ p *string }
 
 func (v urlValue) set(s string) bool {
-	if s != "" && !validURL(s) {
+	if s != "" && !isValidURL(s) {
 		return false
 	}
 	*v.p = s
 	return true
 }
 func (v urlValue) text() string { return *v.p }
-func (v urlValue) want() string {
+func (v urlValue) expected() string {
 	return "a URL such as https://s3.example.com, without user, path or query"
 }
-func (v urlValue) accepts(t any) bool { return isString(t) }
+func (v urlValue) acceptsType(t any) bool { return isString(t) }
 
-// validURL refuses users in URLs because URLs are logged.
-func validURL(s string) bool {
+// isValidURL reports whether s is a bare HTTP or HTTPS URL. It rejects user info because URLs are
+// logged.
+func isValidURL(s string) bool {
 	u, err := url.Parse(s)
 	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != "" && u.User == nil &&
 		(u.Path == "" || u.Path == "/") && u.RawQuery == "" && u.Fragment == ""
 }
 
-// peersValue is the list of founding members: 1=host:port,2=host:port.
+// peersValue is the list of initial members: 1=host:port,2=host:port.
 type peersValue struct{ p *[]Peer }
 
 func (v peersValue) set(s string) bool {
@@ -127,7 +128,7 @@ func (v peersValue) set(s string) bool {
 		}
 		number, addr, _ := strings.Cut(strings.TrimSpace(item), "=")
 		id, ok := parseID(number)
-		if !ok || !validAddr(addr, false) || seen[addr] || seen[strconv.FormatUint(id, 10)] {
+		if !ok || !isValidAddr(addr, false) || seen[addr] || seen[strconv.FormatUint(id, 10)] {
 			return false
 		}
 		seen[addr], seen[strconv.FormatUint(id, 10)] = true, true
@@ -143,11 +144,12 @@ func (v peersValue) set(s string) bool {
 	return true
 }
 
-// ParsePeers reads members as cluster.initial has them, by ascending id: 1=10.0.0.1:9001,2=10.0.0.2:9001.
+// ParsePeers parses a list in the format of cluster.initial, such as
+// 1=10.0.0.1:9001,2=10.0.0.2:9001, and sorts it by ID.
 func ParsePeers(s string) ([]Peer, error) {
 	var peers []Peer
 	if v := (peersValue{&peers}); !v.set(s) || len(peers) == 0 {
-		return nil, fmt.Errorf("must be %s, not %.80q", v.want(), s)
+		return nil, fmt.Errorf("must be %s, not %.80q", v.expected(), s)
 	}
 	return peers, nil
 }
@@ -159,7 +161,7 @@ func (v peersValue) text() string {
 	}
 	return strings.Join(items, ",")
 }
-func (v peersValue) want() string {
+func (v peersValue) expected() string {
 	return "a list of raft addresses such as 1=10.0.0.1:9001,2=10.0.0.2:9001, each id and address once"
 }
-func (v peersValue) accepts(t any) bool { return isList(t) }
+func (v peersValue) acceptsType(t any) bool { return isList(t) }

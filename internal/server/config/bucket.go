@@ -8,14 +8,14 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// At returns the settings of the store that a bucket URL names: s3://bucket/prefix, dir:/path, or the path of a folder.
-// What a URL does not say, the endpoint and the credentials among it, stays as it is.
+// At returns t with its location replaced by a bucket URL: s3://bucket/prefix, dir:/path, or a
+// directory path. Other settings, such as the endpoint and credentials, are unchanged.
 func (t Tier) At(url string) (Tier, error) {
 	scheme, rest, isURL := strings.Cut(url, "://")
 	scheme = strings.ToLower(scheme)
 	if before, after, ok := strings.Cut(url, ":"); ok && strings.EqualFold(before, "dir") {
 		scheme, rest, isURL = "dir", after, true
-	} else if strings.EqualFold(before, "s3") && !isURL { // two slashes are missing: no folder is meant
+	} else if strings.EqualFold(before, "s3") && !isURL { // a mistyped s3:// URL, not a directory
 		isURL = ok
 	}
 	bucket, prefix, _ := strings.Cut(rest, "/")
@@ -32,36 +32,37 @@ func (t Tier) At(url string) (Tier, error) {
 		t.Backend, t.S3.Bucket, t.S3.Prefix = "s3", bucket, prefix
 		return t, nil
 	}
-	return t, fmt.Errorf("%q is no bucket: give %s", url, bucketForm)
+	return t, fmt.Errorf("invalid bucket %q: expected %s", url, bucketForm)
 }
 
-const bucketForm = "s3://bucket/prefix, dir:/path, or the path of a folder"
+const bucketForm = "s3://bucket/prefix, dir:/path, or the path of a directory"
 
-// Private says that no store is named: that of a node is the folder cold in its own data directory, which no other node
-// reaches.
+// Private reports whether no store is configured, so that the node uses the cold subdirectory of
+// its data directory, which other nodes cannot access.
 func (t Tier) Private() bool { return t.Backend == "dir" && t.Dir == "" }
 
-// Named says that the configuration says where the store is, or that there is to be none.
+// Named reports whether the store's location is configured or tiering is explicitly disabled.
 func (t Tier) Named() bool {
 	return t.Backend == "none" || t.Backend == "s3" && t.S3.Bucket != "" || t.Backend == "dir" && t.Dir != ""
 }
 
-// Place is where the store is, as a URL that At takes; of one that no URL names it is a text.
+// Place returns the store's location as a URL that At accepts, or a description if it has no URL.
 func (t Tier) Place() string {
 	switch t.Backend {
 	case "s3":
 		return strings.TrimSuffix("s3://"+t.S3.Bucket+"/"+t.S3.Prefix, "/")
 	case "dir":
 		if t.Private() {
-			return "the folder cold in the data directory"
+			return "the cold subdirectory of the data directory"
 		}
 		return "dir:" + path.Clean(t.Dir)
 	}
 	return t.Backend
 }
 
-// checkPlace holds bucket and prefix to the store's own rules, whether keys or a URL have given them.
-func (l *loader) checkPlace() error {
+// checkBucket applies the object store's naming rules to the bucket and prefix, whether they were
+// set directly or through a URL.
+func (l *loader) checkBucket() error {
 	t := &l.c.Tier
 	if t.Backend != "s3" {
 		return nil
@@ -78,7 +79,7 @@ func (l *loader) checkPlace() error {
 	case l.c.Archive.RestoreFrom != "":
 		key = "archive.restore_from"
 	}
-	return l.blame(err.Error(), key)
+	return l.conflictError(err.Error(), key)
 }
 
 // bucketValue is a bucket URL, or empty.
@@ -91,6 +92,6 @@ func (v bucketValue) set(s string) bool {
 	*v.p = s
 	return true
 }
-func (v bucketValue) text() string       { return *v.p }
-func (v bucketValue) want() string       { return bucketForm }
-func (v bucketValue) accepts(t any) bool { return isString(t) }
+func (v bucketValue) text() string           { return *v.p }
+func (v bucketValue) expected() string       { return bucketForm }
+func (v bucketValue) acceptsType(t any) bool { return isString(t) }

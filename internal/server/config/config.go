@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Config is everything a node is told at its start. Load is the only way to make a valid one; Default is a valid one
-// too.
+// Config is a node's startup configuration. Only Load and Default return valid ones.
 type Config struct {
 	Node    Node
 	Network Network
@@ -28,116 +27,122 @@ type Config struct {
 	Discovery Discovery
 	Regions   Regions
 
-	// Memory is what the process may use. Defaults are scaled to it.
+	// Memory is the memory available to the process. Default sizes are scaled to it.
 	Memory Memory
-	// Mode is what the command line asks for. For ShowHelp and ShowVersion nothing else was read or validated.
+	// Mode is the action requested on the command line. For ShowHelp and ShowVersion, no other
+	// settings are read or validated.
 	Mode Mode
-	// File is the path of the TOML file that was read; empty for none. SIGHUP reads it again.
+	// File is the path of the TOML file, if any. The node reloads it on SIGHUP.
 	File string
-	// Settings are all values with their origins, for PrintConfig; nil in the other modes.
+	// Settings lists every value and its origin. It is set only in PrintConfig mode.
 	Settings []Setting
 }
 
-// Mode is what the process shall do.
+// Mode is an action selected on the command line.
 type Mode uint8
 
 const (
 	Run         Mode = iota // run a node
-	AskHealth               // health: ask the running node for /health, and exit
+	AskHealth               // health: query /health of the running node and exit
 	AskReady                // health ready: the same for /readyz
 	AskLive                 // health live: the same for /livez
-	CheckConfig             // --check-config: say that the configuration is good, and exit
+	CheckConfig             // --check-config: validate the configuration and exit
 	PrintConfig             // config print: show every value with its origin, and exit
 	ShowVersion             // --version
 	ShowHelp                // --help
 )
 
-// Node says who this node is.
+// Node identifies this node.
 type Node struct {
 	ID      uint64 // at least 1
 	DataDir string
-	// AnyID says that ID is only the default: the node keeps the id of its directory, or gets a free one when it forms or joins.
+	// AnyID indicates that ID was not set explicitly. The node keeps the ID stored in its data
+	// directory, or is assigned an unused one when it bootstraps or joins a cluster.
 	AnyID  bool
 	Region string // in lower case; empty for none
 }
 
-// Network says where the node listens. Addresses are host:port; an empty host is every interface, port 0 any free port.
+// Network holds the node's addresses, as host:port. An empty host means all interfaces, and port 0
+// means any free port.
 type Network struct {
 	ListenAddr string // HTTP
-	RaftAddr   string // where raft listens; unless set, what Cluster.Initial says of this node
-	// What the other members are told; empty is what is listened on. A founding node's raft address is the one in
-	// Cluster.Initial.
+	RaftAddr   string // defaults to this node's address in Cluster.Initial, if any
+	// The addresses advertised to other members; empty means the listen address. An initial member
+	// always advertises its Raft address from Cluster.Initial.
 	AdvertiseHTTP string
 	AdvertiseRaft string
 }
 
-// Cluster says how the node finds its cluster. At most one of Initial, Bootstrap and Join is set; none of them, and no
-// discovery, is a one-node ledger.
+// Cluster configures how the node finds its cluster. At most one of Initial, Bootstrap and Join is
+// set. With none of them and no discovery, the node runs a single-node ledger.
 type Cluster struct {
-	Initial []Peer // founding members, this node among them, in ascending order of ID
-	// InitialAbsent names those of Initial that must be missing when the cluster begins. They join it later.
+	Initial []Peer // initial members, including this node, sorted by ID
+	// InitialAbsent lists the members of Initial that do not take part in the bootstrap. They join
+	// later.
 	InitialAbsent []uint64
-	Bootstrap     bool   // found a one-node cluster that others join
-	Join          string // HTTP addresses of members, with commas between them: host:port, or URLs
-	JoinKey       Secret // that this member is shown, of an operator or admin; at most one of it and JoinKeyFile is set
+	Bootstrap     bool   // bootstrap a single-node cluster for others to join
+	Join          string // comma-separated HTTP addresses of members: host:port or URLs
+	JoinKey       Secret // operator or admin access key for joining; excludes JoinKeyFile
 	JoinKeyFile   string
-	JoinKeyClear  bool          // it may be sent to another machine without TLS
-	Learner       bool          // stay a learner after joining
-	Voters        int           // up to which members that join get a vote; 0 is no bound
-	ReplaceAfter  time.Duration // of silence, from which on a member is replaced; 0 is never
-	AutoConfirm   bool          // an upgrade is confirmed once every member runs the new version
-	TLS           string        // between members: "off", "accept" (with and without it) or "require"
-	TLSCAFile     string        // CAs of the members, also of the one to join where Join is https; empty for those of the system
-	TLSCertFile   string        // PEM; names the ledger and this node, unless there is a SecretFile
+	JoinKeyClear  bool          // allow sending the join key to another machine without TLS
+	Learner       bool          // remain a learner after joining
+	Voters        int           // maximum number of voters to promote; 0 means no limit
+	ReplaceAfter  time.Duration // replace a member that is silent for this long; 0 means never
+	AutoConfirm   bool          // confirm an upgrade once every member runs the new version
+	TLS           string        // TLS between members: "off", "accept" (optional) or "require"
+	TLSCAFile     string        // CAs for members and for HTTPS Join addresses; empty means the system roots
+	TLSCertFile   string        // PEM; must name the ledger and this node, unless SecretFile is set
 	TLSKeyFile    string        // PEM
-	TLSServerName string        // name in the members' certificates; empty is the host of each in the list of members
-	SecretFile    string        // what the members know and nobody else
-	Secret        Secret        // the same, in place of the file
-	Name          string        // by which nodes find each other
-	Expect        int           // founders that discovery waits for; 0 founds nothing
+	TLSServerName string        // name expected in members' certificates; empty means each member's host
+	SecretFile    string        // file with the members' shared secret
+	Secret        Secret        // the shared secret, as an alternative to SecretFile
+	Name          string        // cluster name for discovery
+	Expect        int           // initial members that discovery waits for; 0 never bootstraps
 }
 
-// Founders are the members of Initial that found the cluster.
+// InitialMembers returns the members of Initial that take part in the bootstrap.
 func (c *Cluster) Founders() []Peer {
 	return slices.DeleteFunc(slices.Clone(c.Initial), func(p Peer) bool { return slices.Contains(c.InitialAbsent, p.ID) })
 }
 
-// Peer is one founding member.
+// Peer is an initial member.
 type Peer struct {
 	ID       uint64
 	RaftAddr string
 }
 
-// TLS says how clients are served. Without a certificate they are served in plain HTTP.
+// TLS configures TLS for clients. Without a certificate, the node serves plain HTTP.
 type TLS struct {
 	CertFile     string // PEM
 	KeyFile      string // PEM, set with CertFile
-	ClientCAFile string // only clients with a certificate of these CAs are let in; empty lets in all
+	ClientCAFile string // if set, clients must present a certificate from these CAs
 	MinVersion   string // "1.2" or "1.3"
 }
 
-// On says that clients are served over TLS.
+// On reports whether clients are served over TLS.
 func (t *TLS) On() bool { return t.CertFile != "" }
 
-// Access says how the ledger is closed to those who have no key of it. The keys themselves are in the ledger.
+// Access configures access control. The access keys themselves are stored in the ledger.
 type Access struct {
-	AdminKeyFile   string        // the first key, which protects an open ledger; empty leaves it as it is
-	ReservedPrefix string        // of that protection: only the ledger itself writes below it
-	OfflineGrace   time.Duration // how long a node that hears no leader goes on with the keys that it knows
+	AdminKeyFile   string        // first access key, which protects an unprotected ledger; optional
+	ReservedPrefix string        // key prefix that only the protected ledger itself may write
+	OfflineGrace   time.Duration // how long a node without a leader keeps accepting known access keys
 
-	TrustedProxies []netip.Prefix // whose X-Forwarded-For is believed
-	CORSOrigins    []string       // scheme://host:port of sites whose pages may use the API; "*" for all
+	TrustedProxies []netip.Prefix // proxies whose X-Forwarded-For is trusted
+	CORSOrigins    []string       // origins (scheme://host:port) allowed to use the API; "*" for all
 	AuditFile      string         // empty for none
 }
 
-// Signing says with what the ledger's checkpoints are signed.
+// Signing configures checkpoint signing.
 type Signing struct {
-	KeyFile        string // a private key, beside those that the node keeps itself; empty for none
-	Origin         string // of the checkpoints of a new ledger; empty is that of the key in KeyFile, else one that follows from its id
+	KeyFile string // optional signing key, in addition to those the node manages
+	// checkpoint origin of a new ledger; defaults to that in KeyFile, then one derived from the
+	// ledger ID
+	Origin         string
 	LastCheckpoint string // file with the newest checkpoint of a restored or recovered ledger; empty for none
 }
 
-// Log says what is logged and where to.
+// Log configures logging.
 type Log struct {
 	Level      string // "trace", "debug", "info", "warn" or "error"
 	Format     string // "text" or "json"
@@ -151,7 +156,7 @@ type Log struct {
 // LevelTrace is the slog level of "trace", below slog.LevelDebug.
 const LevelTrace = slog.LevelDebug - 4
 
-// SlogLevel is Level as slog counts it.
+// SlogLevel returns Level as a slog.Level.
 func (l Log) SlogLevel() slog.Level {
 	switch l.Level {
 	case "trace":
@@ -167,47 +172,48 @@ func (l Log) SlogLevel() slog.Level {
 	}
 }
 
-// Limits bound what a client may send. All are bytes but MaxBatchOps.
+// Limits bounds client requests and the resources they use.
 type Limits struct {
 	MaxKeyBytes      int64
 	MaxValueBytes    int64
 	MaxBatchBytes    int64
 	MaxBatchOps      int
-	MaxInflightBytes int64 // values of requests in flight, taken together
+	MaxInflightBytes int64 // total size of the values of all requests in flight
 	MaxHeaderBytes   int64
-	MemoryBytes      int64 // of the process, as it was set; 0 has it found out. Config.Memory has the result
+	MemoryBytes      int64 // as configured; 0 means detect. Config.Memory holds the result.
 	MaxConnections   int
 
-	Caller  Rates // of each key, and of each address that sends requests without one
-	Address Rates // of each address, whatever keys it uses
+	Caller  Rates // per access key, or per address for requests without one
+	Address Rates // per address, regardless of access key
 }
 
-// Rates bound what somebody takes. 0 is no bound.
+// Rates holds the quotas for one caller. Zero means no limit.
 type Rates struct {
 	RequestsPerSecond int
-	BytesPerSecond    int64 // of bodies and answers
-	OpenRequests      int   // at a time
+	BytesPerSecond    int64 // request and response bodies
+	OpenRequests      int   // concurrent requests
 }
 
-// MaxBlockBytes is the largest storage.block_bytes that has an effect: that of package sstable.
+// MaxBlockBytes is the largest effective storage.block_bytes. It matches the limit in package
+// sstable.
 const MaxBlockBytes = 64 << 10
 
 // Storage tunes the log and the segments.
 type Storage struct {
-	SealBytes       int64         // a memtable this large is sealed
-	SealAge         time.Duration // and one whose oldest client entry is this old; 0 never seals by age
+	SealBytes       int64         // seal the memtable at this size
+	SealAge         time.Duration // or when its oldest client entry is this old; 0 never seals by age
 	WALFileBytes    int64
 	WALAppend       string // "pwrite" or "stores"
-	BlockBytes      int64  // of a segment's data blocks, before compression; more than MaxBlockBytes means that
+	BlockBytes      int64  // uncompressed size of a data block, capped at MaxBlockBytes
 	BlockCacheBytes int64
 	Compression     string // "zstd", "s2" or "none"
-	// The log keeps what is in segments already for members that are behind: at most this much, and as long.
+	// Size and age limits on sealed log entries that are retained for lagging members.
 	KeepLogBytes int64
 	KeepLogAge   time.Duration
-	// DiskReserveBytes is the free space below which writes are refused; 0 lets the node choose.
+	// DiskReserveBytes is the free space below which writes are rejected. Zero selects a default.
 	DiskReserveBytes int64
-	// Neighbouring segments are merged: at least so many at a time, 0 for none by itself; into segments of at most so many
-	// bytes; written at most so fast, 0 for as fast as the disk goes.
+	// Compaction of adjacent segments: the minimum number of inputs (0 disables automatic
+	// compaction), the maximum output size, and the write rate limit (0 means none).
 	CompactFanIn          int
 	CompactMaxBytes       int64
 	CompactBytesPerSecond int64
@@ -219,30 +225,32 @@ type Raft struct {
 	ElectionMin time.Duration // an election timeout is drawn from [ElectionMin, ElectionMax)
 	ElectionMax time.Duration
 
-	SnapshotBytesPerSecond int64 // sent to all members that fetch segments, taken together, and fetched; 0 is no limit
+	// limit on total segment transfer, for both sending and fetching; 0 means none
+	SnapshotBytesPerSecond int64
 }
 
-// Tier says where sealed segments go, and how they are read there.
+// Tier configures the cold tier, to which sealed segments are uploaded.
 type Tier struct {
 	Backend string // "dir", "s3" or "none"
-	Dir     string // of backend "dir"; empty is the folder cold in the data directory, of a node on its own (Private)
+	Dir     string // for backend "dir"; empty means a single node's private directory (see Private)
 	S3      S3
 	Policy  Policy
 
-	ReadTimeout          time.Duration // of one read of a segment that is in the store only
-	CacheBytes           int64         // ranges of objects on disk, in the folder cache of the data directory; 0 keeps none
-	Uploads              int           // segments on their way at a time
-	UploadBytesPerSecond int64         // all of them together; 0 is no limit
-	ScrubBytesPerSecond  int64         // that the scrubber reads again; 0 never scrubs by itself
-	ScrubInterval        time.Duration // that it takes at least for all files; seven times as long for objects
+	ReadTimeout          time.Duration // per read of an evicted segment
+	CacheBytes           int64         // size of the on-disk cache of object ranges; 0 disables it
+	Uploads              int           // concurrent segment uploads
+	UploadBytesPerSecond int64         // total for all uploads; 0 means no limit
+	ScrubBytesPerSecond  int64         // scrubber read rate; 0 disables automatic scrubbing
+	// minimum duration of a pass over local files; seven times this for objects
+	ScrubInterval time.Duration
 }
 
-// S3 names an object store.
+// S3 configures an S3-compatible object store.
 type S3 struct {
 	Bucket          string
 	Region          string
 	Endpoint        string // URL; empty is AWS
-	AccessKeyID     string // empty, as SecretAccessKey, is the SDK's own chain of credentials
+	AccessKeyID     string // if this and SecretAccessKey are empty, the SDK's credential chain is used
 	SecretAccessKey Secret
 	PathStyle       bool
 	Prefix          string
@@ -254,50 +262,51 @@ type S3 struct {
 
 	ObjectLock          bool
 	ObjectLockMode      string        // "governance" or "compliance"
-	ObjectLockRetention time.Duration // from the upload on
+	ObjectLockRetention time.Duration // measured from the upload
 	SSE                 string        // "", "AES256" or "aws:kms"
 	SSEKMSKeyID         string
-	PartBytes           int64 // of uploads in parts
+	PartBytes           int64 // part size for multipart uploads
 }
 
-// Policy says when a segment is uploaded and when its local file may go.
+// Policy configures when segments are uploaded and when their local files are evicted.
 type Policy struct {
-	MinAge        time.Duration // a segment younger than this stays local only
-	MaxLocalBytes int64         // local segments beyond this may be evicted, the least read first; 0 evicts none
-	Interval      time.Duration // between two rounds of the daemon
-	DeleteAfter   time.Duration // what nobody names any more goes at this age
+	MinAge        time.Duration // younger segments are not uploaded
+	MaxLocalBytes int64         // evict the least-read segments above this total; 0 never evicts
+	Interval      time.Duration // between passes of the tier daemon
+	DeleteAfter   time.Duration // age at which unreferenced objects are deleted
 	Pins          []string      // segments with keys under one of these prefixes stay local
-	FetchReads    int           // reads of an evicted segment that bring its file back; 0 never does
+	FetchReads    int           // reads after which an evicted segment is downloaded again; 0 means never
 }
 
-// Archive says what is read from a bucket: the ledger that a new node begins with, or all that a reader serves.
+// Archive configures reading a ledger from a bucket, either to restore a new node or to serve it
+// read-only.
 type Archive struct {
 	RestoreFrom  string // URL; see Tier.At
-	GoOnThere    bool   // the tier names RestoreFrom too: the ledger goes on in that archive, and does not only read it
+	GoOnThere    bool   // the tier is also RestoreFrom, so the ledger continues writing to that archive
 	RestoreFetch bool   // fetch every segment before serving
-	ReadOnly     bool   // serve Bucket, and take no writes
+	ReadOnly     bool   // serve Bucket and reject writes
 	Bucket       string // URL
 	Refresh      time.Duration
 }
 
-// Witness says who cosigns the ledger's checkpoints.
+// Witness configures the witnesses that cosign checkpoints.
 type Witness struct {
-	PolicyFile string        // C2SP tlog-policy; empty for nobody
-	Timeout    time.Duration // how long a checkpoint waits for them
-	Required   bool          // one that does not satisfy the policy is not published
+	PolicyFile string        // C2SP tlog-policy; empty means no witnesses
+	Timeout    time.Duration // how long a checkpoint waits for cosignatures
+	Required   bool          // publish only checkpoints that satisfy the policy
 }
 
 // HTTP holds the timeouts of the HTTP server.
 type HTTP struct {
 	ReadHeaderTimeout time.Duration
 	BodyTimeout       time.Duration // a request body must make progress within this
-	RequestTimeout    time.Duration // a write or a barrier waits this long
+	RequestTimeout    time.Duration // maximum wait for a write or a read barrier
 	IdleTimeout       time.Duration
-	DrainTime         time.Duration // between the signal to stop and the closing of the port
+	DrainTime         time.Duration // delay between the stop signal and closing the listener
 	ShutdownTimeout   time.Duration
 }
 
-// Default is the configuration of a node that is told nothing.
+// Default returns the default configuration.
 func Default() Config {
 	return Config{
 		Node:    Node{ID: 1, DataDir: "./scribe-data"},

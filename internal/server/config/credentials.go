@@ -2,15 +2,15 @@ package config
 
 import "strings"
 
-// maxCredentialBytes bounds what a file may hold for one credential.
+// maxCredentialBytes is the maximum size of a credential read from a file.
 const maxCredentialBytes = 4096
 
-// readCredentials takes the credentials that stand in files, as secret stores mount them.
+// readCredentials loads the S3 credentials from files, such as those mounted by a secret store.
 func (l *loader) readCredentials() error {
 	s := &l.c.Tier.S3
 	for _, c := range []struct {
 		file, key string
-		is        bool // given in place too
+		is        bool // also set directly
 		set       func(string)
 	}{
 		{s.AccessKeyIDFile, "tier.s3.access_key_id", s.AccessKeyID != "", func(v string) { s.AccessKeyID = v }},
@@ -21,7 +21,7 @@ func (l *loader) readCredentials() error {
 		case c.file == "":
 			continue
 		case c.is:
-			return l.blame("and "+c.key+" are both set; set only one of them", c.key+"_file")
+			return l.conflictError("and "+c.key+" are both set; set only one of them", c.key+"_file")
 		}
 		data, err := l.readFile(c.file)
 		if err != nil {
@@ -29,7 +29,7 @@ func (l *loader) readCredentials() error {
 		}
 		text := strings.TrimRight(PlainText(data), "\r\n")
 		if text == "" || len(text) > maxCredentialBytes || strings.ContainsAny(text, "\r\n\x00") {
-			return &Error{Source: c.file, Problem: "must hold the value of " + c.key + " on one line, and nothing else"}
+			return &Error{Source: c.file, Problem: "must contain only the value of " + c.key + " on a single line"}
 		}
 		c.set(text)
 	}

@@ -10,43 +10,44 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 )
 
-// Discovery says where a node looks for the others of its cluster.
+// Discovery configures how a node finds the other nodes of its cluster.
 type Discovery struct {
 	Seeds     []string // raft addresses
 	DNS       []string // name or name:port for A and AAAA records, _service._tcp.name for SRV records
 	Broadcast bool
-	Multicast string // address of a group; empty for none
-	Port      int    // UDP, of broadcast and multicast
+	Multicast string // group address; empty disables multicast
+	Port      int    // UDP port for broadcast and multicast
 }
 
-// DefaultGroup is what discovery.multicast = true stands for. Its scope is the site (RFC 2365).
+// DefaultGroup is the group used for discovery.multicast = true. It has site-local scope (RFC
+// 2365).
 const DefaultGroup = "239.255.90.1"
 
-// Discovers says that the node looks for others of its cluster's name, and lets them join.
+// Discovers reports whether the node looks for nodes with the same cluster name and lets them join.
 func (c *Config) Discovers() bool { return c.Cluster.Expect > 0 || c.Discovery.hasSource() }
 
 func (d *Discovery) hasSource() bool {
 	return len(d.Seeds) > 0 || len(d.DNS) > 0 || d.Broadcast || d.Multicast != ""
 }
 
-// Seeks says that discovery decides which cluster a new data directory belongs to.
+// Seeks reports whether discovery determines which cluster a new data directory belongs to.
 func (c *Config) Seeks() bool {
 	return c.Discovers() && len(c.Cluster.Initial) == 0 && !c.Cluster.Bootstrap
 }
 
-// JoinList has the items of Join.
-func (c *Cluster) JoinList() []string { return slices.Collect(items(c.Join)) }
+// JoinList returns the addresses in Join.
+func (c *Cluster) JoinList() []string { return slices.Collect(splitList(c.Join)) }
 
-// HasSecret says that the members know each other by a secret.
+// HasSecret reports whether members authenticate each other with a shared secret.
 func (c *Cluster) HasSecret() bool { return c.Secret != "" || c.SecretFile != "" }
 
-// Loopback says of host:port that only the machine itself reaches it.
+// Loopback reports whether the host:port addr is reachable only from this machine.
 func Loopback(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	return err == nil && (host == "localhost" || net.ParseIP(host).IsLoopback())
 }
 
-// Dialable puts loopback in place of "every interface".
+// Dialable returns addr with a wildcard host replaced by the loopback address.
 func Dialable(addr string) string {
 	if host, port, _ := net.SplitHostPort(addr); host == "" || net.ParseIP(host).IsUnspecified() {
 		return net.JoinHostPort("127.0.0.1", port)
@@ -57,29 +58,32 @@ func Dialable(addr string) string {
 func discoveryFields(c *Discovery) []field {
 	return []field{
 		{key: "discovery.seeds", flag: "seeds", to: seedsValue{listValue{&c.Seeds}},
-			help: "raft addresses at which other nodes may be; some may be down, and one may be this node's"},
+			help: "raft addresses to probe for other nodes; may include this node and nodes that are down"},
 		{key: "discovery.dns", to: dnsValue{listValue{&c.DNS}},
-			help: "names that list the nodes, by A and AAAA records (without a port: this node's raft port) or by SRV records"},
+			help: "DNS names that resolve to the nodes, through SRV records or A and AAAA records (the " +
+				"default port is this node's raft port)"},
 		{key: "discovery.broadcast", to: boolValue{&c.Broadcast},
-			help: "find nodes by UDP broadcast; unless set, on where cluster.expect has no other way to find them"},
+			help: "discover nodes by UDP broadcast; on by default if cluster.expect is set and there is no " +
+				"other way to find nodes"},
 		{key: "discovery.multicast", to: groupValue{&c.Multicast},
-			help: "group in which nodes are found by UDP multicast; true is " + DefaultGroup},
+			help: "UDP multicast group for discovery; true means " + DefaultGroup},
 		{key: "discovery.port", to: countValue{&c.Port, 1, 65535},
-			help: "UDP port of broadcast and multicast, the same for all; nodes on one machine share it"},
+			help: "UDP port for broadcast and multicast; must be the same on all nodes, and nodes on one machine share it"},
 	}
 }
 
-func formingFields(c *Cluster) []field {
+func bootstrapFields(c *Cluster) []field {
 	return []field{
-		{key: "cluster.name", flag: "cluster-name", to: nameValue{&c.Name}, help: "nodes with the same name find each other by discovery"},
+		{key: "cluster.name", flag: "cluster-name", to: nameValue{&c.Name}, help: "cluster name; discovery finds only nodes with the same name"},
 		{key: "cluster.expect", flag: "expect", to: countValue{&c.Expect, 0, bootstrap.MaxFounders},
-			help: "so many empty nodes found a ledger when they find each other and no ledger; later ones join it; 0 founds none by discovery"},
+			help: "number of empty nodes that bootstrap a new ledger if discovery finds no existing one; " +
+				"later nodes join it; 0 never bootstraps by discovery"},
 		{key: "cluster.secret", to: secretValue{&c.Secret},
-			help: "the members' secret itself, 32 characters or more, in place of secret_file; never logged"},
+			help: "shared secret of the members, at least 32 characters, instead of secret_file; never logged"},
 	}
 }
 
-// checkDiscovery runs after checkTLS, which settles cluster.tls.
+// checkDiscovery must run after checkTLS, which sets the final value of cluster.tls.
 func (l *loader) checkDiscovery() error {
 	c, d, n := &l.c.Cluster, &l.c.Discovery, &l.c.Network
 	if _, set := l.source["discovery.broadcast"]; !set && c.Expect > 0 && !d.hasSource() && c.Join == "" {
@@ -93,19 +97,21 @@ func (l *loader) checkDiscovery() error {
 	case !l.c.Discovers():
 		return nil
 	case c.Expect > 0 && !l.c.Seeks():
-		return l.blame("cannot be set with cluster.initial or cluster.bootstrap; a cluster is founded in one way", keys...)
+		return l.conflictError("cannot be set with cluster.initial or cluster.bootstrap; choose one way to bootstrap the cluster", keys...)
 	case l.c.Archive.ReadOnly:
-		return l.blame("a reader is no member of a cluster; leave it away, or archive.read_only", keys...)
+		return l.conflictError("a read-only node is not a cluster member; remove this setting or archive.read_only", keys...)
 	case l.c.Archive.RestoreFrom != "" && l.c.Seeks():
-		return l.blame("takes founders that are named: restore on one node with --bootstrap --expect 0, and the others join it",
+		return l.conflictError("requires explicit initial members: restore on one node with --bootstrap --expect 0, "+
+			"then let the others join it",
 			"archive.restore_from")
 	case !local && c.TLS != "require":
-		return l.blame("whoever joins has a copy of everything, so discovery beyond loopback takes cluster.secret or cluster.secret_file "+
-			"(openssl rand -hex 32), or members' certificates, and no other cluster.tls than \"require\"", keys...)
+		return l.conflictError("a node that joins receives all data, so discovery beyond loopback requires "+
+			"cluster.secret, cluster.secret_file (openssl rand -hex 32) or member certificates, and "+
+			"cluster.tls must be \"require\"", keys...)
 	}
 	for _, seed := range d.Seeds {
 		if at, err := netip.ParseAddrPort(seed); err == nil && local && !at.Addr().IsLoopback() {
-			return l.blame(fmt.Sprintf("%s cannot reach this node at %s; set network.raft_addr, such as 0.0.0.0:9001", seed, n.RaftAddr),
+			return l.conflictError(fmt.Sprintf("%s cannot reach this node at %s; set network.raft_addr, such as 0.0.0.0:9001", seed, n.RaftAddr),
 				"discovery.seeds")
 		}
 	}
@@ -115,9 +121,9 @@ func (l *loader) checkDiscovery() error {
 // maxItems bounds a list of addresses or names.
 const maxItems = 64
 
-// setValid takes a list whose items are all valid.
+// setValid parses and stores a list if all of its items are valid.
 func (v listValue) setValid(s string, valid func(string) bool) bool {
-	list := slices.Collect(items(s))
+	list := slices.Collect(splitList(s))
 	if len(list) > maxItems || slices.ContainsFunc(list, func(item string) bool { return !valid(item) }) {
 		return false
 	}
@@ -128,9 +134,9 @@ func (v listValue) setValid(s string, valid func(string) bool) bool {
 type seedsValue struct{ listValue }
 
 func (v seedsValue) set(s string) bool {
-	return v.setValid(s, func(seed string) bool { return validAddr(seed, false) && !everyInterface(seed) })
+	return v.setValid(s, func(seed string) bool { return isValidAddr(seed, false) && !isWildcardAddr(seed) })
 }
-func (v seedsValue) want() string {
+func (v seedsValue) expected() string {
 	return "a list of up to 64 raft addresses such as 10.0.0.1:9001,10.0.0.2:9001"
 }
 
@@ -139,9 +145,11 @@ var plainName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 type dnsValue struct{ listValue }
 
 func (v dnsValue) set(s string) bool {
-	return v.setValid(s, func(name string) bool { return plainName.MatchString(name) || validAddr(name, false) && name[0] != '_' })
+	return v.setValid(s, func(name string) bool {
+		return plainName.MatchString(name) || isValidAddr(name, false) && name[0] != '_'
+	})
 }
-func (v dnsValue) want() string {
+func (v dnsValue) expected() string {
 	return "a list of up to 64 names such as ledger.example.com:9001 or _raft._tcp.example.com"
 }
 
@@ -154,11 +162,13 @@ func (v nameValue) set(s string) bool {
 	*v.p = s
 	return true
 }
-func (v nameValue) text() string       { return *v.p }
-func (v nameValue) want() string       { return "up to 128 letters, digits, dots, dashes and underscores" }
-func (v nameValue) accepts(t any) bool { return isString(t) }
+func (v nameValue) text() string { return *v.p }
+func (v nameValue) expected() string {
+	return "up to 128 letters, digits, dots, dashes and underscores"
+}
+func (v nameValue) acceptsType(t any) bool { return isString(t) }
 
-// groupValue is a multicast group, or a switch for the default one.
+// groupValue is a multicast group address, or a boolean that selects the default group.
 type groupValue struct{ p *string }
 
 func (v groupValue) set(s string) bool {
@@ -177,7 +187,7 @@ func (v groupValue) set(s string) bool {
 	return true
 }
 func (v groupValue) text() string { return *v.p }
-func (v groupValue) want() string {
+func (v groupValue) expected() string {
 	return "true, false, or a group such as 239.255.90.1 or ff02::9001"
 }
-func (v groupValue) accepts(t any) bool { return isString(t) || isBoolean(t) }
+func (v groupValue) acceptsType(t any) bool { return isString(t) || isBoolean(t) }

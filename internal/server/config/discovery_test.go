@@ -17,13 +17,13 @@ func TestDiscoverySettings(t *testing.T) {
 		"cluster.expect = 3\ndiscovery.dns = 'a.test'": "discovers true, broadcast false",
 		wide + "cluster = {expect = 3, secret = 's'}":  "tls require",
 
-		wide + "cluster.expect = 3":                                   "beyond loopback takes",
-		wide + "discovery.multicast = true":                           "beyond loopback takes",
-		wide + "cluster = {expect = 3, secret = 's', tls = 'accept'}": "beyond loopback takes",
-		"cluster.expect = 3\nnetwork.advertise_raft = 'a.test:1'":     "beyond loopback takes",
+		wide + "cluster.expect = 3":                                   "beyond loopback requires",
+		wide + "discovery.multicast = true":                           "beyond loopback requires",
+		wide + "cluster = {expect = 3, secret = 's', tls = 'accept'}": "beyond loopback requires",
+		"cluster.expect = 3\nnetwork.advertise_raft = 'a.test:1'":     "beyond loopback requires",
 		"discovery.seeds = '10.0.0.1:1'":                              "cannot reach this node",
-		"discovery.multicast = '10.0.0.1'":                            "is not possible",
-		"cluster = {expect = 3, bootstrap = true}":                    "founded in one way",
+		"discovery.multicast = '10.0.0.1'":                            "invalid value",
+		"cluster = {expect = 3, bootstrap = true}":                    "one way to bootstrap",
 		"cluster = {secret = 's', secret_file = 'f'}":                 "only one of them",
 	} {
 		c, err := Load([]string{"--config", "s.toml"}, nil, fileOf(file))

@@ -1,24 +1,21 @@
-// Package config turns flags, environment and a TOML file into one validated Config.
+// Package config builds a validated Config from flags, environment variables and a TOML file.
 //
-// Flags beat the environment, the environment beats the file, the file beats the defaults. Nothing is guessed: an
-// unknown key or variable, or a value that cannot work, ends Load with an *Error, whose text is one line that names
-// the source, the key and what would be right. A main prints it and exits with status 2.
+// Flags override the environment, which overrides the file, which overrides the defaults. For an
+// unknown key or variable, or an invalid value, Load returns an *Error: a single line that names
+// the source, the key and the expected value. The caller should print it and exit with status 2.
 //
-// The table in fields.go is the only schema. It gives every setting its TOML key, the SCRIBE_SECTION_KEY variable
-// that follows from the key, the short forms the contract names, the bounds, and the help text; the file reader, the
-// environment, the flags, --help and docs/reference/configuration.md all come from it.
+// The table in fields.go is the only schema. It defines each setting's TOML key, from which the
+// SCRIBE_SECTION_KEY variable is derived, and its short variable, flag, bounds and help text. The
+// parsers, --help and docs/reference/configuration.md are all driven by this table.
 //
-// The package is pure but for the readFile function handed to Load, which also reads the files that hold credentials: no
-// clock, no goroutine, no os call. What only the system can tell (is the port free, is the directory another node's) is not
-// checked here.
+// Load scales the default sizes to the available memory: the lowest of the machine's memory and the
+// limits of the process's cgroup (v1 or v2) and its ancestors. Swap is ignored, as are limit files
+// that are missing or malformed.
 //
-// Secrets are kept in Secret, which prints as a placeholder in every format; a caller must use Reveal only where the
-// secret is used, never to log it.
+// All I/O goes through the readFile function passed to Load. The package uses no clock, goroutines
+// or system calls, so it cannot check whether a port is free or a directory belongs to another
+// node.
 //
-// # Memory limit
-//
-// This part finds out how much memory this process may use: the least of the machine's memory and of the limits of its cgroup and
-// of all above it, in cgroup v1 and v2. Swap does not count.
-//
-// The package reads files through a function that it is handed. A file that is missing or not understood sets no limit.
+// Secrets are held in a [Secret], which prints as a placeholder in every format. Call Reveal only
+// where the secret is used, and never log the result.
 package config

@@ -9,16 +9,18 @@ import (
 
 const configEnv = "SCRIBE_CONFIG"
 
-// clientEnv are read by the scribe command. A node that runs in the same environment leaves them alone.
+// clientEnv returns the variables of the scribe command, which a node ignores.
 func clientEnv() []string {
 	return []string{"SCRIBE_ENDPOINT", "SCRIBE_CA_FILE", "SCRIBE_CERT_FILE", "SCRIBE_KEY_FILE", "SCRIBE_KEY", "SCRIBE_KEY_FROM",
 		"SCRIBE_CONTEXT", "SCRIBE_PREFER_REGIONS", "SCRIBE_DETAILED_EXIT_CODES"}
 }
 
-// serviceLink matches the names that Kubernetes makes of a Service called scribe or scribe-something, but for NAME_PORT. It is read only.
+// serviceLink matches the variables, other than NAME_PORT, that Kubernetes generates for a Service
+// named scribe or scribe-*. It is never modified.
 var serviceLink = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_[A-Z_]+)?)$`)
 
-// isServiceLink says whether Kubernetes or a Docker link has set a variable. SCRIBE_PORT=8001 is none: somebody means the node by it.
+// isServiceLink reports whether Kubernetes or a Docker link set the variable. SCRIBE_PORT=8001 is
+// not a link: it is a user's attempt to configure the node.
 func isServiceLink(name string, vars map[string]string) bool {
 	for port, text := range vars {
 		service, isPort := strings.CutSuffix(port, "_PORT")
@@ -31,13 +33,13 @@ func isServiceLink(name string, vars map[string]string) bool {
 	return serviceLink.MatchString(name)
 }
 
-// parseEnviron picks the SCRIBE_ variables out of environ and refuses those that do not exist. A variable set to the
-// empty text counts as not set, as compose files write it.
+// parseEnviron returns the SCRIBE_ variables in environ and rejects unknown ones. Empty variables
+// are treated as unset, because Compose files commonly produce them.
 func (l *loader) parseEnviron(environ []string) (map[string]string, error) {
 	known := append(clientEnv(), configEnv)
 	for i := range l.fields {
 		f := &l.fields[i]
-		known = append(known, f.env())
+		known = append(known, f.envName())
 		if f.short != "" {
 			known = append(known, f.short)
 		}
@@ -53,7 +55,7 @@ func (l *loader) parseEnviron(environ []string) (map[string]string, error) {
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
 		if !slices.Contains(known, name) && !isServiceLink(name, vars) {
 			return nil, &Error{Source: "environment", Key: name,
-				Problem: "there is no such variable; the nearest is " + nearest(name, known)}
+				Problem: "unknown variable; the closest match is " + closestMatch(name, known)}
 		}
 	}
 	maps.DeleteFunc(vars, func(_, text string) bool { return text == "" })
@@ -69,17 +71,17 @@ func (l *loader) applyEnviron(vars map[string]string) error {
 				return err
 			}
 		}
-		general, ok := vars[f.env()]
+		general, ok := vars[f.envName()]
 		if !ok {
 			continue
 		}
 		before := f.to.text()
-		if err := l.set(f, general, origin{"environment", f.env()}); err != nil {
+		if err := l.set(f, general, origin{"environment", f.envName()}); err != nil {
 			return err
 		}
 		if hasShort && before != f.to.text() {
 			return &Error{Source: "environment", Key: f.short,
-				Problem: "says " + before + ", but " + f.env() + " says " + f.to.text() + "; set only one of them"}
+				Problem: "is " + before + ", but " + f.envName() + " is " + f.to.text() + "; set only one of them"}
 		}
 	}
 	return nil

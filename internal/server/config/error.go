@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Error says why a configuration was refused. Its text is one line. A process that meets it exits with status 2.
+// Error describes an invalid configuration in a single line. The process should exit with status 2.
 type Error struct {
 	Source  string // "scribe.toml:12", "environment", "command line"
-	Key     string // the key, variable or flag at fault; empty when the source as a whole is
-	Problem string // what is wrong and what would be right; never holds a secret
+	Key     string // the offending key, variable or flag; empty if the whole source is invalid
+	Problem string // the problem and the expected value; never contains a secret
 }
 
 func (e *Error) Error() string {
@@ -22,21 +22,23 @@ func (e *Error) Error() string {
 	return strings.Join(parts, ": ")
 }
 
-// maxCompared bounds what nearest looks at: no name that is right is nearly as long.
+// maxCompared limits the length of the name that closestMatch compares. Valid names are much
+// shorter.
 const maxCompared = 80
 
-// nearest is the candidate with the fewest edits from name. It looks at the last part of a dotted name too, so that
-// a right key in the wrong section finds its section.
-func nearest(name string, candidates []string) string {
+// closestMatch returns the candidate with the smallest edit distance from name. It prefers
+// candidates with the same last component, so that a key in the wrong section is matched to the
+// right section.
+func closestMatch(name string, candidates []string) string {
 	name = strings.ToLower(name)
 	if len(name) > maxCompared {
 		name = name[:maxCompared]
 	}
 	best, bestCost := "", 1<<30
 	for _, c := range slices.Sorted(slices.Values(candidates)) {
-		cost := distance(name, strings.ToLower(c))
+		cost := editDistance(name, strings.ToLower(c))
 		if lastPart(name) != lastPart(c) {
-			cost += 2 * maxCompared // behind all that have the right last part, of which the one with the fewest edits wins
+			cost += 2 * maxCompared // rank after every candidate whose last component matches
 		}
 		if cost < bestCost {
 			best, bestCost = c, cost
@@ -47,8 +49,8 @@ func nearest(name string, candidates []string) string {
 
 func lastPart(key string) string { return key[strings.LastIndexByte(key, '.')+1:] }
 
-// distance is the Levenshtein distance of a and b.
-func distance(a, b string) int {
+// editDistance returns the Levenshtein distance between a and b.
+func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j

@@ -6,21 +6,25 @@ import (
 	"time"
 )
 
-// field is one setting: where it stands and how it is called.
+// field describes one setting: its names, its help text and where its value is stored.
 type field struct {
 	key   string // TOML, dotted
-	short string // short form of the variable, beside the general one; empty for none
+	short string // optional short alias of the environment variable
 	flag  string // without the dashes; empty for none
 	to    value
 	help  string
-	// unitHint is set for durations that people count in another unit than seconds. A bare number is refused there.
+	// unitHint is the usual unit of a duration that is not normally given in seconds. If it is set,
+	// a number without a unit is rejected.
 	unitHint string
-	// private is set for half of a credential: config print shows it, and what leaves the machine does not.
+	// private marks the non-secret half of a credential. It appears in config print but is redacted
+	// from output that leaves the machine.
 	private bool
 }
 
-// env is the general variable: SCRIBE_SECTION_KEY.
-func (f *field) env() string { return envPrefix + strings.ToUpper(strings.ReplaceAll(f.key, ".", "_")) }
+// envName returns the full name of the environment variable: SCRIBE_SECTION_KEY.
+func (f *field) envName() string {
+	return envPrefix + strings.ToUpper(strings.ReplaceAll(f.key, ".", "_"))
+}
 
 const (
 	envPrefix = "SCRIBE_"
@@ -28,11 +32,11 @@ const (
 	century   = 100 * 365 * 24 * time.Hour
 )
 
-// fields is the schema, with the places in c that the settings go to.
-func fields(c *Config) []field {
+// schemaFields returns the schema, with each field bound to its destination in c.
+func schemaFields(c *Config) []field {
 	var all []field
 	for _, part := range [][]field{
-		identityFields(c), formingFields(&c.Cluster), discoveryFields(&c.Discovery), regionFields(&c.Regions),
+		identityFields(c), bootstrapFields(&c.Cluster), discoveryFields(&c.Discovery), regionFields(&c.Regions),
 		tlsFields(&c.TLS), accessFields(&c.Access), signingFields(&c.Signing), logFields(&c.Log), limitFields(&c.Limits), storageFields(&c.Storage),
 		raftFields(&c.Raft), tierFields(&c.Tier), storeFields(&c.Tier.S3), policyFields(&c.Tier.Policy),
 		archiveFields(&c.Archive), witnessFields(&c.Witness), httpFields(&c.HTTP),
@@ -45,94 +49,105 @@ func fields(c *Config) []field {
 func identityFields(c *Config) []field {
 	return []field{
 		{key: "node.id", flag: "node-id", to: idValue{&c.Node.ID},
-			help: "number of this node; it stays with the data directory; unless set, a node that forms or joins a cluster gets a free one"},
+			help: "ID of this node, stored in the data directory; if unset, a node that discovers or joins " +
+				"a cluster is assigned an unused ID"},
 		{key: "node.data_dir", short: "SCRIBE_DATA_DIR", flag: "data-dir",
-			to:   textValue{&c.Node.DataDir, true, "the path of a directory"},
-			help: "directory of the log, the segments and the manifest"},
+			to:   textValue{p: &c.Node.DataDir, required: true, isPath: true, description: "the path of a directory"},
+			help: "directory for the write-ahead log, segments and manifest"},
 		{key: "node.region", flag: "region", to: regionValue{&c.Node.Region},
-			help: "where this node stands, such as eu-west; members of one region are near each other"},
+			help: "region of this node, such as eu-west; members in one region are assumed to be close to each other"},
 		{key: "network.listen_addr", short: "SCRIBE_LISTEN_ADDR", flag: "listen",
 			to: addrValue{&c.Network.ListenAddr}, help: "address the HTTP API listens on"},
 		{key: "network.raft_addr", short: "SCRIBE_RAFT_ADDR", flag: "raft-listen",
-			to: addrValue{&c.Network.RaftAddr}, help: "address raft listens on; unless set, this node's in cluster.initial"},
+			to: addrValue{&c.Network.RaftAddr}, help: "address raft listens on; defaults to this node's address in cluster.initial, if set"},
 		{key: "network.advertise_http", to: advertiseValue{&c.Network.AdvertiseHTTP},
-			help: "where others reach the HTTP API; empty is the address it listens on"},
+			help: "HTTP address advertised to others; defaults to the listen address"},
 		{key: "network.advertise_raft", to: advertiseValue{&c.Network.AdvertiseRaft},
-			help: "where other members reach raft; empty is this node's in cluster.initial, else the address it listens on"},
+			help: "raft address advertised to other members; defaults to this node's address in " +
+				"cluster.initial, then to the listen address"},
 		{key: "cluster.initial", short: "SCRIBE_INITIAL_CLUSTER", flag: "initial-cluster",
 			to:   peersValue{&c.Cluster.Initial},
-			help: "raft addresses of all founding nodes, the same list on each of them"},
+			help: "raft addresses of all initial members; must be the same on each of them"},
 		{key: "cluster.initial_absent", flag: "initial-absent", to: idsValue{&c.Cluster.InitialAbsent},
-			help: "founding nodes that are not to be waited for, the same on each of the others; they join later"},
+			help: "initial members to bootstrap without, which join later; must be the same on the remaining members"},
 		{key: "cluster.bootstrap", short: "SCRIBE_BOOTSTRAP", flag: "bootstrap",
-			to: boolValue{&c.Cluster.Bootstrap}, help: "found a one-node cluster that others join"},
+			to: boolValue{&c.Cluster.Bootstrap}, help: "bootstrap a single-node cluster for others to join"},
 		{key: "cluster.join", short: "SCRIBE_JOIN", flag: "join",
-			to: joinValue{&c.Cluster.Join}, help: "HTTP addresses of members of the cluster to join; this node's may be among them"},
-		{key: "cluster.join_key_file", flag: "join-key-file", to: textValue{&c.Cluster.JoinKeyFile, false, "the path of a file"},
-			help: "file with the key that this member is shown, where the ledger takes keys; of the role operator or admin"},
-		{key: "cluster.join_key", to: secretValue{&c.Cluster.JoinKey}, help: "the key itself, in place of the file; never logged"},
+			to: joinValue{&c.Cluster.Join}, help: "HTTP addresses of members of the cluster to join; may include this node"},
+		{key: "cluster.join_key_file", flag: "join-key-file", to: pathValue(&c.Cluster.JoinKeyFile, "a file"),
+			help: "file with an operator or admin access key, for joining a protected ledger"},
+		{key: "cluster.join_key", to: secretValue{&c.Cluster.JoinKey}, help: "the access key for joining, instead of join_key_file; never logged"},
 		{key: "cluster.join_key_in_clear", to: boolValue{&c.Cluster.JoinKeyClear},
-			help: "send the key over plain HTTP to another machine, where all on the way can read it"},
-		{key: "cluster.learner", to: boolValue{&c.Cluster.Learner}, help: "stay a learner, without a vote, after joining"},
+			help: "allow sending the join key to another machine over plain HTTP, where it can be intercepted"},
+		{key: "cluster.learner", to: boolValue{&c.Cluster.Learner}, help: "remain a non-voting learner after joining"},
 		{key: "cluster.voters", to: countValue{&c.Cluster.Voters, 0, 64},
-			help: "members that join get a vote until there are this many voters, and the rest stand by; 0 gives one to all"},
+			help: "number of voters up to which joining members are promoted; the rest become standbys; 0 promotes all"},
 		{key: "cluster.replace_after", unitHint: "m", to: durationValue{&c.Cluster.ReplaceAfter, 0, century},
-			help: "a member that nobody has heard for this long (3s at least) is removed for good, and one that stands by gets its vote; 0 is never"},
+			help: "permanently remove a member that no node has contacted for this long (at least 3s) and " +
+				"promote a standby; 0 disables replacement"},
 		{key: "cluster.auto_confirm_upgrade", to: boolValue{&c.Cluster.AutoConfirm},
-			help: "confirm an upgrade as soon as every member runs the new version; then none can go back"},
-		{key: "cluster.tls_ca_file", to: textValue{&c.Cluster.TLSCAFile, false, "the path of a PEM file"},
-			help: "CAs of the members' certificates, also of the one to join where cluster.join is https; empty is those of the system there"},
-		{key: "cluster.tls_cert_file", to: textValue{&c.Cluster.TLSCertFile, false, "the path of a PEM file"},
-			help: "certificate that this node shows to the other members; it names the ledger and the node, unless there is a secret_file"},
-		{key: "cluster.tls_key_file", to: textValue{&c.Cluster.TLSKeyFile, false, "the path of a PEM file"},
-			help: "its private key, which others cannot read"},
+			help: "confirm an upgrade as soon as every member runs the new version (prevents downgrade)"},
+		{key: "cluster.tls_ca_file", to: pathValue(&c.Cluster.TLSCAFile, "a PEM file"),
+			help: "CAs for member certificates and for HTTPS addresses in cluster.join; if empty, joining uses the system roots"},
+		{key: "cluster.tls_cert_file", to: pathValue(&c.Cluster.TLSCertFile, "a PEM file"),
+			help: "certificate that this node presents to other members; must name the ledger and the node " +
+				"unless secret_file is set"},
+		{key: "cluster.tls_key_file", to: pathValue(&c.Cluster.TLSKeyFile, "a PEM file"),
+			help: "private key for tls_cert_file; must not be readable by other users"},
 		{key: "cluster.tls_server_name", to: hostValue{&c.Cluster.TLSServerName},
-			help: "name that the members' certificates have in common; empty expects the host of each in the list of members"},
-		{key: "cluster.secret_file", to: textValue{&c.Cluster.SecretFile, false, "the path of a file"},
-			help: "secret by which members know each other, the same for all, which others cannot read; it turns TLS between them on, also without certificates"},
+			help: "name expected in every member's certificate; defaults to the host in each member's address"},
+		{key: "cluster.secret_file", to: pathValue(&c.Cluster.SecretFile, "a file"),
+			help: "file with the shared secret that authenticates members; must not be readable by other " +
+				"users; enables TLS between members even without certificates"},
 		{key: "cluster.tls", to: choiceValue{&c.Cluster.TLS, []string{"off", "accept", "require"}},
-			help: "TLS between members: accept takes connections with and without it, and uses it with members that have it"},
+			help: "TLS between members; accept allows both TLS and plaintext connections, and uses TLS " +
+				"with members that support it"},
 	}
 }
 
 func tlsFields(c *TLS) []field {
 	return []field{
-		{key: "tls.cert_file", flag: "tls-cert-file", to: textValue{&c.CertFile, false, "the path of a PEM file"},
-			help: "certificate of the HTTP API, with intermediate ones behind it; empty serves plain HTTP"},
-		{key: "tls.key_file", flag: "tls-key-file", to: textValue{&c.KeyFile, false, "the path of a PEM file"},
-			help: "its private key, which others cannot read"},
-		{key: "tls.client_ca_file", flag: "tls-client-ca-file", to: textValue{&c.ClientCAFile, false, "the path of a PEM file"},
-			help: "CAs of clients: only those with a certificate from them are let in; empty lets in everyone"},
-		{key: "tls.min_version", to: choiceValue{&c.MinVersion, []string{"1.3", "1.2"}}, help: "oldest version of TLS that is spoken"},
+		{key: "tls.cert_file", flag: "tls-cert-file", to: pathValue(&c.CertFile, "a PEM file"),
+			help: "certificate for the HTTP API, followed by any intermediates; if empty, the node serves plain HTTP"},
+		{key: "tls.key_file", flag: "tls-key-file", to: pathValue(&c.KeyFile, "a PEM file"),
+			help: "private key for cert_file; must not be readable by other users"},
+		{key: "tls.client_ca_file", flag: "tls-client-ca-file", to: pathValue(&c.ClientCAFile, "a PEM file"),
+			help: "CAs for client certificates; if set, every client must present a certificate from one of them"},
+		{key: "tls.min_version", to: choiceValue{&c.MinVersion, []string{"1.3", "1.2"}}, help: "minimum TLS version"},
 	}
 }
 
 func accessFields(c *Access) []field {
 	return []field{
-		{key: "access.admin_key_file", flag: "admin-key-file", to: textValue{&c.AdminKeyFile, false, "the path of a file"},
-			help: "file with a key, which others cannot read: it becomes the key admin of a ledger that has none, and protects it for good"},
+		{key: "access.admin_key_file", flag: "admin-key-file", to: pathValue(&c.AdminKeyFile, "a file"),
+			help: "file with the first access key, named admin, which permanently protects an unprotected " +
+				"ledger; must not be readable by other users"},
 		{key: "access.reserved_prefix", to: prefixValue{&c.ReservedPrefix},
-			help: "where a ledger that is protected by it keeps its own entries, which no client writes"},
+			help: "key prefix for the protected ledger's own entries, which clients cannot write"},
 		{key: "access.offline_grace", to: durationValue{&c.OfflineGrace, time.Second, 24 * time.Hour},
-			help: "how long a node that hears no leader goes on with the keys that it knows; then it answers 503"},
+			help: "how long a node without leader contact keeps accepting the access keys it knows before it responds with 503"},
 		{key: "access.trusted_proxies", to: networksValue{&c.TrustedProxies},
-			help: "proxies before this node: where a request comes through one, X-Forwarded-For says who sent it"},
+			help: "proxies whose X-Forwarded-For header is trusted to identify the client"},
 		{key: "access.cors_origins", to: originsValue{&c.CORSOrigins},
-			help: "sites whose pages may use the API in a browser; * is all, without what the browser adds of passwords and certificates"},
-		{key: "access.audit_file", to: textValue{&c.AuditFile, false, "the path of a file"},
-			help: "file of refused requests, changes of keys and members, and admin calls, as JSON lines; empty writes none"},
+			help: "origins allowed to use the API from a browser; * allows all, but without " +
+				"browser-supplied passwords and certificates"},
+		{key: "access.audit_file", to: pathValue(&c.AuditFile, "a file"),
+			help: "file that records rejected requests, access key and membership changes, and admin calls " +
+				"as JSON lines; empty disables it"},
 	}
 }
 
 func signingFields(c *Signing) []field {
 	return []field{
-		{key: "signing.key_file", flag: "signing-key-file", to: textValue{&c.KeyFile, false, "the path of a file"},
-			help: "private key with which this node signs checkpoints, which others cannot read; empty is one that the ledger makes"},
+		{key: "signing.key_file", flag: "signing-key-file", to: pathValue(&c.KeyFile, "a file"),
+			help: "file with the key that signs checkpoints; must not be readable by other users; if " +
+				"empty, the ledger generates a key"},
 		{key: "signing.origin", flag: "signing-origin", to: originValue{&c.Origin},
-			help: "name of a new ledger in its checkpoints, for good; empty is that in key_file, else scribe/ and the ledger's id"},
-		{key: "signing.last_checkpoint", flag: "last-checkpoint", to: textValue{&c.LastCheckpoint, false, "the path of a file"},
-			help: "the newest signed checkpoint that anybody has of a ledger that was restored or recovered: if it has all of that, it " +
-				"keeps its origin"},
+			help: "permanent name of a new ledger in its checkpoints; defaults to the origin in key_file, " +
+				"then to scribe/ followed by the ledger ID"},
+		{key: "signing.last_checkpoint", flag: "last-checkpoint", to: pathValue(&c.LastCheckpoint, "a file"),
+			help: "latest signed checkpoint of a restored or recovered ledger; the ledger keeps its origin " +
+				"if it contains everything that the checkpoint covers"},
 	}
 }
 
@@ -140,144 +155,147 @@ func logFields(c *Log) []field {
 	return []field{
 		{key: "log.level", flag: "log-level",
 			to:   choiceValue{&c.Level, []string{"trace", "debug", "info", "warn", "error"}},
-			help: "least severe level that is logged"},
-		{key: "log.format", to: choiceValue{&c.Format, []string{"text", "json"}}, help: "form of a log line"},
-		{key: "log.file", to: textValue{&c.File, false, "the path of a file"},
+			help: "minimum level to log"},
+		{key: "log.format", to: choiceValue{&c.Format, []string{"text", "json"}}, help: "format of log lines"},
+		{key: "log.file", to: pathValue(&c.File, "a file"),
 			help: "log file, rotated; empty logs to standard error"},
 		{key: "log.max_size_mb", to: countValue{&c.MaxSizeMB, 1, 1_000_000},
 			help: "size at which the log file is rotated, in MB"},
 		{key: "log.max_age_days", to: countValue{&c.MaxAgeDays, 0, 36_500},
-			help: "days after which a rotated log file is deleted; 0 keeps it"},
+			help: "days after which a rotated log file is deleted; 0 means no limit"},
 		{key: "log.max_backups", to: countValue{&c.MaxBackups, 0, 100_000},
-			help: "rotated log files that are kept; 0 keeps all"},
+			help: "number of rotated log files to keep; 0 keeps all"},
 		{key: "log.compress", to: boolValue{&c.Compress}, help: "compress rotated log files"},
 	}
 }
 
 func limitFields(c *Limits) []field {
 	return []field{
-		{key: "limits.max_key_bytes", to: sizeValue{&c.MaxKeyBytes, 1, 4096}, help: "longest key"},
-		{key: "limits.max_value_bytes", to: sizeValue{&c.MaxValueBytes, 1, 64 << 20}, help: "largest value"},
+		{key: "limits.max_key_bytes", to: sizeValue{&c.MaxKeyBytes, 1, 4096}, help: "maximum key length"},
+		{key: "limits.max_value_bytes", to: sizeValue{&c.MaxValueBytes, 1, 64 << 20}, help: "maximum value size"},
 		{key: "limits.max_batch_bytes", to: sizeValue{&c.MaxBatchBytes, 1, 64 << 20},
-			help: "largest body of a batch; unless set, at most limits.max_inflight_bytes"},
-		{key: "limits.max_batch_ops", to: countValue{&c.MaxBatchOps, 1, 10_000}, help: "most operations in a batch"},
+			help: "maximum size of a batch body; the default is capped at limits.max_inflight_bytes"},
+		{key: "limits.max_batch_ops", to: countValue{&c.MaxBatchOps, 1, 10_000}, help: "maximum number of operations in a batch"},
 		{key: "limits.max_inflight_bytes", to: sizeValue{&c.MaxInflightBytes, 4 << 10, unbounded},
-			help: "values held in memory for all requests together; at least the largest value and batch"},
+			help: "memory for the values of all requests in flight; must fit the largest value and batch"},
 		{key: "limits.max_connections", to: countValue{&c.MaxConnections, 1, 1_000_000},
-			help: "connections of clients, as far as the limit of open files allows; beyond it idle ones are closed, else new ones get 503"},
+			help: "maximum client connections, subject to the open file limit; at the limit, idle " +
+				"connections are closed or new ones receive 503"},
 		{key: "limits.max_header_bytes", to: sizeValue{&c.MaxHeaderBytes, 16 << 10, 1 << 20},
-			help: "request line and headers; the longest key takes 12 KiB percent-encoded"},
+			help: "maximum size of the request line and headers; the longest key needs 12 KiB when percent-encoded"},
 		{key: "limits.memory_bytes", to: sizeValue{&c.MemoryBytes, 0, unbounded},
-			help: "memory that the node plans with: below 2 GiB the defaults of sizes shrink; 0 is the limit of its cgroup, or the machine's"},
+			help: "memory available to the node; default sizes shrink below 2 GiB; 0 uses the cgroup limit " +
+				"or the machine's memory"},
 		{key: "limits.requests_per_second", to: countValue{&c.Caller.RequestsPerSecond, 0, 1_000_000_000},
-			help: "requests of each key, and of each address that sends them without one; 0 is no limit"},
+			help: "request rate per access key, or per address for requests without one; 0 means no limit"},
 		{key: "limits.bytes_per_second", to: sizeValue{&c.Caller.BytesPerSecond, 0, unbounded},
-			help: "bodies and answers of the same; 0 is no limit"},
+			help: "request and response bytes per second per access key, or per address for requests " +
+				"without one; 0 means no limit"},
 		{key: "limits.open_requests", to: countValue{&c.Caller.OpenRequests, 0, 1_000_000_000},
-			help: "requests of the same at a time; 0 is no limit"},
+			help: "concurrent requests per access key, or per address for requests without one; 0 means no limit"},
 		{key: "limits.address_requests_per_second", to: countValue{&c.Address.RequestsPerSecond, 0, 1_000_000_000},
-			help: "requests from each address, whatever keys it uses; 0 is no limit"},
+			help: "request rate per address, regardless of access key; 0 means no limit"},
 		{key: "limits.address_bytes_per_second", to: sizeValue{&c.Address.BytesPerSecond, 0, unbounded},
-			help: "bodies and answers of the same; 0 is no limit"},
+			help: "request and response bytes per second per address; 0 means no limit"},
 		{key: "limits.address_open_requests", to: countValue{&c.Address.OpenRequests, 0, 1_000_000_000},
-			help: "requests of the same at a time; 0 is no limit"},
+			help: "concurrent requests per address; 0 means no limit"},
 	}
 }
 
 func storageFields(c *Storage) []field {
 	return []field{
 		{key: "storage.seal_bytes", to: sizeValue{&c.SealBytes, 4 << 10, 4 << 30},
-			help: "size at which the entries in memory are sealed into a segment"},
+			help: "size at which the memtable is sealed into a segment"},
 		{key: "storage.seal_age", to: durationValue{&c.SealAge, 0, century},
-			help: "age at which they are sealed; 0 seals by size alone"},
-		{key: "storage.wal_file_bytes", to: sizeValue{&c.WALFileBytes, 1 << 20, 1 << 30}, help: "size of one log file"},
+			help: "age at which the memtable is sealed; 0 seals by size only"},
+		{key: "storage.wal_file_bytes", to: sizeValue{&c.WALFileBytes, 1 << 20, 1 << 30}, help: "size of each write-ahead log file"},
 		{key: "storage.wal_append", to: choiceValue{&c.WALAppend, []string{"pwrite", "stores"}},
 			help: "how the log is written: pwrite and fdatasync, or stores into the mapping and msync"},
-		{key: "storage.block_bytes", to: cutValue{sizeValue{&c.BlockBytes, 1 << 10, MaxBlockBytes}, 1 << 20},
-			help: "size of a segment's data blocks before compression; more, up to 1MiB, is taken and means 64KiB"},
+		{key: "storage.block_bytes", to: cappedSizeValue{sizeValue{&c.BlockBytes, 1 << 10, MaxBlockBytes}, 1 << 20},
+			help: "uncompressed size of a segment's data blocks; larger values up to 1MiB are accepted and treated as 64KiB"},
 		{key: "storage.block_cache_bytes", to: sizeValue{&c.BlockCacheBytes, 0, unbounded},
-			help: "memory for decompressed blocks; 0 keeps none"},
+			help: "size of the cache of decompressed blocks; 0 disables it"},
 		{key: "storage.compression", to: choiceValue{&c.Compression, []string{"zstd", "s2", "none"}},
-			help: "compression of segment blocks, where it pays"},
+			help: "compression for segment blocks; incompressible blocks are stored as they are"},
 		{key: "storage.keep_log_bytes", to: sizeValue{&c.KeepLogBytes, 0, unbounded},
-			help: "log kept for members that are behind though it is in segments; 0 keeps none"},
+			help: "amount of already sealed log to retain for lagging members; 0 retains none"},
 		{key: "storage.keep_log_age", to: durationValue{&c.KeepLogAge, 0, century},
-			help: "how long it is kept; 0 keeps none"},
+			help: "how long to retain already sealed log for lagging members; 0 retains none"},
 		{key: "storage.disk_reserve_bytes", to: sizeValue{&c.DiskReserveBytes, 0, unbounded},
-			help: "free space below which writes are refused, beside what the entries in memory will take; 0 is a hundredth " +
-				"of the file system, at most 1 GiB, at least a log file and 16 MiB"},
+			help: "free space below which writes are rejected, in addition to the space needed to seal the " +
+				"memtable; 0 means 1% of the file system, at most 1 GiB, at least a log file and 16 MiB"},
 		{key: "storage.compact_fan_in", to: countValue{&c.CompactFanIn, 0, 32},
-			help: "fewest neighbouring segments that are merged into one, four times as many while writes come fast; " +
-				"0 merges only when asked to"},
+			help: "minimum number of adjacent segments per compaction, quadrupled under heavy write load; " +
+				"0 compacts only on request"},
 		{key: "storage.compact_max_bytes", to: sizeValue{&c.CompactMaxBytes, 64 << 10, 16 << 30},
-			help: "largest segment that merging makes"},
+			help: "maximum size of a segment produced by compaction"},
 		{key: "storage.compact_bytes_per_second", to: sizeValue{&c.CompactBytesPerSecond, 0, unbounded},
-			help: "how fast merged segments are written, faster from 32 segments on; 0 is as fast as the disk goes"},
+			help: "compaction write rate, raised at 32 or more segments; 0 means no limit"},
 	}
 }
 
 func raftFields(c *Raft) []field {
 	return []field{
 		{key: "raft.heartbeat", unitHint: "ms", to: durationValue{&c.Heartbeat, time.Millisecond, time.Minute},
-			help: "time between two heartbeats of the leader"},
+			help: "interval between leader heartbeats"},
 		{key: "raft.election_min", unitHint: "ms", to: durationValue{&c.ElectionMin, 2 * time.Millisecond, time.Hour},
-			help: "shortest time without a leader before an election; at least twice the heartbeat"},
+			help: "minimum election timeout; at least twice the heartbeat"},
 		{key: "raft.election_max", unitHint: "ms", to: durationValue{&c.ElectionMax, 2 * time.Millisecond, time.Hour},
-			help: "longest such time; more than election_min"},
+			help: "maximum election timeout; greater than election_min"},
 		{key: "raft.snapshot_bytes_per_second", to: sizeValue{&c.SnapshotBytesPerSecond, 0, unbounded},
-			help: "bytes of segments sent each second to members that fetch them, all together, and fetched at most; 0 is no limit"},
+			help: "rate limit for sending segments to catching-up members, in total, and for fetching them; 0 means no limit"},
 	}
 }
 
 func tierFields(c *Tier) []field {
 	return []field{
-		{key: "tier.backend", to: choiceValue{&c.Backend, []string{"dir", "s3", "none"}}, help: "kind of cold tier"},
-		{key: "tier.dir", to: textValue{&c.Dir, false, "the path of a directory"},
-			help: "directory of backend dir, one for all members; empty is the folder cold in the data directory, of a node " +
-				"on its own"},
+		{key: "tier.backend", to: choiceValue{&c.Backend, []string{"dir", "s3", "none"}}, help: "storage backend of the cold tier"},
+		{key: "tier.dir", to: pathValue(&c.Dir, "a directory"),
+			help: "directory for the dir backend, shared by all members; a single node defaults to the " +
+				"cold subdirectory of its data directory"},
 		{key: "tier.read_timeout", to: durationValue{&c.ReadTimeout, 10 * time.Millisecond, 10 * time.Minute},
-			help: "longest wait for bytes of a segment that is in the store only; then it is cold_unavailable"},
+			help: "timeout for reading an evicted segment from the store, after which the request fails with cold_unavailable"},
 		{key: "tier.cache_bytes", to: sizeValue{&c.CacheBytes, 0, unbounded},
-			help: "disk space, in the folder cache of the data directory, for what is read of such segments; 0 keeps none"},
-		{key: "tier.uploads", to: countValue{&c.Uploads, 1, 64}, help: "segments that are uploaded at a time"},
+			help: "size of the disk cache for evicted segments, in the cache subdirectory of the data directory; 0 disables it"},
+		{key: "tier.uploads", to: countValue{&c.Uploads, 1, 64}, help: "number of concurrent segment uploads"},
 		{key: "tier.upload_bytes_per_second", to: sizeValue{&c.UploadBytesPerSecond, 0, unbounded},
-			help: "how fast they are, all together; 0 is no limit"},
+			help: "total upload rate; 0 means no limit"},
 		{key: "tier.scrub_bytes_per_second", to: sizeValue{&c.ScrubBytesPerSecond, 0, unbounded},
-			help: "how fast segments, here and in the store, are read again and checked; 0 only when asked to"},
+			help: "rate at which local and uploaded segments are read and verified; 0 scrubs only on request"},
 		{key: "tier.scrub_interval", unitHint: "d", to: durationValue{&c.ScrubInterval, time.Second, century},
-			help: "time that it takes at least for all segments here, and seven times as long, on the leader, for those in the store"},
+			help: "minimum duration of a scrub of all local segments; the leader's scrub of the store takes seven times as long"},
 	}
 }
 
 func storeFields(c *S3) []field {
 	return []field{
-		{key: "tier.s3.bucket", to: textValue{&c.Bucket, false, "the name of a bucket"}, help: "bucket of backend s3"},
-		{key: "tier.s3.region", to: textValue{&c.Region, false, "a region such as eu-central-1"}, help: "its region"},
-		{key: "tier.s3.endpoint", to: urlValue{&c.Endpoint}, help: "URL of the object store; empty is AWS"},
-		{key: "tier.s3.access_key_id", private: true, to: textValue{&c.AccessKeyID, false, "an access key id"},
-			help: "access key; empty, with the secret, asks the AWS SDK's own chain"},
+		{key: "tier.s3.bucket", to: textValue{p: &c.Bucket, description: "the name of a bucket"}, help: "bucket for the s3 backend"},
+		{key: "tier.s3.region", to: textValue{p: &c.Region, description: "a region such as eu-central-1"}, help: "region of the bucket"},
+		{key: "tier.s3.endpoint", to: urlValue{&c.Endpoint}, help: "URL of the object store; empty means AWS"},
+		{key: "tier.s3.access_key_id", private: true, to: textValue{p: &c.AccessKeyID, description: "an access key id"},
+			help: "S3 access key ID; if it and the secret are empty, the AWS SDK's credential chain is used"},
 		{key: "tier.s3.secret_access_key", to: secretValue{&c.SecretAccessKey},
-			help: "its secret; never logged; better given in the environment or in a file"},
-		{key: "tier.s3.access_key_id_file", to: textValue{&c.AccessKeyIDFile, false, "the path of a file"},
-			help: "file that holds the access key, in place of access_key_id"},
-		{key: "tier.s3.secret_access_key_file", to: textValue{&c.SecretAccessKeyFile, false, "the path of a file"},
-			help: "file that holds its secret, in place of secret_access_key"},
-		{key: "tier.s3.path_style", to: boolValue{&c.PathStyle}, help: "put the bucket into the path, not the host name"},
-		{key: "tier.s3.prefix", to: objectPrefixValue{textValue{&c.Prefix, false, "a text in quotes"}},
-			help: "put before every object name"},
-		{key: "tier.s3.storage_class", to: textValue{&c.StorageClass, false, "a storage class such as STANDARD_IA"},
-			help: "storage class of uploaded segments; empty is the bucket's own"},
-		{key: "tier.s3.object_lock", to: boolValue{&c.ObjectLock}, help: "ask for Object Lock retention on upload"},
+			help: "S3 secret access key; never logged; prefer setting it in the environment or through secret_access_key_file"},
+		{key: "tier.s3.access_key_id_file", to: pathValue(&c.AccessKeyIDFile, "a file"),
+			help: "file with the access key ID, instead of access_key_id"},
+		{key: "tier.s3.secret_access_key_file", to: pathValue(&c.SecretAccessKeyFile, "a file"),
+			help: "file with the secret access key, instead of secret_access_key"},
+		{key: "tier.s3.path_style", to: boolValue{&c.PathStyle}, help: "use path-style URLs instead of putting the bucket in the host name"},
+		{key: "tier.s3.prefix", to: objectPrefixValue{textValue{p: &c.Prefix, description: "a string"}},
+			help: "prefix for all object names"},
+		{key: "tier.s3.storage_class", to: textValue{p: &c.StorageClass, description: "a storage class such as STANDARD_IA"},
+			help: "storage class of uploaded segments; empty uses the bucket's default"},
+		{key: "tier.s3.object_lock", to: boolValue{&c.ObjectLock}, help: "request Object Lock retention on upload"},
 		{key: "tier.s3.object_lock_mode", to: choiceValue{&c.ObjectLockMode, []string{"governance", "compliance"}},
-			help: "kind of that retention: compliance cannot be lifted by anybody"},
+			help: "Object Lock mode; compliance retention cannot be removed by any user"},
 		{key: "tier.s3.object_lock_retention", unitHint: "d", to: durationValue{&c.ObjectLockRetention, time.Second, century},
-			help: "how long from the upload on"},
+			help: "Object Lock retention period, measured from the upload"},
 		{key: "tier.s3.sse", to: choiceValue{&c.SSE, []string{"", "AES256", "aws:kms"}},
-			help: "encryption on the server; empty is the bucket's own"},
-		{key: "tier.s3.sse_kms_key_id", to: textValue{&c.SSEKMSKeyID, false, "the id of a key"},
-			help: "key of aws:kms; empty is the account's own"},
+			help: "server-side encryption; empty uses the bucket's default"},
+		{key: "tier.s3.sse_kms_key_id", to: textValue{p: &c.SSEKMSKeyID, description: "the id of a key"},
+			help: "KMS key for aws:kms; empty uses the account's default"},
 		{key: "tier.s3.part_bytes", to: sizeValue{&c.PartBytes, 5 << 20, 64 << 20},
-			help: "size from which on a segment is uploaded in parts, and of these"},
+			help: "part size for multipart uploads, and the segment size at which they are used"},
 	}
 }
 
@@ -286,56 +304,60 @@ func policyFields(c *Policy) []field {
 		{key: "tier.policy.min_age", to: durationValue{&c.MinAge, 0, century},
 			help: "age at which a segment is uploaded"},
 		{key: "tier.policy.max_local_bytes", to: sizeValue{&c.MaxLocalBytes, 0, unbounded},
-			help: "local segments beyond this are evicted, the least read first, once uploaded; 0 evicts none"},
+			help: "total size of local segments above which uploaded ones are evicted, least read first; 0 disables eviction"},
 		{key: "tier.policy.interval", to: durationValue{&c.Interval, 10 * time.Millisecond, 24 * time.Hour},
-			help: "time between two rounds of the tier daemon"},
+			help: "interval between passes of the tier daemon"},
 		{key: "tier.policy.delete_after", unitHint: "h", to: durationValue{&c.DeleteAfter, time.Second, century},
-			help: "age at which objects that nothing names any more are deleted"},
+			help: "age at which unreferenced objects are deleted"},
 		{key: "tier.policy.pins", to: listValue{&c.Pins},
-			help: "prefixes of keys: segments that may hold such keys are never evicted"},
+			help: "key prefixes; segments that may contain a matching key are never evicted"},
 		{key: "tier.policy.fetch_reads", to: countValue{&c.FetchReads, 0, 1_000_000_000},
-			help: "reads of an evicted segment within ten minutes that bring its file back where there is room; 0 never does"},
+			help: "number of reads within ten minutes after which an evicted segment is downloaded again, " +
+				"if space allows; 0 disables this"},
 	}
 }
 
 func archiveFields(c *Archive) []field {
 	return []field{
 		{key: "archive.restore_from", flag: "restore-from", to: bucketValue{&c.RestoreFrom},
-			help: "bucket that an empty data directory is restored from; it is read and never written, unless the tier names it too"},
+			help: "bucket from which to restore an empty data directory; never written to unless it is " +
+				"also configured as the tier"},
 		{key: "archive.restore_fetch", flag: "restore-fetch", to: boolValue{&c.RestoreFetch},
-			help: "fetch every segment before serving; else they are read in the bucket"},
+			help: "download every segment before serving, instead of reading segments from the bucket"},
 		{key: "archive.read_only", flag: "read-only", to: boolValue{&c.ReadOnly},
-			help: "serve reads and proofs from a bucket alone, and take no writes; needs archive.bucket"},
-		{key: "archive.bucket", flag: "bucket", to: bucketValue{&c.Bucket}, help: "the bucket that is read"},
+			help: "serve reads and proofs directly from a bucket and reject writes; requires archive.bucket"},
+		{key: "archive.bucket", flag: "bucket", to: bucketValue{&c.Bucket}, help: "bucket to serve in read-only mode"},
 		{key: "archive.refresh", to: durationValue{&c.Refresh, 10 * time.Millisecond, 24 * time.Hour},
-			help: "time between two looks for what was published since"},
+			help: "interval between checks for newly published data"},
 	}
 }
 
 func witnessFields(c *Witness) []field {
 	return []field{
-		{key: "witness.policy_file", to: textValue{&c.PolicyFile, false, "the path of a file"},
-			help: "C2SP tlog-policy file that names the witnesses which cosign checkpoints, the same on each node; empty for none"},
+		{key: "witness.policy_file", to: pathValue(&c.PolicyFile, "a file"),
+			help: "C2SP tlog-policy file that lists the witnesses for checkpoints; must be the same on " +
+				"each node; empty disables witnessing"},
 		{key: "witness.timeout", to: durationValue{&c.Timeout, 10 * time.Millisecond, 5 * time.Minute},
-			help: "how long a checkpoint waits for their cosignatures before it is published, or given up"},
+			help: "how long a checkpoint waits for cosignatures before it is published or abandoned"},
 		{key: "witness.required", to: boolValue{&c.Required},
-			help: "publish only checkpoints that satisfy the policy; else what has come in time is enough"},
+			help: "publish only checkpoints that satisfy the policy; otherwise publish with the cosignatures received in time"},
 	}
 }
 
 func httpFields(c *HTTP) []field {
 	return []field{
 		{key: "http.read_header_timeout", to: durationValue{&c.ReadHeaderTimeout, time.Millisecond, time.Hour},
-			help: "time for a request's headers"},
+			help: "timeout for reading request headers"},
 		{key: "http.body_timeout", to: durationValue{&c.BodyTimeout, time.Millisecond, time.Hour},
-			help: "longest pause within a request's body"},
+			help: "maximum pause while reading a request body"},
 		{key: "http.request_timeout", to: durationValue{&c.RequestTimeout, time.Millisecond, time.Hour},
-			help: "longest wait for a write to commit or a read to be confirmed"},
+			help: "timeout for a write to commit or a read to be confirmed"},
 		{key: "http.idle_timeout", to: durationValue{&c.IdleTimeout, time.Millisecond, 24 * time.Hour},
-			help: "time an idle connection is kept"},
+			help: "how long an idle connection is kept open"},
 		{key: "http.drain_time", to: durationValue{&c.DrainTime, 0, 10 * time.Minute},
-			help: "time between SIGTERM and the closing of the port, in which /readyz says 503 and answers close their connections"},
+			help: "delay between SIGTERM and closing the listener, during which /readyz returns 503 and " +
+				"responses close their connections"},
 		{key: "http.shutdown_timeout", to: durationValue{&c.ShutdownTimeout, 0, 10 * time.Second},
-			help: "time for requests in flight when the process ends"},
+			help: "how long to wait for requests in flight at shutdown"},
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 )
 
-// applyFile sets what the TOML document data says.
+// applyFile applies the settings in the TOML document data.
 func (l *loader) applyFile(name string, data []byte) error {
 	plain := PlainText(data)
 	data = []byte(plain)
@@ -29,8 +29,8 @@ func (l *loader) applyFile(name string, data []byte) error {
 		return origin{name, key}
 	}
 	found := make(map[string]any)
-	flatten("", document, found)
-	// In the file's order, so that the first mistake is the one that is named.
+	flattenTable("", document, found)
+	// Process the keys in file order, so that the first error is the one reported.
 	keys := slices.SortedFunc(maps.Keys(found), func(a, b string) int {
 		if lines[a] != lines[b] {
 			return lines[a] - lines[b]
@@ -46,10 +46,10 @@ func (l *loader) applyFile(name string, data []byte) error {
 			return l.unknownKey(key, at(key))
 		}
 		text := fmt.Sprint(found[key])
-		if list, ok := joined(found[key]); ok {
+		if list, ok := joinArray(found[key]); ok {
 			text = list
 		}
-		if !f.to.accepts(found[key]) {
+		if !f.to.acceptsType(found[key]) {
 			return l.wrongType(f, found[key], text, at(key))
 		}
 		if err := l.set(f, text, at(key)); err != nil {
@@ -59,8 +59,9 @@ func (l *loader) applyFile(name string, data []byte) error {
 	return nil
 }
 
-// joined is an array of texts or numbers as variables and flags have it: with commas.
-func joined(toml any) (text string, ok bool) {
+// joinArray converts an array of strings or integers to the comma-separated form of variables and
+// flags.
+func joinArray(toml any) (text string, ok bool) {
 	array, ok := toml.([]any)
 	items := make([]string, len(array))
 	for i, v := range array {
@@ -71,13 +72,13 @@ func joined(toml any) (text string, ok bool) {
 	return strings.Join(items, ","), ok
 }
 
-// flatten writes the values of a document under their dotted keys, and empty tables too: one with an unknown name is
-// a mistake as well.
-func flatten(prefix string, table map[string]any, into map[string]any) {
+// flattenTable stores each value of table in into under its dotted key. It includes empty tables,
+// so that unknown sections are reported.
+func flattenTable(prefix string, table map[string]any, into map[string]any) {
 	for name, v := range table {
 		key := prefix + name
 		if sub, ok := v.(map[string]any); ok && len(sub) > 0 {
-			flatten(key+".", sub, into)
+			flattenTable(key+".", sub, into)
 			continue
 		}
 		into[key] = v
@@ -93,17 +94,17 @@ func (l *loader) unknownKey(key string, o origin) error {
 		return &Error{Source: o.source, Key: key, Problem: "is a section, so it must be a table: [" + key + "]"}
 	}
 	return &Error{Source: o.source, Key: key,
-		Problem: "there is no such key; the nearest is " + nearest(key, slices.Collect(maps.Keys(l.byKey)))}
+		Problem: "unknown key; the closest match is " + closestMatch(key, slices.Collect(maps.Keys(l.byKey)))}
 }
 
 func syntaxError(name, text string, err error) error {
 	var decode *toml.DecodeError
 	if !errors.As(err, &decode) {
-		return &Error{Source: name, Problem: "is not TOML: " + err.Error()}
+		return &Error{Source: name, Problem: "invalid TOML: " + err.Error()}
 	}
 	line, column := decode.Position()
 	hint := ""
-	// A line that is TOML by itself, such as a second one of a key, has none of the usual causes.
+	// The hints do not apply to a line that is valid on its own, such as a duplicate key.
 	if lines := strings.Split(text, "\n"); line >= 1 && line <= len(lines) && toml.Unmarshal([]byte(lines[line-1]), new(any)) != nil {
 		hint = syntaxHint(lines[line-1])
 	}
@@ -111,11 +112,11 @@ func syntaxError(name, text string, err error) error {
 		hint = "; the file is neither UTF-8 text nor UTF-16 with a byte-order mark: save it as UTF-8"
 	}
 	return &Error{Source: fmt.Sprintf("%s:%d:%d", name, line, column), Key: strings.Join(decode.Key(), "."),
-		Problem: "is not TOML: " + strings.TrimPrefix(decode.Error(), "toml: ") + hint}
+		Problem: "invalid TOML: " + strings.TrimPrefix(decode.Error(), "toml: ") + hint}
 }
 
-// keyLines finds the line of every key of a document that decodes. The decoder itself tells positions only of the
-// mistakes it finds, and which keys are mistakes is known to the field table alone.
+// keyLines returns the line number of every key in a valid TOML document. The decoder reports
+// positions only for syntax errors, not for keys that the schema rejects.
 func keyLines(data []byte) map[string]int {
 	lines := make(map[string]int)
 	var p unstable.Parser
@@ -125,25 +126,25 @@ func keyLines(data []byte) map[string]int {
 		e := p.Expression()
 		switch e.Kind {
 		case unstable.Table, unstable.ArrayTable:
-			key := noteKey(&p, "", e, lines)
+			key := recordKeyLine(&p, "", e, lines)
 			prefix = key + "."
 		case unstable.KeyValue:
-			noteValue(&p, prefix, e, lines)
+			recordValueLines(&p, prefix, e, lines)
 		}
 	}
 	return lines
 }
 
-func noteValue(p *unstable.Parser, prefix string, e *unstable.Node, lines map[string]int) {
-	key := noteKey(p, prefix, e, lines)
+func recordValueLines(p *unstable.Parser, prefix string, e *unstable.Node, lines map[string]int) {
+	key := recordKeyLine(p, prefix, e, lines)
 	if v := e.Value(); v.Kind == unstable.InlineTable {
 		for items := v.Children(); items.Next(); {
-			noteValue(p, key+".", items.Node(), lines)
+			recordValueLines(p, key+".", items.Node(), lines)
 		}
 	}
 }
 
-func noteKey(p *unstable.Parser, prefix string, e *unstable.Node, lines map[string]int) string {
+func recordKeyLine(p *unstable.Parser, prefix string, e *unstable.Node, lines map[string]int) string {
 	var parts []string
 	line := 0
 	for it := e.Key(); it.Next(); {

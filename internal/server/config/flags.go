@@ -7,8 +7,9 @@ import (
 
 const configFlag = "config"
 
-// parseFlags reads the command line: --name value, --name=value, and a bare --name for true or false. The last of
-// several wins. It sets the Mode; the other values are applied later, as they beat all else.
+// parseFlags parses --name value, --name=value, and a bare --name for booleans. If a flag is
+// repeated, the last value wins. It sets the Mode and returns the other values, which are applied
+// last because they take precedence.
 func (l *loader) parseFlags(args []string) (map[string]string, error) {
 	set := make(map[string]string)
 	health := Run
@@ -26,7 +27,7 @@ func (l *loader) parseFlags(args []string) (map[string]string, error) {
 		dashed, text, hasText := strings.Cut(arg, "=")
 		name := strings.TrimPrefix(strings.TrimPrefix(dashed, "-"), "-")
 		if !strings.HasPrefix(arg, "-") || name == "" {
-			return nil, &Error{Source: "command line", Key: arg, Problem: "is not expected; only flags are, config print, and health [ready|live]; see --help"}
+			return nil, &Error{Source: "command line", Key: arg, Problem: "unexpected argument; expected flags, config print, or health [ready|live]; see --help"}
 		}
 		if mode, ok := modeOf(name); ok {
 			if hasText {
@@ -41,24 +42,25 @@ func (l *loader) parseFlags(args []string) (map[string]string, error) {
 		switch {
 		case f == nil && name != configFlag:
 			return nil, &Error{Source: "command line", Key: "--" + name,
-				Problem: "there is no such flag; the nearest is --" + nearest(name, l.flagNames())}
+				Problem: "unknown flag; the closest match is --" + closestMatch(name, l.flagNames())}
 		case hasText:
-		case f != nil && isSwitch(f):
+		case f != nil && isBoolFlag(f):
 			text = "true"
 		case len(args) == 0 || strings.HasPrefix(args[0], "--"):
-			return nil, &Error{Source: "command line", Key: "--" + name, Problem: "needs a value: " + l.wantOf(f)}
+			return nil, &Error{Source: "command line", Key: "--" + name, Problem: "needs a value: " + l.expectedValue(f)}
 		default:
 			text, args = args[0], args[1:]
 		}
 		if f == nil && text == "" {
-			return nil, &Error{Source: "command line", Key: "--" + name, Problem: "needs a value: " + l.wantOf(f)}
+			return nil, &Error{Source: "command line", Key: "--" + name, Problem: "needs a value: " + l.expectedValue(f)}
 		}
 		set[name] = text
 	}
 	return set, nil
 }
 
-// healthMode reads a word of "health [ready|live]". The words before it have come to the mode before.
+// healthMode parses one word of "health [ready|live]", given the mode selected by the preceding
+// words.
 func healthMode(word string, before Mode) (Mode, bool) {
 	switch word {
 	case "health":
@@ -83,11 +85,11 @@ func modeOf(name string) (Mode, bool) {
 	return Run, false
 }
 
-func (l *loader) wantOf(f *field) string {
+func (l *loader) expectedValue(f *field) string {
 	if f == nil {
 		return "the path of a TOML file"
 	}
-	return f.to.want()
+	return f.to.expected()
 }
 
 func (l *loader) byFlag(name string) *field {
@@ -99,7 +101,7 @@ func (l *loader) byFlag(name string) *field {
 	return nil
 }
 
-func isSwitch(f *field) bool {
+func isBoolFlag(f *field) bool {
 	_, ok := f.to.(boolValue)
 	return ok
 }
@@ -128,24 +130,24 @@ func (l *loader) applyFlags(set map[string]string) error {
 	return nil
 }
 
-// Usage is the text of --help.
+// Usage returns the text of --help.
 func Usage() string {
 	var b strings.Builder
-	b.WriteString(`scribe-node runs one node of a Scribe Ledger, or with --read-only a server that reads a ledger's bucket.
+	b.WriteString(`scribe-node runs a Scribe Ledger node. With --read-only, it serves reads from a ledger's bucket.
 
 Usage:
   scribe-node [flags]
-  scribe-node config print [flags]    show every setting and where it comes from, secrets hidden
-  scribe-node health [flags]          ask the node that runs with these settings: exit status 0 if it serves, else 1
-  scribe-node health ready [flags]    the same, and 1 once it was told to stop
-  scribe-node health live [flags]     0 if it answers at all
+  scribe-node config print [flags]    print every setting and its origin, with secrets redacted
+  scribe-node health [flags]          check the node running with these settings: exit 0 if it is serving, otherwise 1
+  scribe-node health ready [flags]    like health, but also exit 1 once the node is shutting down
+  scribe-node health live [flags]     exit 0 if the node responds at all
 
 Flags:
 `)
 	c := Default()
 	row := func(flag, env, help string) { fmt.Fprintf(&b, "  %-28s %-28s %s\n", flag, env, help) }
 	row("--config FILE", configEnv, "TOML file to read")
-	for _, f := range fields(&c) {
+	for _, f := range schemaFields(&c) {
 		if f.flag == "" {
 			continue
 		}
@@ -155,16 +157,16 @@ Flags:
 		}
 		env := f.short
 		if env == "" {
-			env = f.env()
+			env = f.envName()
 		}
-		row("--"+f.flag+placeholder(&f), env, help)
+		row("--"+f.flag+flagPlaceholder(&f), env, help)
 	}
-	row("--check-config", "", "check the configuration, say so, and exit")
+	row("--check-config", "", "validate the configuration and exit")
 	row("--version", "", "print the version and exit")
-	row("--help", "", "print this and exit")
+	row("--help", "", "print this help and exit")
 	b.WriteString(`
-Flags beat the environment, the environment beats the file, the file beats the defaults. Every key of the file has a
-variable too: limits.max_value_bytes is SCRIBE_LIMITS_MAX_VALUE_BYTES. docs/reference/configuration.md lists them all.
+Flags override the environment, which overrides the file, which overrides the defaults. Every key in the file also has
+a variable: limits.max_value_bytes is SCRIBE_LIMITS_MAX_VALUE_BYTES. docs/reference/configuration.md lists them all.
 
 Examples:
   scribe-node
@@ -179,12 +181,12 @@ Examples:
   scribe-node --data-dir /var/lib/scribe --restore-from s3://archive/ledger
   scribe-node --read-only --bucket s3://archive/ledger
 
-Exit status: 0 after a clean stop, 1 for a start that is refused or a failure, 2 for a mistake in the configuration.
+Exit status: 0 after a clean stop, 1 if the node cannot start or fails, 2 for an invalid configuration.
 `)
 	return b.String()
 }
 
-func placeholder(f *field) string {
+func flagPlaceholder(f *field) string {
 	switch f.to.(type) {
 	case boolValue:
 		return ""
@@ -199,10 +201,11 @@ func placeholder(f *field) string {
 	case choiceValue:
 		return " LEVEL"
 	}
+	text, _ := f.to.(textValue)
 	switch {
 	case strings.HasSuffix(f.key, "dir"):
 		return " DIR"
-	case f.to.want() == "the path of a file", strings.HasSuffix(f.key, "_file"):
+	case text.isPath:
 		return " FILE"
 	}
 	return " TEXT"

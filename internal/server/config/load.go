@@ -9,10 +9,11 @@ import (
 	"strings"
 )
 
-// Load reads args (without the program's name) and environ (as os.Environ gives it), and with readFile the file they
-// name, if any, and the files that hold credentials or tell the limit of memory. Every error is an *Error.
+// Load builds a Config from args (without the binary's name) and environ (as returned by
+// os.Environ). It uses readFile to read the configuration file, credential files and memory limits.
+// Every error is an *Error.
 //
-// --help and --version beat everything: Load then returns at once with that Mode.
+// For --help and --version, Load returns immediately after parsing the flags.
 func Load(args, environ []string, readFile func(name string) ([]byte, error)) (Config, error) {
 	c := Default()
 	l := newLoader(&c)
@@ -56,7 +57,7 @@ func Load(args, environ []string, readFile func(name string) ([]byte, error)) (C
 		return Config{}, err
 	}
 	l.fitMemory()
-	given := l.texts()
+	given := l.fieldTexts()
 	if err := l.readCredentials(); err != nil {
 		return Config{}, err
 	}
@@ -64,25 +65,25 @@ func Load(args, environ []string, readFile func(name string) ([]byte, error)) (C
 		return Config{}, err
 	}
 	if c.Mode == PrintConfig {
-		c.Settings = l.settings(given)
+		c.Settings = l.listSettings(given)
 	}
 	return c, nil
 }
 
-// fileError is why a file could not be read that setting names.
+// fileError returns the error for an unreadable file that setting refers to.
 func fileError(name string, err error, setting string) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		return &Error{Source: name, Problem: "there is no such file; give an existing one with " + setting}
+		return &Error{Source: name, Problem: "no such file; check " + setting}
 	}
-	// The path is the source already; an fs.PathError would repeat it.
+	// Source already names the path, so do not repeat it from the fs.PathError.
 	var path *fs.PathError
 	if errors.As(err, &path) {
 		err = path.Err
 	}
-	return &Error{Source: name, Problem: fmt.Sprintf("cannot be read: %v; give a readable file with %s", err, setting)}
+	return &Error{Source: name, Problem: fmt.Sprintf("cannot read the file: %v; check %s", err, setting)}
 }
 
-// loader carries the configuration that is being put together, and where each of its values came from.
+// loader holds the configuration being built and the origin of each value.
 type loader struct {
 	c      *Config
 	fields []field
@@ -90,44 +91,44 @@ type loader struct {
 	source map[string]origin // by key; absent for defaults
 	scaled []string          // keys whose defaults were lowered to fit the memory
 
-	home     string // what ~ stands for
+	home     string // expansion of ~
 	readFile func(name string) ([]byte, error)
 }
 
-// origin is where a value was set: what a message names.
+// origin identifies where a value was set, for error messages.
 type origin struct{ source, name string }
 
-func (o origin) refuse(problem string) *Error {
+func (o origin) newError(problem string) *Error {
 	return &Error{Source: o.source, Key: o.name, Problem: problem}
 }
 
 func newLoader(c *Config) *loader {
-	l := &loader{c: c, fields: fields(c), byKey: make(map[string]*field), source: make(map[string]origin)}
+	l := &loader{c: c, fields: schemaFields(c), byKey: make(map[string]*field), source: make(map[string]origin)}
 	for i := range l.fields {
 		l.byKey[l.fields[i].key] = &l.fields[i]
 	}
 	return l
 }
 
-// set gives a field the value text, as it was found at o.
+// set parses text, which came from o, into f.
 func (l *loader) set(f *field, text string, o origin) error {
-	text, err := l.complete(f, text, o)
+	text, err := l.expandValue(f, text, o)
 	if err != nil {
 		return err
 	}
 	if !f.to.set(text) {
-		return l.wrong(f, text, o)
+		return l.invalidValue(f, text, o)
 	}
 	l.source[f.key] = o
 	return nil
 }
 
-func (l *loader) wrong(f *field, found string, o origin) *Error {
+func (l *loader) invalidValue(f *field, found string, o origin) *Error {
 	switch f.to.(type) {
 	case secretValue:
 		found = redacted
 	case urlValue, joinValue, bucketValue, originsValue:
-		if strings.Contains(found, "@") { // perhaps a password
+		if strings.Contains(found, "@") { // may contain a password
 			found = redacted
 		}
 	}
@@ -135,27 +136,27 @@ func (l *loader) wrong(f *field, found string, o origin) *Error {
 	if len(found) > longest {
 		found = found[:longest] + "…"
 	}
-	return o.refuse(fmt.Sprintf("%q is not possible; it must be %s", found, f.to.want()))
+	return o.newError(fmt.Sprintf("invalid value %q; it must be %s", found, f.to.expected()))
 }
 
-// DataPath joins elements below the data directory.
+// DataPath returns the path of elem within the data directory.
 func (c *Config) DataPath(elem ...string) string {
 	return filepath.Join(append([]string{c.Node.DataDir}, elem...)...)
 }
 
-// LogValue is every setting under its key, secrets left out.
+// LogValue returns every setting under its key, with secrets redacted.
 func (c Config) LogValue() slog.Value {
 	var attrs []slog.Attr
-	for _, f := range fields(&c) {
+	for _, f := range schemaFields(&c) {
 		attrs = append(attrs, slog.String(f.key, f.to.text()))
 	}
 	return slog.GroupValue(attrs...)
 }
 
-// String is every setting, a line each, secrets left out.
+// String returns one line per setting, with secrets redacted.
 func (c Config) String() string {
 	var b strings.Builder
-	for _, f := range fields(&c) {
+	for _, f := range schemaFields(&c) {
 		fmt.Fprintf(&b, "%s = %s\n", f.key, f.to.text())
 	}
 	return b.String()

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// fileOf is a readFile that knows one file.
+// fileOf returns a readFile function that serves text as s.toml.
 func fileOf(text string) func(string) ([]byte, error) {
 	return func(name string) ([]byte, error) {
 		if name != "s.toml" {
@@ -30,14 +30,14 @@ func mustLoad(t *testing.T, args, environ []string, file string) Config {
 	return c
 }
 
-func TestNothingGivenIsTheDefault(t *testing.T) {
+func TestEmptyInputLoadsDefaults(t *testing.T) {
 	if c := mustLoad(t, nil, []string{"PATH=/bin", "HOME"}, ""); !reflect.DeepEqual(c, Default()) {
 		t.Fatalf("got\n%v", c)
 	}
 	d := Default()
 	if d.Network.ListenAddr != "127.0.0.1:8001" || d.Network.RaftAddr != "127.0.0.1:9001" ||
 		d.Node.DataDir != "./scribe-data" || d.Node.ID != 1 || d.Tier.Backend != "dir" {
-		t.Fatal("a default differs from the contract's")
+		t.Fatal("a default differs from its documented value")
 	}
 }
 
@@ -54,23 +54,23 @@ func TestPrecedence(t *testing.T) {
 		{nil, []string{"SCRIBE_CONFIG=s.toml"}, "warn"},
 		{config, environ, "error"},
 		{append(config, "--log-level=debug"), environ, "debug"},
-		{config, []string{"SCRIBE_LOG_LEVEL="}, "warn"}, // empty is not set
+		{config, []string{"SCRIBE_LOG_LEVEL="}, "warn"}, // empty means unset
 	} {
 		if got := mustLoad(t, c.args, c.environ, file).Log.Level; got != c.want {
 			t.Errorf("%v %v: level %s, want %s", c.args, c.environ, got, c.want)
 		}
 	}
-	// --config beats SCRIBE_CONFIG.
+	// --config overrides SCRIBE_CONFIG.
 	if _, err := Load(config, []string{"SCRIBE_CONFIG=other.toml"}, fileOf(file)); err != nil {
 		t.Error(err)
 	}
 }
 
-// samples has, for every key, a TOML value that is not the default, and the same as a variable has it.
-func samples() map[string][2]string {
+// sampleValues returns a non-default value for every key, in TOML and in environment syntax.
+func sampleValues() map[string][2]string {
 	m := make(map[string][2]string)
 	c := Default()
-	for _, f := range fields(&c) {
+	for _, f := range schemaFields(&c) {
 		switch v := f.to.(type) {
 		case idValue:
 			m[f.key] = [2]string{"7", "7"}
@@ -81,8 +81,8 @@ func samples() map[string][2]string {
 		case sizeValue:
 			n := max(v.min, min(*v.p/2, v.max)) + 1
 			m[f.key] = [2]string{fmt.Sprint(n), fmt.Sprint(n)}
-		case cutValue:
-			m[f.key] = [2]string{fmt.Sprint(v.taken), fmt.Sprint(v.taken)}
+		case cappedSizeValue:
+			m[f.key] = [2]string{fmt.Sprint(v.legacyMax), fmt.Sprint(v.legacyMax)}
 		case durationValue, optionalDuration:
 			m[f.key] = [2]string{`"1501ms"`, "1501ms"}
 		case choiceValue:
@@ -112,10 +112,10 @@ func samples() map[string][2]string {
 	return m
 }
 
-// One field at a time, through each source. What other fields would have to say to it is not asked.
+// Each field is set on its own through each source, without cross-field validation.
 func TestEveryKeyInFileAndEnvironment(t *testing.T) {
 	d := Default()
-	for key, sample := range samples() {
+	for key, sample := range sampleValues() {
 		file, environ := Default(), Default()
 		section, name := key[:strings.LastIndexByte(key, '.')], lastPart(key)
 		doc := "[" + section + "]\n" + name + " = " + sample[0] + "\n"
@@ -124,7 +124,7 @@ func TestEveryKeyInFileAndEnvironment(t *testing.T) {
 		}
 		l := newLoader(&environ)
 		f := l.byKey[key]
-		vars, err := l.parseEnviron([]string{f.env() + "=" + sample[1]})
+		vars, err := l.parseEnviron([]string{f.envName() + "=" + sample[1]})
 		if err == nil {
 			err = l.applyEnviron(vars)
 		}
@@ -145,7 +145,7 @@ func TestEveryKeyInFileAndEnvironment(t *testing.T) {
 	}
 }
 
-func TestContractNames(t *testing.T) {
+func TestDocumentedNames(t *testing.T) {
 	c := Default()
 	l := newLoader(&c)
 	for key, want := range map[string][2]string{ // flag, variable
@@ -160,7 +160,7 @@ func TestContractNames(t *testing.T) {
 		"tier.s3.bucket":      {"", "SCRIBE_TIER_S3_BUCKET"},
 	} {
 		f := l.byKey[key]
-		if f == nil || f.flag != want[0] || (f.short != want[1] && f.env() != want[1]) {
+		if f == nil || f.flag != want[0] || (f.short != want[1] && f.envName() != want[1]) {
 			t.Errorf("%s: %+v, want flag and variable %v", key, f, want)
 		}
 	}
@@ -170,19 +170,20 @@ func TestEveryFieldIsInTheTable(t *testing.T) {
 	var c Config
 	names := make(map[string]bool)
 	count := 0
-	for _, f := range fields(&c) {
-		for _, name := range []string{f.key, f.env(), f.short, f.flag} {
+	for _, f := range schemaFields(&c) {
+		for _, name := range []string{f.key, f.envName(), f.short, f.flag} {
 			if name != "" && names[name] && name != f.short {
-				t.Errorf("%s stands twice", name)
+				t.Errorf("%s is duplicated", name)
 			}
 			names[name] = true
 		}
 		count++
-		if f.help == "" || f.to.want() == "" {
+		if f.help == "" || f.to.expected() == "" {
 			t.Errorf("%s has no help", f.key)
 		}
 	}
-	if leaves := countLeaves(reflect.TypeOf(c)) - 7; leaves != count { // but Mode, File, Settings, GoOnThere, AnyID and the two of Memory
+	// except Mode, File, Settings, GoOnThere, AnyID and Memory's two fields
+	if leaves := countLeaves(reflect.TypeOf(c)) - 7; leaves != count {
 		t.Fatalf("Config has %d settings, the table %d", leaves, count)
 	}
 }
@@ -198,19 +199,19 @@ func countLeaves(t reflect.Type) int {
 	return n
 }
 
-func TestRefused(t *testing.T) {
+func TestInvalidConfigIsRejected(t *testing.T) {
 	for _, c := range []struct{ file, environ, args, want string }{
 		{file: "[limits]\nmax_keybytes = 1",
-			want: "s.toml:2: limits.max_keybytes: there is no such key; the nearest is limits.max_key_bytes"},
+			want: "s.toml:2: limits.max_keybytes: unknown key; the closest match is limits.max_key_bytes"},
 		{file: "listen_addr = \"x\"",
-			want: "s.toml:1: listen_addr: there is no such key; the nearest is network.listen_addr"},
-		{file: "tier.s3.buckets = \"x\"", want: "the nearest is tier.s3.bucket"},
+			want: "s.toml:1: listen_addr: unknown key; the closest match is network.listen_addr"},
+		{file: "tier.s3.buckets = \"x\"", want: "the closest match is tier.s3.bucket"},
 		{file: "\n[tier]\ns3 = { regio = \"x\" }", want: "s.toml:3: tier.s3.regio"},
-		{file: "[limit]\n", want: "s.toml:1: limit: there is no such key"},
-		{file: "[node]\nID = 3", want: "node.ID: there is no such key; the nearest is node.id"},
+		{file: "[limit]\n", want: "s.toml:1: limit: unknown key"},
+		{file: "[node]\nID = 3", want: "node.ID: unknown key; the closest match is node.id"},
 		{file: "node = 4", want: "s.toml:1: node: is a section"},
 		{file: "[[node]]\nid = 1", want: "node: is a section"},
-		{file: "[node]\nid = 0", want: "s.toml:2: node.id: \"0\" is not possible; it must be a whole number, 1 or more"},
+		{file: "[node]\nid = 0", want: "s.toml:2: node.id: invalid value \"0\"; it must be a whole number, 1 or more"},
 		{file: "[node]\nid = \"1\"", want: "node.id"},
 		{file: "[node]\nid = 1.5", want: "node.id"},
 		{file: "[node]\ndata_dir = 5", want: "node.data_dir"},
@@ -219,38 +220,38 @@ func TestRefused(t *testing.T) {
 		{file: "[limits]\nmax_key_bytes = -1", want: "limits.max_key_bytes"},
 		{file: "[limits]\nmax_value_bytes = \"65MiB\"", want: "from 1 to 64MiB"},
 		{file: "[limits]\nmax_value_bytes = \"64 MoB\"", want: "a size such as"},
-		{file: "[limits]\nmax_inflight_bytes = \"1MiB\"", want: "s.toml:2: limits.max_inflight_bytes: must leave room"},
+		{file: "[limits]\nmax_inflight_bytes = \"1MiB\"", want: "s.toml:2: limits.max_inflight_bytes: must fit the largest"},
 		{file: "[raft]\nheartbeat = 5", want: "a duration such as"},
-		{file: "[raft]\nheartbeat = \"900ms\"", want: "s.toml:2: raft.heartbeat: an election may start"},
-		{file: "[raft]\nelection_max = \"500ms\"", want: "s.toml:2: raft.election_max: timeouts are drawn"},
+		{file: "[raft]\nheartbeat = \"900ms\"", want: "s.toml:2: raft.heartbeat: the election timeout must span"},
+		{file: "[raft]\nelection_max = \"500ms\"", want: "s.toml:2: raft.election_max: the election timeout range is empty"},
 		{file: "[http]\nshutdown_timeout = \"11s\"", want: "from 0s to 10s"},
 		{file: "[tier]\nbackend = \"gcs\"", want: "it must be dir, s3 or none"},
 		{file: "[tier]\nbackend = \"s3\"", want: "s.toml:2: tier.backend: backend s3 needs tier.s3.bucket"},
 		{file: "[tier.s3]\naccess_key_id = \"a\"", want: "tier.s3.secret_access_key"},
 		{file: "[tier.s3]\nendpoint = \"https://user:hunter2@h\"", want: "tier.s3.endpoint"},
-		{file: "[tier.s3]\nsse_kms_key_id = \"k\"", want: "s.toml:2: tier.s3.sse_kms_key_id: is a key of"},
+		{file: "[tier.s3]\nsse_kms_key_id = \"k\"", want: "s.toml:2: tier.s3.sse_kms_key_id: requires tier.s3.sse"},
 		{file: "[tier.s3]\nsse = \"rot13\"", want: "it must be empty, AES256 or aws:kms"},
 		{file: "[tier.s3]\npart_bytes = \"1MiB\"", want: "from 5MiB to 64MiB"},
-		{file: "[tier.policy]\npins = \"a,,b\"", want: "s.toml:2: tier.policy.pins: \"a,,b\" is not possible"},
-		{args: "--read-only", want: "command line: --read-only: needs the bucket that is to be served"},
-		{args: "--bucket s3://b", want: "command line: --bucket: is what a reader serves, so it needs --read-only"},
-		{args: "--restore-fetch", want: "--restore-fetch: needs the bucket"},
-		{args: "--read-only --bucket s3://b --restore-from s3://b", want: "--restore-from: makes a ledger that takes writes"},
-		{args: "--read-only --bucket s3://b --join h:1", want: "--join: a reader is no member"},
-		{args: "--read-only --bucket s3://b --bootstrap", want: "--bootstrap: a reader is no member"},
+		{file: "[tier.policy]\npins = \"a,,b\"", want: "s.toml:2: tier.policy.pins: invalid value \"a,,b\""},
+		{args: "--read-only", want: "command line: --read-only: requires a bucket to serve"},
+		{args: "--bucket s3://b", want: "command line: --bucket: requires --read-only"},
+		{args: "--restore-fetch", want: "--restore-fetch: requires a bucket"},
+		{args: "--read-only --bucket s3://b --restore-from s3://b", want: "--restore-from: creates a writable ledger"},
+		{args: "--read-only --bucket s3://b --join h:1", want: "--join: a read-only node is not a cluster member"},
+		{args: "--read-only --bucket s3://b --bootstrap", want: "--bootstrap: a read-only node is not a cluster member"},
 		{args: "--restore-from s3://b --join h:1", want: "--restore-from: a node that joins"},
-		{args: "--restore-from gs://b", want: "--restore-from: \"gs://b\" is not possible; it must be s3://bucket/prefix"},
+		{args: "--restore-from gs://b", want: "--restore-from: invalid value \"gs://b\"; it must be s3://bucket/prefix"},
 		{args: "--restore-from s3://b//c", want: "--restore-from"},
 		{args: "--restore-from s3://", want: "--restore-from"},
 		{args: "--restore-from dir:", want: "--restore-from"},
 		{args: "--restore-from s3://key:hunter2@b/c", want: "--restore-from"},
-		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_S3_PREFIX=q", want: "SCRIBE_TIER_S3_PREFIX: is another store"},
-		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_S3_BUCKET=b", want: "SCRIBE_TIER_S3_BUCKET: is another store"},
+		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_S3_PREFIX=q", want: "SCRIBE_TIER_S3_PREFIX: refers to a different store"},
+		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_S3_BUCKET=b", want: "SCRIBE_TIER_S3_BUCKET: refers to a different store"},
 		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_BACKEND=s3 SCRIBE_TIER_S3_BUCKET=other",
-			want: "SCRIBE_TIER_S3_BUCKET: is another store than archive.restore_from, s3://b/p"},
-		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_BACKEND=none", want: "SCRIBE_TIER_BACKEND: is another store"},
-		{args: "--restore-from /x", environ: "SCRIBE_TIER_DIR=/y", want: "SCRIBE_TIER_DIR: is another store"},
-		{file: "[access]\ntrusted_proxies = \"10.0.0.0/33\"", want: "s.toml:2: access.trusted_proxies: \"10.0.0.0/33\" is not possible"},
+			want: "SCRIBE_TIER_S3_BUCKET: refers to a different store than archive.restore_from, s3://b/p"},
+		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_BACKEND=none", want: "SCRIBE_TIER_BACKEND: refers to a different store"},
+		{args: "--restore-from /x", environ: "SCRIBE_TIER_DIR=/y", want: "SCRIBE_TIER_DIR: refers to a different store"},
+		{file: "[access]\ntrusted_proxies = \"10.0.0.0/33\"", want: "s.toml:2: access.trusted_proxies: invalid value \"10.0.0.0/33\""},
 		{file: "[access]\ntrusted_proxies = [\"proxy.example.com\"]", want: "it must be a list of addresses and networks"},
 		{file: "[access]\ntrusted_proxies = [10]", want: "it must be a list of addresses and networks"},
 		{file: "[access]\ncors_origins = \"https://u:hunter2@h\"", want: "access.cors_origins"},
@@ -259,17 +260,17 @@ func TestRefused(t *testing.T) {
 		{file: "[access]\ncors_origins = \"example.com\"", want: "it must be a list of origins"},
 		{file: "[limits]\nrequests_per_second = -1", want: "a whole number from 0"},
 		{file: "[log]\nlevel = \"loud\"", want: "it must be trace, debug, info, warn or error"},
-		{file: "a = ", want: "s.toml:1:4: is not TOML"},
-		{file: "a = 1\na = 2", want: "s.toml:2:1: a: is not TOML"},
-		{file: "\x00\xff", want: "s.toml:1:1: is not TOML"},
-		{args: "--config other.toml", want: "other.toml: there is no such file"},
-		{args: "--node-idd 3", want: "command line: --node-idd: there is no such flag; the nearest is --node-id"},
-		{args: "run", want: "command line: run: is not expected"},
+		{file: "a = ", want: "s.toml:1:4: invalid TOML"},
+		{file: "a = 1\na = 2", want: "s.toml:2:1: a: invalid TOML"},
+		{file: "\x00\xff", want: "s.toml:1:1: invalid TOML"},
+		{args: "--config other.toml", want: "other.toml: no such file"},
+		{args: "--node-idd 3", want: "command line: --node-idd: unknown flag; the closest match is --node-id"},
+		{args: "run", want: "command line: run: unexpected argument"},
 		{args: "--join", want: "command line: --join: needs a value"},
 		{args: "--data-dir --bootstrap", want: "command line: --data-dir: needs a value"},
 		{args: "--config=", want: "--config: needs a value"},
 		{args: "--version=1", want: "--version: takes no value"},
-		{args: "--listen nowhere", want: "command line: --listen: \"nowhere\" is not possible; it must be host:port"},
+		{args: "--listen nowhere", want: "command line: --listen: invalid value \"nowhere\"; it must be host:port"},
 		{args: "--listen h:65536", want: "--listen"},
 		{args: "--listen a:1 --raft-listen a:1", want: "--listen: HTTP and raft cannot both listen on a:1"},
 		{args: "--bootstrap --join h:1", want: "--join: cannot be set with cluster.bootstrap"},
@@ -280,21 +281,21 @@ func TestRefused(t *testing.T) {
 		{args: "--initial-cluster 1=h:1,", want: "a list of raft addresses"},
 		{args: "--join http://u:p@h:1", want: "--join"},
 		{environ: "SCRIBE_NETWORK_ADVERTISE_RAFT=0.0.0.0:9001",
-			want: "SCRIBE_NETWORK_ADVERTISE_RAFT: \"0.0.0.0:9001\" is not possible; it must be host:port that can be reached"},
-		{environ: "SCRIBE_NETWORK_ADVERTISE_HTTP=:8001", want: "SCRIBE_NETWORK_ADVERTISE_HTTP: \":8001\" is not possible"},
-		{environ: "SCRIBE_NETWORK_ADVERTISE_HTTP=[::]:8001", want: "is not possible"},
-		{environ: "SCRIBE_NETWORK_ADVERTISE_HTTP=h:0", want: "is not possible"},
+			want: "SCRIBE_NETWORK_ADVERTISE_RAFT: invalid value \"0.0.0.0:9001\"; it must be a host:port that other machines can reach"},
+		{environ: "SCRIBE_NETWORK_ADVERTISE_HTTP=:8001", want: "SCRIBE_NETWORK_ADVERTISE_HTTP: invalid value \":8001\""},
+		{environ: "SCRIBE_NETWORK_ADVERTISE_HTTP=[::]:8001", want: "invalid value"},
+		{environ: "SCRIBE_NETWORK_ADVERTISE_HTTP=h:0", want: "invalid value"},
 		{environ: "SCRIBE_NETWORK_ADVERTISE_RAFT=h:2", args: "--initial-cluster 1=h:1",
-			want: "SCRIBE_NETWORK_ADVERTISE_RAFT: a founding node is reached at the address that cluster.initial gives it, h:1"},
+			want: "SCRIBE_NETWORK_ADVERTISE_RAFT: an initial member must advertise its address in cluster.initial, h:1"},
 		{args: "--listen h:1 --initial-cluster 1=h:1", want: "--listen: HTTP and raft cannot both listen on h:1"},
-		{environ: "SCRIBE_WITNESS_REQUIRED=true", want: "SCRIBE_WITNESS_REQUIRED: needs witness.policy_file"},
-		{args: "--read-only --bucket dir:/b", environ: "SCRIBE_WITNESS_POLICY_FILE=f", want: "SCRIBE_WITNESS_POLICY_FILE: names who cosigns"},
+		{environ: "SCRIBE_WITNESS_REQUIRED=true", want: "SCRIBE_WITNESS_REQUIRED: requires witness.policy_file"},
+		{args: "--read-only --bucket dir:/b", environ: "SCRIBE_WITNESS_POLICY_FILE=f", want: "SCRIBE_WITNESS_POLICY_FILE: a read-only node creates no checkpoints"},
 		{environ: "SCRIBE_DATADIR=x",
-			want: "environment: SCRIBE_DATADIR: there is no such variable; the nearest is SCRIBE_DATA_DIR"},
-		{environ: "SCRIBE_TIER_S3_BUCKETS=", want: "the nearest is SCRIBE_TIER_S3_BUCKET"},
-		{environ: "SCRIBE_NODE_ID=x", want: "environment: SCRIBE_NODE_ID: \"x\" is not possible"},
+			want: "environment: SCRIBE_DATADIR: unknown variable; the closest match is SCRIBE_DATA_DIR"},
+		{environ: "SCRIBE_TIER_S3_BUCKETS=", want: "the closest match is SCRIBE_TIER_S3_BUCKET"},
+		{environ: "SCRIBE_NODE_ID=x", want: "environment: SCRIBE_NODE_ID: invalid value \"x\""},
 		{environ: "SCRIBE_DATA_DIR=a SCRIBE_NODE_DATA_DIR=b",
-			want: "SCRIBE_DATA_DIR: says a, but SCRIBE_NODE_DATA_DIR says b; set only one of them"},
+			want: "SCRIBE_DATA_DIR: is a, but SCRIBE_NODE_DATA_DIR is b; set only one of them"},
 	} {
 		args := strings.Fields(c.args)
 		if c.file != "" {
@@ -304,7 +305,7 @@ func TestRefused(t *testing.T) {
 		var typed *Error
 		switch {
 		case !errors.As(err, &typed):
-			t.Errorf("%+v: %v is no *Error", c, err)
+			t.Errorf("%+v: %v is not an *Error", c, err)
 		case !strings.Contains(err.Error(), c.want) || strings.ContainsAny(err.Error(), "\n\r\x00"):
 			t.Errorf("%+v:\ngot %q", c, err)
 		case strings.Contains(err.Error(), "hunter2"):
@@ -313,7 +314,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-func TestBothFormsMayAgree(t *testing.T) {
+func TestShortAndFullVariablesMayAgree(t *testing.T) {
 	c := mustLoad(t, nil, []string{"SCRIBE_DATA_DIR=a", "SCRIBE_NODE_DATA_DIR=a", "SCRIBE_ENDPOINT=http://h"}, "")
 	if c.Node.DataDir != "a" {
 		t.Fatal(c.Node.DataDir)
@@ -353,7 +354,7 @@ func TestPeersAndDurations(t *testing.T) {
 	if !reflect.DeepEqual(c.Cluster.Initial, want) || c.Raft.Heartbeat != 10*time.Millisecond {
 		t.Fatalf("%+v", c.Cluster)
 	}
-	// Raft listens where the list says, unless told otherwise.
+	// The Raft listen address defaults to the node's address in the list.
 	if c.Network.RaftAddr != "b:2" {
 		t.Fatalf("%+v", c.Network)
 	}
@@ -362,8 +363,9 @@ func TestPeersAndDurations(t *testing.T) {
 	}
 }
 
-// TestFoundersThatAreAbsent: they are on the list, and found nothing.
-func TestFoundersThatAreAbsent(t *testing.T) {
+// TestAbsentInitialMembers checks that absent members stay in Initial but do not take part in the
+// bootstrap.
+func TestAbsentInitialMembers(t *testing.T) {
 	args := []string{"--node-id", "2", "--initial-cluster", "1=a:1,2=b:2,3=c:3", "--initial-absent"}
 	c := mustLoad(t, append(args, "3, 1"), nil, "")
 	if got := c.Cluster.Founders(); len(c.Cluster.Initial) != 3 || len(got) != 1 || got[0].ID != 2 {
@@ -379,10 +381,10 @@ func TestFoundersThatAreAbsent(t *testing.T) {
 func TestKeySettings(t *testing.T) {
 	for args, want := range map[string]string{
 		"--join h:1 --join-key-file f": "",
-		"--join-key-file f":            "needs cluster.join",
+		"--join-key-file f":            "requires cluster.join",
 		"--join h:1 --join-key-file f SCRIBE_CLUSTER_JOIN_KEY=scribe_x": "set only one",
-		"SCRIBE_ACCESS_RESERVED_PREFIX=audit":                           "with a slash at its end",
-		"--admin-key-file f --read-only --bucket dir:/b":                "a reader changes none",
+		"SCRIBE_ACCESS_RESERVED_PREFIX=audit":                           "ends with a slash",
+		"--admin-key-file f --read-only --bucket dir:/b":                "cannot protect a ledger",
 	} {
 		var flags, environ []string
 		for _, word := range strings.Fields(args) {

@@ -44,7 +44,7 @@ func TestDefaultsFitTheMemory(t *testing.T) {
 	}
 }
 
-func TestServiceLinksAreLeftAlone(t *testing.T) {
+func TestServiceLinksAreIgnored(t *testing.T) {
 	var links []string
 	for _, service := range []string{"SCRIBE", "SCRIBE_NODE", "SCRIBE_RAFT_0"} {
 		for _, v := range []string{"PORT=tcp://10.0.0.1:8001", "SERVICE_HOST=10.0.0.1", "SERVICE_PORT=8001", "SERVICE_PORT_HTTP_API=8001",

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestFind(t *testing.T) {
+func TestFindMemoryLimit(t *testing.T) {
 	const (
 		v1   = "3 2 0:3 / /cpu rw - cgroup cgroup rw,cpu\n4 2 0:4 / /m rw - cgroup cgroup rw,memory\n"
 		v2   = "5 2 0:5 / /u rw shared:9 - cgroup2 cgroup2 rw\n"

@@ -5,27 +5,30 @@ import (
 )
 
 const (
-	// fullMemory is what the defaults are made for, minMemory the least in which a node bears a write load.
+	// fullMemory is the memory that the defaults assume. minMemory is the minimum for sustained
+	// writes.
 	fullMemory = 2 << 30
 	minMemory  = 256 << 20
-	// baseMemory is what a node takes whatever its settings: program, stacks, buffers, idempotency keys.
+	// baseMemory is a node's fixed overhead: the binary, stacks, buffers and idempotency keys.
 	baseMemory = 64 << 20
-	// memoryPerConnection leaves most of the memory to others: a connection takes some ten KiB for its stack and buffers.
+	// memoryPerConnection determines the default connection limit. It is far more than the tens of
+	// KiB that a connection needs for its stack and buffers, which leaves most memory for other
+	// uses.
 	memoryPerConnection = 256 << 10
 )
 
-// Memory is how much the process may use.
+// Memory is the amount of memory available to the process.
 type Memory struct {
-	Bytes  int64  // 0 when it is not known
-	Origin string // the file or key that says so
+	Bytes  int64  // 0 if unknown
+	Origin string // the file or setting that the limit came from
 }
 
 func (m Memory) String() string { return fmt.Sprintf("%dMiB of memory (%s)", m.Bytes>>20, m.Origin) }
 
-// Small says that there is less than the defaults are made for.
+// Small reports whether there is less memory than the defaults assume.
 func (m Memory) Small() bool { return m.Bytes > 0 && m.Bytes < fullMemory }
 
-// Scale shrinks a default in proportion to a small memory, to whole MiB.
+// Scale reduces a default size in proportion to a small memory limit, rounded to whole MiB.
 func (m Memory) Scale(size int64) int64 {
 	if !m.Small() {
 		return size
@@ -33,7 +36,7 @@ func (m Memory) Scale(size int64) int64 {
 	return max(size*m.Bytes/fullMemory>>20, 1) << 20
 }
 
-// fitMemory finds out how much memory there is, and lowers the sizes that nobody has set.
+// fitMemory determines the available memory and scales down the sizes that were not set explicitly.
 func (l *loader) fitMemory() {
 	c, limits := l.c, &l.c.Limits
 	if limits.MemoryBytes > 0 {
@@ -63,7 +66,8 @@ func (l *loader) fitMemory() {
 	}
 }
 
-// MemoryWarning says why the node may be killed under load; empty when its settings fit its memory.
+// MemoryWarning explains why the node may run out of memory under load. It returns "" if the
+// settings fit.
 func (c *Config) MemoryWarning() string {
 	need := baseMemory + 5*float64(c.Storage.SealBytes) + float64(c.Storage.BlockCacheBytes) + 2*float64(c.Limits.MaxInflightBytes)
 	switch {
@@ -71,8 +75,9 @@ func (c *Config) MemoryWarning() string {
 	case c.Memory.Bytes < minMemory:
 		return fmt.Sprintf("the node has %v and may be killed under load; give it %s or more", c.Memory, FormatSize(minMemory))
 	case need > float64(c.Memory.Bytes):
-		return fmt.Sprintf("the settings may take %.0fMiB under load, and the node has %v; lower storage.seal_bytes, "+
-			"storage.block_cache_bytes or limits.max_inflight_bytes, or leave them and the largest value and batch unset", need/(1<<20), c.Memory)
+		return fmt.Sprintf("the settings may use %.0fMiB under load, but the node has %v; lower storage.seal_bytes, "+
+			"storage.block_cache_bytes or limits.max_inflight_bytes, or leave them and the value and "+
+			"batch size limits unset", need/(1<<20), c.Memory)
 	}
 	return ""
 }

@@ -9,9 +9,10 @@ import (
 
 const pagePath = "../../../docs/reference/configuration.md"
 
-// TestConfigurationPage holds docs/reference/configuration.md to the field table. UPDATE_DOCS=1 writes the page anew.
+// TestConfigurationPage checks that docs/reference/configuration.md matches the field table.
+// UPDATE_DOCS=1 regenerates the page.
 func TestConfigurationPage(t *testing.T) {
-	want := page()
+	want := renderPage()
 	if os.Getenv("UPDATE_DOCS") != "" {
 		if err := os.WriteFile(pagePath, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -22,16 +23,17 @@ func TestConfigurationPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != want {
-		t.Fatal("docs/reference/configuration.md differs from the field table; run UPDATE_DOCS=1 go test ./config")
+		t.Fatal("docs/reference/configuration.md differs from the field table; run UPDATE_DOCS=1 go test " +
+			"./internal/server/config")
 	}
 }
 
-func page() string {
+func renderPage() string {
 	var b strings.Builder
 	b.WriteString(strings.ReplaceAll(pageHead, "'", "`"))
 	c := Default()
 	section := ""
-	for _, f := range fields(&c) {
+	for _, f := range schemaFields(&c) {
 		if s := strings.TrimSuffix(f.key, "."+lastPart(f.key)); s != section {
 			section = s
 			fmt.Fprintf(&b, "\n## [%s]\n\n| key | flag, variables | default | must be | meaning |\n|---|---|---|---|---|\n", s)
@@ -43,52 +45,53 @@ func page() string {
 		if f.short != "" {
 			names = append(names, "`"+f.short+"`")
 		}
-		names = append(names, "`"+f.env()+"`")
+		names = append(names, "`"+f.envName()+"`")
 		text := "`" + f.to.text() + "`"
 		if text == "``" {
 			text = "empty"
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", lastPart(f.key), strings.Join(names, "<br>"), text,
-			f.to.want(), f.help)
+			f.to.expected(), f.help)
 	}
 	return b.String()
 }
 
-// pageHead has apostrophes for backquotes.
+// pageHead uses apostrophes in place of backquotes.
 const pageHead = `# Configuration
 
-A node takes its settings from flags, the environment, a TOML file ('--config FILE' or 'SCRIBE_CONFIG') and defaults.
-Flags beat the environment, the environment beats the file, the file beats the defaults.
+A node reads its settings from flags, environment variables and a TOML file ('--config FILE' or 'SCRIBE_CONFIG').
+Flags override the environment, which overrides the file, which overrides the defaults.
 
-- Every key has a variable: 'SCRIBE_', the section and the key in capitals, joined by underscores. Some have a short
-  form beside it; both set to different values is an error. A variable that is set to nothing counts as not set.
-- An unknown key, variable or flag, or a value that cannot work, stops the start with exit status 2 and one line that
-  names the source, the key and what would be right:
-  'scribe.toml:5: limits.max_keybytes: there is no such key; the nearest is limits.max_key_bytes'.
-- 'scribe-node --check-config' checks all of it, and the files and paths that it names, without starting. It tries no port and
-  no other machine. 'scribe-node config print' shows every value and where it
-  comes from, as TOML. Secrets are never printed.
-- 'SCRIBE_ENDPOINT', 'SCRIBE_CA_FILE', 'SCRIBE_CERT_FILE', 'SCRIBE_KEY_FILE', 'SCRIBE_KEY', 'SCRIBE_KEY_FROM', 'SCRIBE_CONTEXT',
-  'SCRIBE_PREFER_REGIONS' and 'SCRIBE_DETAILED_EXIT_CODES' belong to the 'scribe' command; a node leaves them alone. So it does with what Kubernetes or a
-  Docker link makes of a service named 'scribe' or 'scribe-…': 'SCRIBE_PORT=tcp://…', 'SCRIBE_SERVICE_HOST' and their kin.
-- With less than 2 GiB of memory, [some defaults are smaller](../operations/sizing.md#memory) than the tables below say.
+- Every key has a variable: 'SCRIBE_', the section and the key, in upper case and joined by underscores. Some also have a
+  short alias; setting both to different values is an error. An empty variable is treated as unset.
+- An unknown key, variable or flag, or an invalid value, makes the node exit with status 2 and a one-line error that
+  names the source, the key and the expected value:
+  'scribe.toml:5: limits.max_keybytes: unknown key; the closest match is limits.max_key_bytes'.
+- 'scribe-node --check-config' validates the settings and the files and paths they refer to. It does not start the node,
+  open ports or contact other machines.
+- 'scribe-node config print' prints every value and its origin as TOML. Secrets are never printed.
+- A node ignores the variables of the 'scribe' command: 'SCRIBE_ENDPOINT', 'SCRIBE_CA_FILE', 'SCRIBE_CERT_FILE',
+  'SCRIBE_KEY_FILE', 'SCRIBE_KEY', 'SCRIBE_KEY_FROM', 'SCRIBE_CONTEXT', 'SCRIBE_PREFER_REGIONS' and
+  'SCRIBE_DETAILED_EXIT_CODES'. It also ignores the variables that Kubernetes or a Docker link generates for a service
+  named 'scribe' or 'scribe-…', such as 'SCRIBE_PORT=tcp://…' and 'SCRIBE_SERVICE_HOST'.
+- With less than 2 GiB of memory, [some defaults are smaller](../operations/sizing.md#memory) than shown below.
 
 <!-- test:scribe -->
 '''console
 SCRIBE_STORAGE_SEAL_AGE="1h 30m" .bin/scribe-node config print --log-level DEBUG | grep -v "# default"
 '''
 
-The file is UTF-8, or UTF-16 with a byte-order mark. Variables and flags take the same texts as the file, without quotes.
+The file is UTF-8, or UTF-16 with a byte-order mark. Variables and flags accept the same values as the file, without quotes.
 
-| kind of value | how it is written |
+| type | syntax |
 |---|---|
-| size | '4096' (bytes), '"64MiB"', '"64M"', '"1.5G"'. K, M, G, T and KiB, MiB, GiB, TiB are powers of 1,024; KB, MB, GB, TB of 1,000 |
-| duration | '"500ms"', '"5min"', '"1h 30m"', '"1d"', '"2 weeks"', '0'. A bare '300' is seconds. The keys of '[raft]', 'scrub_interval', 'object_lock_retention' and 'delete_after' ask for a unit |
-| one of some words | in any case: '"INFO"', '"S3"' |
-| switch | 'true' or 'false'; in variables also '1', '0', 'yes', 'no', 'on', 'off' |
+| size | '4096' (bytes), '"64MiB"', '"64M"', '"1.5G"'. K, M, G, T and KiB, MiB, GiB, TiB are powers of 1,024; KB, MB, GB, TB are powers of 1,000 |
+| duration | '"500ms"', '"5min"', '"1h 30m"', '"1d"', '"2 weeks"', '0'. A bare '300' is seconds. The durations in '[raft]', 'replace_after', 'scrub_interval', 'object_lock_retention' and 'delete_after' require a unit |
+| choice | case-insensitive: '"INFO"', '"S3"' |
+| boolean | 'true' or 'false'; in variables also '1', '0', 'yes', 'no', 'on', 'off' |
 | list | '["a", "b"]' or '"a,b"' |
-| path | '~/' is the home directory, unless the path exists below a folder that is named '~' |
-| 'tier.s3.prefix' | with or without slashes around it |
+| path | '~/' is the home directory, unless the path exists under a directory named '~' |
+| 'tier.s3.prefix' | with or without surrounding slashes |
 
-[scribe.example.toml](scribe.example.toml) has every key at its default.
+[scribe.example.toml](scribe.example.toml) lists every key with its default.
 `

@@ -5,8 +5,8 @@ import "strings"
 // maxPlacements bounds the items of regions.placement: each may cost a read in every segment.
 const maxPlacements = 256
 
-// Kept returns the prefixes of keys whose segments a region keeps in files; the empty prefix stands for all. False: regions.placement
-// does not name the region.
+// Kept returns the key prefixes whose segments region keeps locally; the empty prefix matches all
+// keys. named is false if regions.placement does not mention the region.
 func (r Regions) Kept(region string) (prefixes [][]byte, named bool) {
 	for _, item := range r.Placement {
 		name, prefix, _ := strings.Cut(item, "=")
@@ -39,20 +39,21 @@ func (v placementValue) set(s string) bool {
 	*v.p = list
 	return true
 }
-func (v placementValue) want() string {
-	return `a list of at most 256 region=prefix, such as "eu=*,us=orders/us/,ap=", where * keeps all and nothing keeps none`
+func (v placementValue) expected() string {
+	return `a list of at most 256 region=prefix items, such as "eu=*,us=orders/us/,ap=", where * keeps all segments and an empty prefix keeps none`
 }
 
-// leastRegionRate leaves room beside the heartbeats, and lets a piece of a segment arrive before it is asked for again.
-const leastRegionRate = 256 << 10
+// minRegionRate leaves bandwidth beyond the heartbeats, and lets a segment chunk arrive before its
+// request is retried.
+const minRegionRate = 256 << 10
 
 func (l *loader) checkRegionTraffic() error {
 	r, t := &l.c.Regions, &l.c.Tier
 	switch {
-	case r.BytesPerSecond > 0 && r.BytesPerSecond < leastRegionRate:
-		return l.blame("is too little for a replica to catch up: give at least 256KiB, or 0 for no limit", "regions.bytes_per_second")
+	case r.BytesPerSecond > 0 && r.BytesPerSecond < minRegionRate:
+		return l.conflictError("is too low for a replica to catch up: use at least 256KiB, or 0 for no limit", "regions.bytes_per_second")
 	case len(r.Placement) > 0 && (t.Backend == "none" || t.Private()):
-		return l.blame("needs a store that all members share: set tier.backend to s3, or tier.dir to a shared folder", "regions.placement")
+		return l.conflictError("requires a store that all members share: set tier.backend to s3, or tier.dir to a shared directory", "regions.placement")
 	}
 	return nil
 }

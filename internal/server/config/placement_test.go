@@ -15,7 +15,7 @@ func TestPlacementByRegion(t *testing.T) {
 	}
 }
 
-func TestRegionTrafficRefusals(t *testing.T) {
+func TestInvalidRegionTrafficSettings(t *testing.T) {
 	for setting, want := range map[string]string{
 		"PLACEMENT=eu": "region=prefix", "PLACEMENT==a": "region=prefix", "PLACEMENT=orders/=eu": "region=prefix",
 		"PLACEMENT=eu=*": "tier.dir", "BYTES_PER_SECOND=100": "at least",

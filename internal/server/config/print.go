@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// Setting is the value of one key, and where it comes from.
+// Setting is the value of one key and its origin.
 type Setting struct {
 	Key    string
-	Value  string // as TOML writes it; a placeholder for a secret
+	Value  string // in TOML syntax; a placeholder for a secret
 	Origin string // "default", "scribe.toml:12", "environment SCRIBE_DATA_DIR", "command line --listen"
 }
 
-// String is a line of TOML, with the origin as its comment.
+// String returns a line of TOML with the origin as a comment.
 func (s Setting) String() string { return fmt.Sprintf("%-56s # %s", s.Key+" = "+s.Value, s.Origin) }
 
-// texts returns the present value of each field.
-func (l *loader) texts() []string {
+// fieldTexts returns the current value of each field.
+func (l *loader) fieldTexts() []string {
 	texts := make([]string, len(l.fields))
 	for i, f := range l.fields {
 		texts[i] = f.to.text()
@@ -26,8 +26,9 @@ func (l *loader) texts() []string {
 	return texts
 }
 
-// settings lists all fields. given has their texts from before some were derived from others.
-func (l *loader) settings(given []string) []Setting {
+// listSettings lists all fields. given holds their values from before any were derived from other
+// settings.
+func (l *loader) listSettings(given []string) []Setting {
 	all := make([]Setting, len(l.fields))
 	for i, f := range l.fields {
 		s := Setting{Key: f.key, Value: f.to.text(), Origin: "default"}
@@ -37,7 +38,7 @@ func (l *loader) settings(given []string) []Setting {
 		case s.Value != given[i] && inFile:
 			s.Origin = "read from " + f.key + "_file"
 		case s.Value != given[i]:
-			s.Origin = "follows from other settings"
+			s.Origin = "derived from other settings"
 		case slices.Contains(l.scaled, f.key):
 			s.Origin = "scaled to " + l.c.Memory.String()
 		case set && o.name == f.key:
@@ -45,16 +46,16 @@ func (l *loader) settings(given []string) []Setting {
 		case set:
 			s.Origin = o.source + " " + o.name
 		}
-		if f.to.accepts("") {
-			s.Value = quote(s.Value)
+		if f.to.acceptsType("") {
+			s.Value = quoteTOML(s.Value)
 		}
 		all[i] = s
 	}
 	return all
 }
 
-// quote writes a string of TOML, which has the escapes of JSON.
-func quote(text string) string {
-	b, _ := json.Marshal(text) // a string always has an encoding
+// quoteTOML returns text as a TOML string, which uses the same escapes as JSON.
+func quoteTOML(text string) string {
+	b, _ := json.Marshal(text) // encoding a string cannot fail
 	return strings.ReplaceAll(string(b), "\x7f", `\u007f`)
 }

@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// Regions says how a ledger with members in several regions behaves.
+// Regions configures a ledger with members in several regions.
 type Regions struct {
-	Preferred   []string      // where the leader shall stand, the best first; empty for anywhere
-	ReturnAfter time.Duration // how long a voter there must have kept up before it gets the lead
-	FenceAfter  time.Duration // how long a leader takes writes without an answer from other regions; 0 for ever
+	Preferred   []string      // regions for the leader, most preferred first; empty means any
+	ReturnAfter time.Duration // how long a preferred voter must keep up before it is made leader
+	// how long a leader accepts writes without contact from other regions; 0 means no limit
+	FenceAfter time.Duration
 
-	Compress       bool     // what goes to other regions
-	BytesPerSecond int64    // to each other region; 0 is no bound
+	Compress       bool     // compress traffic to other regions
+	BytesPerSecond int64    // to each other region; 0 means no limit
 	Placement      []string // region=prefix; see Kept
 }
 
@@ -27,22 +28,25 @@ func defaultRegions() Regions {
 func regionFields(c *Regions) []field {
 	return []field{
 		{key: "regions.preferred", to: regionsValue{&c.Preferred},
-			help: "regions in which the leader shall stand, the best first, the same on each voter; empty is anywhere"},
+			help: "regions for the leader, most preferred first; must be the same on each voter; empty means any region"},
 		{key: "regions.return_after", to: durationValue{&c.ReturnAfter, time.Second, 24 * time.Hour},
-			help: "how long a voter of a better region must have kept up before it gets the lead; 20 times as long after a transfer"},
+			help: "how long a voter in a more preferred region must keep up before it is made leader; 20 " +
+				"times as long after a leadership transfer"},
 		{key: "regions.fence_after", to: optionalDuration{durationValue{&c.FenceAfter, time.Second, 20 * time.Second}},
-			help: "a leader that the other regions have not answered for so long refuses writes, the same on each member; 0 is never"},
-		{key: "regions.compress", to: boolValue{&c.Compress}, help: "compress what this node sends to members in other regions"},
+			help: "the leader rejects writes after this long without a response from the other regions; " +
+				"must be the same on each member; 0 disables fencing"},
+		{key: "regions.compress", to: boolValue{&c.Compress}, help: "compress traffic to members in other regions"},
 		{key: "regions.bytes_per_second", to: sizeValue{&c.BytesPerSecond, 0, unbounded},
-			help: "what this node sends to each other region, at least 256KiB; heartbeats and voters count but never wait; 0 is no limit"},
+			help: "rate limit for traffic to each other region, at least 256KiB; heartbeats and traffic to " +
+				"voters are counted but never delayed; 0 means no limit"},
 		{key: "regions.placement", to: placementValue{listValue{&c.Placement}},
-			help: "region=prefix: a region that is named keeps in files only the segments with keys of its prefixes"},
+			help: "region=prefix items; a listed region keeps locally only the segments with keys under its prefixes"},
 	}
 }
 
 const (
-	maxRegionBytes = 63 // as package raft has it
-	maxRegions     = 64 // in a list: one for each member
+	maxRegionBytes = 63 // matches package raft
+	maxRegions     = 64 // per list: one for each member
 )
 
 // optionalDuration is a duration within its bounds, or 0.
@@ -51,9 +55,9 @@ type optionalDuration struct{ durationValue }
 func (v optionalDuration) set(s string) bool {
 	return v.durationValue.set(s) || durationValue{p: v.p}.set(s)
 }
-func (v optionalDuration) want() string { return v.durationValue.want() + ", or 0" }
+func (v optionalDuration) expected() string { return v.durationValue.expected() + ", or 0" }
 
-// regionValue is the name of a region, or empty. Letter case makes no other region.
+// regionValue is a case-insensitive region name, or empty.
 type regionValue struct{ p *string }
 
 func (v regionValue) set(s string) bool {
@@ -65,12 +69,12 @@ func (v regionValue) set(s string) bool {
 	return true
 }
 func (v regionValue) text() string { return *v.p }
-func (v regionValue) want() string {
+func (v regionValue) expected() string {
 	return "a name such as eu-west, of at most 63 letters a to z, digits, dashes, dots and underscores"
 }
-func (v regionValue) accepts(t any) bool { return isString(t) }
+func (v regionValue) acceptsType(t any) bool { return isString(t) }
 
-// regionsValue is a list of regions, in which none stands twice.
+// regionsValue is a list of distinct regions.
 type regionsValue struct{ p *[]string }
 
 func (v regionsValue) set(s string) bool {
@@ -87,7 +91,7 @@ func (v regionsValue) set(s string) bool {
 	return true
 }
 func (v regionsValue) text() string { return strings.Join(*v.p, ",") }
-func (v regionsValue) want() string {
-	return `a list of regions such as "eu-west,us-east", each of them once`
+func (v regionsValue) expected() string {
+	return `a list of distinct regions such as "eu-west,us-east"`
 }
-func (v regionsValue) accepts(t any) bool { return isList(t) }
+func (v regionsValue) acceptsType(t any) bool { return isList(t) }

@@ -5,15 +5,15 @@ import (
 	"log/slog"
 )
 
-// Secret is a text that no format prints.
+// Secret is a string that is redacted in every output format.
 type Secret string
 
 const redacted = "[redacted]"
 
-// Reveal is the secret itself, for the one place that uses it.
+// Reveal returns the secret. Call it only where the secret is used.
 func (s Secret) Reveal() string { return string(s) }
 
-// String is a placeholder, or empty when there is no secret.
+// String returns a placeholder, or "" if the secret is empty.
 func (s Secret) String() string {
 	if s == "" {
 		return ""
@@ -21,13 +21,13 @@ func (s Secret) String() string {
 	return redacted
 }
 
-// Format prints the placeholder for every verb, %#v and %x too.
+// Format prints the placeholder for every verb, including %#v and %x.
 func (s Secret) Format(f fmt.State, verb rune) { fmt.Fprint(f, s.String()) }
 
-// LogValue is the placeholder.
+// LogValue returns the placeholder.
 func (s Secret) LogValue() slog.Value { return slog.StringValue(s.String()) }
 
-// MarshalText is the placeholder, so that JSON and TOML encoders hold no secret either.
+// MarshalText returns the placeholder, so that JSON and TOML encoders do not expose the secret.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 type secretValue struct{ p *Secret }
@@ -36,6 +36,6 @@ func (v secretValue) set(s string) bool {
 	*v.p = Secret(s)
 	return true
 }
-func (v secretValue) text() string       { return v.p.String() }
-func (v secretValue) want() string       { return "a text in quotes" }
-func (v secretValue) accepts(t any) bool { return isString(t) }
+func (v secretValue) text() string           { return v.p.String() }
+func (v secretValue) expected() string       { return "a string" }
+func (v secretValue) acceptsType(t any) bool { return isString(t) }

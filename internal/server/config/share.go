@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// secret returns the value of a field that must not leave the machine; empty for other fields.
-func (f *field) secret() string {
+// secretText returns the value of a field that must not leave the machine, or "" for other fields.
+func (f *field) secretText() string {
 	if v, ok := f.to.(secretValue); ok {
 		return v.p.Reveal()
 	}
@@ -16,19 +16,19 @@ func (f *field) secret() string {
 	return ""
 }
 
-// Secrets returns what is to be taken out of texts that leave the machine: the values of all secret settings, each of the members'
-// secrets, and the credentials that the AWS SDK finds in environ.
+// Secrets returns the strings to redact from output that leaves the machine: all secret settings,
+// each cluster secret, and the AWS credentials in environ.
 func (c Config) Secrets(environ []string, readFile func(name string) ([]byte, error)) (secrets []string) {
 	members := c.Cluster.Secret.Reveal()
 	if c.Cluster.SecretFile != "" {
-		b, _ := readFile(c.Cluster.SecretFile) // whoever needs the file reports what is wrong with it
+		b, _ := readFile(c.Cluster.SecretFile) // errors are reported where the file is used
 		members = string(b)
 	}
 	for line := range strings.Lines(members) {
 		secrets = append(secrets, strings.TrimSpace(line))
 	}
-	for _, f := range fields(&c) {
-		if s := f.secret(); s != "" {
+	for _, f := range schemaFields(&c) {
+		if s := f.secretText(); s != "" {
 			secrets = append(secrets, s)
 		}
 	}
@@ -41,16 +41,16 @@ func (c Config) Secrets(environ []string, readFile func(name string) ([]byte, er
 	return secrets
 }
 
-// Shareable is every setting as a line of TOML, with a placeholder for each of the Secrets.
+// Shareable returns every setting as a line of TOML, with secret and private values redacted.
 func (c Config) Shareable() string {
 	var b strings.Builder
-	for _, f := range fields(&c) {
+	for _, f := range schemaFields(&c) {
 		text := f.to.text()
-		if f.secret() != "" {
+		if f.secretText() != "" {
 			text = redacted
 		}
-		if f.to.accepts("") {
-			text = quote(text)
+		if f.to.acceptsType("") {
+			text = quoteTOML(text)
 		}
 		fmt.Fprintf(&b, "%s = %s\n", f.key, text)
 	}

@@ -11,7 +11,7 @@ import (
 func TestSecretsAreMarked(t *testing.T) {
 	c := Default()
 	named := regexp.MustCompile(`(secrets?|password|passphrase|token|credentials?|key|key_id)$`)
-	for _, f := range fields(&c) {
+	for _, f := range schemaFields(&c) {
 		if _, marked := f.to.(secretValue); !marked && (!named.MatchString(f.key) || strings.Contains(f.key, "kms_key")) {
 			continue
 		}

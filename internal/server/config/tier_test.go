@@ -48,12 +48,12 @@ func TestBucketURLs(t *testing.T) {
 		case strings.HasPrefix(want, "s3") && (err != nil || text != want+"old"), strings.HasPrefix(want, "dir") && (err != nil || text != want):
 			t.Errorf("%q: %q, %v, want %q", url, text, err, want)
 		case got.S3.Endpoint != "https://h" || got.S3.Region != "r":
-			t.Errorf("%q: what it does not say has changed: %+v", url, got.S3)
+			t.Errorf("%q: settings outside the URL changed: %+v", url, got.S3)
 		}
 	}
 }
 
-// A ledger that is restored goes on in the bucket it came from, and a reader reads the bucket it is given.
+// Both a restored ledger and a read-only node use the archive's bucket as their tier.
 func TestTheBucketIsTheTier(t *testing.T) {
 	environ := []string{"SCRIBE_TIER_S3_ENDPOINT=http://h:1"}
 	for _, args := range []string{"--restore-from s3://b/p", "--read-only --bucket s3://b/p",
@@ -63,7 +63,7 @@ func TestTheBucketIsTheTier(t *testing.T) {
 			t.Errorf("%s: %+v", args, c.Tier)
 		}
 	}
-	// The same store in other words, or one that a reader does not use.
+	// The tier settings may name the same store differently. A read-only node ignores them.
 	same := append(environ, "SCRIBE_TIER_BACKEND=s3", "SCRIBE_TIER_S3_BUCKET=b", "SCRIBE_TIER_S3_PREFIX=p")
 	mustLoad(t, []string{"--restore-from", "s3://b/p/"}, same, "")
 	mustLoad(t, []string{"--restore-from", "s3://b/p"}, append(environ, "SCRIBE_TIER_BACKEND=s3"), "")
@@ -94,13 +94,13 @@ func TestCredentialsFromFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, bad := range []struct{ environ, want string }{
-		{id + "_FILE=id " + secret + "_FILE=empty", "empty: must hold the value of tier.s3.secret_access_key on one line"},
-		{id + "_FILE=id " + secret + "_FILE=lines", "lines: must hold"},
-		{id + "_FILE=id " + secret + "_FILE=long", "long: must hold"},
-		{id + "_FILE=id " + secret + "_FILE=none", "none: there is no such file; give an existing one with tier.s3.secret_access_key_file"},
+		{id + "_FILE=id " + secret + "_FILE=empty", "empty: must contain only the value of tier.s3.secret_access_key on a single line"},
+		{id + "_FILE=id " + secret + "_FILE=lines", "lines: must contain"},
+		{id + "_FILE=id " + secret + "_FILE=long", "long: must contain"},
+		{id + "_FILE=id " + secret + "_FILE=none", "none: no such file; check tier.s3.secret_access_key_file"},
 		{id + "_FILE=id " + secret + "_FILE=secret " + secret + "=x", secret + "_FILE: and tier.s3.secret_access_key are both set"},
-		{id + "_FILE=id", id + "_FILE: needs tier.s3.secret_access_key beside it"},
-		{secret + "_FILE=secret", secret + "_FILE: needs tier.s3.access_key_id beside it"},
+		{id + "_FILE=id", id + "_FILE: requires tier.s3.secret_access_key"},
+		{secret + "_FILE=secret", secret + "_FILE: requires tier.s3.access_key_id"},
 	} {
 		_, err := Load(nil, strings.Fields(bad.environ), read)
 		var typed *Error

@@ -11,14 +11,15 @@ import (
 
 const numerals = "0123456789."
 
-// cutNumber splits a text behind the digits and points at its start.
+// cutNumber splits s after its leading digits and decimal points.
 func cutNumber(s string) (number, rest string) {
 	rest = strings.TrimLeft(s, numerals)
 	return s[:len(s)-len(rest)], strings.TrimSpace(rest)
 }
 
-// scale multiplies a decimal number by a unit. It fails unless the product is a whole number that fits.
-func scale(number string, unit int64) (int64, bool) {
+// multiplyByUnit multiplies a decimal number by unit. It fails unless the product is an integer
+// that fits in an int64.
+func multiplyByUnit(number string, unit int64) (int64, bool) {
 	const longest = 64
 	if unit == 0 || len(number) > longest {
 		return 0, false
@@ -33,8 +34,8 @@ func scale(number string, unit int64) (int64, bool) {
 
 var errSize = errors.New("config: a size is a whole number of bytes, or has one of the units KiB, MiB, GiB, TiB, KB, MB, GB, TB")
 
-// ParseSize reads a number of bytes: a number, then optionally a unit. KiB, MiB, GiB and TiB are powers of 1,024, and so are
-// K, M, G and T; KB, MB, GB and TB are powers of 1,000.
+// ParseSize parses a number of bytes with an optional unit. KiB, MiB, GiB and TiB are powers of
+// 1,024, and so are K, M, G and T; KB, MB, GB and TB are powers of 1,000.
 func ParseSize(s string) (int64, error) {
 	number, name := cutNumber(strings.TrimSpace(s))
 	unit := map[string]int64{
@@ -44,14 +45,15 @@ func ParseSize(s string) (int64, error) {
 		"g": 1 << 30, "gi": 1 << 30, "gib": 1 << 30, "gb": 1e9,
 		"t": 1 << 40, "ti": 1 << 40, "tib": 1 << 40, "tb": 1e12,
 	}[strings.ToLower(name)]
-	n, ok := scale(number, unit)
-	if !ok || unit == 1 && strings.Contains(number, ".") { // 4.000 is four thousand to many
+	n, ok := multiplyByUnit(number, unit)
+	if !ok || unit == 1 && strings.Contains(number, ".") { // 4.000 means four thousand in many locales
 		return 0, errSize
 	}
 	return n, nil
 }
 
-// parseDuration reads what time.ParseDuration does, and also days, weeks, units in words and spaces: 1d, 5min, "1h 30m".
+// parseDuration extends time.ParseDuration with days, weeks, spelled-out units and spaces: 1d,
+// 5min, "1h 30m".
 func parseDuration(s string) (time.Duration, bool) {
 	s = strings.TrimSpace(s)
 	if d, err := time.ParseDuration(s); err == nil || s == "" {
@@ -64,7 +66,7 @@ func parseDuration(s string) (time.Duration, bool) {
 		if end < 0 {
 			end = len(rest)
 		}
-		n, ok := scale(number, int64(timeUnit(strings.TrimSpace(rest[:end]))))
+		n, ok := multiplyByUnit(number, int64(timeUnit(strings.TrimSpace(rest[:end]))))
 		if !ok || n > math.MaxInt64-sum {
 			return 0, false
 		}
@@ -73,7 +75,8 @@ func parseDuration(s string) (time.Duration, bool) {
 	return time.Duration(sum), true
 }
 
-// timeUnit is 0 for a name that is no unit, and for M, which may mean minutes or months.
+// timeUnit returns the named unit. It returns 0 for an unknown name and for M, which could mean
+// minutes or months.
 func timeUnit(name string) time.Duration {
 	if name == "M" {
 		return 0
@@ -107,7 +110,7 @@ func formatDuration(d time.Duration) string {
 	return s
 }
 
-// FormatSize writes n in the largest unit that divides it, as ParseSize reads it.
+// FormatSize formats n in the largest unit that divides it. ParseSize accepts the result.
 func FormatSize(n int64) string {
 	for _, u := range []struct {
 		bytes int64

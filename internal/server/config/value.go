@@ -12,30 +12,36 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// value is the typed place of one setting. A set that fails leaves the place as it was.
+// value parses, formats and stores one setting. A failed set leaves the setting unchanged.
 type value interface {
-	set(text string) bool  // false: text is not what want describes
-	text() string          // canonical; set(text()) changes nothing
-	want() string          // what is right, to follow "must be"
-	accepts(toml any) bool // whether this type of TOML value may stand here
+	set(text string) bool      // reports whether text is valid
+	text() string              // canonical; set(text()) changes nothing
+	expected() string          // describes the valid values, to follow "must be"
+	acceptsType(toml any) bool // reports whether this TOML type is allowed
 }
 
-// Types of TOML values as go-toml decodes them into any.
+// Predicates for the types that go-toml decodes into any.
 
 func isString(v any) bool  { _, ok := v.(string); return ok }
 func isInteger(v any) bool { _, ok := v.(int64); return ok }
 func isBoolean(v any) bool { _, ok := v.(bool); return ok }
 
-// isList takes an array of texts, and one text with commas.
+// isList reports whether v is an array of strings or a single comma-separated string.
 func isList(v any) bool {
-	_, ok := joined(v)
+	_, ok := joinArray(v)
 	return ok && !slices.ContainsFunc(v.([]any), isInteger) || isString(v)
 }
 
 type textValue struct {
-	p        *string
-	required bool
-	what     string
+	p           *string
+	required    bool
+	description string
+	isPath      bool // a leading ~ is expanded
+}
+
+// pathValue returns the value of an optional path to the given kind of object, such as "a file".
+func pathValue(p *string, kind string) textValue {
+	return textValue{p: p, isPath: true, description: "the path of " + kind}
 }
 
 func (v textValue) set(s string) bool {
@@ -45,11 +51,11 @@ func (v textValue) set(s string) bool {
 	*v.p = s
 	return true
 }
-func (v textValue) text() string       { return *v.p }
-func (v textValue) want() string       { return v.what }
-func (v textValue) accepts(t any) bool { return isString(t) }
+func (v textValue) text() string           { return *v.p }
+func (v textValue) expected() string       { return v.description }
+func (v textValue) acceptsType(t any) bool { return isString(t) }
 
-// prefixValue is a prefix of keys that ends with a slash.
+// prefixValue is a key prefix that ends with a slash.
 type prefixValue struct{ p *string }
 
 func (v prefixValue) set(s string) bool {
@@ -60,12 +66,12 @@ func (v prefixValue) set(s string) bool {
 	return true
 }
 func (v prefixValue) text() string { return *v.p }
-func (v prefixValue) want() string {
-	return "a prefix of keys such as \"scribe/audit/\", with a slash at its end"
+func (v prefixValue) expected() string {
+	return "a key prefix that ends with a slash, such as \"scribe/audit/\""
 }
-func (v prefixValue) accepts(t any) bool { return isString(t) }
+func (v prefixValue) acceptsType(t any) bool { return isString(t) }
 
-const maxPrefixBytes = 512 // as package access has it
+const maxPrefixBytes = 512 // matches package access
 
 // originValue is the origin of checkpoints, or empty.
 type originValue struct{ p *string }
@@ -77,9 +83,9 @@ func (v originValue) set(s string) bool {
 	*v.p = s
 	return true
 }
-func (v originValue) text() string       { return *v.p }
-func (v originValue) want() string       { return "one word such as example.com/ledger, without a +" }
-func (v originValue) accepts(t any) bool { return isString(t) }
+func (v originValue) text() string           { return *v.p }
+func (v originValue) expected() string       { return "one word such as example.com/ledger, without a +" }
+func (v originValue) acceptsType(t any) bool { return isString(t) }
 
 type choiceValue struct {
 	p       *string
@@ -95,9 +101,9 @@ func (v choiceValue) set(s string) bool {
 	}
 	return false
 }
-func (v choiceValue) text() string       { return *v.p }
-func (v choiceValue) accepts(t any) bool { return isString(t) }
-func (v choiceValue) want() string {
+func (v choiceValue) text() string           { return *v.p }
+func (v choiceValue) acceptsType(t any) bool { return isString(t) }
+func (v choiceValue) expected() string {
 	last := len(v.choices) - 1
 	text := strings.Join(v.choices[:last], ", ") + " or " + v.choices[last]
 	if v.choices[0] == "" {
@@ -106,7 +112,7 @@ func (v choiceValue) want() string {
 	return text
 }
 
-// listValue is a list of texts without commas.
+// listValue is a list of strings that contain no commas.
 type listValue struct{ p *[]string }
 
 func (v listValue) set(s string) bool {
@@ -120,9 +126,9 @@ func (v listValue) set(s string) bool {
 	*v.p = list
 	return true
 }
-func (v listValue) text() string       { return strings.Join(*v.p, ",") }
-func (v listValue) want() string       { return "a list such as \"logs/,users/\", without empty items" }
-func (v listValue) accepts(t any) bool { return isList(t) }
+func (v listValue) text() string           { return strings.Join(*v.p, ",") }
+func (v listValue) expected() string       { return "a list such as \"logs/,users/\", without empty items" }
+func (v listValue) acceptsType(t any) bool { return isList(t) }
 
 type boolValue struct{ p *bool }
 
@@ -137,9 +143,9 @@ func (v boolValue) set(s string) bool {
 	}
 	return true
 }
-func (v boolValue) text() string       { return strconv.FormatBool(*v.p) }
-func (v boolValue) want() string       { return "true or false" }
-func (v boolValue) accepts(t any) bool { return isBoolean(t) }
+func (v boolValue) text() string           { return strconv.FormatBool(*v.p) }
+func (v boolValue) expected() string       { return "true or false" }
+func (v boolValue) acceptsType(t any) bool { return isBoolean(t) }
 
 type idValue struct{ p *uint64 }
 
@@ -150,16 +156,16 @@ func (v idValue) set(s string) bool {
 	}
 	return ok
 }
-func (v idValue) text() string       { return strconv.FormatUint(*v.p, 10) }
-func (v idValue) want() string       { return "a whole number, 1 or more" }
-func (v idValue) accepts(t any) bool { return isInteger(t) }
+func (v idValue) text() string           { return strconv.FormatUint(*v.p, 10) }
+func (v idValue) expected() string       { return "a whole number, 1 or more" }
+func (v idValue) acceptsType(t any) bool { return isInteger(t) }
 
 func parseID(s string) (uint64, bool) {
 	id, err := strconv.ParseUint(s, 10, 64)
 	return id, err == nil && id >= 1
 }
 
-// idsValue is a list of nodes: 2,3.
+// idsValue is a list of node IDs: 2,3.
 type idsValue struct{ p *[]uint64 }
 
 func (v idsValue) set(s string) bool {
@@ -186,9 +192,9 @@ func (v idsValue) text() string {
 	}
 	return strings.Join(items, ",")
 }
-func (v idsValue) want() string { return "node ids such as 2,3, each once" }
-func (v idsValue) accepts(t any) bool {
-	_, array := joined(t)
+func (v idsValue) expected() string { return "node ids such as 2,3, each once" }
+func (v idsValue) acceptsType(t any) bool {
+	_, array := joinArray(t)
 	return array || isString(t) || isInteger(t)
 }
 
@@ -205,9 +211,11 @@ func (v countValue) set(s string) bool {
 	*v.p = n
 	return true
 }
-func (v countValue) text() string       { return strconv.Itoa(*v.p) }
-func (v countValue) want() string       { return fmt.Sprintf("a whole number from %d to %d", v.min, v.max) }
-func (v countValue) accepts(t any) bool { return isInteger(t) }
+func (v countValue) text() string { return strconv.Itoa(*v.p) }
+func (v countValue) expected() string {
+	return fmt.Sprintf("a whole number from %d to %d", v.min, v.max)
+}
+func (v countValue) acceptsType(t any) bool { return isInteger(t) }
 
 type sizeValue struct {
 	p        *int64
@@ -222,9 +230,9 @@ func (v sizeValue) set(s string) bool {
 	*v.p = n
 	return true
 }
-func (v sizeValue) text() string       { return FormatSize(*v.p) }
-func (v sizeValue) accepts(t any) bool { return isInteger(t) || isString(t) }
-func (v sizeValue) want() string {
+func (v sizeValue) text() string           { return FormatSize(*v.p) }
+func (v sizeValue) acceptsType(t any) bool { return isInteger(t) || isString(t) }
+func (v sizeValue) expected() string {
 	if v.max == math.MaxInt64 {
 		return fmt.Sprintf("a number of bytes or a size such as \"64MiB\", at least %s", FormatSize(v.min))
 	}
@@ -232,15 +240,16 @@ func (v sizeValue) want() string {
 		FormatSize(v.min), FormatSize(v.max))
 }
 
-// cutValue is a size whose limit was higher once. What a configuration says up to taken is still taken, as it stands; the
-// program uses max then, and says so.
-type cutValue struct {
+// cappedSizeValue is a size whose maximum has been lowered. For compatibility, values up to
+// legacyMax are still accepted and stored unchanged; the node uses max instead and logs that it
+// does.
+type cappedSizeValue struct {
 	sizeValue
-	taken int64
+	legacyMax int64
 }
 
-func (v cutValue) set(s string) bool {
-	v.max = v.taken
+func (v cappedSizeValue) set(s string) bool {
+	v.max = v.legacyMax
 	return v.sizeValue.set(s)
 }
 
@@ -257,8 +266,8 @@ func (v durationValue) set(s string) bool {
 	*v.p = d
 	return true
 }
-func (v durationValue) text() string       { return formatDuration(*v.p) }
-func (v durationValue) accepts(t any) bool { return isString(t) || isInteger(t) }
-func (v durationValue) want() string {
+func (v durationValue) text() string           { return formatDuration(*v.p) }
+func (v durationValue) acceptsType(t any) bool { return isString(t) || isInteger(t) }
+func (v durationValue) expected() string {
 	return fmt.Sprintf("a duration such as \"1m30s\", from %s to %s", formatDuration(v.min), formatDuration(v.max))
 }

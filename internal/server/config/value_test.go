@@ -23,7 +23,7 @@ func TestSizes(t *testing.T) {
 	}
 	for _, text := range []string{"", "B", "-1", "1.1KiB", "4.000", "1,5M", "1 X", "9223372036854775808", "8388608TiB", "1MiB x"} {
 		if got, err := ParseSize(text); err == nil {
-			t.Errorf("%q is taken for %d", text, got)
+			t.Errorf("%q parsed as %d, want an error", text, got)
 		}
 	}
 	rapid.Check(t, func(t *rapid.T) {
@@ -36,21 +36,21 @@ func TestSizes(t *testing.T) {
 
 func TestNearestHasFewestEdits(t *testing.T) {
 	for _, c := range [][3]string{{"kitten", "sitting", "3"}, {"", "abc", "3"}, {"abc", "abc", "0"}} {
-		if got := fmt.Sprint(distance(c[0], c[1])); got != c[2] {
+		if got := fmt.Sprint(editDistance(c[0], c[1])); got != c[2] {
 			t.Errorf("%v: %s", c, got)
 		}
 	}
 	c := Default()
 	keys := []string{}
-	for _, f := range fields(&c) {
+	for _, f := range schemaFields(&c) {
 		keys = append(keys, f.key)
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		// One edit off is found again, unless another key is as near.
+		// A key with one typo is matched to the original.
 		key := rapid.SampledFrom(keys).Draw(t, "key")
 		at := rapid.IntRange(0, len(key)-1).Draw(t, "at")
 		typo := key[:at] + "x" + key[at:]
-		if got := nearest(typo, keys); got != key {
+		if got := closestMatch(typo, keys); got != key {
 			t.Fatalf("%s: %s", typo, got)
 		}
 	})
@@ -87,7 +87,7 @@ func TestSecretsAreNotPrinted(t *testing.T) {
 	}
 }
 
-// FuzzFile: no file panics, and every refusal is one line.
+// FuzzFile checks that no file causes a panic and that every error is a single line.
 func FuzzFile(f *testing.F) {
 	for _, s := range []string{"", "[node]\nid = 1", "[tier]\ns3 = { bucket = \"b\" }", "a.b.c = [1, {x = 2}]",
 		"[limits]\nmax_key_bytes = \"1KiB\"", "[[a]]\n[a.b]\nc=1979-05-27T07:32:00Z", "x = \"\"\"\n", "\"a.b\" = 1"} {

@@ -7,12 +7,13 @@ import (
 	"strings"
 )
 
-// networksValue is a list of addresses and networks, each in its shortest form: 10.0.0.0/8,::1.
+// networksValue is a list of addresses and networks, normalized to their shortest form:
+// 10.0.0.0/8,::1.
 type networksValue struct{ p *[]netip.Prefix }
 
 func (v networksValue) set(s string) bool {
 	var networks []netip.Prefix
-	for item := range items(s) {
+	for item := range splitList(s) {
 		network, ok := parseNetwork(item)
 		if !ok {
 			return false
@@ -23,7 +24,8 @@ func (v networksValue) set(s string) bool {
 	return true
 }
 
-// parseNetwork reads an address or a network. IPv4 within IPv6 is IPv4, as connections tell it either way.
+// parseNetwork parses an address or a network. It unmaps IPv4-mapped IPv6 addresses, because a
+// connection may report either form.
 func parseNetwork(s string) (netip.Prefix, bool) {
 	network, err := netip.ParsePrefix(s)
 	if err != nil {
@@ -53,23 +55,23 @@ func (v networksValue) text() string {
 	}
 	return strings.Join(list, ",")
 }
-func (v networksValue) want() string {
+func (v networksValue) expected() string {
 	return "a list of addresses and networks such as 10.0.0.7,192.168.0.0/16,2001:db8::/32"
 }
-func (v networksValue) accepts(t any) bool { return isList(t) }
+func (v networksValue) acceptsType(t any) bool { return isList(t) }
 
 // originsValue is a list of web origins (RFC 6454 §6.2), as browsers send them: https://app.example.com,http://localhost:3000.
 type originsValue struct{ p *[]string }
 
 func (v originsValue) set(s string) bool {
 	var origins []string
-	for item := range items(s) {
+	for item := range splitList(s) {
 		u, err := url.Parse(item)
-		if item != "*" && (err != nil || !validURL(item) || u.Path != "" || strings.ContainsAny(u.Host, "*,")) {
+		if item != "*" && (err != nil || !isValidURL(item) || u.Path != "" || strings.ContainsAny(u.Host, "*,")) {
 			return false
 		}
 		if item != "*" {
-			item = siteOf(u)
+			item = originOf(u)
 		}
 		if !slices.Contains(origins, item) {
 			origins = append(origins, item)
@@ -79,8 +81,8 @@ func (v originsValue) set(s string) bool {
 	return true
 }
 
-// siteOf is the origin of a URL as browsers write it: in small letters, and without the port that the scheme has anyway.
-func siteOf(u *url.URL) string {
+// originOf returns the origin of u as a browser sends it: in lower case and without a default port.
+func originOf(u *url.URL) string {
 	host := strings.ToLower(u.Host)
 	switch u.Scheme {
 	case "http":
@@ -92,13 +94,13 @@ func siteOf(u *url.URL) string {
 }
 
 func (v originsValue) text() string { return strings.Join(*v.p, ",") }
-func (v originsValue) want() string {
+func (v originsValue) expected() string {
 	return "a list of origins such as https://app.example.com,http://localhost:3000, without a path, or *"
 }
-func (v originsValue) accepts(t any) bool { return isList(t) }
+func (v originsValue) acceptsType(t any) bool { return isList(t) }
 
-// items are those of a list with commas, without the space around them. An empty text has none.
-func items(s string) func(yield func(string) bool) {
+// splitList yields the trimmed items of a comma-separated list. A blank string has no items.
+func splitList(s string) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
 		if strings.TrimSpace(s) == "" {
 			return

@@ -18,7 +18,7 @@ func inUTF16(order binary.AppendByteOrder, text string) string {
 	return string(b)
 }
 
-func TestAsItIsTyped(t *testing.T) {
+func TestValuesAreNormalized(t *testing.T) {
 	const windows = "\ufeff[node]\r\ndata_dir = 'bücher'\r\n"
 	for _, c := range [][2]string{
 		{windows, "node.data_dir = bücher"},
@@ -58,13 +58,13 @@ func TestMessagesGiveTheCause(t *testing.T) {
 		{`network.listen_addr = ["a:1"]`, "not an array"},
 		{`raft.heartbeat = 30`, `30 needs a unit, such as "30ms"`},
 		{`tier.s3.object_lock_retention = 365`, `365 needs a unit, such as "365d"`},
-		{`http.request_timeout = 5000`, `"5000s" is not possible`},
+		{`http.request_timeout = 5000`, `invalid value "5000s"`},
 		{`storage.seal_age = "1M"`, "it must be a duration"},
 		{`storage.seal_age = "1h 30"`, "it must be a duration"},
 		{`storage.seal_age = "15000w 15000w 15000w"`, "it must be a duration"},
-		{`storage.seal_age = 5min`, "goes in quotes"},
+		{`storage.seal_age = 5min`, "must be in quotes"},
 		{`log.level = “info”`, "straight"},
-		{`log.compress = True`, "small letters"},
+		{`log.compress = True`, "lower case"},
 		{`node.data_dir = "C:\data"`, "single quotes"},
 		{`node.data_dir = "~/a"`, "HOME is not set"},
 		{inUTF16(binary.LittleEndian, "node.id = 1"), "save it as UTF-8"},
@@ -76,7 +76,7 @@ func TestMessagesGiveTheCause(t *testing.T) {
 	}
 }
 
-func TestDataInAFolderNamedTildeIsKept(t *testing.T) {
+func TestDirectoryNamedTildeIsKept(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := os.MkdirAll("~/old", 0o700); err != nil {
 		t.Fatal(err)
@@ -94,7 +94,7 @@ func TestPrint(t *testing.T) {
 	for _, want := range []Setting{
 		{"node.id", "1", "default"},
 		{"cluster.initial", `"1=a:1"`, "command line --initial-cluster"},
-		{"network.raft_addr", `"a:1"`, "follows from other settings"},
+		{"network.raft_addr", `"a:1"`, "derived from other settings"},
 		{"tier.s3.access_key_id", `"id"`, "s.toml:2"},
 		{"tier.s3.secret_access_key", `"[redacted]"`, "environment SCRIBE_TIER_S3_SECRET_ACCESS_KEY"},
 	} {

@@ -2,8 +2,9 @@ package config
 
 import "testing"
 
-// TestWhoCalls: lists of networks and sites are taken as people write them, and kept as connections and browsers tell them.
-func TestWhoCalls(t *testing.T) {
+// TestNetworksAndOriginsAreNormalized checks that networks and origins are stored in the form that
+// connections and browsers report.
+func TestNetworksAndOriginsAreNormalized(t *testing.T) {
 	for _, c := range []struct{ key, toml, want string }{
 		{"access.trusted_proxies", `["10.1.2.3/8", "::ffff:192.168.0.0/112"]`, "10.0.0.0/8,192.168.0.0/16"},
 		{"access.trusted_proxies", `"127.0.0.1, ::ffff:10.0.0.1, 2001:DB8::1/32"`, "127.0.0.1,10.0.0.1,2001:db8::/32"},

@@ -10,7 +10,8 @@ import (
 	"unicode/utf16"
 )
 
-// PlainText undoes what the shells and editors of Windows do to a text: UTF-16, a byte-order mark and CRLF.
+// PlainText normalizes text written by Windows shells and editors: it decodes UTF-16, removes a
+// byte-order mark and converts CRLF to LF.
 func PlainText(b []byte) string {
 	text := string(b)
 	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
@@ -25,8 +26,8 @@ func PlainText(b []byte) string {
 	return strings.ReplaceAll(strings.TrimPrefix(text, "\ufeff"), "\r\n", "\n")
 }
 
-// complete adds to a value what people leave out: the unit of a duration, and the home directory.
-func (l *loader) complete(f *field, text string, o origin) (string, error) {
+// expandValue adds the default unit to a bare duration and expands ~ in a path.
+func (l *loader) expandValue(f *field, text string, o origin) (string, error) {
 	switch v := f.to.(type) {
 	case durationValue:
 		number, unit := cutNumber(strings.TrimSpace(text))
@@ -34,11 +35,11 @@ func (l *loader) complete(f *field, text string, o origin) (string, error) {
 			break
 		}
 		if f.unitHint != "" {
-			return "", o.refuse(fmt.Sprintf("%.20s needs a unit, such as \"%.20[1]s%s\"; it must be %s", number, f.unitHint, v.want()))
+			return "", o.newError(fmt.Sprintf("%.20s needs a unit, such as \"%.20[1]s%s\"; it must be %s", number, f.unitHint, v.expected()))
 		}
 		return number + "s", nil
 	case textValue:
-		if strings.HasPrefix(v.what, "the path of") {
+		if v.isPath {
 			return l.expandHome(text, o)
 		}
 	case bucketValue:
@@ -51,32 +52,33 @@ func (l *loader) complete(f *field, text string, o origin) (string, error) {
 	return text, nil
 }
 
-// expandHome replaces the ~ at the start of a path. A path that exists as it is written stays: earlier versions made a folder
-// named ~, and a node that passed over it would begin an empty ledger.
+// expandHome expands a leading ~ in path, unless the path exists as written. Earlier versions
+// created a directory named ~, and a node that ignored it would start an empty ledger.
 func (l *loader) expandHome(path string, o origin) (string, error) {
 	if path != "~" && !strings.HasPrefix(path, "~/") {
 		return path, nil
 	}
-	// With "/." the read always fails, and its error tells whether something is there.
+	// With "/." appended the read always fails, and the error shows whether the path exists.
 	if _, err := l.readFile(path + "/."); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
 		return "./" + path, nil
 	}
 	if l.home == "" {
-		return "", o.refuse("begins with ~, and HOME is not set; give the whole path")
+		return "", o.newError("starts with ~, but HOME is not set; use the full path")
 	}
 	return l.home + path[1:], nil
 }
 
-// wrongType explains a TOML value of a type that the field does not take. It may change the field, as the load fails anyway.
+// wrongType returns the error for a TOML value of the wrong type. It may modify the field, which is
+// harmless because Load fails.
 func (l *loader) wrongType(f *field, found any, text string, o origin) error {
-	err := l.wrong(f, text, o)
+	err := l.invalidValue(f, text, o)
 	switch found.(type) {
 	case string:
 		if f.to.set(text) {
 			err.Problem += ", without quotes: " + lastPart(f.key) + " = " + f.to.text()
 		}
 	case []any:
-		if !f.to.accepts([]any{}) {
+		if !f.to.acceptsType([]any{}) {
 			err.Problem += ", not an array"
 		}
 	case map[string]any:
@@ -84,33 +86,35 @@ func (l *loader) wrongType(f *field, found any, text string, o origin) error {
 	default:
 		_, fraction := found.(float64)
 		switch {
-		case fraction && f.to.accepts(int64(0)):
+		case fraction && f.to.acceptsType(int64(0)):
 			err.Problem += ", without a decimal point or an exponent"
-		case f.to.accepts("") && !strings.HasSuffix(err.Problem, "in quotes"):
+		case f.to.acceptsType(""):
 			err.Problem += ", in quotes"
 		}
 	}
 	return err
 }
 
-// syntaxHint names the usual causes of a line that is no TOML. It quotes nothing, as the line may hold a secret.
+// syntaxHint suggests the likely cause of a TOML syntax error. It never quotes the line, which may
+// contain a secret.
 func syntaxHint(line string) string {
 	_, value, _ := strings.Cut(line, "=")
 	value = strings.TrimSpace(value)
 	switch {
 	case strings.IndexAny(value, "“”„‘’") == 0:
-		return `; quotes must be straight ones: "`
+		return `; use straight quotes: "`
 	case strings.HasPrefix(value, `"`) && strings.Contains(value, `\`):
-		return "; a path with backslashes goes in single quotes"
+		return "; put a path with backslashes in single quotes"
 	case regexp.MustCompile(`^(?i:true|false|yes|no)\s*(#|$)`).MatchString(value):
-		return "; a switch is true or false, in small letters"
+		return "; a boolean is true or false, in lower case"
 	case value != "" && strings.IndexAny(value, `"'[{#`) != 0:
-		return "; a text, or a number with a unit, goes in quotes"
+		return "; a string, or a number with a unit, must be in quotes"
 	}
 	return ""
 }
 
-// objectPrefixValue stands before the names of objects. The store adds the slash between them.
+// objectPrefixValue is a prefix for object names, without surrounding slashes. The store adds the
+// separator.
 type objectPrefixValue struct{ textValue }
 
 func (v objectPrefixValue) set(s string) bool { return v.textValue.set(strings.Trim(s, "/")) }
