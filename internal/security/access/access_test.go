@@ -30,19 +30,19 @@ func newSecret(t testing.TB) (string, Hash) {
 	return text, h
 }
 
-// ledgerOf applies changes as the ledger does.
-type ledgerOf struct {
+// fakeLedger applies changes as the ledger does.
+type fakeLedger struct {
 	table *Table
 	seq   uint64
 }
 
-func (l *ledgerOf) apply(t testing.TB, c Change, err error) {
+func (l *fakeLedger) apply(t testing.TB, c Change, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if c.Basis != l.table.Basis() {
-		t.Fatalf("basis %d, the table has %d", c.Basis, l.table.Basis())
+		t.Fatalf("revision is %d, the table has %d", c.Basis, l.table.Basis())
 	}
 	l.table = l.table.With(c.Prefix, l.seq, c.Key, c.Value)
 	l.seq++
@@ -50,16 +50,16 @@ func (l *ledgerOf) apply(t testing.TB, c Change, err error) {
 
 func hashOf(b byte) Hash { return Hash{b} }
 
-func protected(t testing.TB) *ledgerOf {
-	l := &ledgerOf{seq: 9}
+func newProtectedLedger(t testing.TB) *fakeLedger {
+	l := &fakeLedger{seq: 9}
 	c, err := l.table.Add(Key{Name: "root", Role: Admin, Secrets: []Secret{{SHA256: hashOf(1)}}}, "", now)
 	l.apply(t, c, err)
 	return l
 }
 
-// TestLifeOfAKey walks through making, showing, rotating, revoking and expiry.
-func TestLifeOfAKey(t *testing.T) {
-	l := protected(t)
+// TestKeyLifecycle covers creation, authentication, rotation, revocation and expiry.
+func TestKeyLifecycle(t *testing.T) {
+	l := newProtectedLedger(t)
 	text, hash := newSecret(t)
 	c, err := l.table.Add(Key{Name: "orders", Role: Writer, Prefixes: []string{"orders/"}, Expires: now.Add(time.Hour),
 		Secrets: []Secret{{SHA256: hash}}}, "", now)
@@ -85,7 +85,7 @@ func TestLifeOfAKey(t *testing.T) {
 		t.Errorf("within the overlap: %v", err)
 	}
 	if _, err := l.table.Authenticate(text, now.Add(time.Minute)); !errors.Is(err, ErrExpired) {
-		t.Errorf("behind the overlap: %v", err)
+		t.Errorf("after the overlap: %v", err)
 	}
 
 	before := l.table
@@ -99,8 +99,8 @@ func TestLifeOfAKey(t *testing.T) {
 	}
 }
 
-// TestSecretsAsWritten holds the decoder against the standard one.
-func TestSecretsAsWritten(t *testing.T) {
+// TestDecodeSecretMatchesBase32 compares decodeSecret with the standard decoder.
+func TestDecodeSecretMatchesBase32(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.StringMatching(`[a-z2-7]{52}`).Draw(t, "text")
 		want, err := secretText.DecodeString(strings.ToUpper(text))
@@ -115,13 +115,13 @@ func TestSecretsAsWritten(t *testing.T) {
 		at := rapid.IntRange(0, 51).Draw(t, "at")
 		bad := rapid.SampledFrom([]string{"0", "1", "8", "=", "-", "\x12", "\n", "[", "@"}).Draw(t, "bad")
 		if _, err := HashSecret(secretMark + text[:at] + bad + text[at+1:]); !errors.Is(err, ErrSecret) {
-			t.Fatalf("%q is taken", bad)
+			t.Fatalf("%q was accepted", bad)
 		}
 	})
 }
 
-func TestRefusedChanges(t *testing.T) {
-	l := protected(t)
+func TestRejectedChanges(t *testing.T) {
+	l := newProtectedLedger(t)
 	good := Key{Name: "k", Role: Reader, Secrets: []Secret{{SHA256: hashOf(3)}}}
 	for name, c := range map[string]struct {
 		spoil func(*Key)
@@ -130,10 +130,10 @@ func TestRefusedChanges(t *testing.T) {
 		"no name":          {func(k *Key) { k.Name = "" }, "no name"},
 		"colon":            {func(k *Key) { k.Name = "a:b" }, "letters, digits"},
 		"secret as name":   {func(k *Key) { k.Name, _ = newSecret(t) }, "looks like a secret"},
-		"role":             {func(k *Key) { k.Role = "king" }, "no role"},
+		"role":             {func(k *Key) { k.Role = "king" }, "invalid role"},
 		"empty prefix":     {func(k *Key) { k.Prefixes = []string{""} }, "prefix is empty"},
 		"operator, prefix": {func(k *Key) { k.Role, k.Prefixes = Operator, []string{"a"} }, "whole ledger"},
-		"expired":          {func(k *Key) { k.Expires = now }, "ended"},
+		"expired":          {func(k *Key) { k.Expires = now }, "expired"},
 		"twice":            {func(k *Key) { k.Name = "ROOT" }, ErrExists.Error() + ", written root"},
 		"no secret":        {func(k *Key) { k.Secrets = nil }, "neither"},
 		"same secret":      {func(k *Key) { k.Secrets = []Secret{{SHA256: hashOf(1)}} }, "has this secret"},
@@ -153,7 +153,7 @@ func TestRefusedChanges(t *testing.T) {
 	if _, err := l.table.Revoke("root"); !errors.Is(err, ErrLastAdmin) {
 		t.Errorf("the last admin: %v", err)
 	}
-	if _, err := l.table.Rotate("root", hashOf(1), now, now); !errors.Is(err, errSecretTaken) {
+	if _, err := l.table.Rotate("root", hashOf(1), now, now); !errors.Is(err, errSecretInUse) {
 		t.Errorf("a secret that is in use: %v", err)
 	}
 	if _, err := l.table.Revoke("nobody"); !errors.Is(err, ErrNoKey) {
@@ -161,30 +161,31 @@ func TestRefusedChanges(t *testing.T) {
 	}
 }
 
-// TestKeysTakeBoundedSpace: whatever prefixes they have, all keys fit into a manifest.
+// TestKeysTakeBoundedSpace checks that the access keys fit in a manifest whatever their prefixes.
 func TestKeysTakeBoundedSpace(t *testing.T) {
-	l := protected(t)
+	l := newProtectedLedger(t)
 	large := make([]string, MaxPrefixes)
 	for i := range large {
-		large[i] = string(rune('a'+i%26)) + strings.Repeat("<", MaxPrefixBytes-1) // six bytes each in the entry
+		// six bytes each when JSON-encoded
+		large[i] = string(rune('a'+i%26)) + strings.Repeat("<", MaxPrefixBytes-1)
 	}
 	for i := range MaxKeys {
 		c, err := l.table.Add(Key{Name: "k" + strconv.Itoa(i), Role: Reader, Prefixes: large, Secrets: []Secret{{SHA256: Hash{2, byte(i), byte(i >> 8)}}}}, "", now)
 		if errors.Is(err, ErrTooMany) {
 			return
 		}
-		if l.apply(t, c, err); l.table.bytes() > 2*maxKeysBytes {
+		if l.apply(t, c, err); l.table.totalBytes() > 2*maxKeysBytes {
 			break
 		}
 	}
-	t.Errorf("%d keys take %d bytes", len(l.table.values), l.table.bytes())
+	t.Errorf("%d keys take %d bytes", len(l.table.values), l.table.totalBytes())
 }
 
-// TestSpans: what Spans leaves of a range is what Covers says of each key in it.
+// TestSpans checks that Spans agrees with Covers for each key in a range.
 func TestSpans(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.StringOfN(rapid.SampledFrom([]rune{'a', 'b', 'c'}), 1, 3, -1)
-		p := &Principal{Prefixes: normal(rapid.SliceOfN(text, 0, 4).Draw(t, "prefixes"))}
+		p := &Principal{Prefixes: normalizePrefixes(rapid.SliceOfN(text, 0, 4).Draw(t, "prefixes"))}
 		whole := Span{Start: []byte(text.Draw(t, "start"))}
 		if rapid.Bool().Draw(t, "bounded") {
 			whole.End = []byte(text.Draw(t, "end"))
@@ -229,13 +230,13 @@ func TestAfter(t *testing.T) {
 }
 
 func TestTableRoundTrip(t *testing.T) {
-	l := protected(t)
+	l := newProtectedLedger(t)
 	for i := range 20 {
 		c, err := l.table.Add(Key{Name: "k" + string(rune('a'+i)), Role: Roles()[i%3], Prefixes: []string{"p"},
 			Secrets: []Secret{{SHA256: hashOf(byte(10 + i))}}}, "", now)
 		l.apply(t, c, err)
 	}
-	// What a later version writes grants nothing here, and is kept.
+	// An access key written by a later version grants nothing but is preserved.
 	l.table = l.table.With(DefaultPrefix, 99, []byte(DefaultPrefix+"keys/later"), []byte(`{"name":"later","role":"wizard"}`))
 	b := l.table.Encode()
 	back, err := Decode(b)
@@ -253,7 +254,7 @@ func TestTableRoundTrip(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	f.Add(protected(f).table.Encode())
+	f.Add(newProtectedLedger(f).table.Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		table, err := Decode(b)
 		if err != nil || table == nil {
@@ -266,12 +267,13 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// TestNeeds: what nobody has thought of takes more than any key, and only the roles with data see it.
-func TestNeeds(t *testing.T) {
+// TestRolePermissions checks that no role grants the zero permission and that only data roles can
+// read values.
+func TestRolePermissions(t *testing.T) {
 	for _, r := range Roles() {
 		p := &Principal{Role: r}
 		if p.May(0) {
-			t.Errorf("%s may what has no entry", r)
+			t.Errorf("%s grants the zero permission", r)
 		}
 		if sees := p.May(Read); sees != slices.Contains([]Role{Reader, Writer, Admin}, r) {
 			t.Errorf("%s reads values: %v", r, sees)

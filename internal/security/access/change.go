@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Change is the entry that the ledger has to write for a change of its keys. It is refused unless the table is still the one
-// with this Basis: the change was judged by it.
+// Change is the ledger entry that creates, updates or revokes an access key. It was validated
+// against the table revision in Basis, and is rejected if the table has changed since.
 type Change struct {
 	Prefix string
 	Basis  uint64
@@ -16,18 +16,19 @@ type Change struct {
 	Value  []byte // nil deletes
 }
 
-// Why a change cannot be made. Others are about the key that was asked for, and name what is wrong with it.
+// Errors for changes that conflict with the table. Other errors describe an invalid access key.
 var (
-	ErrExists    = errors.New("there is a key of this name already")
-	ErrNoKey     = errors.New("there is no key of this name")
-	ErrLastAdmin = errors.New("this is the last admin key that does not expire: make another one first")
-	ErrTooMany   = fmt.Errorf("the ledger has as many keys as there can be, %d or %d MiB with their prefixes: revoke some first", MaxKeys, maxKeysBytes>>20)
-	ErrNotAdmin  = errors.New("the first key of a ledger has the role admin and does not expire: it makes all others")
+	ErrExists    = errors.New("an access key with this name already exists")
+	ErrNoKey     = errors.New("no access key has this name")
+	ErrLastAdmin = errors.New("this is the last admin key that does not expire: create another one first")
+	ErrTooMany   = fmt.Errorf("the ledger has reached its limit of %d access keys or %d MiB including prefixes: revoke some first", MaxKeys, maxKeysBytes>>20)
+	ErrNotAdmin  = errors.New("the first access key must have the admin role and must not expire, because it creates all others")
 )
 
-var errSecretTaken = errors.New("a key has this secret already")
+var errSecretInUse = errors.New("an access key already has this secret")
 
-// Add makes a key. In an open ledger it begins the protection, with prefix as the reserved one; later prefix does not count.
+// Add returns the change that creates k. On an unprotected ledger, the change enables protection
+// with prefix as the reserved prefix; otherwise prefix is ignored.
 func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 	if err := k.Validate(); err != nil {
 		return Change{}, err
@@ -37,9 +38,9 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 	}
 	switch {
 	case k.Ended(now):
-		return Change{}, fmt.Errorf("the key would have ended at %s already", k.Expires.UTC().Format(time.RFC3339))
+		return Change{}, fmt.Errorf("the access key would already have expired at %s", k.Expires.UTC().Format(time.RFC3339))
 	case len(k.Secrets) == 0 && !k.Certificate:
-		return Change{}, fmt.Errorf("the key has neither a secret nor a certificate")
+		return Change{}, fmt.Errorf("the access key has neither a secret nor a certificate")
 	case t == nil:
 		if k.Role != Admin || !k.Expires.IsZero() || len(k.Secrets) == 0 {
 			return Change{}, ErrNotAdmin
@@ -48,10 +49,10 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 			prefix = DefaultPrefix
 		}
 		if len(prefix) > MaxPrefixBytes || !strings.HasSuffix(prefix, "/") {
-			return Change{}, fmt.Errorf("the reserved prefix %.40q ends with / and has at most %d bytes", prefix, MaxPrefixBytes)
+			return Change{}, fmt.Errorf("the reserved prefix %.40q must end with / and have at most %d bytes", prefix, MaxPrefixBytes)
 		}
-		return change(prefix, 0, &k)
-	case len(t.values) >= MaxKeys || t.bytes() > maxKeysBytes:
+		return newChange(prefix, 0, &k)
+	case len(t.values) >= MaxKeys || t.totalBytes() > maxKeysBytes:
 		return Change{}, ErrTooMany
 	}
 	if name, ok := t.Named(k.Name); ok {
@@ -62,14 +63,14 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 	}
 	for _, s := range k.Secrets {
 		if t.secrets[s.SHA256] != nil {
-			return Change{}, errSecretTaken
+			return Change{}, errSecretInUse
 		}
 	}
-	return change(t.prefix, t.basis, &k)
+	return newChange(t.prefix, t.revision, &k)
 }
 
-// Named returns the name of a key as it was given, for one in any letter case: people take two that differ in nothing else for one, so
-// there is at most one of them.
+// Named looks up an access key name case-insensitively and returns its stored spelling. Names that
+// differ only in case are easily confused, so at most one of them can exist.
 func (t *Table) Named(name string) (string, bool) {
 	if t == nil {
 		return "", false
@@ -85,14 +86,15 @@ func (t *Table) Named(name string) (string, bool) {
 	return "", false
 }
 
-// Rotate gives a key a new secret. Those that it has go on until the given time.
+// Rotate returns the change that gives an access key a new secret. Its existing secrets expire no
+// later than until.
 func (t *Table) Rotate(name string, fresh Hash, until, now time.Time) (Change, error) {
-	h, err := t.find(name)
+	h, err := t.findKey(name)
 	if err != nil {
 		return Change{}, err
 	}
 	if t.secrets[fresh] != nil {
-		return Change{}, errSecretTaken
+		return Change{}, errSecretInUse
 	}
 	k := h.key
 	k.Secrets = []Secret{{SHA256: fresh}}
@@ -100,23 +102,23 @@ func (t *Table) Rotate(name string, fresh Hash, until, now time.Time) (Change, e
 		if s.Expires.IsZero() || until.Before(s.Expires) {
 			s.Expires = until
 		}
-		if !ended(s.Expires, now) && len(k.Secrets) < maxSecrets {
+		if !hasExpired(s.Expires, now) && len(k.Secrets) < maxSecrets {
 			k.Secrets = append(k.Secrets, s)
 		}
 	}
-	return change(t.prefix, t.basis, &k)
+	return newChange(t.prefix, t.revision, &k)
 }
 
-// Revoke ends a key.
+// Revoke returns the change that deletes an access key.
 func (t *Table) Revoke(name string) (Change, error) {
 	name, ok := t.Named(name)
 	if !ok {
 		return Change{}, ErrNoKey
 	}
-	if h := t.keys[name]; h != nil && h.lasting() {
+	if h := t.keys[name]; h != nil && h.isPermanentAdmin() {
 		others := 0
 		for _, o := range t.keys {
-			if o.lasting() {
+			if o.isPermanentAdmin() {
 				others++
 			}
 		}
@@ -124,24 +126,25 @@ func (t *Table) Revoke(name string) (Change, error) {
 			return Change{}, ErrLastAdmin
 		}
 	}
-	return Change{Prefix: t.prefix, Basis: t.basis, Key: entryKey(t.prefix, name)}, nil
+	return Change{Prefix: t.prefix, Basis: t.revision, Key: entryKey(t.prefix, name)}, nil
 }
 
-// lasting says whether the key can make others for good.
-func (h *holder) lasting() bool {
+// isPermanentAdmin reports whether the access key can create other keys indefinitely.
+func (h *parsedKey) isPermanentAdmin() bool {
 	return h.key.Role == Admin && h.key.Expires.IsZero() && len(h.key.Secrets) > 0
 }
 
-// Key returns a key by its name, in any letter case; nil when there is none. It must not be changed.
+// Key returns the access key with the given name, ignoring case, or nil. The caller must not modify
+// it.
 func (t *Table) Key(name string) *Key {
-	h, err := t.find(name)
+	h, err := t.findKey(name)
 	if err != nil {
 		return nil
 	}
 	return &h.key
 }
 
-func (t *Table) find(name string) (*holder, error) {
+func (t *Table) findKey(name string) (*parsedKey, error) {
 	name, ok := t.Named(name)
 	if !ok || t.keys[name] == nil {
 		return nil, ErrNoKey
@@ -149,9 +152,9 @@ func (t *Table) find(name string) (*holder, error) {
 	return t.keys[name], nil
 }
 
-func change(prefix string, basis uint64, k *Key) (Change, error) {
+func newChange(prefix string, revision uint64, k *Key) (Change, error) {
 	value, err := k.encode()
-	return Change{Prefix: prefix, Basis: basis, Key: entryKey(prefix, k.Name), Value: value}, err
+	return Change{Prefix: prefix, Basis: revision, Key: entryKey(prefix, k.Name), Value: value}, err
 }
 
-func entryKey(prefix, name string) []byte { return []byte(prefix + keysBelow + name) }
+func entryKey(prefix, name string) []byte { return []byte(prefix + keysSubprefix + name) }

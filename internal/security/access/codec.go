@@ -9,24 +9,24 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 )
 
-// The encoding of a table, as manifests keep it:
+// A table is encoded in the manifest as:
 //
-//	version u8, 1 · prefix length uvarint · prefix · basis uvarint
+//	version u8, 1 · prefix length uvarint · prefix · revision uvarint
 //	key count uvarint, per key: name length uvarint · name · value length uvarint · value
 //
-// Keys are in the order of their names. The table of an open ledger is no bytes at all.
+// Access keys are sorted by name. The table of an unprotected ledger encodes to zero bytes.
 const codecVersion = 1
 
-// ErrMalformed says that bytes are no table.
-var ErrMalformed = errors.New("access: malformed table of keys")
+// ErrMalformed indicates that an encoded table is invalid.
+var ErrMalformed = errors.New("access: malformed key table")
 
-// Encode returns the table as bytes, the same on every member.
+// Encode returns the table's deterministic encoding.
 func (t *Table) Encode() []byte {
 	if t == nil {
 		return nil
 	}
 	b := appendText([]byte{codecVersion}, t.prefix)
-	b = binary.AppendUvarint(b, t.basis)
+	b = binary.AppendUvarint(b, t.revision)
 	b = binary.AppendUvarint(b, uint64(len(t.values)))
 	for _, name := range slices.Sorted(maps.Keys(t.values)) {
 		b = appendText(appendText(b, name), t.values[name])
@@ -38,7 +38,7 @@ func appendText[T string | []byte](dst []byte, s T) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
 }
 
-// Decode reads what Encode wrote. Its error is ErrMalformed.
+// Decode parses the output of Encode. Its only error is ErrMalformed.
 func Decode(b []byte) (*Table, error) {
 	if len(b) == 0 {
 		return nil, nil
@@ -47,10 +47,10 @@ func Decode(b []byte) (*Table, error) {
 	if d.U8() != codecVersion {
 		return nil, ErrMalformed
 	}
-	t := &Table{prefix: string(d.Take(d.Uvarint())), basis: d.Uvarint()}
+	t := &Table{prefix: string(d.Take(d.Uvarint())), revision: d.Uvarint()}
 	n := d.Count(d.Uvarint(), 2)
-	t.values, t.keys = make(map[string][]byte, n), make(map[string]*holder, n)
-	t.secrets = make(map[Hash]*holder, n)
+	t.values, t.keys = make(map[string][]byte, n), make(map[string]*parsedKey, n)
+	t.secrets = make(map[Hash]*parsedKey, n)
 	last := ""
 	for i := range n {
 		name, value := string(d.Take(d.Uvarint())), d.Take(d.Uvarint())
@@ -58,9 +58,9 @@ func Decode(b []byte) (*Table, error) {
 			return nil, ErrMalformed
 		}
 		last = name
-		t.set(name, append([]byte{}, value...))
+		t.setKey(name, append([]byte{}, value...))
 	}
-	if !d.Done() || t.prefix == "" || t.basis == 0 {
+	if !d.Done() || t.prefix == "" || t.revision == 0 {
 		return nil, ErrMalformed
 	}
 	return t, nil

@@ -1,16 +1,21 @@
-// Package access says who may do what. A [Table] holds the keys of a ledger: it is part of the replicated state, so every member
-// knows the same ones. A request shows a secret, the table finds the [Principal] behind it, and the principal says whether it may.
+// Package access implements authentication and authorization. A [Table] holds a ledger's access
+// keys and is part of the replicated state. A request presents a secret, the table resolves it to a
+// [Principal], and the principal's role and prefixes determine what the request may do.
 //
-// A ledger is open to everyone until its first key, of an admin, is committed. From then on it is protected for good: no request
-// is served without a key, and the keys below the reserved prefix are the ledger's own.
+// A ledger is unprotected until its first access key, which must be an admin key, is committed.
+// From then on it is permanently protected: requests require an access key, and only the ledger
+// itself writes under the reserved prefix.
 //
-//	who, err := table.Authenticate(secret, now)       // 401 with an error
+//	who, err := table.Authenticate(secret, now)       // 401 on error
 //	if !who.May(access.Read) || !who.Covers(key) {    // 403
 //
 // Invariants:
-//   - A Table never changes; a change makes a new one. A nil *Table is that of an open ledger.
-//   - Only hashes of secrets are kept. A secret has 256 random bits, so a fast hash is enough, and wrong ones cost little.
-//   - Tables follow from the log alone: what does not parse grants nothing, and is kept byte for byte.
+//   - A Table is immutable; a change produces a new one. A nil *Table represents an unprotected
+//     ledger.
+//   - Only hashes of secrets are stored. A secret has 256 random bits, so a fast hash is sufficient
+//     and invalid secrets are cheap to reject.
+//   - A table depends only on the log. An entry that does not parse grants nothing but is preserved
+//     byte for byte.
 //
-// The package is pure: no I/O, no clock. Randomness is handed in.
+// The package performs no I/O. The caller supplies the time and randomness.
 package access

@@ -10,42 +10,45 @@ import (
 )
 
 const (
-	// MaxKeys bounds how many keys a ledger has.
+	// MaxKeys is the maximum number of access keys in a ledger.
 	MaxKeys = 10_000
-	// maxKeysBytes bounds what they take together, as each manifest has all of them and can hold only so much (manifest.MaxOpaqueBytes).
+	// maxKeysBytes limits the total size of the access keys, because every manifest contains all of
+	// them (see manifest.MaxOpaqueBytes).
 	maxKeysBytes = 32 << 20
-	// MaxNameBytes bounds the name of a key.
+	// MaxNameBytes is the maximum length of an access key's name.
 	MaxNameBytes = 64
-	// MaxPrefixes bounds the prefixes of one key, and MaxPrefixBytes each of them.
+	// MaxPrefixes and MaxPrefixBytes limit the number and length of an access key's prefixes.
 	MaxPrefixes    = 32
 	MaxPrefixBytes = 512
-	// maxSecrets bounds the secrets of one key: the newest, and those that a rotation lets live on for a while.
+	// maxSecrets limits the secrets of one access key: the newest, plus those still valid after a
+	// rotation.
 	maxSecrets = 4
 )
 
-// Key is one key as the ledger keeps it: the value of the entry that made it.
+// Key is an access key, as stored in the value of its ledger entry.
 type Key struct {
 	Name string `json:"name"`
 	Role Role   `json:"role"`
-	// Prefixes bound which of the ledger's keys it is for; empty for all.
+	// Prefixes restricts the entry keys that the access key applies to. Empty means all.
 	Prefixes []string `json:"prefixes,omitempty"`
-	// Expires is when the key ends; zero for never.
+	// Expires is the expiry time. Zero means never.
 	Expires time.Time `json:"expires,omitzero"`
-	// Certificate says that a client certificate with this common name stands for the key.
+	// Certificate indicates that a client certificate whose common name is Name authenticates as
+	// this access key.
 	Certificate bool     `json:"certificate,omitempty"`
 	Secrets     []Secret `json:"secrets,omitempty"`
 }
 
-// Secret is one of the secrets that a key has at a time.
+// Secret is one of an access key's secrets.
 type Secret struct {
 	SHA256 Hash `json:"sha256"`
-	// Expires is when this secret ends, after a rotation; zero for not before the key does.
+	// Expires is set by a rotation. Zero means that the secret is valid as long as the access key.
 	Expires time.Time `json:"expires,omitzero"`
 }
 
-// Validate says what is wrong with a key that somebody asks for, in one line.
+// Validate returns a one-line error if k is not a valid access key.
 func (k *Key) Validate() error {
-	if err := validName(k.Name); err != nil {
+	if err := validateName(k.Name); err != nil {
 		return err
 	}
 	if !slices.Contains(Roles(), k.Role) {
@@ -53,55 +56,56 @@ func (k *Key) Validate() error {
 		return err
 	}
 	if len(k.Prefixes) > MaxPrefixes {
-		return fmt.Errorf("a key has at most %d prefixes", MaxPrefixes)
+		return fmt.Errorf("an access key can have at most %d prefixes", MaxPrefixes)
 	}
 	for _, p := range k.Prefixes {
 		switch {
 		case p == "":
-			return fmt.Errorf("a prefix is empty: leave out all prefixes for a key to the whole ledger")
+			return fmt.Errorf("a prefix is empty: omit all prefixes to grant access to the whole ledger")
 		case len(p) > MaxPrefixBytes:
-			return fmt.Errorf("a prefix has at most %d bytes", MaxPrefixBytes)
+			return fmt.Errorf("a prefix can have at most %d bytes", MaxPrefixBytes)
 		case !utf8.ValidString(p):
 			return fmt.Errorf("prefix %.40q is not UTF-8", p)
 		}
 	}
 	if len(k.Prefixes) > 0 && (k.Role == Operator || k.Role == Admin) {
-		return fmt.Errorf("the role %s is for the whole ledger, and takes no prefix", k.Role)
+		return fmt.Errorf("the role %s applies to the whole ledger and cannot have a prefix", k.Role)
 	}
 	return nil
 }
 
-// validName refuses names that a header, a shell or a path would change.
-func validName(name string) error {
+// validateName rejects names that would need escaping in a header, a shell or a path.
+func validateName(name string) error {
 	if name == "" {
-		return fmt.Errorf("the key has no name")
+		return fmt.Errorf("the access key has no name")
 	}
 	if len(name) > MaxNameBytes {
-		return fmt.Errorf("the name of a key has at most %d bytes", MaxNameBytes)
+		return fmt.Errorf("an access key name can have at most %d bytes", MaxNameBytes)
 	}
 	for i, r := range name {
 		letter := r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9'
 		if !letter && (i == 0 || !strings.ContainsRune("._@-", r)) {
-			return fmt.Errorf("name %.40q: letters, digits and . _ @ - are allowed, a letter or digit first", name)
+			return fmt.Errorf("invalid name %.40q: use letters, digits and . _ @ -, starting with a letter or digit", name)
 		}
 	}
 	return nil
 }
 
-// Ended says whether the key has expired.
-func (k *Key) Ended(now time.Time) bool { return ended(k.Expires, now) }
+// HasExpired reports whether the access key has expired.
+func (k *Key) Ended(now time.Time) bool { return hasExpired(k.Expires, now) }
 
-func ended(expires, now time.Time) bool { return !expires.IsZero() && !now.Before(expires) }
+func hasExpired(expires, now time.Time) bool { return !expires.IsZero() && !now.Before(expires) }
 
-// principal is who shows this key.
-func (k *Key) principal() *Principal {
-	return &Principal{Name: k.Name, Role: k.Role, Prefixes: normal(k.Prefixes)}
+// newPrincipal returns the principal that k authenticates.
+func (k *Key) newPrincipal() *Principal {
+	return &Principal{Name: k.Name, Role: k.Role, Prefixes: normalizePrefixes(k.Prefixes)}
 }
 
-// encode returns the value of the entry that makes or changes the key.
+// encode returns the value of the ledger entry for k.
 func (k *Key) encode() ([]byte, error) { return json.Marshal(k) }
 
-// parseKey reads the value of an entry. A key that this program does not understand grants nothing.
+// parseKey parses an entry's value. An access key that this version does not understand grants
+// nothing.
 func parseKey(value []byte) (*Key, bool) {
 	var k Key
 	if err := json.Unmarshal(value, &k); err != nil || k.Validate() != nil {

@@ -6,20 +6,23 @@ import (
 	"strings"
 )
 
-// Principal is who stands behind a request: the holder of a key. Its name becomes part of every record that it writes.
+// Principal is the authenticated identity of a request. Its name is stored in every record that it
+// writes.
 type Principal struct {
 	Name string
 	Role Role
-	// Prefixes are those of the ledger's keys that it may touch, ascending, none within another; nil for all.
+	// Prefixes lists the key prefixes that the principal may access, sorted and non-overlapping.
+	// nil means all keys.
 	Prefixes []string
 }
 
-// May says whether the role is enough for a request. Where one key of the ledger is concerned, Covers has to agree.
+// May reports whether the principal's role grants a permission. For a request on a specific key,
+// the caller must also check Covers.
 func (p *Principal) May(need Need) bool {
 	return slices.Contains(grants[p.Role], need) && (need != InspectAll || p.Prefixes == nil)
 }
 
-// Covers says whether a key of the ledger lies below the prefixes.
+// Covers reports whether key matches one of the principal's prefixes.
 func (p *Principal) Covers(key []byte) bool {
 	if p.Prefixes == nil {
 		return true
@@ -32,10 +35,10 @@ func (p *Principal) Covers(key []byte) bool {
 	return false
 }
 
-// Span is a range of keys: from Start up to End, without it. A nil End is no bound.
+// Span is the half-open key range [Start, End). A nil End is unbounded.
 type Span struct{ Start, End []byte }
 
-// Spans returns the parts of a range that lie below the prefixes, ascending.
+// Spans returns the parts of whole that the principal's prefixes cover, in ascending order.
 func (p *Principal) Spans(whole Span) []Span {
 	if p.Prefixes == nil {
 		return []Span{whole}
@@ -56,7 +59,8 @@ func (p *Principal) Spans(whole Span) []Span {
 	return out
 }
 
-// After returns the least key behind all that begin with prefix; nil when there is none.
+// After returns the smallest key greater than all keys with the given prefix, or nil if there is
+// none.
 func After(prefix string) []byte {
 	end := []byte(prefix)
 	for len(end) > 0 {
@@ -69,8 +73,9 @@ func After(prefix string) []byte {
 	return nil
 }
 
-// normal returns prefixes ascending, without those that lie within another; nil when one of them is empty, or there is none.
-func normal(prefixes []string) []string {
+// normalizePrefixes sorts prefixes and removes those covered by another. It returns nil if there
+// are none or one is empty.
+func normalizePrefixes(prefixes []string) []string {
 	sorted := slices.Sorted(slices.Values(prefixes))
 	var out []string
 	for _, p := range sorted {

@@ -5,45 +5,46 @@ import (
 	"strings"
 )
 
-// Role is what a key is for.
+// Role determines the permissions of an access key.
 type Role string
 
 const (
-	Reader   Role = "reader"   // reads what lies below its prefixes, and proofs of it
-	Writer   Role = "writer"   // reads and writes it
-	Auditor  Role = "auditor"  // sees proofs, checkpoints, and entries without their values
-	Operator Role = "operator" // sees metrics and health, changes the members, does the admin tasks; sees no data
-	Admin    Role = "admin"    // makes keys, and so may do everything
+	Reader   Role = "reader"   // reads entries and proofs under its prefixes
+	Writer   Role = "writer"   // reads and writes under its prefixes
+	Auditor  Role = "auditor"  // reads proofs, checkpoints, and entries without their values
+	Operator Role = "operator" // reads metrics and health, manages members, runs admin tasks; no data access
+	Admin    Role = "admin"    // manages access keys, and therefore has every permission
 )
 
-// Roles are all there are.
+// Roles returns all roles.
 func Roles() []Role { return []Role{Reader, Writer, Auditor, Operator, Admin} }
 
-// ParseRole reads the name of a role, in any letter case.
+// ParseRole parses a role name, ignoring case.
 func ParseRole(s string) (Role, error) {
 	for _, r := range Roles() {
 		if strings.EqualFold(strings.TrimSpace(s), string(r)) {
 			return r, nil
 		}
 	}
-	return "", fmt.Errorf("%.40q is no role: one of reader, writer, auditor, operator, admin", s)
+	return "", fmt.Errorf("invalid role %.40q: expected reader, writer, auditor, operator or admin", s)
 }
 
-// Need is what a request takes. The zero Need is that of a request that nobody has thought of: no key is enough for it.
+// Permission is the privilege that a request requires. No role grants the zero value, so a route
+// that does not declare a permission is denied.
 type Need uint8
 
 const (
-	Nothing    Need = iota + 1 // also without a key
-	AnyKey                     // any valid key
+	Nothing    Need = iota + 1 // no access key required
+	AnyKey                     // any valid access key
 	Inspect                    // proofs of keys, and entries without their values
 	Read                       // values
 	Write                      // puts and deletes
-	InspectAll                 // Inspect, of what tells about keys anywhere in the ledger
+	InspectAll                 // Inspect, for data that reveals keys anywhere in the ledger
 	Operate                    // members, metrics, admin tasks
-	Administer                 // keys
+	Administer                 // access key management
 )
 
-// grants says what each role is enough for.
+// grants lists the permissions of each role.
 var grants = map[Role][]Need{
 	Reader:   {Nothing, AnyKey, Inspect, InspectAll, Read},
 	Writer:   {Nothing, AnyKey, Inspect, InspectAll, Read, Write},

@@ -11,17 +11,18 @@ import (
 )
 
 const (
-	// secretMark begins every secret, so that scanners of repositories and logs find one that was left there.
+	// secretMark is the prefix of every secret, which lets secret scanners detect leaks in
+	// repositories and logs.
 	secretMark  = "scribe_"
 	secretBytes = 32
 )
 
 var secretText = base32.StdEncoding.WithPadding(base32.NoPadding)
 
-// ErrSecret says that a text is no secret of this package's making.
-var ErrSecret = errors.New("not a key: one begins with scribe_ and has 52 letters and digits behind it")
+// ErrSecret indicates that a string does not have the format of a secret.
+var ErrSecret = errors.New(`invalid access key: expected "scribe_" followed by 52 letters and digits`)
 
-// NewSecret draws a secret: what a client shows, as Bearer token or as password.
+// NewSecret generates a secret, which a client presents as a bearer token or password.
 func NewSecret(random io.Reader) (string, error) {
 	var b [secretBytes]byte
 	if _, err := io.ReadFull(random, b[:]); err != nil {
@@ -30,7 +31,8 @@ func NewSecret(random io.Reader) (string, error) {
 	return secretMark + strings.ToLower(secretText.EncodeToString(b[:])), nil
 }
 
-// Redact leaves the secrets out of a text, such as a name in whose place one was pasted. Half a secret is left out too.
+// Redact masks the secrets in text, such as one pasted in place of a name. It also masks partial
+// secrets.
 func Redact(text string) string {
 	for at := 0; at+len(secretMark) <= len(text); at++ {
 		behind := at + len(secretMark)
@@ -45,10 +47,11 @@ func Redact(text string) string {
 	return text
 }
 
-// Hash is the SHA-256 of a secret, all that is kept of it.
+// Hash is the SHA-256 of a secret. The secret itself is never stored.
 type Hash [sha256.Size]byte
 
-// HashSecret returns what the table knows a secret by. Letter case and white space around it do not matter.
+// HashSecret returns the hash by which a table identifies secret. It ignores case and surrounding
+// whitespace.
 func HashSecret(secret string) (Hash, error) {
 	secret = strings.TrimSpace(secret)
 	const length = len(secretMark) + (secretBytes*8+4)/5
@@ -62,8 +65,8 @@ func HashSecret(secret string) (Hash, error) {
 	return sha256.Sum256(b[:]), nil
 }
 
-// decodeSecret reads what secretText writes, in either letter case. Every request is held up by it, and the standard decoder takes two
-// allocations.
+// decodeSecret decodes the secretText encoding in either case. It runs on every request, so it
+// avoids the standard decoder's two allocations.
 func decodeSecret(text string) (b [secretBytes]byte, ok bool) {
 	at, bits, have := 0, uint(0), 0
 	for i := range len(text) {
@@ -88,13 +91,13 @@ func decodeSecret(text string) (b [secretBytes]byte, ok bool) {
 	return b, at == len(b)
 }
 
-// MarshalText writes the hash in hex.
+// MarshalText encodes the hash in hex.
 func (h Hash) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, h[:]), nil }
 
-// UnmarshalText reads what MarshalText writes.
+// UnmarshalText decodes a hash from hex.
 func (h *Hash) UnmarshalText(b []byte) error {
 	if n, err := hex.Decode(h[:], b[:min(len(b), 2*len(h))]); err != nil || n != len(h) || len(b) != 2*len(h) {
-		return fmt.Errorf("access: %.70q is no SHA-256", b)
+		return fmt.Errorf("access: invalid SHA-256 hash %.70q", b)
 	}
 	return nil
 }

@@ -8,39 +8,40 @@ import (
 	"time"
 )
 
-// DefaultPrefix is where the ledger's own entries stand when nothing else is chosen: keys and the audit trail.
+// DefaultPrefix is the default prefix of the ledger's own entries: access keys and the audit trail.
 const DefaultPrefix = "scribe/audit/"
 
-// keysBelow is where the entries of keys stand below the reserved prefix.
-const keysBelow = "keys/"
+// keysSubprefix follows the reserved prefix in the entries of access keys.
+const keysSubprefix = "keys/"
 
-// Table is the keys of a ledger as of one of its entries.
+// Table is the set of a ledger's access keys as of one entry.
 type Table struct {
-	prefix string
-	basis  uint64
-	values map[string][]byte // of the newest entry of each key, by name
+	prefix   string
+	revision uint64
+	values   map[string][]byte // latest entry value of each access key, by name
 
-	// What follows from values.
-	keys    map[string]*holder
-	secrets map[Hash]*holder
+	// Indexes derived from values.
+	keys    map[string]*parsedKey
+	secrets map[Hash]*parsedKey
 }
 
-// holder is a key that parses, with who shows it.
-type holder struct {
+// parsedKey is a valid access key and its principal.
+type parsedKey struct {
 	key Key
 	who *Principal
 }
 
-// Why a secret opens nothing.
+// Authentication errors.
 var (
 	ErrUnknown = errors.New("no such key")
 	ErrExpired = errors.New("the key has expired")
 )
 
-// Protected says whether requests need a key.
+// Protected reports whether requests require an access key.
 func (t *Table) Protected() bool { return t != nil }
 
-// Prefix is the reserved one: only the ledger itself writes below it. It is empty in an open ledger.
+// Prefix returns the reserved prefix, under which only the ledger itself writes. It is empty for an
+// unprotected ledger.
 func (t *Table) Prefix() string {
 	if t == nil {
 		return ""
@@ -48,39 +49,42 @@ func (t *Table) Prefix() string {
 	return t.prefix
 }
 
-// Reserved says whether a key is one that only the ledger itself writes.
+// Reserved reports whether key is under the reserved prefix.
 func (t *Table) Reserved(key []byte) bool {
 	return t != nil && len(key) >= len(t.prefix) && string(key[:len(t.prefix)]) == t.prefix
 }
 
-// Basis tells the table from those before it. It is 0 in an open ledger.
+// Revision returns a number that increases with every change to the table. It is 0 for an
+// unprotected ledger.
 func (t *Table) Basis() uint64 {
 	if t == nil {
 		return 0
 	}
-	return t.basis
+	return t.revision
 }
 
-// Authenticate finds who shows a secret. Errors: ErrSecret, ErrUnknown, ErrExpired.
+// Authenticate returns the principal for secret. It fails with ErrSecret, ErrUnknown or ErrExpired.
 func (t *Table) Authenticate(secret string, now time.Time) (*Principal, error) {
 	hash, err := HashSecret(secret)
 	if err != nil {
 		return nil, err
 	}
-	// The hash of what a client sends tells it nothing about the hashes of others, so looking it up need not take constant time.
+	// The hash of a client's input reveals nothing about other hashes, so the lookup need not be
+	// constant-time.
 	h := t.secrets[hash]
 	if h == nil {
 		return nil, ErrUnknown
 	}
 	for _, s := range h.key.Secrets {
-		if s.SHA256 == hash && !ended(s.Expires, now) && !h.key.Ended(now) {
+		if s.SHA256 == hash && !hasExpired(s.Expires, now) && !h.key.Ended(now) {
 			return h.who, nil
 		}
 	}
 	return nil, ErrExpired
 }
 
-// Certified finds who shows a verified client certificate with a common name. Errors: ErrUnknown, ErrExpired.
+// AuthenticateCertificate returns the principal for the common name of a verified client
+// certificate. It fails with ErrUnknown or ErrExpired.
 func (t *Table) Certified(name string, now time.Time) (*Principal, error) {
 	h := t.keys[name]
 	switch {
@@ -92,7 +96,8 @@ func (t *Table) Certified(name string, now time.Time) (*Principal, error) {
 	return h.who, nil
 }
 
-// Keys returns all keys by name, with the hashes of their secrets. They must not be changed.
+// Keys returns all access keys, sorted by name, including the hashes of their secrets. The caller
+// must not modify them.
 func (t *Table) Keys() []Key {
 	if t == nil {
 		return nil
@@ -104,43 +109,46 @@ func (t *Table) Keys() []Key {
 	return out
 }
 
-// bytes is what the entries of all keys take.
-func (t *Table) bytes() (sum int) {
+// totalBytes returns the total size of the access keys' entry values.
+func (t *Table) totalBytes() (sum int) {
 	for _, v := range t.values {
 		sum += len(v)
 	}
 	return sum
 }
 
-// Concerns says whether an entry of the ledger's own makes, changes or ends a key.
+// IsKeyEntry reports whether the entry with the given key creates, updates or revokes an access
+// key.
 func Concerns(prefix string, key []byte) bool {
 	_, ok := nameOf(prefix, key)
 	return ok
 }
 
 func nameOf(prefix string, key []byte) (string, bool) {
-	return strings.CutPrefix(string(key), prefix+keysBelow)
+	return strings.CutPrefix(string(key), prefix+keysSubprefix)
 }
 
-// With returns the table after an entry of the ledger's own, the one at seq: a put of value, or a delete, when value is nil. The
-// first such entry gives the prefix. All members do this with the same entries; what value says does not matter to it.
+// With returns the table that results from the ledger's own entry at seq: a put of value, or a
+// delete if value is nil. The first such entry sets the prefix. Every member applies the same
+// entries, and With succeeds whatever value contains.
 func (t *Table) With(prefix string, seq uint64, key, value []byte) *Table {
 	name, ok := nameOf(prefix, key)
 	if !ok {
 		return t
 	}
-	next := &Table{prefix: prefix, basis: seq + 1}
+	next := &Table{prefix: prefix, revision: seq + 1}
 	if t == nil {
-		next.values, next.keys, next.secrets = map[string][]byte{}, map[string]*holder{}, map[Hash]*holder{}
+		next.values, next.keys, next.secrets = map[string][]byte{}, map[string]*parsedKey{}, map[Hash]*parsedKey{}
 	} else {
 		next.values, next.keys, next.secrets = maps.Clone(t.values), maps.Clone(t.keys), maps.Clone(t.secrets)
 	}
-	next.set(name, value)
+	next.setKey(name, value)
 	return next
 }
 
-// set puts the value of a key's newest entry into a table that nobody else has yet; nil for a key that ended.
-func (t *Table) set(name string, value []byte) {
+// setKey stores the latest value of an access key, or deletes the key if value is nil. The table
+// must not be shared yet.
+func (t *Table) setKey(name string, value []byte) {
 	if before := t.keys[name]; before != nil {
 		for _, s := range before.key.Secrets {
 			delete(t.secrets, s.SHA256)
@@ -156,7 +164,7 @@ func (t *Table) set(name string, value []byte) {
 	if !ok || k.Name != name {
 		return
 	}
-	h := &holder{*k, k.principal()}
+	h := &parsedKey{*k, k.newPrincipal()}
 	t.keys[name] = h
 	for _, s := range k.Secrets {
 		t.secrets[s.SHA256] = h

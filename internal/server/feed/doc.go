@@ -1,7 +1,12 @@
-// Package feed tells watchers where in the ledger there is something new for them.
+// Package feed streams ledger entries to clients, which may be slow. A [Hub] notifies watchers of
+// new entries. A [Walk] and a [Value] read entries and large values at the client's pace without
+// pinning the ledger's memory.
 //
-// A [Hub] reads the keys of new entries once, whatever the number of watchers, and wakes only those whose prefix an entry has. A watcher
-// gets spans of seqs, and reads the entries from the ledger itself:
+// # Watching
+//
+// A Hub reads the key of each new entry once, regardless of the number of watchers, and wakes only
+// the watchers whose prefix matches. A watcher receives spans of seqs and reads the entries from
+// the ledger itself:
 //
 //	w := hub.Watch(prefix, from)
 //	defer w.Close()
@@ -10,31 +15,31 @@
 //		…
 //	}
 //
-// # Invariants
+// Invariants:
+//   - A watcher's spans are ascending, do not overlap, and cover every matching entry from its
+//     first seq on. They may also cover other entries.
+//   - A watcher uses constant memory however far it lags, and never blocks others.
+//   - The apply loop does no work for watchers: the hub polls the ledger's size every few
+//     milliseconds.
 //
-//   - A watcher's spans ascend, never overlap, and have every entry with its prefix from its first seq on. They may have others, too.
-//   - A watcher takes the same memory however far it lags, and holds up nobody.
-//   - The apply loop does nothing for watchers: the hub looks at the ledger's size every few milliseconds.
+// The hub runs one goroutine while it has watchers. Closing the last watcher waits for it to exit.
 //
-// # Goroutines
+// # Reading
 //
-// The hub has one while there are watchers. The Close of the last watcher joins it.
-//
-// # Paced reads
-//
-// This part reads the ledger at the pace of a client, without keeping the ledger's memory for that long.
-//
-//	w := walk.Entries(l, from, end, false)
+//	w := feed.Entries(l, from, end, false)
 //	defer w.Close()
 //	for w.Next() {
-//		// w.Entry() has no large value until w.Load()
-//		w.Pause() // before anything that may take long
+//		// w.Entry() omits a large value until w.Load()
+//		w.Pause() // before anything that may block
 //	}
 //
 // Invariants:
-//   - A [Walk] shows what one iterator would have shown, whatever is written, flushed or merged meanwhile.
-//   - A paused walk keeps no memtable and no file that the ledger has given up. It closes its iterator as soon as the ledger has a newer
-//     view, and goes on with a new one. Until then it keeps the iterator, with its buffers and what was read ahead.
+//   - A Walk yields the same entries as a single iterator would, despite concurrent writes, flushes
+//     and compactions.
+//   - A paused walk pins no memtable or file that the ledger has released. It closes its iterator
+//     as soon as the ledger has a newer view, and resumes with a new one. Until then it keeps the
+//     iterator, including its buffers and read-ahead.
 //
-// A Walk and a [Value] are for one goroutine each. The iterator of a paused walk is closed by a goroutine that ends with that.
+// A Walk or Value is not safe for concurrent use. A short-lived goroutine closes the iterator of a
+// paused walk.
 package feed

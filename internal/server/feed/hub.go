@@ -9,64 +9,67 @@ import (
 )
 
 const (
-	// interval is the time between two looks at the ledger. What comes in meanwhile is sent together.
-	interval = 5 * time.Millisecond
-	// maxRead bounds the entries whose keys are read in one look. More come with a snapshot, and may be in the object store: they are
-	// left to the watchers.
+	// pollInterval is the time between polls of the ledger. Entries appended in between are
+	// delivered together.
+	pollInterval = 5 * time.Millisecond
+	// maxRead is the maximum number of keys read in one poll. Larger jumps come from a snapshot,
+	// whose entries may be in the object store, so the watchers read those themselves.
 	maxRead = 1 << 16
 )
 
-// Ledger is what is watched. *ledger.Ledger is one.
+// Ledger is the part of *ledger.Ledger that a Hub uses.
 type Ledger interface {
 	NextSeq() uint64
 	Entries(from uint64, keysOnly bool) (ledger.Iterator, error)
 }
 
-// Hub knows all watchers of one ledger. Any goroutine may use it.
+// Hub tracks the watchers of one ledger. It is safe for concurrent use.
 type Hub struct {
 	ledger func() Ledger
 
-	life sync.Mutex // held while the goroutine is started or joined; taken before mu
-	stop func()     // joins the goroutine; nil while there is none
+	lifecycleMu sync.Mutex // held while starting or stopping the goroutine; acquired before mu
+	stop        func()     // stops the goroutine and waits for it; nil if it is not running
 
 	mu       sync.Mutex
-	next     uint64                // all watchers were told of the entries below it
+	next     uint64                // watchers have been notified of all entries below this seq
 	byPrefix map[string][]*Watcher // no list is empty
-	lengths  map[int]int           // how many watchers have a prefix of each length
+	lengths  map[int]int           // number of watchers by prefix length
 }
 
-// NewHub returns a hub of the ledger that current gives: a node that is rebuilt opens it anew.
+// NewHub returns a hub for the ledger that current returns. It takes a function because a node
+// reopens its ledger after a rebuild.
 func NewHub(current func() Ledger) *Hub {
 	return &Hub{ledger: current, byPrefix: make(map[string][]*Watcher), lengths: make(map[int]int)}
 }
 
-// Watch adds a watcher of the keys with a prefix, from a seq on. It must be closed.
+// Watch registers a watcher for keys with the given prefix, starting at seq from. The caller must
+// close it.
 func (h *Hub) Watch(prefix string, from uint64) *Watcher {
-	h.life.Lock()
-	defer h.life.Unlock()
+	h.lifecycleMu.Lock()
+	defer h.lifecycleMu.Unlock()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.stop == nil {
-		h.start()
+		h.startPolling()
 	}
 	w := &Watcher{hub: h, prefix: prefix, from: from, woken: make(chan struct{}, 1)}
 	h.byPrefix[prefix] = append(h.byPrefix[prefix], w)
 	h.lengths[len(prefix)]++
-	w.tell(Span{from, h.next})
+	w.addSpan(Span{from, h.next})
 	return w
 }
 
-func (h *Hub) start() {
+func (h *Hub) startPolling() {
 	h.next = h.ledger().NextSeq()
 	quit := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() {
-		ticker := time.NewTicker(interval)
+		ticker := time.NewTicker(pollInterval)
 		defer ticker.Stop()
 		for {
 			select {
 			case <-ticker.C:
-				h.look()
+				h.pollLedger()
 			case <-quit:
 				return
 			}
@@ -75,8 +78,8 @@ func (h *Hub) start() {
 	h.stop = func() { close(quit); running.Wait() }
 }
 
-// remove takes a watcher out, and says whether it was the last one.
-func (h *Hub) remove(w *Watcher) (last bool) {
+// removeWatcher unregisters w and reports whether it was the last watcher.
+func (h *Hub) removeWatcher(w *Watcher) (last bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.byPrefix[w.prefix] = slices.DeleteFunc(h.byPrefix[w.prefix], func(other *Watcher) bool { return other == w })
@@ -89,43 +92,43 @@ func (h *Hub) remove(w *Watcher) (last bool) {
 	return len(h.byPrefix) == 0
 }
 
-// look tells the watchers of what is new. Entries whose keys are not read go to all of them: so an error is met by a watcher, which can
-// tell its client.
-func (h *Hub) look() {
+// pollLedger notifies watchers of new entries. Entries whose keys it does not read are announced to
+// all watchers, so a read error reaches a watcher, which can report it to its client.
+func (h *Hub) pollLedger() {
 	l := h.ledger()
 	size := l.NextSeq()
 	if size > h.next && size-h.next <= maxRead {
 		if it, err := l.Entries(h.next, true); err == nil {
 			for it.Next() {
-				h.tellOf(it.Entry())
+				h.notifyMatching(it.Entry())
 			}
 			it.Close()
 		}
 	}
 	if size > h.next {
-		h.tellAll(size)
+		h.notifyAll(size)
 	}
 }
 
-func (h *Hub) tellOf(e *ledger.Entry) {
+func (h *Hub) notifyMatching(e *ledger.Entry) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for n := range h.lengths {
 		if n <= len(e.Key) {
 			for _, w := range h.byPrefix[string(e.Key[:n])] {
-				w.tell(Span{e.Seq, e.Seq + 1})
+				w.addSpan(Span{e.Seq, e.Seq + 1})
 			}
 		}
 	}
 	h.next = e.Seq + 1
 }
 
-func (h *Hub) tellAll(size uint64) {
+func (h *Hub) notifyAll(size uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, watchers := range h.byPrefix {
 		for _, w := range watchers {
-			w.tell(Span{h.next, size})
+			w.addSpan(Span{h.next, size})
 		}
 	}
 	h.next = size

@@ -12,55 +12,55 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// keys is a ledger of keys alone.
-type keys struct {
+// fakeLedger is a ledger that stores only keys.
+type fakeLedger struct {
 	mu     sync.Mutex
 	all    []string
-	broken bool // nothing can be read
+	broken bool // reads fail
 }
 
-func (k *keys) NextSeq() uint64 {
+func (k *fakeLedger) NextSeq() uint64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return uint64(len(k.all))
 }
 
-func (k *keys) Entries(from uint64, _ bool) (ledger.Iterator, error) {
+func (k *fakeLedger) Entries(from uint64, _ bool) (ledger.Iterator, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.broken {
 		return nil, ledger.ErrClosed
 	}
-	return &walk{all: k.all, next: from}, nil
+	return &fakeIterator{all: k.all, next: from}, nil
 }
 
-// add appends keys, and lets the hub look.
-func (k *keys) add(broken bool, more ...string) {
+// add appends keys and waits for the hub to poll.
+func (k *fakeLedger) add(broken bool, more ...string) {
 	k.mu.Lock()
 	k.all, k.broken = append(k.all, more...), broken
 	k.mu.Unlock()
-	<-time.After(interval)
+	<-time.After(pollInterval)
 	synctest.Wait()
 }
 
-type walk struct {
+type fakeIterator struct {
 	ledger.Iterator
 	all  []string
 	next uint64
 }
 
-func (w *walk) Next() bool   { w.next++; return w.next <= uint64(len(w.all)) }
-func (w *walk) Close() error { return nil }
+func (w *fakeIterator) Next() bool   { w.next++; return w.next <= uint64(len(w.all)) }
+func (w *fakeIterator) Close() error { return nil }
 
-func (w *walk) Entry() *ledger.Entry {
+func (w *fakeIterator) Entry() *ledger.Entry {
 	var e ledger.Entry
 	e.Seq, e.Key = w.next-1, []byte(w.all[w.next-1])
 	return &e
 }
 
-func TestOnlyThoseConcernedAreWoken(t *testing.T) {
+func TestOnlyMatchingWatchersAreWoken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &keys{}
+		l := &fakeLedger{}
 		h := NewHub(func() Ledger { return l })
 		a, b := h.Watch("a/", 0), h.Watch("b/", 0)
 		defer a.Close()
@@ -75,12 +75,13 @@ func TestOnlyThoseConcernedAreWoken(t *testing.T) {
 	})
 }
 
-// TestNoGapNoRepeat: watchers come at any time, begin in the past or the future and lag as they like, and the ledger fails at times.
+// TestNoGapNoRepeat checks span coverage with watchers that arrive at random times, start in the
+// past or future and lag arbitrarily, while ledger reads fail intermittently.
 func TestNoGapNoRepeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 2))
 		word := func() string { return []string{"", "a", "ab", "abc", "b", "ba"}[random.IntN(6)] }
-		l := &keys{}
+		l := &fakeLedger{}
 		h := NewHub(func() Ledger { return l })
 		var watchers []*Watcher
 		next := make(map[*Watcher]uint64)

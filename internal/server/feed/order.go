@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// Source is what is read. *ledger.Ledger has these methods.
+// Source is the part of *ledger.Ledger that a Walk or Value reads from.
 type Source interface {
 	Entries(from uint64, keysOnly bool) (ledger.Iterator, error)
 	History(key []byte, before uint64, values bool) (ledger.Iterator, error)
@@ -18,7 +18,8 @@ type Source interface {
 	OpenValue(seq uint64) (ledger.Value, error)
 }
 
-// Entries walks the seqs in [from, end). It ends with ledger.ErrRebuilding in a ledger that has fewer.
+// Entries walks the seqs in [from, end). If the ledger has fewer entries, the walk fails with
+// ledger.ErrRebuilding.
 func Entries(l Source, from, end uint64, keysOnly bool) *Walk {
 	return &Walk{ledger: l, order: &bySeq{from, end, keysOnly}}
 }
@@ -28,7 +29,7 @@ type bySeq struct {
 	keysOnly  bool
 }
 
-func (o *bySeq) next(last *ledger.Entry) uint64 {
+func (o *bySeq) nextSeq(last *ledger.Entry) uint64 {
 	if last == nil {
 		return o.from
 	}
@@ -36,14 +37,14 @@ func (o *bySeq) next(last *ledger.Entry) uint64 {
 }
 
 func (o *bySeq) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
-	return l.Entries(o.next(last), o.keysOnly)
+	return l.Entries(o.nextSeq(last), o.keysOnly)
 }
 
-func (o *bySeq) done(last *ledger.Entry) bool { return o.next(last) >= o.end }
+func (o *bySeq) isDone(last *ledger.Entry) bool { return o.nextSeq(last) >= o.end }
 
 func (o *bySeq) endPart() error { return ledger.ErrRebuilding }
 
-// History walks the versions of a key with seq < before, newest first. It keeps key.
+// History walks the versions of key with seq < before, newest first. It retains key.
 func History(l Source, key []byte, before uint64, values bool) *Walk {
 	return &Walk{ledger: l, order: &byVersion{key, before, values}}
 }
@@ -61,14 +62,15 @@ func (o *byVersion) open(l Source, last *ledger.Entry) (ledger.Iterator, error) 
 	return l.History(o.key, o.before, o.values)
 }
 
-func (o *byVersion) done(*ledger.Entry) bool { return o.before == 0 }
+func (o *byVersion) isDone(*ledger.Entry) bool { return o.before == 0 }
 
 func (o *byVersion) endPart() error {
 	o.before = 0
 	return nil
 }
 
-// Scan walks the keys of ascending spans, which it keeps and which stand for the bounds of opts. The ledger must have the seq opts.AsOf.
+// Scan walks the keys in spans, which must be ascending and replace the bounds in opts. It retains
+// spans. The ledger must contain seq opts.AsOf.
 func Scan(l Source, opts ledger.ScanOptions, spans []access.Span) *Walk {
 	if opts.Reverse {
 		slices.Reverse(spans)
@@ -78,7 +80,7 @@ func Scan(l Source, opts ledger.ScanOptions, spans []access.Span) *Walk {
 
 type byKey struct {
 	opts ledger.ScanOptions
-	left []access.Span // in the order of the scan
+	left []access.Span // remaining spans, in scan order
 }
 
 func (o *byKey) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
@@ -90,19 +92,19 @@ func (o *byKey) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
 	return l.Scan(opts)
 }
 
-func (o *byKey) done(*ledger.Entry) bool { return len(o.left) == 0 }
+func (o *byKey) isDone(*ledger.Entry) bool { return len(o.left) == 0 }
 
 func (o *byKey) endPart() error {
 	o.left = o.left[1:]
 	return nil
 }
 
-// After returns what is left of a scan that has shown a key.
+// After returns the options that resume a scan after key.
 func After(opts ledger.ScanOptions, key []byte) ledger.ScanOptions {
 	if key = bytes.Clone(key); opts.Reverse {
 		opts.End = key
 	} else {
-		opts.Start = append(key, 0) // the least key above it
+		opts.Start = append(key, 0) // the smallest greater key
 	}
 	return opts
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// Value reads a large value by range. It keeps nothing of a memtable between two reads, and goes on in the segment once there is one.
+// Value reads ranges of a large value. It does not pin a memtable between reads, and switches to
+// the segment once the value has been flushed.
 type Value struct {
 	ledger Source
 	key    []byte // nil once the value is known to be in a segment
@@ -16,7 +17,7 @@ type Value struct {
 	stored ledger.Value
 }
 
-// ValueOf returns the value of an entry that Peek or a walk has found.
+// ValueOf returns a reader for the value of an entry obtained from Peek or a Walk.
 func ValueOf(l Source, e *ledger.Entry) *Value {
 	v := &Value{ledger: l, seq: e.Seq, size: int64(e.ValueSize)}
 	if e.Value != nil {
@@ -47,7 +48,8 @@ func (v *Value) ReadAt(p []byte, off int64) (int, error) {
 	return v.stored.ReadAt(p, off)
 }
 
-// Pieces gives visit all of the value, n bytes at a time. A piece is valid until visit returns.
+// ForEachChunk calls visit for each chunk of up to n bytes of the value. A chunk is valid until
+// visit returns.
 func (v *Value) Pieces(n int, visit func([]byte) error) error {
 	buf := make([]byte, n)
 	for at := int64(0); at < v.size; at += int64(n) {
@@ -62,10 +64,11 @@ func (v *Value) Pieces(n int, visit func([]byte) error) error {
 	return nil
 }
 
-// IsUTF8 says whether the value is text. It reads all of it in any case, and so finds damage.
+// IsUTF8 reports whether the value is valid UTF-8. It always reads the whole value, so it also
+// detects corruption.
 func (v *Value) IsUTF8() (bool, error) {
 	valid := true
-	var rest []byte // from the beginning of the last character on, which may go on in the next piece
+	var rest []byte // the last rune, which may continue in the next chunk
 	err := v.Pieces(32<<10, func(p []byte) error {
 		rest = append(rest, p...)
 		last := len(rest) - 1
@@ -79,9 +82,9 @@ func (v *Value) IsUTF8() (bool, error) {
 	return valid && utf8.Valid(rest), err
 }
 
-// Close lets the segment go.
+// Close releases the segment.
 func (v *Value) Close() {
 	if v.stored != nil {
-		_ = v.stored.Close() // nothing was written
+		_ = v.stored.Close() // read-only
 	}
 }

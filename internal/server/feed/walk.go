@@ -12,31 +12,32 @@ import (
 type Walk struct {
 	ledger Source
 	order  order
-	entry  ledger.Entry  // a copy, since the iterator's own one keeps all of the iterator
-	key    []byte        // the memory of entry.Key
-	last   *ledger.Entry // entry, once the present part has shown one
+	entry  ledger.Entry  // a copy, because the iterator's entry would keep the iterator alive
+	key    []byte        // backing array of entry.Key
+	last   *ledger.Entry // &entry once the current part has yielded an entry
 	err    error
 
-	mu      sync.Mutex // guards it and unwatch while paused is set, and changes of paused
+	mu      sync.Mutex // guards changes to paused and, while paused, the it and unwatch fields
 	paused  bool
 	it      ledger.Iterator
-	unwatch func() bool // ends the wait for a newer view; nil before the iterator's first pause
+	unwatch func() bool // cancels the wait for a newer view; nil until the iterator's first pause
 }
 
-// order is the entries of a walk, in one or more parts.
+// order defines the sequence of entries in a walk, as one or more parts.
 type order interface {
-	// open returns an iterator over the present part behind last, or over all of it for nil.
+	// open returns an iterator over the current part, starting after last, or at the beginning if
+	// last is nil.
 	open(l Source, last *ledger.Entry) (ledger.Iterator, error)
-	// done says that nothing follows last.
-	done(last *ledger.Entry) bool
-	// endPart is called when an iterator has ended.
+	// isDone reports whether no entries follow last.
+	isDone(last *ledger.Entry) bool
+	// endPart is called when an iterator is exhausted.
 	endPart() error
 }
 
-// Next moves one entry on.
+// Next advances to the next entry and reports whether there is one.
 func (w *Walk) Next() bool {
 	w.resume()
-	for w.err == nil && !w.order.done(w.last) {
+	for w.err == nil && !w.order.isDone(w.last) {
 		if w.it == nil {
 			it, err := w.order.open(w.ledger, w.last)
 			if w.err = err; err != nil {
@@ -57,13 +58,14 @@ func (w *Walk) Next() bool {
 	return false
 }
 
-// Entry is the entry that was shown last. It is valid until the next one is, and its value until the next call of Next.
+// Entry returns the current entry. It remains valid until the walk yields another entry; its value
+// is valid only until the next call to Next.
 func (w *Walk) Entry() *ledger.Entry { return &w.entry }
 
-// Err is what has ended the walk early.
+// Err returns the error that ended the walk early, if any.
 func (w *Walk) Err() error { return w.err }
 
-// Load gives the entry its value, if that was left out.
+// Load reads the current entry's value if it was omitted.
 func (w *Walk) Load() (err error) {
 	e := &w.entry
 	if e.Value != nil || e.ValueSize == 0 {
@@ -80,7 +82,8 @@ func (w *Walk) Load() (err error) {
 	return err
 }
 
-// Pause says that the next call of Next or Load may be long in coming. The entry stays valid.
+// Pause indicates that the next call to Next or Load may be delayed. The current entry remains
+// valid.
 func (w *Walk) Pause() {
 	w.mu.Lock()
 	if w.paused = true; w.it != nil && w.unwatch == nil {
@@ -111,7 +114,7 @@ func (w *Walk) closeIterator() {
 		w.unwatch()
 	}
 	if w.it != nil {
-		_ = w.it.Close() // it repeats Err
+		_ = w.it.Close() // same error as Err
 	}
 	w.it, w.unwatch = nil, nil
 }

@@ -14,13 +14,13 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// churned is a ledger that gets a new view on demand.
-type churned struct {
+// churningLedger is a ledger that switches to a new view on demand.
+type churningLedger struct {
 	*ledger.Ledger
 	t *testing.T
 }
 
-func (l churned) apply(data []byte, err error) {
+func (l churningLedger) apply(data []byte, err error) {
 	if err == nil {
 		data = bytes.Clone(data)
 		command.StampTime(data, 1)
@@ -31,12 +31,12 @@ func (l churned) apply(data []byte, err error) {
 	}
 }
 
-func (l churned) put(key byte, size int) {
+func (l churningLedger) put(key byte, size int) {
 	value := bytes.Repeat([]byte{byte(l.NextSeq())}, size)
 	l.apply(command.EncodeWrite(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte{key}, Value: value}}}))
 }
 
-func (l churned) flush() {
+func (l churningLedger) flush() {
 	l.put('b', 1)
 	l.apply(ledger.SealNow(), nil)
 	for range 3 {
@@ -47,14 +47,15 @@ func (l churned) flush() {
 	}
 }
 
-// TestWalkOutlastsViews: a walk that meets a new view at every entry shows the same as one that meets none.
-func TestWalkOutlastsViews(t *testing.T) {
+// TestWalkSurvivesViewChanges checks that a walk yields the same entries when the view changes
+// after each one.
+func TestWalkSurvivesViewChanges(t *testing.T) {
 	opened, err := ledger.Open(ledger.Options{FS: vfs.NewMem(), Dir: "data", ClusterID: "walk", SealAge: -1, Manual: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer opened.Close()
-	l := churned{opened, t}
+	l := churningLedger{opened, t}
 	for i, key := range []byte("abcdeaba") {
 		l.put(key, i*10_000)
 	}

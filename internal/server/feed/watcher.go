@@ -1,25 +1,27 @@
 package feed
 
-// maxSpans bounds the spans that wait for a watcher. Beyond it the last one grows.
+// maxSpans is the maximum number of pending spans per watcher. At the limit, the last span is
+// extended.
 const maxSpans = 32
 
-// Span is the entries from First up to, and without, End.
+// Span is the half-open range of seqs [First, End).
 type Span struct{ First, End uint64 }
 
-// Watcher is one client of a Hub, for one goroutine.
+// Watcher is a subscription to a Hub. It is not safe for concurrent use.
 type Watcher struct {
 	hub    *Hub
 	prefix string
 	from   uint64
 	woken  chan struct{} // capacity 1
-	spans  []Span        // that wait; guarded by hub.mu
-	taken  []Span        // what Take has returned last, whose space is used again
+	spans  []Span        // pending; guarded by hub.mu
+	taken  []Span        // last result of Take, reused as a buffer
 }
 
-// Woken returns the channel that gets a value when there is something to take.
+// Woken returns a channel that receives a value when spans are pending.
 func (w *Watcher) Woken() <-chan struct{} { return w.woken }
 
-// Take returns the spans that wait, which are valid until the next call. Nothing else is to come below through.
+// Take returns the pending spans, which are valid until the next call. No later span will start
+// below through.
 func (w *Watcher) Take() (spans []Span, through uint64) {
 	w.hub.mu.Lock()
 	defer w.hub.mu.Unlock()
@@ -27,19 +29,19 @@ func (w *Watcher) Take() (spans []Span, through uint64) {
 	return w.taken, max(w.hub.next, w.from)
 }
 
-// Close ends the watch. It is called once.
+// Close ends the watch. It must be called only once.
 func (w *Watcher) Close() {
 	h := w.hub
-	h.life.Lock()
-	defer h.life.Unlock()
-	if h.remove(w) {
+	h.lifecycleMu.Lock()
+	defer h.lifecycleMu.Unlock()
+	if h.removeWatcher(w) {
 		h.stop()
 		h.stop = nil
 	}
 }
 
-// tell adds a span behind all others. The caller holds hub.mu.
-func (w *Watcher) tell(s Span) {
+// addSpan appends s to the pending spans and wakes the watcher. The caller must hold hub.mu.
+func (w *Watcher) addSpan(s Span) {
 	if s.First = max(s.First, w.from); s.First >= s.End {
 		return
 	}

@@ -6,25 +6,26 @@ import (
 	"time"
 )
 
-// conn is an accepted connection, below TLS. Whoever closes it gives its place back.
+// conn is an accepted connection, beneath any TLS layer. Closing it releases its slot.
 type conn struct {
 	net.Conn
-	seats   *seats
-	refused bool // it got no seat; set before the first read
+	slots    *slotTable
+	rejected bool // no slot was available; set before the first read
 
-	// Guarded by seats.mu.
-	in         *queue        // nil once it is closed
-	since      time.Duration // when it came there, if that is a queue of connections without a request
+	// Guarded by slots.mu.
+	in         *queue        // nil once closed
+	since      time.Duration // when it entered the queue; not updated for the busy queue
 	prev, next *conn
 }
 
 func (c *conn) Close() error {
 	err := c.Conn.Close()
-	c.seats.leave(c)
+	c.slots.releaseSlot(c)
 	return err
 }
 
-// CloseWrite lets a client read an answer although the rest of its request is not read.
+// CloseWrite half-closes the connection, so that the client can read the response even if part of
+// its request is unread.
 func (c *conn) CloseWrite() error { return closeWrite(c.Conn) }
 
 func closeWrite(c net.Conn) error {
@@ -34,13 +35,14 @@ func closeWrite(c net.Conn) error {
 	return errors.ErrUnsupported
 }
 
-// queue is the connections of one state, in the order in which they got into it. They change it twice a request, without allocating.
+// queue is an intrusive FIFO list of the connections in one state. A connection changes queues
+// twice per request, without allocating.
 type queue struct {
 	first, last *conn
 	len         int
 }
 
-// moveTo takes c out of its queue, and puts it at the end of to, unless that is nil.
+// moveTo removes c from its queue and appends it to the given one, if that is not nil.
 func (c *conn) moveTo(to *queue) {
 	if from := c.in; from != nil {
 		if c.prev == nil {

@@ -1,18 +1,26 @@
-// Package httpserver owns the connections of the HTTP port: how many there are, their TLS, and how they end. It answers the most common
-// requests with a loop of its own, which costs half of what net/http does, and leaves all others to net/http.
+// Package httpserver manages the connections of the HTTP port: their number, TLS and shutdown. It
+// serves the most common requests on a fast path that costs half as much as net/http, and passes
+// all others to net/http.
 //
-// A connection begins in the loop. As long as its requests have the narrow form that grammar.go defines, the loop fills one
-// http.Request again and again and calls the handler. At the first byte that is outside of that form, net/http gets the connection for
-// good, with all that was read and not answered. So the loop never refuses or mends a request, and there is one set of handlers.
+// Every connection starts on the fast path. While its requests conform to the HTTP subset in
+// grammar.go, the fast path reuses one http.Request to call the handler. At the first byte outside
+// that subset, the connection and all unprocessed input are handed over to net/http permanently.
+// The fast path therefore never rejects or repairs a request, and both paths share the same
+// handlers.
 //
 // Invariants:
-//   - The loop and net/http give the handler the same request, and the client the same bytes. FuzzBothWays holds them against each other.
-//   - At most Options.MaxConns connections have a seat, and an eighth as many wait for one or are being refused.
-//   - A connection is closed to make room only between requests. No handler is called for it afterwards.
+//   - Both paths pass the same request to the handler and send the same bytes to the client.
+//     FuzzBothWays compares them.
+//   - At most Options.MaxConns connections hold a slot. An eighth as many may be waiting for one or
+//     being rejected.
+//   - A connection is evicted only between requests, and no handler is called for it afterwards.
 //
-// Serve's goroutine accepts. Each connection has one goroutine, which ends when net/http takes over.
+// Serve accepts connections on the calling goroutine. Each connection has one goroutine, which
+// exits when net/http takes over.
 //
-// A handler of the requests that Options.Common names must keep neither the request, its header map nor the writer behind its return
-// (strings may be kept), must announce the type of a body and, beyond 2 KiB, its length, and cannot flush, hijack, or send 1xx or
-// trailers. Its context ends when the server is closed, not when the client leaves.
+// Handlers for the paths selected by Options.Common are restricted. They must not retain the
+// request, its header map or the writer after returning (strings may be retained). They must set
+// Content-Type for a body, and Content-Length if it exceeds 2 KiB. They cannot flush, hijack, or
+// send 1xx responses or trailers. Their context is canceled when the server closes, not when the
+// client disconnects.
 package httpserver

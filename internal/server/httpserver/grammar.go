@@ -9,33 +9,34 @@ import (
 	"strings"
 )
 
-// The narrow form, a subset of RFC 9112:
+// The fast path accepts this subset of RFC 9112:
 //
 //	request = method SP target SP "HTTP/1.1" CRLF *32( name ":" *SP value *SP CRLF ) CRLF body
 //	method  = "GET" / "HEAD" / "PUT" / "DELETE"
-//	target  = "/" *%x21-7E              ; with a path that is well percent-encoded, and that Options.Common names
-//	name    = 1*( ALPHA / DIGIT / "-" ) ; none twice, and none of Expect, Pragma, Trailer, Transfer-Encoding, Upgrade
+//	target  = "/" *%x21-7E              ; path is validly percent-encoded and in Options.Common
+//	name    = 1*( ALPHA / DIGIT / "-" ) ; unique; not Expect, Pragma, Trailer, Transfer-Encoding, Upgrade
 //	value   = *%x20-7E
 //
 //	Host           = 1*( ALPHA / DIGIT / "-" / "." / "_" / ":" / "[" / "]" ) ; required
 //	Connection     = "keep-alive" / "close"
-//	Content-Length = 1*DIGIT                                                 ; 0 but for PUT
+//	Content-Length = 1*DIGIT                                                 ; 0 except for PUT
 const (
 	maxHead   = 4 << 10
 	maxBody   = 16 << 10
 	maxFields = 32
 )
 
-// verdict is what the bytes at the beginning of a request come to.
-type verdict int
+// parseResult classifies the bytes at the start of a request.
+type parseResult int
 
 const (
-	narrow  verdict = iota
-	partial         // more bytes will tell
-	unusual
+	supported  parseResult = iota
+	incomplete             // more input is needed
+	unsupported
 )
 
-// request is an http.Request with room for all that it points to. It is filled anew for each request of a connection.
+// request is an http.Request together with storage for everything it points to. It is reused for
+// each request on a connection.
 type request struct {
 	*http.Request
 	url    url.URL
@@ -43,25 +44,26 @@ type request struct {
 	body   body
 }
 
-// body is one that has arrived whole.
+// body is a fully buffered request body.
 type body struct{ bytes.Reader }
 
 func (*body) Close() error { return nil }
 
-// parseHead fills r, but for its body, from the head that b begins with, and returns the head's length.
-func (r *request) parseHead(b []byte, most int, common func(path string) bool) (int, verdict) {
-	end := bytes.Index(b[:min(len(b), most)], []byte("\r\n\r\n"))
+// parseHead parses the request line and headers at the start of b into r and returns their length.
+func (r *request) parseHead(b []byte, limit int, common func(path string) bool) (int, parseResult) {
+	end := bytes.Index(b[:min(len(b), limit)], []byte("\r\n\r\n"))
 	if end < 0 {
-		if len(b) >= most || len(b) > 0 && !isUpper(b[0]) || bytes.Count(b, []byte("\n")) > bytes.Count(b, []byte("\r\n")) {
-			return 0, unusual
+		if len(b) >= limit || len(b) > 0 && !isUpper(b[0]) || bytes.Count(b, []byte("\n")) > bytes.Count(b, []byte("\r\n")) {
+			return 0, unsupported
 		}
-		return 0, partial
+		return 0, incomplete
 	}
-	line, fields, _ := strings.Cut(string(b[:end]), "\r\n") // all strings of the request are parts of this one
+	// all strings in the request share this allocation
+	line, fields, _ := strings.Cut(string(b[:end]), "\r\n")
 	if !r.parseLine(line, common) || !r.parseFields(fields) {
-		return 0, unusual
+		return 0, unsupported
 	}
-	return end + 4, narrow
+	return end + 4, supported
 }
 
 func (r *request) parseLine(line string, common func(path string) bool) bool {
@@ -73,10 +75,10 @@ func (r *request) parseLine(line string, common func(path string) bool) bool {
 		return false
 	}
 	path, query, asks := strings.Cut(r.RequestURI, "?")
-	if !ok || !strings.HasPrefix(path, "/") || !all(r.RequestURI, isVisible) || !common(path) {
+	if !ok || !strings.HasPrefix(path, "/") || !allBytes(r.RequestURI, isVisible) || !common(path) {
 		return false
 	}
-	if all(path, isPlainPath) {
+	if allBytes(path, isPlainPath) {
 		r.url = url.URL{Path: path, RawQuery: query, ForceQuery: asks && query == ""}
 		r.URL = &r.url
 		return true
@@ -93,11 +95,11 @@ func (r *request) parseFields(fields string) bool {
 		var line string
 		line, fields, _ = strings.Cut(fields, "\r\n")
 		name, value, ok := strings.Cut(line, ":")
-		if !ok || i == maxFields || name == "" || !all(name, isName) || !all(value, isValue) {
+		if !ok || i == maxFields || name == "" || !allBytes(name, isName) || !allBytes(value, isValue) {
 			return false
 		}
 		name, value = textproto.CanonicalMIMEHeaderKey(name), textproto.TrimString(value)
-		if r.Header[name] != nil || !r.interpret(name, value) {
+		if r.Header[name] != nil || !r.applyField(name, value) {
 			return false
 		}
 		if name != "Host" {
@@ -108,13 +110,14 @@ func (r *request) parseFields(fields string) bool {
 	return r.Host != ""
 }
 
-// interpret takes in the fields that mean something to a server, and says whether a field is within the narrow form.
-func (r *request) interpret(name, value string) bool {
+// applyField processes the headers that affect the server and reports whether the fast path
+// supports the field.
+func (r *request) applyField(name, value string) bool {
 	switch name {
 	case "Host":
 		first := r.Host == ""
 		r.Host = value
-		return first && value != "" && all(value, isHost)
+		return first && value != "" && allBytes(value, isHost)
 	case "Content-Length":
 		n, err := strconv.ParseUint(value, 10, 31)
 		r.ContentLength = int64(n)
@@ -135,7 +138,7 @@ func (r *request) setBody(b []byte) {
 	}
 }
 
-func all(s string, is func(byte) bool) bool {
+func allBytes(s string, is func(byte) bool) bool {
 	for i := range len(s) {
 		if !is(s[i]) {
 			return false

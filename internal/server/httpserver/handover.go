@@ -7,34 +7,35 @@ import (
 	"net/http"
 )
 
-// connKey finds the *conn in the context of a request of net/http.
+// connKey is the context key for the *conn of a net/http request.
 type connKey struct{}
 
-// general is a server of net/http whose connections are handed to it.
-type general struct {
+// fallbackServer is a net/http server that receives connections from the fast path.
+type fallbackServer struct {
 	*http.Server
-	handed *handover
+	listener *handoverListener
 }
 
-// adopt makes a server keep the seats up to date.
-func (s *Server) adopt(server *http.Server) general {
-	server.Handler = http.HandlerFunc(s.serveGeneral)
+// newFallback wraps server so that it keeps the connection slots up to date.
+func (s *Server) newFallback(server *http.Server) fallbackServer {
+	server.Handler = http.HandlerFunc(s.serveFallback)
 	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
-		return context.WithValue(ctx, connKey{}, below(c))
+		return context.WithValue(ctx, connKey{}, unwrapConn(c))
 	}
 	server.ConnState = func(c net.Conn, state http.ConnState) {
 		if state == http.StateIdle {
-			s.seats.rest(below(c))
+			s.slots.markIdle(unwrapConn(c))
 		}
 	}
-	return general{server, newHandover()}
+	return fallbackServer{server, newHandoverListener()}
 }
 
-// preface is how a client begins HTTP/2 (RFC 9113 §3.4).
+// preface is the start of the HTTP/2 client connection preface (RFC 9113 §3.4).
 const preface = "PRI * HTTP/2.0\r\n"
 
-// cleartextHTTP2 returns a server with the limits of another one, for HTTP/2 without TLS. One server for both versions would take a
-// preface in the middle of a connection, as it does not see what the loop has served before.
+// cleartextHTTP2 returns a server for HTTP/2 without TLS, with the same limits as like. A single
+// server for both versions would accept a preface in the middle of a connection, because it cannot
+// see the requests that the fast path served earlier.
 func cleartextHTTP2(like *http.Server) *http.Server {
 	s := &http.Server{ReadTimeout: like.ReadTimeout, IdleTimeout: like.IdleTimeout, MaxHeaderBytes: like.MaxHeaderBytes,
 		ErrorLog: like.ErrorLog, HTTP2: like.HTTP2, Protocols: new(http.Protocols)}
@@ -42,61 +43,61 @@ func cleartextHTTP2(like *http.Server) *http.Server {
 	return s
 }
 
-// below returns the conn that a connection of a general server goes over.
-func below(c net.Conn) *conn {
+// unwrapConn returns the conn underlying a fallback server's connection.
+func unwrapConn(c net.Conn) *conn {
 	for {
 		above, ok := c.(interface{ NetConn() net.Conn })
 		if !ok {
-			accepted, _ := c.(*conn) // a general server is handed nothing else
+			accepted, _ := c.(*conn) // a fallback server receives no other type
 			return accepted
 		}
 		c = above.NetConn()
 	}
 }
 
-func (s *Server) serveGeneral(w http.ResponseWriter, r *http.Request) {
+func (s *Server) serveFallback(w http.ResponseWriter, r *http.Request) {
 	c, _ := r.Context().Value(connKey{}).(*conn)
-	if c.refused || s.draining.Load() {
-		w.Header().Set("Connection", "close") // HTTP/2 makes a GOAWAY of it
+	if c.rejected || s.draining.Load() {
+		w.Header().Set("Connection", "close") // HTTP/2 turns this into a GOAWAY
 	}
 	switch {
-	case c.refused:
+	case c.rejected:
 		s.opt.Full.ServeHTTP(w, r)
-	case s.seats.begin(c):
+	case s.slots.markBusy(c):
 		s.handler.ServeHTTP(w, r)
 	default:
 		panic(http.ErrAbortHandler)
 	}
 }
 
-// handOver gives a connection to a general server.
-func (s *Server) handOver(c net.Conn, to general) {
+// handOver passes a connection to a fallback server.
+func (s *Server) handOver(c net.Conn, to fallbackServer) {
 	s.handedOver.Inc()
 	select {
-	case to.handed.conns <- c:
-	case <-to.handed.open.Done():
+	case to.listener.conns <- c:
+	case <-to.listener.open.Done():
 		_ = c.Close()
 	}
 }
 
-// handover is the listener of a general server.
-type handover struct {
+// handoverListener is the listener of a fallback server.
+type handoverListener struct {
 	addr  net.Addr
 	conns chan net.Conn
 	open  context.Context
 	close context.CancelFunc
 }
 
-func newHandover() *handover {
-	h := &handover{conns: make(chan net.Conn)}
+func newHandoverListener() *handoverListener {
+	h := &handoverListener{conns: make(chan net.Conn)}
 	h.open, h.close = context.WithCancel(context.Background())
 	return h
 }
 
-func (h *handover) Addr() net.Addr { return h.addr }
-func (h *handover) Close() error   { h.close(); return nil }
+func (h *handoverListener) Addr() net.Addr { return h.addr }
+func (h *handoverListener) Close() error   { h.close(); return nil }
 
-func (h *handover) Accept() (net.Conn, error) {
+func (h *handoverListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-h.conns:
 		return c, nil
@@ -105,30 +106,30 @@ func (h *handover) Accept() (net.Conn, error) {
 	}
 }
 
-// replay is a connection whose next bytes were read already.
-type replay struct {
+// replayConn returns already buffered bytes before reading from the connection.
+type replayConn struct {
 	net.Conn
-	read []byte
+	buffered []byte
 }
 
-func (r *replay) Read(b []byte) (int, error) {
-	if len(r.read) == 0 {
+func (r *replayConn) Read(b []byte) (int, error) {
+	if len(r.buffered) == 0 {
 		return r.Conn.Read(b)
 	}
-	n := copy(b, r.read)
-	if r.read = r.read[n:]; len(r.read) == 0 {
-		r.read = nil
+	n := copy(b, r.buffered)
+	if r.buffered = r.buffered[n:]; len(r.buffered) == 0 {
+		r.buffered = nil
 	}
 	return n, nil
 }
 
-func (r *replay) NetConn() net.Conn { return r.Conn }
-func (r *replay) CloseWrite() error { return closeWrite(r.Conn) }
+func (r *replayConn) NetConn() net.Conn { return r.Conn }
+func (r *replayConn) CloseWrite() error { return closeWrite(r.Conn) }
 
-// secureReplay is a replay over TLS. net/http fills Request.TLS from its ConnectionState.
-type secureReplay struct {
-	*replay
+// tlsReplayConn is a replayConn over TLS. net/http sets Request.TLS from its ConnectionState.
+type tlsReplayConn struct {
+	*replayConn
 	state *tls.ConnectionState
 }
 
-func (r secureReplay) ConnectionState() tls.ConnectionState { return *r.state }
+func (r tlsReplayConn) ConnectionState() tls.ConnectionState { return *r.state }

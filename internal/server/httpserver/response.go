@@ -11,36 +11,36 @@ import (
 	"time"
 )
 
-// gatherBytes is the size up to which an answer leaves in one write.
+// gatherBytes is the largest response that is sent in a single write.
 const gatherBytes = 32 << 10
 
-// response is the loop's http.ResponseWriter. It writes the bytes that net/http would: the handler's fields by name, then those of the
-// server.
+// response is the fast path's http.ResponseWriter. It produces the same bytes as net/http: the
+// handler's headers sorted by name, followed by the server's.
 type response struct {
 	to      io.Writer
 	header  http.Header
 	writing deadline
 	fields  []field // scratch space for sorting
-	date    []byte  // the Date field of
-	second  int64   // this second
+	date    []byte  // cached Date header
+	second  int64   // Unix time of date
 
 	exchange
 }
 
-// exchange is what a response knows of one request.
+// exchange is the per-request state of a response.
 type exchange struct {
-	request *http.Request
-	pool    *sync.Pool
-	pooled  *[]byte
-	out     []byte    // not sent yet
-	by      time.Time // the handler's deadline
+	request       *http.Request
+	pool          *sync.Pool
+	pooled        *[]byte
+	out           []byte    // buffered output
+	writeDeadline time.Time // the handler's deadline
 
 	status    int
-	bodyAt    int   // where in out the server's fields are missing; 0 once they are there
+	bodyAt    int   // offset in out for the server's headers; 0 once they are inserted
 	announced int64 // the handler's Content-Length; -1 for none
 	written   int64
-	dated     bool // the handler has set Date,
-	last      bool // or Connection: close
+	dated     bool // the handler set Date
+	last      bool // the handler set Connection: close
 	err       error
 }
 
@@ -56,13 +56,13 @@ func (w *response) reset(r *http.Request, pool *sync.Pool) {
 
 func (w *response) Header() http.Header { return w.header }
 
-// SetReadDeadline does nothing, as the whole request has been read.
+// SetReadDeadline does nothing, because the whole request has been read.
 func (w *response) SetReadDeadline(time.Time) error { return nil }
 
-// SetWriteDeadline holds for the rest of this answer.
-func (w *response) SetWriteDeadline(t time.Time) error { w.by = t; return nil }
+// SetWriteDeadline sets the deadline for the rest of this response.
+func (w *response) SetWriteDeadline(t time.Time) error { w.writeDeadline = t; return nil }
 
-func (w *response) bodyless() bool {
+func (w *response) isBodyless() bool {
 	return w.status == http.StatusNoContent || w.status == http.StatusNotModified
 }
 
@@ -71,12 +71,12 @@ func (w *response) WriteHeader(status int) {
 		return
 	}
 	w.status = status
-	w.pooled, _ = w.pool.Get().(*[]byte) // the pool's New makes nothing else
+	w.pooled, _ = w.pool.Get().(*[]byte) // the pool holds no other type
 	out := strconv.AppendInt(append((*w.pooled)[:0], "HTTP/1.1 "...), int64(status), 10)
 	out = append(append(append(out, ' '), http.StatusText(status)...), "\r\n"...)
 	w.fields = w.fields[:0]
 	for name, values := range w.header {
-		if len(values) > 0 && w.note(name, values[0]) {
+		if len(values) > 0 && w.recordHeader(name, values[0]) {
 			w.fields = append(w.fields, field{name, values})
 		}
 	}
@@ -89,12 +89,13 @@ func (w *response) WriteHeader(status int) {
 	w.out, w.bodyAt = out, len(out)
 }
 
-// note takes in the handler's fields that mean something to a server, and says whether a field is sent.
-func (w *response) note(name, value string) bool {
+// recordHeader records the handler's headers that affect the server and reports whether the header
+// should be sent.
+func (w *response) recordHeader(name, value string) bool {
 	switch name {
 	case "Content-Length":
 		w.announced, _ = strconv.ParseInt(value, 10, 64)
-		return !w.bodyless()
+		return !w.isBodyless()
 	case "Content-Type":
 		return w.status != http.StatusNotModified
 	case "Date":
@@ -105,7 +106,7 @@ func (w *response) note(name, value string) bool {
 	return true
 }
 
-// appendField appends one line, whatever is in the value.
+// appendField appends one header line, replacing line breaks in the value with spaces.
 func appendField(out []byte, name, value string) []byte {
 	if strings.IndexByte(value, '\n') >= 0 || strings.IndexByte(value, '\r') >= 0 {
 		value = strings.NewReplacer("\n", " ", "\r", " ").Replace(value)
@@ -115,7 +116,7 @@ func appendField(out []byte, name, value string) []byte {
 
 func (w *response) Write(p []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
-	if len(p) > 0 && w.bodyless() {
+	if len(p) > 0 && w.isBodyless() {
 		return 0, http.ErrBodyNotAllowed
 	}
 	if w.written += int64(len(p)); w.announced >= 0 && w.written > w.announced {
@@ -135,7 +136,7 @@ func (w *response) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// endHead puts the server's fields between those of the handler and the body.
+// endHead inserts the server's headers between the handler's headers and the body.
 func (w *response) endHead() {
 	fields := make([]byte, 0, 160)
 	if !w.dated {
@@ -144,7 +145,7 @@ func (w *response) endHead() {
 		}
 		fields = append(fields, w.date...)
 	}
-	if w.announced < 0 && !w.bodyless() && (w.request.Method != http.MethodHead || w.written > 0) {
+	if w.announced < 0 && !w.isBodyless() && (w.request.Method != http.MethodHead || w.written > 0) {
 		fields = append(strconv.AppendInt(append(fields, "Content-Length: "...), w.written, 10), "\r\n"...)
 	}
 	if w.request.Close && !w.last {
@@ -163,23 +164,24 @@ func (w *response) flush() {
 
 func (w *response) send(p []byte) {
 	if w.err == nil && len(p) > 0 {
-		w.writing.moveTo(w.by)
+		w.writing.moveTo(w.writeDeadline)
 		_, w.err = w.to.Write(p)
 	}
 }
 
-// finish sends what is left, and says whether the connection can take another request.
+// finish sends the rest of the response and reports whether the connection can be reused.
 func (w *response) finish() bool {
 	w.WriteHeader(http.StatusOK)
 	w.flush()
 	*w.pooled = w.out
 	w.pool.Put(w.pooled)
 	w.pooled, w.out = nil, nil
-	whole := w.announced < 0 || w.written == w.announced || w.bodyless() || w.request.Method == http.MethodHead
+	whole := w.announced < 0 || w.written == w.announced || w.isBodyless() || w.request.Method == http.MethodHead
 	return whole && w.err == nil && !w.last && !w.request.Close
 }
 
-// abort sends what a handler wrote before it gave up, but only if the client cannot take that for the whole answer.
+// abort sends the partial output of a handler that panicked, but only if the client cannot mistake
+// it for a complete response.
 func (w *response) abort() {
 	if w.written > 0 && w.written < w.announced && w.request.Method != http.MethodHead {
 		w.flush()

@@ -17,67 +17,70 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/socket"
 )
 
-// Options configure a Server. Zero values mean the defaults named here.
+// Options configures a Server.
 type Options struct {
-	// TLS makes the port speak TLS, and nothing else. Default none.
+	// TLS, if set, makes the port accept only TLS.
 	TLS *tls.Config
-	// NeedsTLS is the whole answer to a client that speaks plain HTTP there.
+	// NeedsTLS is the raw response to a client that sends plain HTTP to a TLS port.
 	NeedsTLS []byte
-	// MaxConns is the number of seats, default 20,000.
+	// MaxConns is the number of connection slots. The default is 20,000.
 	MaxConns int
-	// Full answers the one request of a connection that got no seat. It has no default.
+	// Full handles the single request of a connection that got no slot. It is required.
 	Full http.Handler
-	// Common says which raw paths the loop may serve. It has no default.
+	// Common reports whether the fast path may serve a raw path. It is required.
 	Common func(path string) bool
-	// StopListening is asked before the listener is closed, and says false while connections wait to be accepted. Default true.
+	// StopListening, if set, is polled before the listener is closed. It returns false while
+	// connections are waiting to be accepted.
 	StopListening func(net.Listener) bool
-	// Failed is told why a connection came to nothing. Anyone can cause a call. Default nothing.
+	// Failed, if set, receives the reason for each failed connection. Any remote peer can trigger a
+	// call.
 	Failed func(reason string)
-	// Registerer takes the metrics. Default none.
+	// Registerer, if set, registers the metrics.
 	Registerer prometheus.Registerer
 }
 
 // Server serves one port.
 type Server struct {
 	opt       Options
-	general   general // HTTP/1, and HTTP/2 over TLS
-	cleartext general // HTTP/2 without TLS
+	fallback  fallbackServer // HTTP/1, and HTTP/2 over TLS
+	cleartext fallbackServer // HTTP/2 without TLS
 	handler   http.Handler
-	seats     *seats
+	slots     *slotTable
 
-	draining atomic.Bool
-	open     context.Context // done once the port is to close
-	shut     context.CancelFunc
-	alive    context.Context // of the loop's requests; done once the server is closed
-	end      context.CancelFunc
+	draining       atomic.Bool
+	open           context.Context // canceled when the listener should close
+	stopAccepting  context.CancelFunc
+	alive          context.Context // context of fast path requests; canceled by Close
+	cancelRequests context.CancelFunc
 
-	accepting sync.Mutex // held while Serve accepts
-	buffers   sync.Pool  // of *[]byte, for answers
+	accepting sync.Mutex // held while Serve runs
+	buffers   sync.Pool  // of *[]byte, for responses
 
-	refused, handedOver prometheus.Counter
+	rejected, handedOver prometheus.Counter
 }
 
-// New returns a server with the handler, ReadTimeout, IdleTimeout and MaxHeaderBytes of another, all of which must be set. That one is
-// the Server's from then on.
+// New returns a Server that uses the Handler, ReadTimeout, IdleTimeout and MaxHeaderBytes of
+// server, all of which must be set. It takes ownership of server.
 func New(server *http.Server, opt Options) *Server {
 	opt.MaxConns = cmp.Or(opt.MaxConns, 20_000)
 	if opt.Failed == nil {
 		opt.Failed = func(string) {}
 	}
 	var set metricset.Set
-	s := &Server{opt: opt, handler: server.Handler, seats: newSeats(opt.MaxConns, &set),
-		refused:    set.Counter("scribe_http_connections_refused_total", "Connections that got no seat, because all others were in use."),
+	s := &Server{opt: opt, handler: server.Handler, slots: newSlotTable(opt.MaxConns, &set),
+		rejected:   set.Counter("scribe_http_connections_refused_total", "Connections rejected because all slots were in use."),
 		handedOver: set.Counter("scribe_http_connections_general_total", "Connections that left the fast path for the general HTTP server.")}
 	set.MustRegister(opt.Registerer)
-	s.open, s.shut = context.WithCancel(context.Background())
-	s.alive, s.end = context.WithCancel(context.Background())
+	s.open, s.stopAccepting = context.WithCancel(context.Background())
+	s.alive, s.cancelRequests = context.WithCancel(context.Background())
 	s.buffers.New = func() any { return new([]byte) }
-	s.general, s.cleartext = s.adopt(server), s.adopt(cleartextHTTP2(server))
+	s.fallback, s.cleartext = s.newFallback(server), s.newFallback(cleartextHTTP2(server))
 	return s
 }
 
-// maxUnsent bounds what the kernel keeps for a client that reads slowly. By itself it takes megabytes, which count against a container's
-// memory, and which a handler makes in bursts that hold up other requests.
+// maxUnsent limits the kernel's send buffer for a slow client. By default the kernel buffers
+// megabytes, which count against a container's memory and which a handler produces in bursts that
+// delay other requests.
 const maxUnsent = 128 << 10
 
 // Serve accepts connections until Shutdown or Close is called, and then returns http.ErrServerClosed. It closes l.
@@ -91,114 +94,118 @@ func (s *Server) Serve(l net.Listener) error {
 		s.closeListener(listening, l)
 		closed()
 	})()
-	for _, g := range []general{s.general, s.cleartext} {
-		g.handed.addr = l.Addr()
-		go func() { _ = g.Serve(g.handed) }() // until it is shut down
+	for _, g := range []fallbackServer{s.fallback, s.cleartext} {
+		g.listener.addr = l.Addr()
+		go func() { _ = g.Serve(g.listener) }() // returns at shutdown
 	}
-	for s.seats.awaitLobby(listening) {
+	for s.slots.awaitCapacity(listening) {
 		raw, err := l.Accept()
 		switch {
 		case err == nil:
 			socket.LimitUnsent(raw, maxUnsent)
-			go s.serve(s.seats.enter(socket.Direct(raw)))
+			go s.serveConn(s.slots.addWaiting(socket.Direct(raw)))
 		case s.open.Err() != nil:
-			pause(listening, time.Millisecond)
+			sleepContext(listening, time.Millisecond)
 		case errors.Is(err, net.ErrClosed):
 			return err
-		default: // such as a lack of descriptors, which passes
+		default: // a temporary error, such as running out of descriptors
 			s.opt.Failed(err.Error())
-			s.seats.evictOne()
-			pause(s.open, 10*time.Millisecond)
+			s.slots.evictOne()
+			sleepContext(s.open, 10*time.Millisecond)
 		}
 	}
 	return http.ErrServerClosed
 }
 
-// backlogTime is how long the port stays open for connections that wait in the kernel. Their clients may have sent requests already.
+// backlogTime is how long the listener stays open for connections in the kernel's backlog, whose
+// clients may already have sent requests.
 const backlogTime = time.Second
 
-// closeListener closes l once no connection waits to be accepted, or ctx has ended.
+// closeListener closes l once its backlog is empty or ctx is done.
 func (s *Server) closeListener(ctx context.Context, l net.Listener) {
 	ctx, cancel := context.WithTimeout(ctx, backlogTime)
 	defer cancel()
-	for s.opt.StopListening != nil && !s.opt.StopListening(l) && pause(ctx, time.Millisecond) {
+	for s.opt.StopListening != nil && !s.opt.StopListening(l) && sleepContext(ctx, time.Millisecond) {
 	}
 	_ = l.Close()
 }
 
-// refusalTime is how long a connection that is refused has for learning why.
-const refusalTime = time.Second
+// rejectionTimeout is how long a rejected connection stays open so that the client can read the
+// reason.
+const rejectionTimeout = time.Second
 
-// serve is the life of a connection, until it ends or net/http has it.
-func (s *Server) serve(c *conn) {
-	if !s.seats.take(c) {
-		pause(s.alive, leastIdle) // by then one that is idle now may be closed
-		if c.refused = !s.seats.take(c); c.refused {
-			s.refused.Inc()
-			time.AfterFunc(refusalTime, func() { _ = c.Close() })
+// serveConn serves c until it is closed or handed over to net/http.
+func (s *Server) serveConn(c *conn) {
+	if !s.slots.acquireSlot(c) {
+		sleepContext(s.alive, minIdleTime) // by then, a currently idle connection can be evicted
+		if c.rejected = !s.slots.acquireSlot(c); c.rejected {
+			s.rejected.Inc()
+			time.AfterFunc(rejectionTimeout, func() { _ = c.Close() })
 		}
 	}
 	var stream net.Conn = c
 	var state *tls.ConnectionState
 	if s.opt.TLS != nil {
-		secure, ok := s.handshake(c)
+		secure, ok := s.handshakeTLS(c)
 		if !ok {
 			return
 		}
 		if stream, state = secure, new(secure.ConnectionState()); state.NegotiatedProtocol == "h2" {
-			s.handOver(secure, s.general)
+			s.handOver(secure, s.fallback)
 			return
 		}
 	}
-	newLoop(s, c, stream, state).run()
+	newFastPath(s, c, stream, state).run()
 }
 
-// Drain makes every request that begins from now on the last one of its connection. Idle connections stay open, and new ones are
-// accepted, so that no request is lost that is on its way.
+// Drain makes every subsequent request the last on its connection. Idle connections stay open and
+// new ones are still accepted, so no request in transit is lost.
 func (s *Server) Drain() { s.draining.Store(true) }
 
-// Shutdown closes the port and the idle connections, and waits for the others as long as ctx lasts. Close must follow an error.
+// Shutdown closes the listener and idle connections, then waits for the remaining connections until
+// ctx is done. If it returns an error, the caller must call Close.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.Drain()
 	s.closePort()
-	// A connection that was just accepted is about to ask, and net/http would drop its request.
-	s.evictUntil(ctx, s.seats.noneNew)
-	if err := cmp.Or(s.general.Shutdown(ctx), s.cleartext.Shutdown(ctx)); err != nil {
+	// A newly accepted connection is about to send a request, which net/http would drop.
+	s.evictUntil(ctx, s.slots.hasNoNewConns)
+	if err := cmp.Or(s.fallback.Shutdown(ctx), s.cleartext.Shutdown(ctx)); err != nil {
 		return err
 	}
-	if !s.evictUntil(ctx, s.seats.empty) {
+	if !s.evictUntil(ctx, s.slots.isEmpty) {
 		return ctx.Err()
 	}
 	return s.Close()
 }
 
-// evictUntil closes idle connections until done holds, or ctx ends.
+// evictUntil closes idle connections until done returns true. It returns false if ctx is done
+// first.
 func (s *Server) evictUntil(ctx context.Context, done func() bool) bool {
-	for s.seats.evictAll(); !done(); s.seats.evictAll() {
-		if !pause(ctx, 2*time.Millisecond) {
+	for s.slots.evictAll(); !done(); s.slots.evictAll() {
+		if !sleepContext(ctx, 2*time.Millisecond) {
 			return false
 		}
 	}
 	return true
 }
 
-// Close closes the port and all connections at once.
+// Close immediately closes the listener and all connections.
 func (s *Server) Close() error {
-	s.end()
+	s.cancelRequests()
 	s.closePort()
-	s.seats.closeAll()
-	return errors.Join(s.general.Close(), s.cleartext.Close())
+	s.slots.closeAll()
+	return errors.Join(s.fallback.Close(), s.cleartext.Close())
 }
 
-// closePort returns when Serve accepts nothing more.
+// closePort stops accepting connections and waits for Serve to return.
 func (s *Server) closePort() {
-	s.shut()
+	s.stopAccepting()
 	s.accepting.Lock()
 	defer s.accepting.Unlock()
 }
 
-// pause waits for d, and returns false if ctx ends before.
-func pause(ctx context.Context, d time.Duration) bool {
+// sleepContext waits for d. It returns false if ctx is done first.
+func sleepContext(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
 		return true

@@ -16,13 +16,14 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
 )
 
-// ask sends a GET, and returns the status of the answer, with "close" behind it if it is the last one, or else "closed".
-func ask(c net.Conn, target string) string {
+// sendGet sends a GET and returns the response status, followed by "close" for the connection's
+// last response. It returns "closed" if there is no response.
+func sendGet(c net.Conn, target string) string {
 	_, _ = io.WriteString(c, head("GET "+target))
-	return answerOn(c)
+	return readStatus(c)
 }
 
-func answerOn(c net.Conn) string {
+func readStatus(c net.Conn) string {
 	r, err := http.ReadResponse(bufio.NewReader(c), nil)
 	switch {
 	case err != nil:
@@ -33,57 +34,57 @@ func answerOn(c net.Conn) string {
 	return fmt.Sprint(r.StatusCode)
 }
 
-// port is a server with eight seats, whose handler takes as long as the query says.
-type port struct {
+// fixture is a server with eight slots whose handler sleeps for the duration in the query.
+type fixture struct {
 	*testing.T
 	*Server
 	pipes *servertest.Pipes
 	path  string
 }
 
-// eachWay runs a test in a bubble, with requests that the loop serves and with those that net/http does.
-func eachWay(t *testing.T, test func(p port)) {
+// onBothPaths runs test in a synctest bubble, once on the fast path and once on net/http.
+func onBothPaths(t *testing.T, test func(p fixture)) {
 	for _, path := range []string{"/loop", "/general"} {
 		t.Run(path[1:], func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newServer(func(w http.ResponseWriter, r *http.Request) {
 					takes, _ := time.ParseDuration(r.URL.RawQuery)
-					pause(r.Context(), takes)
+					sleepContext(r.Context(), takes)
 					_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(time.Second))
 				}, Options{MaxConns: 8})
-				test(port{t, s, servertest.Serve(t, s), path})
+				test(fixture{t, s, servertest.Serve(t, s), path})
 			})
 		})
 	}
 }
 
-func (p port) want(c net.Conn, answer string) net.Conn {
+func (p fixture) want(c net.Conn, answer string) net.Conn {
 	p.Helper()
-	if got := ask(c, p.path); got != answer {
-		p.Fatalf("the answer is %q, want %q", got, answer)
+	if got := sendGet(c, p.path); got != answer {
+		p.Fatalf("response is %q, want %q", got, answer)
 	}
 	synctest.Wait()
 	return c
 }
 
-func (p port) used() net.Conn { p.Helper(); return p.want(p.pipes.Dial(), "200") }
+func (p fixture) dialAndUse() net.Conn { p.Helper(); return p.want(p.pipes.Dial(), "200") }
 
-// busy begins a request of five seconds.
-func (p port) busy() <-chan string {
+// startSlowRequest starts a request that takes five seconds.
+func (p fixture) startSlowRequest() <-chan string {
 	answer := make(chan string, 1)
-	go func() { answer <- ask(p.pipes.Dial(), p.path+"?5s") }()
+	go func() { answer <- sendGet(p.pipes.Dial(), p.path+"?5s") }()
 	synctest.Wait()
 	return answer
 }
 
-func TestLongestIdleGoesFirst(t *testing.T) {
-	eachWay(t, func(p port) {
+func TestLongestIdleIsEvictedFirst(t *testing.T) {
+	onBothPaths(t, func(p fixture) {
 		var pool []net.Conn
 		for range 8 {
-			pool = append(pool, p.used())
+			pool = append(pool, p.dialAndUse())
 		}
 		p.want(pool[0], "200")
-		p.used()
+		p.dialAndUse()
 		p.want(pool[1], "closed")
 		for _, c := range append(pool[2:], pool[0]) {
 			p.want(c, "200")
@@ -92,53 +93,53 @@ func TestLongestIdleGoesFirst(t *testing.T) {
 }
 
 func TestFloodOfSilentConnectionsSparesClients(t *testing.T) {
-	eachWay(t, func(p port) {
-		client := p.used()
+	onBothPaths(t, func(p fixture) {
+		client := p.dialAndUse()
 		for range 100 {
 			p.pipes.Dial()
 			synctest.Wait()
-			if s := p.seats; s.count(&s.lobby, &s.silent, &s.idle, &s.busy) > 10 {
-				p.Fatal("more connections are open than seats and lobby have room for")
+			if s := p.slots; s.countConns(&s.waiting, &s.silent, &s.idle, &s.busy) > 10 {
+				p.Fatal("open connections exceed the slots plus the waiting queue")
 			}
 		}
 		p.want(client, "200")
-		p.used()
+		p.dialAndUse()
 	})
 }
 
-func TestRefusedWhileAllAreBusy(t *testing.T) {
-	eachWay(t, func(p port) {
+func TestRejectsWhileAllSlotsAreBusy(t *testing.T) {
+	onBothPaths(t, func(p fixture) {
 		var answers []<-chan string
 		for range 8 {
-			answers = append(answers, p.busy())
+			answers = append(answers, p.startSlowRequest())
 		}
 		began, mute := time.Now(), p.pipes.Dial()
 		if p.want(p.pipes.Dial(), "503 close"); time.Since(began) > time.Second {
-			p.Errorf("refused after %v", time.Since(began))
+			p.Errorf("rejected after %v", time.Since(began))
 		}
-		time.Sleep(2 * refusalTime)
+		time.Sleep(2 * rejectionTimeout)
 		p.want(mute, "closed")
 		for _, a := range answers {
 			if got := <-a; got != "200" {
-				p.Errorf("a request that was under way: %s", got)
+				p.Errorf("in-flight request: %s", got)
 			}
 		}
 		synctest.Wait()
-		p.used()
+		p.dialAndUse()
 	})
 }
 
-func TestSeatsFor(t *testing.T) {
+func TestMaxConnsFor(t *testing.T) {
 	for descriptors := 2; descriptors < 3000; descriptors++ {
 		if seats := SeatsFor(descriptors); seats+seats/8+1 > descriptors || seats < descriptors*8/9-9 {
-			t.Fatalf("%d seats for %d descriptors", seats, descriptors)
+			t.Fatalf("%d slots for %d descriptors", seats, descriptors)
 		}
 	}
 }
 
 func TestDrainAndShutdown(t *testing.T) {
-	eachWay(t, func(p port) {
-		asks, stays, slow := p.used(), p.used(), p.busy()
+	onBothPaths(t, func(p fixture) {
+		asks, stays, slow := p.dialAndUse(), p.dialAndUse(), p.startSlowRequest()
 		p.Drain()
 		time.Sleep(time.Second)
 		p.want(asks, "200 close")
@@ -152,16 +153,17 @@ func TestDrainAndShutdown(t *testing.T) {
 		p.want(late, "200 close")
 		p.want(stays, "closed")
 		if err, got := <-down, <-slow; err != nil || got[:3] != "200" {
-			p.Errorf("the shutdown: %v; the request under way: %s", err, got)
+			p.Errorf("shutdown: %v; in-flight request: %s", err, got)
 		}
 	})
 }
 
-// TestDeadlinesHoldForEachRequest: a connection in use outlives all timeouts, and then each of them still ends it.
+// TestDeadlinesHoldForEachRequest checks that an active connection outlives all timeouts, and that
+// each timeout still applies afterwards.
 func TestDeadlinesHoldForEachRequest(t *testing.T) {
-	eachWay(t, func(p port) {
+	onBothPaths(t, func(p fixture) {
 		for then, limit := range map[string]time.Duration{"": time.Minute, "GET /half": 10 * time.Second, head("GET " + p.path): time.Second} {
-			c := p.used()
+			c := p.dialAndUse()
 			for range 3 {
 				time.Sleep(59 * time.Second)
 				p.want(c, "200")
@@ -172,17 +174,18 @@ func TestDeadlinesHoldForEachRequest(t *testing.T) {
 			if limit > time.Second {
 				go io.Copy(io.Discard, c)
 			}
-			if time.Sleep(limit - time.Millisecond); p.seats.empty() {
+			if time.Sleep(limit - time.Millisecond); p.slots.isEmpty() {
 				p.Errorf("after %q the connection is closed before %v", then, limit)
 			}
-			if time.Sleep(limit / 20); !p.seats.empty() {
+			if time.Sleep(limit / 20); !p.slots.isEmpty() {
 				p.Fatalf("after %q the connection is open beyond %v", then, limit)
 			}
 		}
 	})
 }
 
-// TestProtocols: both versions with and without TLS, which the handler knows of before and after a handover.
+// TestProtocols checks HTTP/1.1 and HTTP/2 with and without TLS, and that the handler sees the TLS
+// state before and after a handover.
 func TestProtocols(t *testing.T) {
 	issuer := httptest.NewTLSServer(nil)
 	defer issuer.Close()
@@ -212,7 +215,7 @@ func TestProtocols(t *testing.T) {
 			}
 			r.Body.Close()
 		}
-		if err := s.Shutdown(t.Context()); err != nil || !s.seats.empty() {
+		if err := s.Shutdown(t.Context()); err != nil || !s.slots.isEmpty() {
 			t.Errorf("%s: the shutdown leaves a connection: %v", want, err)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// shutDown begins a shutdown. The function that it returns waits for its end.
-func (p port) shutDown() func() {
+// startShutdown starts a shutdown and returns a function that waits for it.
+func (p fixture) startShutdown() func() {
 	down := make(chan error, 1)
 	go func() { down <- p.Shutdown(context.Background()) }()
 	synctest.Wait()
@@ -21,17 +21,18 @@ func (p port) shutDown() func() {
 	}
 }
 
-// TestBodyOnItsWay: a connection that was idle for long is no longer so once it has sent a head.
-func TestBodyOnItsWay(t *testing.T) {
-	for name, disturb := range map[string]func(port){
-		"shutdown": func(p port) { p.Cleanup(p.shutDown()) },
-		"no seat":  func(p port) { p.used() },
+// TestPendingBodyPreventsEviction checks that a long-idle connection is no longer idle once it has
+// sent request headers.
+func TestPendingBodyPreventsEviction(t *testing.T) {
+	for name, disturb := range map[string]func(fixture){
+		"shutdown": func(p fixture) { p.Cleanup(p.startShutdown()) },
+		"no slot":  func(p fixture) { p.dialAndUse() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			eachWay(t, func(p port) {
-				c := p.used()
+			onBothPaths(t, func(p fixture) {
+				c := p.dialAndUse()
 				for range 7 {
-					p.used()
+					p.dialAndUse()
 				}
 				time.Sleep(time.Second)
 				_, _ = io.WriteString(c, head("PUT "+p.path+"?2s", "Content-Length: 1"))
@@ -39,19 +40,20 @@ func TestBodyOnItsWay(t *testing.T) {
 				disturb(p)
 				time.Sleep(time.Second)
 				go io.WriteString(c, "x")
-				if got := answerOn(c); got[:3] != "200" {
-					p.Errorf("the answer is %q", got)
+				if got := readStatus(c); got[:3] != "200" {
+					p.Errorf("response is %q", got)
 				}
 			})
 		})
 	}
 }
 
-// TestShutdownAwaitsTheFirstRequest: a distant client needs some round trips for its handshake. One that stays silent is closed.
+// TestShutdownAwaitsTheFirstRequest checks that a distant client has time for its handshake and
+// that a silent one is closed.
 func TestShutdownAwaitsTheFirstRequest(t *testing.T) {
-	eachWay(t, func(p port) {
+	onBothPaths(t, func(p fixture) {
 		distant, mute := p.pipes.Dial(), p.pipes.Dial()
-		defer p.shutDown()()
+		defer p.startShutdown()()
 		time.Sleep(300 * time.Millisecond)
 		p.want(distant, "200 close")
 		time.Sleep(300 * time.Millisecond)
@@ -59,12 +61,13 @@ func TestShutdownAwaitsTheFirstRequest(t *testing.T) {
 	})
 }
 
-// TestBacklogIsServed: the port stays open while connections wait to be accepted, but not for ever.
+// TestBacklogIsServed checks that the listener stays open for a limited time while connections wait
+// to be accepted.
 func TestBacklogIsServed(t *testing.T) {
-	eachWay(t, func(p port) {
+	onBothPaths(t, func(p fixture) {
 		p.opt.StopListening = func(net.Listener) bool { return false }
 		p.Drain()
-		p.shut()
+		p.stopAccepting()
 		time.Sleep(backlogTime / 2)
 		c := p.pipes.Dial()
 		if c == nil {

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// ClientAddress is where a request comes from. Each proxy writes the address that it was asked from behind those that stand in
-// X-Forwarded-For already, so the field is read from its right end, and only as long as the one that wrote is trusted: what stands
-// further left, the client may have made up.
+// ClientAddress returns the address that a request originates from. Each proxy appends its client's
+// address to X-Forwarded-For, so the header is read from right to left, and only while the hop that
+// added the item is trusted. The client may have forged anything further left.
 func ClientAddress(remote netip.Addr, header http.Header, trusted []netip.Prefix) netip.Addr {
 	at := remote
 	lines := header["X-Forwarded-For"]
@@ -19,11 +19,11 @@ func ClientAddress(remote netip.Addr, header http.Header, trusted []netip.Prefix
 			if more = comma >= 0; more {
 				line = line[:comma]
 			}
-			if item == "" { // says nothing (RFC 9110 §5.6.1.2)
+			if item == "" { // empty items are ignored (RFC 9110 §5.6.1.2)
 				continue
 			}
 			next, ok := parseAddress(item)
-			if !ok || !within(trusted, at) {
+			if !ok || !isInNetworks(trusted, at) {
 				return at
 			}
 			at = next
@@ -32,7 +32,8 @@ func ClientAddress(remote netip.Addr, header http.Header, trusted []netip.Prefix
 	return at
 }
 
-// parseAddress reads an address with or without a port, as proxies write both. IPv4 within IPv6 is IPv4.
+// parseAddress parses an address with or without a port, since proxies write both forms. It unmaps
+// IPv4-mapped IPv6 addresses.
 func parseAddress(s string) (netip.Addr, bool) {
 	addr, err := netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(s, "["), "]"))
 	if err != nil {
@@ -45,7 +46,7 @@ func parseAddress(s string) (netip.Addr, bool) {
 	return addr.Unmap().WithZone(""), true
 }
 
-func within(networks []netip.Prefix, a netip.Addr) bool {
+func isInNetworks(networks []netip.Prefix, a netip.Addr) bool {
 	for _, n := range networks {
 		if n.Contains(a) {
 			return true

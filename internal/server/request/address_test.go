@@ -12,10 +12,10 @@ import (
 var proxies = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("2001:db8::/32")}
 
 func TestClientAddress(t *testing.T) {
-	for _, c := range []struct{ remote, forwarded, want string }{ // lines of the header are set apart by |
+	for _, c := range []struct{ remote, forwarded, want string }{ // | separates header lines
 		{"10.0.0.1", "", "10.0.0.1"},
 		{"10.0.0.1", "192.0.2.7", "192.0.2.7"},
-		{"192.0.2.1", "192.0.2.7", "192.0.2.1"}, // from somebody who is no proxy
+		{"192.0.2.1", "192.0.2.7", "192.0.2.1"}, // the sender is not a trusted proxy
 		{"10.0.0.1", "6.6.6.6, 192.0.2.7", "192.0.2.7"},
 		{"10.0.0.1", "6.6.6.6, 192.0.2.7, 10.0.0.2", "192.0.2.7"},
 		{"10.0.0.1", "6.6.6.6|192.0.2.7|10.0.0.2,", "192.0.2.7"},
@@ -38,7 +38,8 @@ func TestClientAddress(t *testing.T) {
 	}
 }
 
-// TestForgedAddress: whatever a client writes, it is known by the address that the first trusted proxy has seen.
+// TestForgedAddress checks that a client is identified by the address that the first trusted proxy
+// saw, whatever header it sends.
 func TestForgedAddress(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		forged := rapid.SliceOfN(rapid.StringOf(rapid.SampledFrom([]rune("10.,: []f%x"))), 0, 4).Draw(t, "forged")

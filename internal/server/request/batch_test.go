@@ -17,7 +17,7 @@ import (
 
 var testLimits = Limits{Key: 64, Value: 1000, Ops: command.MaxBatchOps}
 
-// appendBatchBinary appends one operation as DecodeBinary reads it.
+// appendBatchBinary appends one operation in the format of DecodeBinary.
 func appendBatchBinary(dst []byte, op *command.Op) []byte {
 	dst = append(dst, byte(op.Op))
 	dst = binary.AppendUvarint(dst, uint64(len(op.Key)))
@@ -34,7 +34,7 @@ func binaryDelete(key string) string {
 	return string(appendBatchBinary(nil, &command.Op{Op: tlog.OpDelete, Key: []byte(key)}))
 }
 
-func TestBinaryBatchRefuses(t *testing.T) {
+func TestDecodeBinaryRejectsMalformedInput(t *testing.T) {
 	good := binaryPut("key", "value") + binaryDelete("key")
 	if ops, err := DecodeBinary([]byte(good), testLimits); err != nil || len(ops) != 2 {
 		t.Fatal(ops, err)
@@ -42,14 +42,14 @@ func TestBinaryBatchRefuses(t *testing.T) {
 	whole := len(binaryPut("key", "value"))
 	for n := range len(good) {
 		if _, err := DecodeBinary([]byte(good[:n]), testLimits); err == nil && n != whole {
-			t.Errorf("the first %d of %d bytes pass", n, len(good))
+			t.Errorf("the first %d of %d bytes were accepted", n, len(good))
 		}
 	}
 	for _, bad := range []string{"\x00\x01a\x00", "\x03\x01a\x00", "\x01\x81\x00a\x00", "\x01\x01a\x80\x00",
 		"\x02\x01a\x01v", "\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01a\x00",
 		"\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01a\x00"} {
 		if ops, err := DecodeBinary([]byte(bad), testLimits); err == nil {
-			t.Errorf("%q passes as %v", bad, ops)
+			t.Errorf("%q was accepted as %v", bad, ops)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func BenchmarkDecodeBatch1000(b *testing.B) {
 	})
 }
 
-// appendBytesField appends a field as text where it can, else in base64.
+// appendBytesField appends a field as a string if it is valid UTF-8, otherwise as base64.
 func appendBytesField(dst []byte, name string, b []byte) []byte {
 	var value any = string(b)
 	if !utf8.Valid(b) {

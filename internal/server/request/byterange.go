@@ -6,15 +6,16 @@ import (
 	"strings"
 )
 
-// ByteRange is the part of a value that is sent.
+// ByteRange is the part of a value to send.
 type ByteRange struct {
 	From, Length int
 	Partial      bool
 }
 
-// PickRange reads a Range field against a value of size bytes (RFC 9110 §14.2). Anything but one well-formed range of
-// bytes is ignored, several ranges too: the whole value is a correct answer to all of them. ok is false when the range
-// lies outside the value. An empty value has no parts, and is sent whatever is asked for.
+// PickRange evaluates a Range header for a value of size bytes (RFC 9110 §14.2). It ignores
+// anything other than a single well-formed byte range, because sending the whole value is always a
+// valid response. ok is false if the range is outside the value. An empty value is always sent
+// whole.
 func PickRange(field string, size int) (r ByteRange, ok bool) {
 	whole := ByteRange{Length: size}
 	unit, spec, found := strings.Cut(field, "=")
@@ -26,7 +27,7 @@ func PickRange(field string, size int) (r ByteRange, ok bool) {
 		return whole, true
 	}
 	if first == "" {
-		n, valid := position(last)
+		n, valid := parsePosition(last)
 		switch {
 		case !valid:
 			return whole, true
@@ -36,13 +37,13 @@ func PickRange(field string, size int) (r ByteRange, ok bool) {
 		n = min(n, size)
 		return ByteRange{From: size - n, Length: n, Partial: true}, true
 	}
-	from, valid := position(first)
+	from, valid := parsePosition(first)
 	if !valid {
 		return whole, true
 	}
 	to := math.MaxInt
 	if last != "" {
-		if to, valid = position(last); !valid || to < from {
+		if to, valid = parsePosition(last); !valid || to < from {
 			return whole, true
 		}
 	}
@@ -52,8 +53,8 @@ func PickRange(field string, size int) (r ByteRange, ok bool) {
 	return ByteRange{From: from, Length: min(to, size-1) - from + 1, Partial: true}, true
 }
 
-// position reads a byte position. One that is larger than an int is as good as the largest.
-func position(s string) (n int, valid bool) {
+// parsePosition parses a byte position, saturating at math.MaxInt.
+func parsePosition(s string) (n int, valid bool) {
 	if s == "" {
 		return 0, false
 	}
@@ -69,8 +70,8 @@ func position(s string) (n int, valid bool) {
 	return n, true
 }
 
-// RangeApplies judges If-Range (RFC 9110 §13.1.5): only our own strong tag lets a part be sent. A date never does,
-// because two versions can share a second.
+// RangeApplies evaluates If-Range (RFC 9110 §13.1.5). Only the entry's strong ETag allows a partial
+// response. A date never does, because two versions can be written in the same second.
 func RangeApplies(ifRange []string, seq uint64) bool {
 	if len(ifRange) == 0 {
 		return true

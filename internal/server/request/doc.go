@@ -1,25 +1,24 @@
-// Package request decodes the bodies of HTTP requests: batches, the operations of a stream, and small JSON objects. It is pure.
+// Package request parses the parts of HTTP requests. It performs no I/O and uses no clock or
+// goroutines.
 //
-// Invariants:
-//   - Nothing is guessed. An unknown or repeated name, bytes that are no UTF-8 and a length that is not in its shortest form are an [*Error].
-//   - A batch takes no more memory than its body and a mebibyte.
-//   - Where the body of a stream is cut into reads changes nothing.
+// # Bodies
 //
-// Keys and values are slices of the body, and escapes are decoded in place: the caller must not use a body again.
+// [DecodeJSON] and [DecodeBinary] decode batches, a [Splitter] splits a stream into operations, and
+// [DecodeObject] decodes small JSON objects. Keys and values alias the body and escapes are decoded
+// in place, so the caller must not reuse a body. The decoders guarantee that:
+//   - Parsing is strict. An unknown or duplicate field, invalid UTF-8 or a length that is not
+//     minimally encoded results in an [*Error].
+//   - Decoding a batch allocates at most the size of its body plus 1 MiB.
+//   - The result for a stream does not depend on how its body is divided into reads.
 //
-// # Header fields
+// # Headers and parameters
 //
-// This part reads the parts of a request that standards define: byte ranges, the client's address behind proxies, and times.
+// [PickRange], [ClientAddress] and [ParseTime] parse byte ranges, the address of a client behind
+// proxies, and timestamps. They are independent of the ledger's routes and errors.
 //
-// The package is pure, and knows nothing of the ledger's routes or errors.
+// A [Filter] selects entries for a list or a watch by prefix, operation, time and JSON fields. It
+// is evaluated in two steps, so that a value need not be read if the record already excludes the
+// entry:
 //
-// # Filters
-//
-// This part says which entries a list or a watch wants: by prefix, operation and time, and by fields of JSON values.
-//
-// A [Filter] judges an entry in two steps, so that the values of entries that its record rules out need not be read:
-//
-//	if f.Record(&e.Record) && f.Value(e.Value) { … }
-//
-// The package is pure: no I/O, no clock, no goroutine.
+//	if f.MatchesRecord(&e.Record) && f.MatchesValue(e.Value) { … }
 package request

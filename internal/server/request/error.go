@@ -2,7 +2,7 @@ package request
 
 import "errors"
 
-// Kind is what is wrong with a body.
+// Kind classifies an Error.
 type Kind int
 
 // The kinds of errors.
@@ -14,21 +14,21 @@ const (
 	BatchTooLarge
 )
 
-// Error says why a body is refused, in words for its sender.
+// Error describes why a body was rejected. Detail is meant for the client.
 type Error struct {
 	Kind   Kind
 	Detail string
-	HasOp  bool // the error is about one operation of a batch,
-	Op     int  // which has this index
+	HasOp  bool // the error concerns one operation of a batch
+	Op     int  // index of that operation
 }
 
 func (e *Error) Error() string { return e.Detail }
 
-func malformed(detail string) error { return &Error{Detail: detail} }
+func errMalformed(detail string) error { return &Error{Detail: detail} }
 
-func emptyBatch() error { return malformed("a batch has at least one operation") }
+func emptyBatch() error { return errMalformed("a batch must have at least one operation") }
 
-// atOp names the operation that an error is about.
+// atOp annotates err with the index of the operation that caused it.
 func atOp(err error, i int) error {
 	var e *Error
 	if errors.As(err, &e) {

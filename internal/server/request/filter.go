@@ -12,28 +12,31 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Filter is a set of conditions, all of which must hold. The zero Filter wants every entry.
+// Filter is a set of conditions that must all hold. The zero Filter matches every entry.
 type Filter struct {
-	// Prefix is what keys begin with. The ledger's own records of segments lie below no prefix.
+	// Prefix is the required key prefix. The ledger's own segment records match no non-empty
+	// prefix.
 	Prefix []byte
 	Op     tlog.Op // 0 for any
-	// From and To bound the time, in microseconds since the epoch: From is inside, To is not. nil is no bound.
+	// From (inclusive) and To (exclusive) bound the time, in microseconds since the epoch. nil
+	// means unbounded.
 	From, To *int64
 	Fields   []FieldFilter
 }
 
 // FieldFilter is a condition on a JSON value.
 type FieldFilter struct {
-	path string // as gjson reads it
+	path string // in gjson syntax
 	text string
 }
 
-// ParseFieldFilter reads path:text. The path has the names of members, or indexes of arrays, with dots between them, and ends at the first colon.
+// ParseFieldFilter parses path:text. The path consists of member names or array indexes separated
+// by dots, and ends at the first colon.
 func ParseFieldFilter(condition string) (FieldFilter, error) {
 	path, text, ok := strings.Cut(condition, ":")
 	names := strings.Split(path, ".")
 	if !ok || slices.Contains(names, "") {
-		return FieldFilter{}, errors.New("a condition is a path with dots, a colon and a value, such as user.id:42")
+		return FieldFilter{}, errors.New("expected a dotted path, a colon and a value, such as user.id:42")
 	}
 	for i, name := range names {
 		names[i] = gjson.Escape(name) // no wildcards, queries or modifiers
@@ -41,8 +44,9 @@ func ParseFieldFilter(condition string) (FieldFilter, error) {
 	return FieldFilter{strings.Join(names, "."), text}, nil
 }
 
-// holds compares a string by its text, and anything else as it is written: 42 is not 42.0.
-func (f *FieldFilter) holds(value []byte) bool {
+// matchesJSON compares a string field by its decoded text and any other field by its raw JSON, so
+// 42 does not match 42.0.
+func (f *FieldFilter) matchesJSON(value []byte) bool {
 	found := gjson.GetBytes(value, f.path)
 	if found.Type == gjson.String {
 		return found.Str == f.text
@@ -50,12 +54,12 @@ func (f *FieldFilter) holds(value []byte) bool {
 	return found.Exists() && found.Raw == f.text
 }
 
-// All says that the filter wants every entry.
+// MatchesAll reports whether the filter has no conditions.
 func (f *Filter) All() bool {
 	return len(f.Prefix) == 0 && f.Op == 0 && f.From == nil && f.To == nil && len(f.Fields) == 0
 }
 
-// Record says whether an entry is wanted, as far as its record tells.
+// MatchesRecord reports whether r meets the conditions that can be checked without the value.
 func (f *Filter) Record(r *tlog.Record) bool {
 	switch {
 	case f.Op != 0 && r.Op != f.Op, len(f.Fields) > 0 && r.Op != tlog.OpPut:
@@ -66,21 +70,23 @@ func (f *Filter) Record(r *tlog.Record) bool {
 	return len(f.Prefix) == 0 || r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.Prefix)
 }
 
-// Past says that an entry is too late, and so is every entry behind it in the ledger.
+// IsPastEnd reports whether r, and therefore every later entry, is beyond the time range.
 func (f *Filter) Past(r *tlog.Record) bool { return f.To != nil && r.Time >= *f.To }
 
-// Value says whether a value has all fields. One that is no JSON has none, whatever its content type says.
+// MatchesValue reports whether value meets all field conditions. A value that is not valid JSON has
+// no fields, regardless of its content type.
 func (f *Filter) Value(value []byte) bool {
 	value = bytes.TrimPrefix(value, []byte("\ufeff"))
 	for i := range f.Fields {
-		if !f.Fields[i].holds(value) {
+		if !f.Fields[i].matchesJSON(value) {
 			return false
 		}
 	}
 	return len(f.Fields) == 0 || isComposite(value)
 }
 
-// isComposite says that a value is a JSON object or array. gjson finds fields in any text that has one somewhere.
+// isComposite reports whether value is a JSON object or array. The check is needed because gjson
+// also finds fields in JSON embedded in other text.
 func isComposite(value []byte) bool {
 	value = bytes.TrimSpace(value)
 	return json.Valid(value) && (value[0] == '{' || value[0] == '[')

@@ -7,7 +7,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-func TestFields(t *testing.T) {
+func TestFilterFields(t *testing.T) {
 	const doc = `{"user": {"id": 42, "name":"J\u00fcrgen", "tags":["a","b"]}, "at":"10:30", "ok":true, "none":null, "empty":"",
 		"big":12345678901234567891, "a*":1, "@this":2, "größe":3}`
 	for _, c := range []struct {
@@ -30,12 +30,12 @@ func TestFields(t *testing.T) {
 	}
 	for _, condition := range []string{"", "id", "id=42", ":42", "user..id:42", ".id:42"} {
 		if _, err := ParseFieldFilter(condition); err == nil {
-			t.Errorf("%q is taken", condition)
+			t.Errorf("%q was accepted", condition)
 		}
 	}
 }
 
-func TestRecord(t *testing.T) {
+func TestFilterRecord(t *testing.T) {
 	f := Filter{Prefix: []byte("0"), From: new(int64(10)), To: new(int64(20))}
 	for _, c := range []struct {
 		op   tlog.Op

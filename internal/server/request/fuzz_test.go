@@ -12,8 +12,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// allocated runs f and returns the bytes it allocated, to about a span of each size class.
-func allocated(f func()) uint64 {
+// measureAllocs runs f and returns the bytes it allocated, accurate to about one span per size
+// class.
+func measureAllocs(f func()) uint64 {
 	sample := []runtimemetrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	runtimemetrics.Read(sample)
 	before := sample[0].Value.Uint64()
@@ -22,15 +23,15 @@ func allocated(f func()) uint64 {
 	return sample[0].Value.Uint64() - before
 }
 
-// checkAllocated runs f on a copy of the input, and checks that it took no more memory than the input and a mebibyte.
-// What other goroutines allocate meanwhile is counted too, so a run that is over gets two more chances.
+// checkAllocated runs f on a copy of input and checks that it allocates at most len(input) plus 1
+// MiB. Other goroutines' allocations are included, so it makes up to three attempts.
 func checkAllocated(t *testing.T, input []byte, f func(input []byte)) {
 	t.Helper()
 	most := uint64(len(input)) + 1<<20
 	var got uint64
 	for range 3 {
 		own := bytes.Clone(input)
-		if got = allocated(func() { f(own) }); got <= most || raceDetector {
+		if got = measureAllocs(func() { f(own) }); got <= most || raceDetector {
 			return
 		}
 	}
@@ -49,7 +50,7 @@ func FuzzDecodeBatchBinary(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// There is one encoding of a list of operations, so what is read writes back as it was.
+		// The encoding is canonical, so re-encoding must reproduce the input.
 		var again []byte
 		for i := range ops {
 			again = appendBatchBinary(again, &ops[i])
@@ -83,7 +84,7 @@ func FuzzDecodeBatchJSON(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// What passes here passes encoding/json, which is laxer, and means the same there.
+		// Accepted input must decode to the same operations with the more lenient encoding/json.
 		var want struct {
 			Ops []wireOp `json:"ops"`
 		}
@@ -119,7 +120,7 @@ func FuzzDecodeBatchJSON(f *testing.F) {
 	})
 }
 
-// The densest batches there can be: what they decode to stays within the input and a mebibyte.
+// TestBatchMemory checks the allocation bound on the densest possible batches.
 func TestBatchMemory(t *testing.T) {
 	bin := []byte(strings.Repeat(binaryPut("k", ""), command.MaxBatchOps+1))
 	checkAllocated(t, bin, func(b []byte) { _, _ = DecodeBinary(b, testLimits) })
@@ -130,7 +131,7 @@ func TestBatchMemory(t *testing.T) {
 	checkAllocated(t, braces, func(b []byte) { _, _ = DecodeJSON(b, testLimits) })
 }
 
-// FuzzCutters: where a body is cut into reads changes nothing.
+// FuzzCutters checks that the result does not depend on how the body is divided into reads.
 func FuzzCutters(f *testing.F) {
 	f.Add([]byte(`{"op":"put","key":"a\n","value":"v","if_match":1}`+"\n\n{\n"+`{"op":"put","key":"b","value":"v"}`), uint8(2))
 	f.Add([]byte("\x01\x01a\x80\x01"+strings.Repeat("v", 128)+"\x02\x01a\x00\x01\x81\x00"), uint8(0))
@@ -152,7 +153,7 @@ func FuzzCutters(f *testing.F) {
 		for _, c := range []Cutter{&LineCutter{}, BinaryCutter{}} {
 			want, bad := read(c, len(body))
 			if got, malformed := read(c, int(step)+1); malformed != bad || !reflect.DeepEqual(got, want) {
-				t.Fatalf("%T: %+v in pieces, and %+v at once", c, got, want)
+				t.Fatalf("%T: %+v in chunks, but %+v in one read", c, got, want)
 			}
 		}
 	})

@@ -9,23 +9,23 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// DecodeJSON reads {"ops":[{"op":"put","key":"a","value":"b",…},…]}. It is stricter than encoding/json, which
-// would take names in any case, let a repeated name win silently and turn bytes that are no UTF-8 into U+FFFD: here
-// each of these is refused, because a key or a precondition must not be guessed.
+// DecodeJSON decodes {"ops":[{"op":"put","key":"a","value":"b",…},…]}. Unlike encoding/json, it
+// rejects field names in the wrong case, duplicate fields and invalid UTF-8, because a key or
+// precondition must never be ambiguous.
 //
-// Strings without escapes are slices of body, and those with escapes are decoded in place, so body is used up and the
-// operations keep it. Only base64 takes new space, less than it fills in the body.
+// Strings alias body, and escapes are decoded in place, so DecodeJSON modifies body and the
+// operations retain it. Only base64 fields are allocated, at less than their encoded size.
 func DecodeJSON(body []byte, limits Limits) ([]command.Op, error) {
 	s := &Scanner{b: body}
-	// An operation has a brace, and a brace in a string only makes the list larger than it need be.
+	// Every operation has an opening brace. Braces in strings only cause over-allocation.
 	ops := make([]command.Op, 0, min(bytes.Count(body, []byte{'{'}), command.MaxBatchOps))
 	seen := false
-	err := s.object(func(name []byte) error {
+	err := s.scanObject(func(name []byte) error {
 		if string(name) != "ops" {
-			return s.unknown(name)
+			return s.unknownField(name)
 		}
 		if seen {
-			return s.Errorf(`the name "ops" stands twice`)
+			return s.Errorf(`duplicate field "ops"`)
 		}
 		seen = true
 		return s.Array(func(i int) error {
@@ -44,14 +44,14 @@ func DecodeJSON(body []byte, limits Limits) ([]command.Op, error) {
 	case err != nil:
 		return nil, err
 	case !s.atEnd():
-		return nil, s.Errorf("there is something behind the batch")
+		return nil, s.Errorf("unexpected data after the batch")
 	case len(ops) == 0:
 		return nil, emptyBatch()
 	}
 	return ops, nil
 }
 
-// The fields of an operation, as bits of what was seen.
+// The fields of an operation, as bit flags.
 const (
 	fieldOp = 1 << iota
 	fieldKey
@@ -91,19 +91,19 @@ func opField(name []byte) int {
 	return 0
 }
 
-// decodeOp reads one operation. A field that is null is as if it were left out. Its idempotency key goes to idem; where that is nil it may
-// have none.
+// decodeOp decodes one operation, treating null fields as absent. It stores the idempotency key in
+// idem; if idem is nil, that field is not allowed.
 func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 	var op command.Op
 	var seq uint64
 	seen, set := 0, 0
-	err := s.object(func(name []byte) error {
+	err := s.scanObject(func(name []byte) error {
 		field := opField(name)
 		if field == 0 || field == fieldIdempotency && idem == nil || field == fieldIfUnchanged && idem != nil {
-			return s.unknown(name)
+			return s.unknownField(name)
 		}
 		if seen&field != 0 {
-			return s.Errorf("the name %q stands twice", name)
+			return s.Errorf("duplicate field %q", name)
 		}
 		seen |= field
 		if s.Null() {
@@ -116,7 +116,7 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 			seq, err = s.Number("a seq")
 		case fieldIdempotency:
 			if *idem, err = s.Text(); err == nil && (*idem == "" || len(*idem) > command.MaxIdempotencyBytes || strings.ContainsRune(*idem, 0)) {
-				err = s.Errorf("an idempotency key has 1 to %d bytes, and no zero byte", command.MaxIdempotencyBytes)
+				err = s.Errorf("an idempotency key must have 1 to %d bytes and no zero byte", command.MaxIdempotencyBytes)
 			}
 		default:
 			err = decodeText(s, &op, field)
@@ -129,21 +129,21 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 	const values = fieldValue | fieldValueB64
 	switch {
 	case op.Op == 0:
-		err = s.Errorf(`an operation has an "op"`)
+		err = s.Errorf(`an operation must have an "op"`)
 	case set&(fieldKey|fieldKeyB64) == 0 || set&(fieldKey|fieldKeyB64) == fieldKey|fieldKeyB64:
-		err = s.Errorf(`an operation has either "key" or "key_b64"`)
+		err = s.Errorf(`an operation must have either "key" or "key_b64"`)
 	case op.Op == tlog.OpPut && (set&values == 0 || set&values == values):
-		err = s.Errorf(`a put has either "value" or "value_b64"`)
+		err = s.Errorf(`a put must have either "value" or "value_b64"`)
 	case set&fieldIfUnchanged != 0 && set&(fieldIfMatch|fieldIfNoneMatch) != 0:
-		err = s.Errorf(`"if_unchanged_since" goes with no other condition`)
+		err = s.Errorf(`"if_unchanged_since" cannot be combined with another condition`)
 	case op.Op == tlog.OpDelete && set&(values|fieldContentType) != 0:
-		err = s.Errorf("a delete has no value and no content type")
+		err = s.Errorf("a delete must not have a value or a content type")
 	}
 	op.Conditions = opConditions(set, seq)
 	return op, err
 }
 
-// opConditions makes the list of an operation's conditions in the space it needs.
+// opConditions returns an operation's conditions in a slice with no spare capacity.
 func opConditions(set int, seq uint64) []command.Condition {
 	match := command.Condition{Kind: command.IfMatch}
 	if set&fieldIfMatch != 0 {
@@ -163,9 +163,9 @@ func opConditions(set int, seq uint64) []command.Condition {
 	return nil
 }
 
-// decodeText reads a field that is a string.
+// decodeText decodes a string field into op.
 func decodeText(s *Scanner, op *command.Op, field int) error {
-	text, err := s.str()
+	text, err := s.scanString()
 	if err != nil {
 		return err
 	}
@@ -177,34 +177,34 @@ func decodeText(s *Scanner, op *command.Op, field int) error {
 		case "delete":
 			op.Op = tlog.OpDelete
 		default:
-			return s.Errorf(`"op" is "put" or "delete"`)
+			return s.Errorf(`"op" must be "put" or "delete"`)
 		}
 	case fieldKey:
 		op.Key = text
 	case fieldValue:
 		op.Value = text
 	case fieldKeyB64:
-		op.Key, err = s.base64(text)
+		op.Key, err = s.decodeBase64(text)
 	case fieldValueB64:
-		op.Value, err = s.base64(text)
+		op.Value, err = s.decodeBase64(text)
 	case fieldContentType:
 		op.ContentType = string(text)
 		return CheckContentType(op.ContentType)
 	case fieldIfNoneMatch:
 		if string(text) != "*" {
-			return s.Errorf(`"if_none_match" is "*"`)
+			return s.Errorf(`"if_none_match" must be "*"`)
 		}
 	}
 	return err
 }
 
-// base64 decodes standard base64 with padding, in its one canonical form.
-func (s *Scanner) base64(text []byte) ([]byte, error) {
+// decodeBase64 decodes canonical, padded standard base64.
+func (s *Scanner) decodeBase64(text []byte) ([]byte, error) {
 	out := make([]byte, base64.StdEncoding.DecodedLen(len(text)))
 	n, err := base64.StdEncoding.Strict().Decode(out, text)
-	// The decoder skips line breaks; they show in the length.
+	// The decoder skips line breaks, so detect them by the length.
 	if err != nil || base64.StdEncoding.EncodedLen(n) != len(text) {
-		return nil, s.Errorf("a base64 string is malformed; it is the standard alphabet with padding")
+		return nil, s.Errorf("malformed base64 string; use the standard alphabet with padding")
 	}
 	return out[:n], nil
 }

@@ -8,23 +8,23 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Limits bound a batch, and the keys and values in it.
+// Limits bounds the size of a batch and of its keys and values.
 type Limits struct {
-	Key, Value int // bytes; Key holds for puts only
-	Ops, Bytes int // of a batch
+	Key, Value int // in bytes; Key applies only to puts
+	Ops, Bytes int // per batch
 }
 
-// BatchTooLarge is the error of a batch beyond its limits.
+// BatchTooLarge returns the error for a batch that exceeds the limits.
 func (l Limits) BatchTooLarge() error {
-	return &Error{Kind: BatchTooLarge, Detail: fmt.Sprintf("a batch has at most %d operations and %d bytes of body", l.Ops, l.Bytes)}
+	return &Error{Kind: BatchTooLarge, Detail: fmt.Sprintf("a batch can have at most %d operations and %d bytes of body", l.Ops, l.Bytes)}
 }
 
-// ValueTooLarge is the error of a value beyond its limit.
+// ValueTooLarge returns the error for a value that exceeds the limit.
 func (l Limits) ValueTooLarge() error {
-	return &Error{Kind: ValueTooLarge, Detail: fmt.Sprintf("a value has at most %d bytes", l.Value)}
+	return &Error{Kind: ValueTooLarge, Detail: fmt.Sprintf("a value can have at most %d bytes", l.Value)}
 }
 
-// checkAt judges operation i of a batch: whether there may be so many, and its sizes.
+// checkAt validates the index and the sizes of operation i of a batch.
 func (l Limits) checkAt(op *command.Op, i int) error {
 	if i >= l.Ops {
 		return l.BatchTooLarge()
@@ -32,13 +32,13 @@ func (l Limits) checkAt(op *command.Op, i int) error {
 	return l.Check(op)
 }
 
-// Check judges the sizes of an operation.
+// Check validates the key and value sizes of op.
 func (l Limits) Check(op *command.Op) error {
-	most := command.MaxKeyBytes
+	limit := command.MaxKeyBytes
 	if op.Op == tlog.OpPut {
-		most = l.Key
+		limit = l.Key
 	}
-	if err := CheckKeyLength(len(op.Key), most); err != nil {
+	if err := CheckKeyLength(len(op.Key), limit); err != nil {
 		return err
 	}
 	if len(op.Value) > l.Value {
@@ -47,28 +47,29 @@ func (l Limits) Check(op *command.Op) error {
 	return nil
 }
 
-// CheckKeyLength judges a key of n bytes.
-func CheckKeyLength(n, most int) error {
+// CheckKeyLength validates a key length of n bytes.
+func CheckKeyLength(n, limit int) error {
 	switch {
 	case n == 0:
-		return &Error{Kind: KeyEmpty, Detail: "a key has at least one byte"}
-	case n > most:
-		return &Error{Kind: KeyTooLong, Detail: fmt.Sprintf("a key has at most %d bytes", most)}
+		return &Error{Kind: KeyEmpty, Detail: "a key must have at least one byte"}
+	case n > limit:
+		return &Error{Kind: KeyTooLong, Detail: fmt.Sprintf("a key can have at most %d bytes", limit)}
 	}
 	return nil
 }
 
-// CheckContentType takes what can be a header's value and a JSON string: UTF-8 without control characters but tab.
+// CheckContentType checks that s is valid both as a header value and as a JSON string: UTF-8 with
+// no control characters other than tab.
 func CheckContentType(s string) error {
 	if len(s) > command.MaxContentTypeBytes {
-		return malformed("a content type has at most 255 bytes")
+		return errMalformed("a content type can have at most 255 bytes")
 	}
 	if !utf8.ValidString(s) {
-		return malformed("the content type is not UTF-8")
+		return errMalformed("the content type is not UTF-8")
 	}
 	for i := 0; i < len(s); i++ {
 		if s[i] < 0x20 && s[i] != '\t' || s[i] == 0x7f {
-			return malformed("the content type has a control character")
+			return errMalformed("the content type has a control character")
 		}
 	}
 	return nil

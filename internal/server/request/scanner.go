@@ -9,24 +9,23 @@ import (
 	"unicode/utf8"
 )
 
-// Scanner reads JSON (RFC 8259) of a shape that is known beforehand, so nothing is ever skipped and nothing
-// recurses.
+// Scanner parses JSON (RFC 8259) with a known structure, so it never skips values or recurses.
 type Scanner struct {
-	b   []byte
-	pos int
-	of  string // what b is, for messages; empty for the body
+	b      []byte
+	pos    int
+	source string // name of the input in errors; empty means "body"
 }
 
-// Errorf returns an error that names the place where the scanner stands.
+// Errorf returns an error that includes the scanner's position.
 func (s *Scanner) Errorf(format string, args ...any) error {
-	return malformed(fmt.Sprintf(format, args...) + fmt.Sprintf(" (at byte %d of the %s)", s.pos, cmp.Or(s.of, "body")))
+	return errMalformed(fmt.Sprintf(format, args...) + fmt.Sprintf(" (at byte %d of the %s)", s.pos, cmp.Or(s.source, "body")))
 }
 
-func (s *Scanner) unknown(name []byte) error {
-	return s.Errorf("the name %q is not known here", name[:min(len(name), 40)])
+func (s *Scanner) unknownField(name []byte) error {
+	return s.Errorf("unknown field %q", name[:min(len(name), 40)])
 }
 
-func (s *Scanner) space() {
+func (s *Scanner) skipSpace() {
 	for s.pos < len(s.b) {
 		switch s.b[s.pos] {
 		case ' ', '\t', '\n', '\r':
@@ -37,9 +36,9 @@ func (s *Scanner) space() {
 	}
 }
 
-// take steps over c, with space before it, when c comes next.
-func (s *Scanner) take(c byte) bool {
-	s.space()
+// consumeByte skips whitespace and consumes c if it is next. It reports whether it did.
+func (s *Scanner) consumeByte(c byte) bool {
+	s.skipSpace()
 	if s.pos < len(s.b) && s.b[s.pos] == c {
 		s.pos++
 		return true
@@ -48,13 +47,13 @@ func (s *Scanner) take(c byte) bool {
 }
 
 func (s *Scanner) atEnd() bool {
-	s.space()
+	s.skipSpace()
 	return s.pos == len(s.b)
 }
 
-// Null steps over null when that comes next.
+// Null consumes null if it is next, and reports whether it did.
 func (s *Scanner) Null() bool {
-	s.space()
+	s.skipSpace()
 	if rest := s.b[s.pos:]; len(rest) >= 4 && string(rest[:4]) == "null" {
 		s.pos += 4
 		return true
@@ -62,58 +61,59 @@ func (s *Scanner) Null() bool {
 	return false
 }
 
-// object calls member with each name, to read the value behind it. The name is valid during the call.
-func (s *Scanner) object(member func(name []byte) error) error {
-	if !s.take('{') {
-		return s.Errorf("an object is missing")
+// scanObject calls member with each field name; member must consume the value. The name is valid
+// only during the call.
+func (s *Scanner) scanObject(member func(name []byte) error) error {
+	if !s.consumeByte('{') {
+		return s.Errorf("expected an object")
 	}
-	if s.take('}') {
+	if s.consumeByte('}') {
 		return nil
 	}
 	for {
-		name, err := s.str()
+		name, err := s.scanString()
 		if err != nil {
 			return err
 		}
-		if !s.take(':') {
-			return s.Errorf("a colon is missing")
+		if !s.consumeByte(':') {
+			return s.Errorf("expected a colon")
 		}
 		if err := member(name); err != nil {
 			return err
 		}
-		if s.take('}') {
+		if s.consumeByte('}') {
 			return nil
 		}
-		if !s.take(',') {
-			return s.Errorf("a comma is missing")
+		if !s.consumeByte(',') {
+			return s.Errorf("expected a comma")
 		}
 	}
 }
 
-// Array calls element before each element, to read it.
+// Array calls element for each array element; element must consume it.
 func (s *Scanner) Array(element func(i int) error) error {
-	if !s.take('[') {
-		return s.Errorf("an array is missing")
+	if !s.consumeByte('[') {
+		return s.Errorf("expected an array")
 	}
-	if s.take(']') {
+	if s.consumeByte(']') {
 		return nil
 	}
 	for i := 0; ; i++ {
 		if err := element(i); err != nil {
 			return err
 		}
-		if s.take(']') {
+		if s.consumeByte(']') {
 			return nil
 		}
-		if !s.take(',') {
-			return s.Errorf("a comma is missing")
+		if !s.consumeByte(',') {
+			return s.Errorf("expected a comma")
 		}
 	}
 }
 
-// Number reads a whole number: no sign, fraction, exponent or leading zero.
+// Number reads an unsigned integer with no fraction, exponent or leading zero.
 func (s *Scanner) Number(what string) (uint64, error) {
-	s.space()
+	s.skipSpace()
 	start := s.pos
 	for s.pos < len(s.b) && '0' <= s.b[s.pos] && s.b[s.pos] <= '9' {
 		s.pos++
@@ -121,37 +121,38 @@ func (s *Scanner) Number(what string) (uint64, error) {
 	digits := string(s.b[start:min(s.pos, start+21)])
 	n, err := strconv.ParseUint(digits, 10, 64)
 	if err != nil || len(digits) > 1 && digits[0] == '0' {
-		return 0, s.Errorf("%s is a whole number below 2^64", what)
+		return 0, s.Errorf("%s must be a whole number below 2^64", what)
 	}
 	return n, nil
 }
 
 // Boolean reads true or false.
 func (s *Scanner) Boolean() (bool, error) {
-	s.space()
+	s.skipSpace()
 	for _, word := range []string{"true", "false"} {
 		if bytes.HasPrefix(s.b[s.pos:], []byte(word)) {
 			s.pos += len(word)
 			return word == "true", nil
 		}
 	}
-	return false, s.Errorf("true or false is missing")
+	return false, s.Errorf("expected true or false")
 }
 
-// Text reads a string into memory of its own.
+// Text reads a string and returns a copy of it.
 func (s *Scanner) Text() (string, error) {
-	b, err := s.str()
+	b, err := s.scanString()
 	return string(b), err
 }
 
-// str reads a string. Without escapes it is a slice of the body; escapes are decoded in place, since what they stand
-// for is always shorter. Bytes that are no UTF-8, raw control characters and lone surrogates are refused.
-func (s *Scanner) str() ([]byte, error) {
-	if !s.take('"') {
-		return nil, s.Errorf("a string is missing")
+// scanString reads a string and returns a slice of the input. Escapes are decoded in place, which
+// is safe because the decoded form is always shorter. It rejects invalid UTF-8, raw control
+// characters and lone surrogates.
+func (s *Scanner) scanString() ([]byte, error) {
+	if !s.consumeByte('"') {
+		return nil, s.Errorf("expected a string")
 	}
 	start := s.pos
-	end := start // of what was decoded so far
+	end := start // end of the decoded bytes
 	for s.pos < len(s.b) {
 		switch c := s.b[s.pos]; {
 		case c == '"':
@@ -164,7 +165,7 @@ func (s *Scanner) str() ([]byte, error) {
 		case c < 0x20:
 			return nil, s.Errorf("a string has a raw control character")
 		case c == '\\':
-			r, ok := s.escape()
+			r, ok := s.scanEscape()
 			if !ok {
 				return nil, s.Errorf("a string has a bad escape")
 			}
@@ -175,11 +176,11 @@ func (s *Scanner) str() ([]byte, error) {
 			s.pos++
 		}
 	}
-	return nil, s.Errorf("a string does not end")
+	return nil, s.Errorf("unterminated string")
 }
 
-// escape reads a backslash and what belongs to it.
-func (s *Scanner) escape() (r rune, ok bool) {
+// scanEscape reads an escape sequence, starting at its backslash.
+func (s *Scanner) scanEscape() (r rune, ok bool) {
 	rest := s.b[s.pos:]
 	if len(rest) < 2 {
 		return 0, false
@@ -202,7 +203,7 @@ func (s *Scanner) escape() (r rune, ok bool) {
 	default:
 		return 0, false
 	}
-	r, ok = hex4(rest[2:])
+	r, ok = parseHex4(rest[2:])
 	if !ok {
 		return 0, false
 	}
@@ -214,7 +215,7 @@ func (s *Scanner) escape() (r rune, ok bool) {
 	if len(rest) < 6 || rest[0] != '\\' || rest[1] != 'u' {
 		return 0, false
 	}
-	low, ok := hex4(rest[2:])
+	low, ok := parseHex4(rest[2:])
 	r = utf16.DecodeRune(r, low)
 	if !ok || r == utf8.RuneError {
 		return 0, false
@@ -223,7 +224,7 @@ func (s *Scanner) escape() (r rune, ok bool) {
 	return r, true
 }
 
-func hex4(b []byte) (r rune, ok bool) {
+func parseHex4(b []byte) (r rune, ok bool) {
 	if len(b) < 4 {
 		return 0, false
 	}
@@ -231,26 +232,27 @@ func hex4(b []byte) (r rune, ok bool) {
 	return rune(n), err == nil
 }
 
-// DecodeObject reads a body that is one object, in which member knows every name and none stands twice.
+// DecodeObject decodes a body that consists of one object, calling member for each field. It
+// rejects duplicate fields and those that member reports as unknown.
 func DecodeObject(body []byte, member func(s *Scanner, name string) (known bool, err error)) error {
 	s := &Scanner{b: body}
 	seen := make(map[string]bool)
-	err := s.object(func(raw []byte) (err error) {
+	err := s.scanObject(func(raw []byte) (err error) {
 		name := string(raw)
 		if seen[name] {
-			return s.Errorf("the name %q stands twice", name[:min(len(name), 40)])
+			return s.Errorf("duplicate field %q", name[:min(len(name), 40)])
 		}
 		seen[name] = true
 		if known, err := member(s, name); err != nil || known {
 			return err
 		}
-		return s.unknown(raw)
+		return s.unknownField(raw)
 	})
 	switch {
 	case err != nil:
 		return err
 	case !s.atEnd():
-		return s.Errorf("there is something behind the object")
+		return s.Errorf("unexpected data after the object")
 	}
 	return nil
 }

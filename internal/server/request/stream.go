@@ -8,33 +8,37 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// StreamOp is an operation of a stream, or what stands in the place of one.
+// StreamOp is an operation of a stream, or a placeholder for one that is invalid.
 type StreamOp struct {
 	command.Op
 	IdempotencyKey string
-	Refused        error // why it is not tried
+	Refused        error // if set, why the operation is not attempted
 }
 
-// Plain says that an operation cannot fail by itself, so that it may share a command with others.
+// IsUnconditional reports whether op cannot fail on its own, so that it can share a command with
+// other operations.
 func (op *StreamOp) Plain() bool {
 	return op.Refused == nil && op.IdempotencyKey == "" && !op.DependsOnKey()
 }
 
-// Cutter finds the operations in a body that comes piece by piece.
+// Splitter finds the operations in a body that arrives in chunks.
 type Cutter interface {
-	// Whole returns how many bytes at the front of b are whole operations, and at most how many of these there are. b goes on from what
-	// the call before has left, and last says that it is the end of the body. An error says that nothing can be read behind those bytes.
+	// CompletePrefix returns the length of the prefix of b that holds complete operations, and an
+	// upper bound on their number. b must begin with the bytes left over from the previous call,
+	// and last indicates the end of the body. An error means that nothing after the prefix can be
+	// decoded.
 	Whole(b []byte, last bool) (n, ops int, err error)
-	// Decode appends the whole operations of b, which they keep.
+	// Decode appends the complete operations in b to ops. The operations alias b.
 	Decode(ops []StreamOp, b []byte) []StreamOp
 }
 
-// LineCutter reads NDJSON. Empty lines are no operations, and a line that is malformed harms no other.
+// LineSplitter splits NDJSON. It skips empty lines, and a malformed line does not affect the
+// others.
 type LineCutter struct {
-	searched int // bytes that are left from the call before, and have no line break
+	searched int // length of the previous call's leftover, known to have no newline
 }
 
-// Whole implements Cutter.
+// CompletePrefix implements Splitter.
 func (l *LineCutter) Whole(b []byte, last bool) (n, ops int, err error) {
 	if last {
 		n = len(b)
@@ -45,53 +49,53 @@ func (l *LineCutter) Whole(b []byte, last bool) (n, ops int, err error) {
 	return n, bytes.Count(b[:n], []byte{'\n'}) + 1, nil
 }
 
-// Decode implements Cutter.
+// Decode implements Splitter.
 func (*LineCutter) Decode(ops []StreamOp, b []byte) []StreamOp {
 	var s Scanner
 	for line := range bytes.Lines(b) {
-		if s = (Scanner{b: bytes.TrimPrefix(line, []byte("\ufeff")), of: "line"}); s.atEnd() {
+		if s = (Scanner{b: bytes.TrimPrefix(line, []byte("\ufeff")), source: "line"}); s.atEnd() {
 			continue
 		}
 		ops = append(ops, StreamOp{})
 		op := &ops[len(ops)-1]
 		if op.Op, op.Refused = decodeOp(&s, &op.IdempotencyKey); op.Refused == nil && !s.atEnd() {
-			op.Refused = s.Errorf("a line has one operation, and nothing behind it")
+			op.Refused = s.Errorf("unexpected data after the operation; a line must have exactly one")
 		}
 	}
 	return ops
 }
 
-// BinaryCutter reads operations as DecodeBinary does.
+// BinarySplitter splits operations in the format of DecodeBinary.
 type BinaryCutter struct{}
 
-// Whole implements Cutter.
+// CompletePrefix implements Splitter.
 func (BinaryCutter) Whole(b []byte, last bool) (n, ops int, err error) {
 	for rest := b; len(rest) > 0; n, ops = len(b)-len(rest), ops+1 {
 		if op := tlog.Op(rest[0]); op != tlog.OpPut && op != tlog.OpDelete {
-			return n, ops, malformed("the op is 1 for a put or 2 for a delete")
+			return n, ops, errMalformed("the op must be 1 for a put or 2 for a delete")
 		}
 		rest = rest[1:]
 		for range 2 { // key and value
 			_, behind, ok := cutSized(rest)
 			if size, width := binary.Uvarint(rest); !ok && !last && (width == 0 || width > 0 && size > uint64(len(rest)-width)) {
-				return n, ops, nil // the rest is yet to come
+				return n, ops, nil // wait for more data
 			}
 			if rest = behind; !ok {
-				return n, ops, malformed("an operation is cut short, or a length in it is malformed")
+				return n, ops, errMalformed("an operation is truncated or has a malformed length")
 			}
 		}
 	}
 	return n, ops, nil
 }
 
-// Decode implements Cutter.
+// Decode implements Splitter.
 func (BinaryCutter) Decode(ops []StreamOp, b []byte) []StreamOp {
 	for len(b) > 0 {
 		op := StreamOp{Op: command.Op{Op: tlog.Op(b[0])}}
 		op.Key, b, _ = cutSized(b[1:])
 		op.Value, b, _ = cutSized(b)
 		if op.Op.Op == tlog.OpDelete && len(op.Value) > 0 {
-			op.Refused = malformed("a delete has no value")
+			op.Refused = errMalformed("a delete must not have a value")
 		}
 		ops = append(ops, op)
 	}

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// ParseTime reads an RFC 3339 time in upper case. Package time judges the numbers; but it also takes hours of one
-// digit, a comma for the point, any number of decimals and offsets of a hundred hours (https://go.dev/issue/54580), so
-// the shape is checked here.
+// ParseTime parses an upper-case RFC 3339 time. Package time validates the numbers, but it also
+// accepts one-digit hours, a comma as the decimal point, any number of decimals and out-of-range
+// offsets (https://go.dev/issue/54580), so the format is checked here.
 func ParseTime(s string) (t time.Time, valid bool) {
 	const shape = "0000-00-00T00:00:00"
-	if len(s) < len(shape) || !shaped(s[:len(shape)], shape) {
+	if len(s) < len(shape) || !hasShape(s[:len(shape)], shape) {
 		return t, false
 	}
 	zone := s[len(shape):]
@@ -24,15 +24,15 @@ func ParseTime(s string) (t time.Time, valid bool) {
 		}
 		zone = zone[digits:]
 	}
-	if zone != "Z" && (!shaped(zone, "+00:00") && !shaped(zone, "-00:00") || zone[1:3] > "23" || zone[4:] > "59") {
+	if zone != "Z" && (!hasShape(zone, "+00:00") && !hasShape(zone, "-00:00") || zone[1:3] > "23" || zone[4:] > "59") {
 		return t, false
 	}
 	t, err := time.Parse(time.RFC3339, s)
 	return t, err == nil
 }
 
-// shaped says that s is the shape with any digits in place of its zeros.
-func shaped(s, shape string) bool {
+// hasShape reports whether s matches shape, in which 0 matches any digit.
+func hasShape(s, shape string) bool {
 	if len(s) != len(shape) {
 		return false
 	}

@@ -1,2 +1,3 @@
-// Package servertest runs HTTP servers on connections in memory, so that tests can let their time pass in a synctest bubble.
+// Package servertest runs HTTP servers over in-memory connections, so that tests can use the fake
+// clock of a synctest bubble.
 package servertest

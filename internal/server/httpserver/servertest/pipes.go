@@ -9,13 +9,13 @@ import (
 	"testing"
 )
 
-// Server is one of net/http or of httpserver.
+// Server is implemented by *http.Server and *httpserver.Server.
 type Server interface {
 	Serve(net.Listener) error
 	Close() error
 }
 
-// Pipes is a listener in memory.
+// Pipes is an in-memory listener.
 type Pipes struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -45,7 +45,8 @@ func (p *Pipes) Dial() net.Conn {
 	}
 }
 
-// Exchange sends bytes in pieces of a size, and returns all that comes until the server closes the connection, but dates and request ids.
+// Exchange writes sent in chunks of the given size and returns everything received until the server
+// closes the connection, with dates and request IDs masked.
 func (p *Pipes) Exchange(sent []byte, piece int) string {
 	c := p.Dial()
 	defer c.Close()

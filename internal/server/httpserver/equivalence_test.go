@@ -18,8 +18,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
 )
 
-// mirror answers with all that it is told of a request, in the manner that the query asks for.
-func mirror(w http.ResponseWriter, r *http.Request) {
+// echoRequest responds with a dump of the request. Query parameters control how it responds.
+func echoRequest(w http.ResponseWriter, r *http.Request) {
 	q, h := r.URL.Query(), w.Header()
 	var body []byte
 	if !q.Has("unread") {
@@ -51,7 +51,7 @@ func mirror(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func limited(h http.HandlerFunc) *http.Server {
+func newStdServer(h http.HandlerFunc) *http.Server {
 	return &http.Server{Handler: h, ReadTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
 		ErrorLog: log.New(io.Discard, "", 0)}
 }
@@ -59,16 +59,17 @@ func limited(h http.HandlerFunc) *http.Server {
 func newServer(h http.HandlerFunc, opt Options) *Server {
 	opt.Common = func(path string) bool { return !strings.HasPrefix(path, "/general") }
 	opt.Full = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
-	return New(limited(h), opt)
+	return New(newStdServer(h), opt)
 }
 
-// bothWays holds the server against net/http alone, and says whether the loop has kept the connection.
-func bothWays(t *testing.T, sent []byte, piece int) (kept bool) {
+// compareWithNetHTTP checks that the server behaves like plain net/http, and reports whether the
+// connection stayed on the fast path.
+func compareWithNetHTTP(t *testing.T, sent []byte, piece int) (kept bool) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newServer(mirror, Options{})
-		got, want := servertest.Serve(t, s).Exchange(sent, piece), servertest.Serve(t, limited(mirror)).Exchange(sent, piece)
+		s := newServer(echoRequest, Options{})
+		got, want := servertest.Serve(t, s).Exchange(sent, piece), servertest.Serve(t, newStdServer(echoRequest)).Exchange(sent, piece)
 		if got != want {
-			t.Fatalf("%.600q in pieces of %d:\n got %.1500q\nwant %.1500q", sent, piece, got, want)
+			t.Fatalf("%.600q in chunks of %d:\n got %.1500q\nwant %.1500q", sent, piece, got, want)
 		}
 		kept = testutil.ToFloat64(s.handedOver) == 0
 	})
@@ -79,7 +80,7 @@ func head(methodAndTarget string, fields ...string) string {
 	return strings.Join(slices.Concat([]string{methodAndTarget + " HTTP/1.1", "Host: ledger:8001"}, fields), "\r\n") + "\r\n\r\n"
 }
 
-func narrowRequests() []string {
+func supportedRequests() []string {
 	return []string{
 		head("GET /a", "User-Agent: curl/8.5.0", "Accept: */*"),
 		head("GET /a%2Fb//../~%00?", "accept-encoding:gzip, deflate  ", "connection: Keep-Alive", "Empty:"),
@@ -93,7 +94,7 @@ func narrowRequests() []string {
 	}
 }
 
-func unusualRequests() []string {
+func unsupportedRequests() []string {
 	return []string{
 		head("GET /general"), head("POST /a"), head("get /a"), head("GET  /a"), head("GET /a b"), head("GET /%zz"), head("GET /ä"),
 		head("GET http://other/a"), head("GET *"), "\r\n" + head("GET /a"), preface + "\r\nSM\r\n\r\n",
@@ -111,13 +112,14 @@ func unusualRequests() []string {
 	}
 }
 
-// TestNarrowForm: the loop keeps what is within the form and nothing else, between two other requests and however the bytes arrive.
-func TestNarrowForm(t *testing.T) {
-	for want, requests := range map[bool][]string{true: narrowRequests(), false: unusualRequests()} {
+// TestFastPathSubset checks that the fast path serves exactly the supported subset, between two
+// other requests and for any chunking of the input.
+func TestFastPathSubset(t *testing.T) {
+	for want, requests := range map[bool][]string{true: supportedRequests(), false: unsupportedRequests()} {
 		for _, r := range requests {
 			for _, piece := range []int{1 + len(r)/500, 37, 1 << 20} {
-				if kept := bothWays(t, []byte(head("GET /before", "Gone: then")+r+head("GET /behind")), piece); kept != want {
-					t.Errorf("%.100q in pieces of %d: kept by the loop: %v", r, piece, kept)
+				if kept := compareWithNetHTTP(t, []byte(head("GET /before", "Gone: then")+r+head("GET /behind")), piece); kept != want {
+					t.Errorf("%.100q in chunks of %d: stayed on the fast path: %v", r, piece, kept)
 				}
 			}
 		}
@@ -125,7 +127,7 @@ func TestNarrowForm(t *testing.T) {
 }
 
 func FuzzBothWays(f *testing.F) {
-	requests := slices.DeleteFunc(append(narrowRequests(), unusualRequests()...), func(r string) bool { return len(r) > 500 })
+	requests := slices.DeleteFunc(append(supportedRequests(), unsupportedRequests()...), func(r string) bool { return len(r) > 500 })
 	draw := rand.New(rand.NewPCG(1, 2))
 	const telling = "\x00\t\n\r :%?#/0-\x7f\xff"
 	for range 500 {
@@ -135,7 +137,7 @@ func FuzzBothWays(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, sent []byte, piece uint8) {
 		if !strings.HasPrefix(string(sent), preface) {
-			bothWays(t, sent, 1+int(piece))
+			compareWithNetHTTP(t, sent, 1+int(piece))
 		}
 	})
 }
