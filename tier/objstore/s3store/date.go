@@ -12,33 +12,35 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// lockedUntil is when the lock ends of an object that is made now. It goes by the store's clock, which also enforces it: nobody can
-// shorten a compliance lock that a wrong clock has set. The store is asked each time, since this machine may have slept meanwhile.
+// lockedUntil returns the retain-until date for an object created now. It uses the store's clock,
+// which also enforces the lock, because a compliance lock set from a wrong local clock cannot be
+// shortened. It queries the store every time, since this machine may have been suspended.
 func (s *Store) lockedUntil(ctx context.Context, key string) (time.Time, error) {
 	var date time.Time
-	out, err := s.head(ctx, key, "")
-	switch answer, status := answerOf(err); {
+	out, err := s.headObject(ctx, key, "")
+	switch resp, status := responseOf(err); {
 	case err == nil:
 		date = dateOf(out.ResultMetadata)
-	case status == http.StatusNotFound, status == http.StatusForbidden: // the answer to the put says more of a refusal
-		date, _ = http.ParseTime(answer.Response.Header.Get("Date"))
+	case status == http.StatusNotFound, status == http.StatusForbidden:
+		// the put itself will report denied access in more detail
+		date, _ = http.ParseTime(resp.Response.Header.Get("Date"))
 	default:
-		return date, s.classify(ctx, "put", key, err)
+		return date, s.classifyError(ctx, "put", key, err)
 	}
 	if date.IsZero() {
-		return date, invalid("put", key, fmt.Errorf("%w: the store's answer has no valid Date header, and tier.s3.object_lock needs one",
+		return date, permanentError("put", key, fmt.Errorf("%w: the store's response has no valid Date header, which tier.s3.object_lock requires",
 			objstore.ErrInvalid))
 	}
-	return date.Add(time.Second + s.opts.Retention), nil // a Date is rounded down to seconds
+	return date.Add(time.Second + s.opts.Retention), nil // Date is truncated to seconds
 }
 
-// dateOf is the Date of an answer; zero when it has none.
-func dateOf(answer middleware.Metadata) time.Time {
-	date, _ := awsmiddleware.GetServerTime(answer)
+// dateOf returns the Date header of a response, or the zero time.
+func dateOf(resp middleware.Metadata) time.Time {
+	date, _ := awsmiddleware.GetServerTime(resp)
 	return date
 }
 
-// storeTime is the Date of an answer, or this machine's time for an answer without one.
+// storeTime returns date, or the local time if date is zero.
 func (s *Store) storeTime(date time.Time) time.Time {
 	if date.IsZero() {
 		return s.opts.Now()

@@ -11,9 +11,9 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-func TestLocksGoByTheStoresDate(t *testing.T) {
+func TestLockUsesStoreDate(t *testing.T) {
 	for date, want := range map[string]string{"Mon, 01 Jan 2024 00:00:00 GMT": "2024-01-31T00:00:01Z", "": ""} {
-		for _, size := range []int{1, 6 << 20} { // in one request, and in parts
+		for _, size := range []int{1, 6 << 20} { // single and multipart
 			asked := make(chan string, 1)
 			front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Date", date)
@@ -34,7 +34,7 @@ func TestLocksGoByTheStoresDate(t *testing.T) {
 	}
 }
 
-func TestLockIsRecognisedUnderAWrongClock(t *testing.T) {
+func TestLockDetectedWithWrongClock(t *testing.T) {
 	for _, days := range []int{400, -40} {
 		opts := options()
 		opts.Bucket, opts.LockMode, opts.Retention = server.LockedBucket, "compliance", time.Hour
@@ -49,13 +49,14 @@ func TestLockIsRecognisedUnderAWrongClock(t *testing.T) {
 	}
 }
 
-// datedAhead is a transport that moves the Date of the last answer of a refused Delete. The SDK would sign by that of an earlier one.
-type datedAhead time.Duration
+// skewedDateTransport shifts the Date of the last response of a rejected Delete. Shifting an
+// earlier one would affect the SDK's signing time.
+type skewedDateTransport time.Duration
 
-func (d datedAhead) RoundTrip(r *http.Request) (*http.Response, error) {
-	answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
+func (d skewedDateTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
 	if err == nil && r.Method == http.MethodHead && r.URL.Query().Has("versionId") {
-		answer.Header.Set("Date", time.Now().Add(time.Duration(d)).UTC().Format(http.TimeFormat))
+		resp.Header.Set("Date", time.Now().Add(time.Duration(d)).UTC().Format(http.TimeFormat))
 	}
-	return answer, err
+	return resp, err
 }

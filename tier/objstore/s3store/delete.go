@@ -15,41 +15,41 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// Delete implements objstore.Store. Where the bucket has versions, all of the object's go, the oldest first: what is deleted
-// never brings an older version to light.
+// Delete implements objstore.Store. In a versioned bucket it deletes all versions, oldest first, so
+// that an older version is never exposed.
 func (s *Store) Delete(ctx context.Context, key string) error {
 	if err := objstore.CheckKey(key); err != nil {
-		return invalid("delete", key, err)
+		return permanentError("delete", key, err)
 	}
-	head, err := s.head(ctx, key, "")
+	head, err := s.headObject(ctx, key, "")
 	switch {
-	case statusOf(err) == http.StatusNotFound && headOfMarker(err):
-		return s.deleteVersions(ctx, key) // hidden by a delete marker, and still there
+	case statusOf(err) == http.StatusNotFound && isDeleteMarker(err):
+		return s.deleteVersions(ctx, key) // hidden by a delete marker but still stored
 	case statusOf(err) == http.StatusNotFound:
-		_, err := s.reallyNone(ctx, key)
+		_, err := s.confirmNotFound(ctx, key)
 		if errors.Is(err, objstore.ErrNotFound) {
 			return nil
 		}
 		return err
 	case err != nil:
-		return s.classify(ctx, "delete", key, err)
+		return s.classifyError(ctx, "delete", key, err)
 	case aws.ToString(head.VersionId) != "":
 		return s.deleteVersions(ctx, key)
 	}
 	return s.deleteOne(ctx, key, "")
 }
 
-// headOfMarker says whether a 404 comes from a delete marker.
-func headOfMarker(err error) bool {
-	answer, status := answerOf(err)
-	return status != 0 && answer.Response.Header.Get("X-Amz-Delete-Marker") == "true"
+// isDeleteMarker reports whether a 404 was caused by a delete marker.
+func isDeleteMarker(err error) bool {
+	resp, status := responseOf(err)
+	return status != 0 && resp.Response.Header.Get("X-Amz-Delete-Marker") == "true"
 }
 
-// deleteVersions deletes the versions and delete markers of one key.
+// deleteVersions deletes all versions and delete markers of a key.
 func (s *Store) deleteVersions(ctx context.Context, key string) error {
-	versions, err := s.versions(ctx, key)
+	versions, err := s.listVersions(ctx, key)
 	if err != nil {
-		return s.classify(ctx, "delete", key, err)
+		return s.classifyError(ctx, "delete", key, err)
 	}
 	for _, id := range slices.Backward(versions) {
 		if err := s.deleteOne(ctx, key, id); err != nil {
@@ -59,30 +59,30 @@ func (s *Store) deleteVersions(ctx context.Context, key string) error {
 	return nil
 }
 
-// maxVersions bounds how many versions of one object a Delete takes on.
+// maxVersions limits the versions that one Delete processes.
 const maxVersions = 10_000
 
-// versions lists the ids of all versions of a key, the newest first.
-func (s *Store) versions(ctx context.Context, key string) ([]string, error) {
+// listVersions returns the version IDs of a key, newest first.
+func (s *Store) listVersions(ctx context.Context, key string) ([]string, error) {
 	var ids []string
-	in := &s3.ListObjectVersionsInput{Bucket: s.bucket(), Prefix: s.key(key)}
+	in := &s3.ListObjectVersionsInput{Bucket: s.bucket(), Prefix: s.fullKey(key)}
 	for {
-		rctx, cancel := s.request(ctx, 0)
+		rctx, cancel := s.requestContext(ctx, 0)
 		out, err := s.client.ListObjectVersions(rctx, in)
 		cancel()
 		if err != nil {
 			return nil, err
 		}
-		// Markers and versions come in two lists; where one key has both, the markers are the younger ones as far as
-		// what they hide is concerned, and go last.
+		// Delete markers and versions arrive in separate lists. Treat markers as newer than the
+		// versions they hide, so that they are deleted last.
 		var page []string
 		for _, m := range out.DeleteMarkers {
-			if aws.ToString(m.Key) == *s.key(key) {
+			if aws.ToString(m.Key) == *s.fullKey(key) {
 				page = append(page, aws.ToString(m.VersionId))
 			}
 		}
 		for _, v := range out.Versions {
-			if aws.ToString(v.Key) == *s.key(key) {
+			if aws.ToString(v.Key) == *s.fullKey(key) {
 				page = append(page, aws.ToString(v.VersionId))
 			}
 		}
@@ -94,37 +94,37 @@ func (s *Store) versions(ctx context.Context, key string) ([]string, error) {
 	}
 }
 
-// deleteOne deletes a version, or with no version the object of a bucket without them.
+// deleteOne deletes one version, or the object in an unversioned bucket if version is empty.
 func (s *Store) deleteOne(ctx context.Context, key, version string) error {
-	rctx, cancel := s.request(ctx, 0)
+	rctx, cancel := s.requestContext(ctx, 0)
 	defer cancel()
-	in := &s3.DeleteObjectInput{Bucket: s.bucket(), Key: s.key(key)}
+	in := &s3.DeleteObjectInput{Bucket: s.bucket(), Key: s.fullKey(key)}
 	if version != "" {
 		in.VersionId = aws.String(version)
 	}
 	_, err := s.client.DeleteObject(rctx, in)
 	if status := statusOf(err); status == http.StatusForbidden || status == http.StatusBadRequest ||
 		status == http.StatusConflict {
-		// Servers have several answers for a lock, none of them its own; what is locked says so itself.
+		// Servers report a lock with various generic errors, so check the object itself.
 		if s.isLocked(ctx, key, version) {
-			return invalid("delete", key, objstore.ErrLocked)
+			return permanentError("delete", key, objstore.ErrLocked)
 		}
 	}
-	err = s.classify(ctx, "delete", key, err)
+	err = s.classifyError(ctx, "delete", key, err)
 	if errors.Is(err, objstore.ErrNotFound) {
 		return nil
 	}
 	return err
 }
 
-// lockSkew is how long ago a retention may have ended and still have kept an object: it may end between the two requests, and the
-// servers of one store have clocks of their own.
+// lockSkew is how recently a retention may have expired and still explain a failed delete. It may
+// expire between the two requests, and a store's servers may have different clocks.
 const lockSkew = 15 * time.Minute
 
-// isLocked says of an object that the server did not delete whether its retention or a legal hold has kept it. Not to know
-// is not locked.
+// isLocked reports whether retention or a legal hold explains a failed delete. It returns false if
+// that cannot be determined.
 func (s *Store) isLocked(ctx context.Context, key, version string) bool {
-	out, err := s.head(ctx, key, version)
+	out, err := s.headObject(ctx, key, version)
 	if err != nil {
 		return false
 	}
@@ -132,9 +132,10 @@ func (s *Store) isLocked(ctx context.Context, key, version string) bool {
 		out.ObjectLockLegalHoldStatus == types.ObjectLockLegalHoldStatusOn
 }
 
-// LockAvailable implements [objstore.Locking]: whether the bucket was made with Object Lock.
+// LockAvailable implements [objstore.Locking]. It reports whether the bucket has Object Lock
+// enabled.
 func (s *Store) LockAvailable(ctx context.Context) (bool, error) {
-	rctx, cancel := s.request(ctx, 0)
+	rctx, cancel := s.requestContext(ctx, 0)
 	defer cancel()
 	out, err := s.client.GetObjectLockConfiguration(rctx, &s3.GetObjectLockConfigurationInput{Bucket: s.bucket()})
 	var api smithy.APIError
@@ -142,7 +143,7 @@ func (s *Store) LockAvailable(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	if err != nil {
-		return false, s.classify(ctx, "object lock of", "", err)
+		return false, s.classifyError(ctx, "get object lock configuration", "", err)
 	}
 	return out.ObjectLockConfiguration != nil &&
 		out.ObjectLockConfiguration.ObjectLockEnabled == types.ObjectLockEnabledEnabled, nil

@@ -15,11 +15,12 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// maxRetryAfter bounds what a store may ask for.
+// maxRetryAfter caps the delay that a store may request.
 const maxRetryAfter = 5 * time.Minute
 
-// classify turns an error of the SDK into one of package objstore. ctx is the caller's, without the request's own deadline.
-func (s *Store) classify(ctx context.Context, op, key string, err error) error {
+// classifyError converts an SDK error to an *objstore.Error. ctx is the caller's context, without
+// the request's deadline.
+func (s *Store) classifyError(ctx context.Context, op, key string, err error) error {
 	var known *objstore.Error
 	if err == nil || errors.As(err, &known) {
 		return err
@@ -28,14 +29,15 @@ func (s *Store) classify(ctx context.Context, op, key string, err error) error {
 		return objstore.Ended(op, key, cerr)
 	}
 	e := &objstore.Error{Op: op, Key: key, Err: err}
-	var refused *credentialsError
-	if errors.As(err, &refused) {
-		e.Err = fmt.Errorf("%w: %w", objstore.ErrRefused, refused.err)
+	var credErr *credentialsError
+	if errors.As(err, &credErr) {
+		e.Err = fmt.Errorf("%w: %w", objstore.ErrRefused, credErr.err)
 		return e
 	}
-	answer, status := answerOf(err)
+	resp, status := responseOf(err)
 	if status == 0 || status < 300 {
-		// No answer, or one that breaks off: the deadline, the network, the server. What never was a request is for good.
+		// There was no response, or it was truncated. That is temporary unless the request could
+		// not even be built.
 		var unsent *smithyhttp.RequestSendError
 		var unread *smithy.DeserializationError
 		switch {
@@ -45,60 +47,61 @@ func (s *Store) classify(ctx context.Context, op, key string, err error) error {
 			e.Temporary, e.Err = true, unsent.Err
 			var request *url.Error
 			if errors.As(unsent.Err, &request) {
-				e.Err = request.Err // the URL says nothing that the operation and the key do not
+				e.Err = request.Err // the URL only repeats the operation and key
 			}
 		default:
 			e.Temporary = errors.As(err, &unread)
 		}
 		return e
 	}
-	date, _ := http.ParseTime(answer.Response.Header.Get("Date"))
-	e.RetryAfter = retryAfter(answer.Response.Header, s.storeTime(date))
+	date, _ := http.ParseTime(resp.Response.Header.Get("Date"))
+	e.RetryAfter = retryAfter(resp.Response.Header, s.storeTime(date))
 	var api smithy.APIError
 	code := ""
 	if errors.As(err, &api) {
 		code = api.ErrorCode()
 	}
-	cause, temporary := meaning(status, code)
+	cause, temporary := interpretStatus(status, code)
 	e.Temporary = temporary
 	switch {
 	case status >= 300 && status < 400:
-		e.Err = fmt.Errorf("%w, %q and not %q: %w", objstore.ErrRegion, answer.Response.Header.Get("X-Amz-Bucket-Region"),
-			s.opts.Region, brief(status, api))
+		e.Err = fmt.Errorf("%w, %q and not %q: %w", objstore.ErrRegion, resp.Response.Header.Get("X-Amz-Bucket-Region"),
+			s.opts.Region, summarizeResponse(status, api))
 	case cause != nil:
-		e.Err = fmt.Errorf("%w: %w", cause, brief(status, api))
+		e.Err = fmt.Errorf("%w: %w", cause, summarizeResponse(status, api))
 	default:
-		e.Err = brief(status, api)
+		e.Err = summarizeResponse(status, api)
 	}
 	return e
 }
 
-// answerOf is the HTTP answer that an error of the SDK is about, and its status, 0 when there was none.
-func answerOf(err error) (*smithyhttp.ResponseError, int) {
-	var answer *smithyhttp.ResponseError
-	if !errors.As(err, &answer) || answer.Response == nil || answer.Response.Response == nil {
+// responseOf returns the HTTP response in an SDK error and its status, which is 0 if there was
+// none.
+func responseOf(err error) (*smithyhttp.ResponseError, int) {
+	var resp *smithyhttp.ResponseError
+	if !errors.As(err, &resp) || resp.Response == nil || resp.Response.Response == nil {
 		return nil, 0
 	}
-	return answer, answer.HTTPStatusCode()
+	return resp, resp.HTTPStatusCode()
 }
 
-// statusOf is the HTTP status of the answer that an error of the SDK is about, 0 when there was none.
+// statusOf returns the HTTP status in an SDK error, or 0 if there was no response.
 func statusOf(err error) int {
-	_, status := answerOf(err)
+	_, status := responseOf(err)
 	return status
 }
 
-// brief is the cause of an error that the store answered with, in one line and without what the SDK wraps around it.
-func brief(status int, api smithy.APIError) error {
+// summarizeResponse returns a one-line error for an error response, without the SDK's wrapping.
+func summarizeResponse(status int, api smithy.APIError) error {
 	if api == nil {
 		return fmt.Errorf("HTTP status %d", status)
 	}
 	return fmt.Errorf("HTTP status %d, %s: %s", status, api.ErrorCode(), api.ErrorMessage())
 }
 
-// meaning says what an answer means: which of the errors of package objstore, nil for none of them, and whether trying
-// again can help. Codes are those of the S3 API reference, "Error responses".
-func meaning(status int, code string) (cause error, temporary bool) {
+// interpretStatus returns the objstore error for a response, or nil if none applies, and whether it
+// is temporary. The codes are from "Error responses" in the S3 API reference.
+func interpretStatus(status int, code string) (cause error, temporary bool) {
 	switch code {
 	case "NoSuchKey", "NoSuchUpload", "NoSuchVersion":
 		return objstore.ErrNotFound, false
@@ -107,10 +110,11 @@ func meaning(status int, code string) (cause error, temporary bool) {
 	case "InvalidRange":
 		return objstore.ErrRange, false
 	case "BadDigest", "InvalidDigest", "XAmzContentSHA256Mismatch", "XAmzContentChecksumMismatch":
-		return objstore.ErrMismatch, true // what was sent did match, so it was damaged on the way
-	case "AuthorizationHeaderMalformed", "IncorrectEndpoint": // its scope has the region
+		return objstore.ErrMismatch, true // the content matched locally, so it was corrupted in transit
+	case "AuthorizationHeaderMalformed", "IncorrectEndpoint": // the credential scope includes the region
 		return objstore.ErrRegion, false
-	case "ExpiredToken", "InvalidToken", "TokenRefreshRequired", "XAdminUserNotFound": // the last is versitygw's
+	case "ExpiredToken", "InvalidToken", "TokenRefreshRequired", "XAdminUserNotFound":
+		// the last is specific to versitygw
 		return objstore.ErrRefused, false
 	case "ConditionalRequestConflict", "OperationAborted", "RequestTimeout", "IncompleteBody", "SlowDown", "Throttling",
 		"InternalError", "ServiceUnavailable":
@@ -132,16 +136,16 @@ func meaning(status int, code string) (cause error, temporary bool) {
 	case http.StatusNotImplemented:
 		return objstore.ErrUnsupported, false
 	case http.StatusNotFound:
-		return objstore.ErrNoStore, false // with a code of S3 it was dealt with above
+		return objstore.ErrNoStore, false // 404s with an S3 code were handled above
 	}
 	return nil, status >= 500
 }
 
-// errPrecondition: the If-None-Match or If-Match of a request did not hold.
-var errPrecondition = errors.New("a condition does not hold")
+// errPrecondition means that a request's If-None-Match or If-Match condition failed.
+var errPrecondition = errors.New("precondition failed")
 
-// because replaces one cause of a classified error by another.
-func because(err, from, to error) error {
+// replaceCause replaces the cause of a classified error with to if it matches from.
+func replaceCause(err, from, to error) error {
 	var e *objstore.Error
 	if !errors.Is(err, from) || !errors.As(err, &e) {
 		return err
@@ -149,7 +153,7 @@ func because(err, from, to error) error {
 	return &objstore.Error{Op: e.Op, Key: e.Key, Temporary: e.Temporary, RetryAfter: e.RetryAfter, Err: to}
 }
 
-// retryAfter reads Retry-After, in seconds or as a date (RFC 9110 §10.2.3).
+// retryAfter parses Retry-After, which is in seconds or a date (RFC 9110 §10.2.3).
 func retryAfter(h http.Header, now time.Time) time.Duration {
 	value := h.Get("Retry-After")
 	var d time.Duration
@@ -161,13 +165,14 @@ func retryAfter(h http.Header, now time.Time) time.Duration {
 	return max(0, min(d, maxRetryAfter))
 }
 
-// credentialsError is the failure to get credentials, which the SDK would otherwise wrap beyond recognition.
+// credentialsError marks a failure to get credentials so that it is recognizable after the SDK
+// wraps it.
 type credentialsError struct{ err error }
 
 func (e *credentialsError) Error() string { return e.err.Error() }
 func (e *credentialsError) Unwrap() error { return e.err }
 
-// credentials marks the errors of a provider.
+// credentials wraps a provider's errors in credentialsError.
 type credentials struct{ aws.CredentialsProvider }
 
 func (c credentials) Retrieve(ctx context.Context) (aws.Credentials, error) {

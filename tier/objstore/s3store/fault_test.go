@@ -21,8 +21,9 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore/s3store"
 )
 
-// behind returns a store that reaches the real server through handler, which may hand requests on to next.
-func behind(t testing.TB, handler func(w http.ResponseWriter, r *http.Request, next http.Handler)) *s3store.Store {
+// proxiedStore returns a store that reaches the test server through handler, which may forward
+// requests to next.
+func proxiedStore(t testing.TB, handler func(w http.ResponseWriter, r *http.Request, next http.Handler)) *s3store.Store {
 	t.Helper()
 	target, err := url.Parse(server.Endpoint)
 	if err != nil {
@@ -30,9 +31,9 @@ func behind(t testing.TB, handler func(w http.ResponseWriter, r *http.Request, n
 	}
 	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(target)
-		r.Out.Host = r.In.Host // it is signed
+		r.Out.Host = r.In.Host // Host is signed
 	}, ErrorHandler: func(http.ResponseWriter, *http.Request, error) {}}
-	// The server checks signatures against the host it was asked as, so the proxy's name is as good as its own.
+	// The server verifies signatures against the Host header, so the proxy's address works too.
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler(w, r, proxy) }))
 	t.Cleanup(front.Close)
 	opts := options()
@@ -40,7 +41,7 @@ func behind(t testing.TB, handler func(w http.ResponseWriter, r *http.Request, n
 	return open(t, opts)
 }
 
-func atOnceSleep(ctx context.Context, _ time.Duration) error { return ctx.Err() }
+func noSleep(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 
 func s3Error(w http.ResponseWriter, status int, code string) {
 	w.Header().Set("Content-Type", "application/xml")
@@ -48,13 +49,13 @@ func s3Error(w http.ResponseWriter, status int, code string) {
 	fmt.Fprintf(w, `<?xml version="1.0"?><Error><Code>%s</Code><Message>made up</Message></Error>`, code)
 }
 
-// What a store answers, and what it means: the cause, whether a retry can help, how long to wait.
-func TestAnswers(t *testing.T) {
+// TestErrorResponses checks the cause, retryability and delay derived from each error response.
+func TestErrorResponses(t *testing.T) {
 	for _, c := range []struct {
 		status int
 		code   string
-		header string // of Retry-After
-		want   error  // nil: none of tier's
+		header string // Retry-After value
+		want   error  // nil for no objstore error
 		again  bool
 		after  time.Duration
 	}{
@@ -72,14 +73,15 @@ func TestAnswers(t *testing.T) {
 		{401, "", "", objstore.ErrRefused, false, 0},
 		{404, "NoSuchBucket", "", objstore.ErrNoBucket, false, 0},
 		{404, "NoSuchKey", "", objstore.ErrNotFound, false, 0},
-		{501, "NotImplemented", "", objstore.ErrUnsupported, false, 0}, // Backblaze B2, of a put on a condition
+		// Backblaze B2's response to a conditional put
+		{501, "NotImplemented", "", objstore.ErrUnsupported, false, 0},
 		{403, "InvalidObjectState", "", objstore.ErrArchived, false, 0},
 		{400, "InvalidRequest", "", nil, false, 0},
 		{301, "PermanentRedirect", "", objstore.ErrRegion, false, 0},
 		{400, "AuthorizationHeaderMalformed", "", objstore.ErrRegion, false, 0},
 		{404, "", "", objstore.ErrNoStore, false, 0},
 	} {
-		s := behind(t, func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		s := proxiedStore(t, func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			if c.header != "" {
 				w.Header().Set("Retry-After", c.header)
@@ -104,7 +106,7 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// An endpoint that is no S3 is never taken for an empty store.
+// A non-S3 endpoint is never mistaken for an empty store.
 func TestNotS3(t *testing.T) {
 	for what, answer := range map[string]func(w http.ResponseWriter){
 		"404 of a web server": func(w http.ResponseWriter) { http.Error(w, "404 page not found", http.StatusNotFound) },
@@ -113,7 +115,7 @@ func TestNotS3(t *testing.T) {
 		"JSON":                func(w http.ResponseWriter) { fmt.Fprint(w, `{"status":"ok"}`) },
 		"a teapot":            func(w http.ResponseWriter) { http.Error(w, "no coffee", http.StatusTeapot) },
 	} {
-		s := behind(t, func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		s := proxiedStore(t, func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			answer(w)
 		})
@@ -126,20 +128,20 @@ func TestNotS3(t *testing.T) {
 		if _, err := s.Head(t.Context(), "k"); what == "404 of a web server" && (err == nil || errors.Is(err, objstore.ErrNotFound)) {
 			t.Errorf("%s: head: %v", what, err)
 		}
-		if r, err := objstore.PreflightIn(t.Context(), s, "n", false, atOnceSleep); err == nil && r.Usable() {
+		if r, err := objstore.PreflightIn(t.Context(), s, "n", false, noSleep); err == nil && r.Usable() {
 			t.Errorf("%s passes the preflight: %s", what, r)
 		}
 	}
 }
 
-// Bodies that are cut, stall, are too long, or are of another range than was asked for.
+// TestBodies covers response bodies that are truncated, stalled, too long or for the wrong range.
 func TestBodies(t *testing.T) {
 	data := bytes.Repeat([]byte("0123456789"), 10_000)
 	release := make(chan struct{})
 	defer close(release)
 	var mode atomic.Value
 	mode.Store("")
-	s := behind(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	s := proxiedStore(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if r.Method != http.MethodGet || mode.Load() == "" {
 			next.ServeHTTP(w, r)
 			return
@@ -201,10 +203,10 @@ func TestBodies(t *testing.T) {
 	}
 }
 
-// A part that fails is sent again; the object is whole.
-func TestPartsAreSentAgain(t *testing.T) {
+// A failed part is retried and the object is complete.
+func TestPartsAreRetried(t *testing.T) {
 	var failed atomic.Int64
-	s := behind(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	s := proxiedStore(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if strings.Contains(r.URL.RawQuery, "partNumber=2") && failed.Add(1) <= 2 {
 			_, _ = io.Copy(io.Discard, r.Body)
 			s3Error(w, 503, "SlowDown")
@@ -225,10 +227,10 @@ func TestPartsAreSentAgain(t *testing.T) {
 	}
 }
 
-// An answer that is lost after the work is done: the same put again finds its own object.
-func TestLostAnswers(t *testing.T) {
+// If a successful put's response is lost, a retry finds the object.
+func TestLostResponses(t *testing.T) {
 	var lose atomic.Bool
-	s := behind(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	s := proxiedStore(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		done := r.Method == http.MethodPut && !strings.Contains(r.URL.RawQuery, "partNumber") ||
 			r.Method == http.MethodPost && strings.Contains(r.URL.RawQuery, "uploadId")
 		if done && lose.Load() {
@@ -256,9 +258,9 @@ func TestLostAnswers(t *testing.T) {
 	}
 }
 
-// What is damaged on the way is refused by the server, and nothing appears.
-func TestDamageOnTheWay(t *testing.T) {
-	s := behind(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+// The server rejects content corrupted in transit, and no object is created.
+func TestCorruptionInTransit(t *testing.T) {
+	s := proxiedStore(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if r.Method == http.MethodPut {
 			b, err := io.ReadAll(r.Body)
 			if err != nil {
@@ -280,10 +282,10 @@ func TestDamageOnTheWay(t *testing.T) {
 	}
 }
 
-// Every request is one attempt, carries its checksum, and asks for no more than the range.
+// Each request is sent once, carries its checksum, and requests only the given range.
 func TestRequests(t *testing.T) {
 	var requests []*http.Request
-	s := behind(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	s := proxiedStore(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		requests = append(requests, r.Clone(context.Background()))
 		next.ServeHTTP(w, r)
 	})
@@ -308,9 +310,9 @@ func TestRequests(t *testing.T) {
 	}
 }
 
-// TestListPassesOverFolders: somebody made the prefix as a folder in a web console, which puts an empty object of that name. It is no
-// key, and is passed over.
-func TestListPassesOverFolders(t *testing.T) {
+// TestListSkipsFolderObjects checks that the empty object that a web console creates for a folder
+// is not listed.
+func TestListSkipsFolderObjects(t *testing.T) {
 	const object = `<Contents><Key>%s</Key><LastModified>2026-01-01T00:00:00.000Z</LastModified><ETag>"e"</ETag><Size>0</Size></Contents>`
 	mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/xml")
@@ -327,9 +329,9 @@ func TestListPassesOverFolders(t *testing.T) {
 	}
 }
 
-// TestCompletionTakesItsTime: a server that copies the parts together before it answers has the time that the object's size allows,
-// and not that of a request without a body.
-func TestCompletionTakesItsTime(t *testing.T) {
+// TestSlowCompletion checks that the timeout for completing an upload scales with the object's
+// size.
+func TestSlowCompletion(t *testing.T) {
 	const timeout = 300 * time.Millisecond
 	mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
@@ -340,7 +342,7 @@ func TestCompletionTakesItsTime(t *testing.T) {
 		case r.Method == http.MethodPost && query.Has("uploads"):
 			fmt.Fprint(w, `<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>`)
 		case r.Method == http.MethodPost:
-			time.Sleep(2 * timeout) // the server's work
+			time.Sleep(2 * timeout) // the server assembles the parts
 			fmt.Fprint(w, `<CompleteMultipartUploadResult><ETag>"e"</ETag></CompleteMultipartUploadResult>`)
 		default:
 			w.Header().Set("ETag", `"part"`)

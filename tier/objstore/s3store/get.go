@@ -16,28 +16,28 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// sha256Meta is the name of the metadata that holds an object's SHA-256 in hex.
+// sha256Meta is the metadata name for an object's hex-encoded SHA-256.
 const sha256Meta = objstore.ReservedMetadata + "sha256"
 
 // Get implements objstore.Store.
 func (s *Store) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
 	if err := objstore.CheckKey(key); err != nil {
-		return nil, invalid("get", key, err)
+		return nil, permanentError("get", key, err)
 	}
 	if _, err := objstore.Span(1<<62, off, n); err != nil {
-		return nil, invalid("get", key, err)
+		return nil, permanentError("get", key, err)
 	}
-	in := &s3.GetObjectInput{Bucket: s.bucket(), Key: s.key(key)}
+	in := &s3.GetObjectInput{Bucket: s.bucket(), Key: s.fullKey(key)}
 	switch {
 	case n != objstore.Rest:
 		in.Range = aws.String(fmt.Sprintf("bytes=%d-%d", off, off+n-1))
 	case off > 0:
 		in.Range = aws.String(fmt.Sprintf("bytes=%d-", off))
 	}
-	// The deadline of the body begins anew once its length is known.
+	// The deadline is reset for the body once its length is known.
 	rctx, cancel := context.WithCancelCause(ctx)
 	late := func() { cancel(context.DeadlineExceeded) }
-	timer := time.AfterFunc(s.allowed(0), late)
+	timer := time.AfterFunc(s.timeoutFor(0), late)
 	end := func() {
 		timer.Stop()
 		cancel(context.Canceled)
@@ -48,24 +48,24 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (*objstore.Re
 		if context.Cause(rctx) == context.DeadlineExceeded {
 			err = objstore.Ended("get", key, context.DeadlineExceeded)
 		}
-		err = s.classify(ctx, "get", key, err)
+		err = s.classifyError(ctx, "get", key, err)
 		if errors.Is(err, objstore.ErrRange) && n == objstore.Rest {
-			return s.atEnd(ctx, key, off)
+			return s.getEmptyTail(ctx, key, off)
 		}
 		return nil, err
 	}
-	o, length, err := s.answered(key, off, n, out)
+	o, length, err := s.checkResponse(key, off, n, out)
 	if err != nil {
 		end()
-		return nil, errors.Join(invalid("get", key, err), out.Body.Close())
+		return nil, errors.Join(permanentError("get", key, err), out.Body.Close())
 	}
-	timer.Reset(s.allowed(length))
+	timer.Reset(s.timeoutFor(length))
 	return objstore.NewReader(o, length, &body{ctx: rctx, caller: ctx, key: key, body: out.Body, end: end}), nil
 }
 
-// answered checks that an answer is for the range that was asked for, and returns how long it is. A server that ignores
-// Range, or gives less, is not believed.
-func (s *Store) answered(key string, off, n int64, out *s3.GetObjectOutput) (objstore.Object, int64, error) {
+// checkResponse verifies that a response covers exactly the requested range, and returns its
+// length. It rejects a server that ignores Range or returns less.
+func (s *Store) checkResponse(key string, off, n int64, out *s3.GetObjectOutput) (objstore.Object, int64, error) {
 	length := aws.ToInt64(out.ContentLength)
 	size := length
 	if off > 0 || n != objstore.Rest {
@@ -78,27 +78,27 @@ func (s *Store) answered(key string, off, n int64, out *s3.GetObjectOutput) (obj
 			return objstore.Object{}, 0, err
 		}
 		if first != off || last-first+1 != want || length != want {
-			return objstore.Object{}, 0, fmt.Errorf("%w: asked for %d bytes at %d it gave bytes %d to %d, %d long",
+			return objstore.Object{}, 0, fmt.Errorf("%w: requested %d bytes at %d, got bytes %d to %d with length %d",
 				objstore.ErrNoStore, want, off, first, last, length)
 		}
 		size = total
 	}
-	return s.object(key, size, out.ETag, out.LastModified, out.Metadata), length, nil
+	return s.newObject(key, size, out.ETag, out.LastModified, out.Metadata), length, nil
 }
 
-// atEnd gives the empty rest behind the last byte, for which S3 has no range.
-func (s *Store) atEnd(ctx context.Context, key string, off int64) (*objstore.Reader, error) {
+// getEmptyTail serves the empty range at the end of an object, which S3 cannot express.
+func (s *Store) getEmptyTail(ctx context.Context, key string, off int64) (*objstore.Reader, error) {
 	o, err := s.Head(ctx, key)
 	if err != nil {
 		return nil, err
 	}
 	if o.Size != off {
-		return nil, invalid("get", key, objstore.ErrRange)
+		return nil, permanentError("get", key, objstore.ErrRange)
 	}
 	return objstore.NewReader(o, 0, io.NopCloser(strings.NewReader(""))), nil
 }
 
-// parseContentRange reads "bytes 5-9/100" (RFC 9110 §14.4).
+// parseContentRange parses a value such as "bytes 5-9/100" (RFC 9110 §14.4).
 func parseContentRange(v string) (first, last, total int64, ok bool) {
 	v, found := strings.CutPrefix(v, "bytes ")
 	span, all, found2 := strings.Cut(v, "/")
@@ -111,9 +111,9 @@ func parseContentRange(v string) (first, last, total int64, ok bool) {
 	return first, last, total, ok
 }
 
-// body is the body of an answer, under its deadline.
+// responseBody is a response body with a deadline.
 type body struct {
-	ctx    context.Context // the request's, which holds why it ended
+	ctx    context.Context // request context, which records the cancellation cause
 	caller context.Context
 	key    string
 	body   io.ReadCloser
@@ -144,31 +144,31 @@ func (b *body) Close() error {
 // Head implements objstore.Store.
 func (s *Store) Head(ctx context.Context, key string) (objstore.Object, error) {
 	if err := objstore.CheckKey(key); err != nil {
-		return objstore.Object{}, invalid("head", key, err)
+		return objstore.Object{}, permanentError("head", key, err)
 	}
-	out, err := s.head(ctx, key, "")
+	out, err := s.headObject(ctx, key, "")
 	if statusOf(err) == http.StatusNotFound {
-		return s.reallyNone(ctx, key)
+		return s.confirmNotFound(ctx, key)
 	}
 	if err != nil {
-		return objstore.Object{}, s.classify(ctx, "head", key, err)
+		return objstore.Object{}, s.classifyError(ctx, "head", key, err)
 	}
-	return s.object(key, aws.ToInt64(out.ContentLength), out.ETag, out.LastModified, out.Metadata), nil
+	return s.newObject(key, aws.ToInt64(out.ContentLength), out.ETag, out.LastModified, out.Metadata), nil
 }
 
-func (s *Store) head(ctx context.Context, key, version string) (*s3.HeadObjectOutput, error) {
-	rctx, cancel := s.request(ctx, 0)
+func (s *Store) headObject(ctx context.Context, key, version string) (*s3.HeadObjectOutput, error) {
+	rctx, cancel := s.requestContext(ctx, 0)
 	defer cancel()
-	in := &s3.HeadObjectInput{Bucket: s.bucket(), Key: s.key(key)}
+	in := &s3.HeadObjectInput{Bucket: s.bucket(), Key: s.fullKey(key)}
 	if version != "" {
 		in.VersionId = aws.String(version)
 	}
 	return s.client.HeadObject(rctx, in)
 }
 
-// reallyNone finds out what a 404 to a HEAD means, which has no body and so no code: the object, the bucket, or an
-// endpoint that is no S3. A GET of one byte has one.
-func (s *Store) reallyNone(ctx context.Context, key string) (objstore.Object, error) {
+// confirmNotFound disambiguates a 404 from HEAD, which has no body and so no error code. The object
+// or the bucket may be missing, or the endpoint may not be S3. A GET returns the code.
+func (s *Store) confirmNotFound(ctx context.Context, key string) (objstore.Object, error) {
 	r, err := s.Get(ctx, key, 0, objstore.Rest)
 	if err != nil {
 		var e *objstore.Error
@@ -177,11 +177,11 @@ func (s *Store) reallyNone(ctx context.Context, key string) (objstore.Object, er
 		}
 		return objstore.Object{}, err
 	}
-	return r.Object, r.Close() // it was made meanwhile
+	return r.Object, r.Close() // created concurrently
 }
 
-// object describes an object as the store answered.
-func (s *Store) object(key string, size int64, etag *string, at *time.Time, meta map[string]string) objstore.Object {
+// newObject builds an objstore.Object from response fields.
+func (s *Store) newObject(key string, size int64, etag *string, at *time.Time, meta map[string]string) objstore.Object {
 	o := objstore.Object{Key: key, Size: size, ETag: strings.Trim(aws.ToString(etag), `"`), Modified: aws.ToTime(at)}
 	for name, value := range meta {
 		name = strings.ToLower(name)

@@ -13,53 +13,54 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// List implements objstore.Store. Objects whose names are no keys (see [objstore.Listed]) are passed over: they cannot have
-// been put by a store.
+// List implements objstore.Store. It skips objects whose names are not keys (see
+// [objstore.IsListable]), since no Store can have written them.
 func (s *Store) List(ctx context.Context, prefix, after string, limit int) (objstore.Page, error) {
 	if err := objstore.CheckPrefix(prefix); err != nil {
-		return objstore.Page{}, invalid("list", prefix, err)
+		return objstore.Page{}, permanentError("list", prefix, err)
 	}
 	for {
 		page, err := s.listPage(ctx, prefix, after, objstore.PageLimit(limit))
 		if err != nil {
-			return objstore.Page{}, s.classify(ctx, "list", prefix, err)
+			return objstore.Page{}, s.classifyError(ctx, "list", prefix, err)
 		}
 		if len(page.Objects) > 0 || page.Next == "" {
 			return page, nil
 		}
-		after = page.Next // a page of nothing but foreign names
+		after = page.Next // the page had only foreign names
 	}
 }
 
 func (s *Store) listPage(ctx context.Context, prefix, after string, limit int) (objstore.Page, error) {
-	rctx, cancel := s.request(ctx, 0)
+	rctx, cancel := s.requestContext(ctx, 0)
 	defer cancel()
-	in := &s3.ListObjectsV2Input{Bucket: s.bucket(), Prefix: s.key(prefix),
-		// MinIO answers a question for one with the object that is named like the prefix, and says that is all.
+	in := &s3.ListObjectsV2Input{Bucket: s.bucket(), Prefix: s.fullKey(prefix),
+		// With MaxKeys of 1, MinIO returns the object named like the prefix and reports no more.
 		MaxKeys: aws.Int32(int32(max(limit, 2)))}
 	if after != "" {
-		in.StartAfter = s.key(after)
+		in.StartAfter = s.fullKey(after)
 	}
 	out, err := s.client.ListObjectsV2(rctx, in)
 	if err != nil {
 		return objstore.Page{}, err
 	}
 	if out.Name == nil && out.KeyCount == nil && out.MaxKeys == nil {
-		return objstore.Page{}, invalid("list", prefix, objstore.ErrNoStore) // a 200 with something else in it
+		return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore) // a 200 that is not a listing
 	}
 	var page objstore.Page
 	last := ""
 	for _, o := range out.Contents {
 		key, ours := strings.CutPrefix(aws.ToString(o.Key), s.prefix)
 		if ours && key == "" {
-			continue // the prefix itself: web consoles make an empty object for a folder
+			continue // the prefix itself; web consoles create an empty object for a folder
 		}
 		if !ours || !strings.HasPrefix(key, prefix) || key <= after || key <= last {
-			return objstore.Page{}, invalid("list", prefix, objstore.ErrNoStore) // it ignores the prefix, the order, or where to begin
+			// the server ignores the prefix, order or start key
+			return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore)
 		}
 		last = key
 		if objstore.Listed(key) {
-			page.Objects = append(page.Objects, s.object(key, aws.ToInt64(o.Size), o.ETag, o.LastModified, nil))
+			page.Objects = append(page.Objects, s.newObject(key, aws.ToInt64(o.Size), o.ETag, o.LastModified, nil))
 		}
 	}
 	if len(page.Objects) > limit {
@@ -67,27 +68,28 @@ func (s *Store) listPage(ctx context.Context, prefix, after string, limit int) (
 		page.Next = page.Objects[limit-1].Key
 	} else if aws.ToBool(out.IsTruncated) {
 		if page.Next = last; last == "" {
-			return objstore.Page{}, invalid("list", prefix, objstore.ErrNoStore) // more, and nothing to go on from
+			// truncated, but with no key to continue from
+			return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore)
 		}
 	}
 	return page, nil
 }
 
-// Uploads implements objstore.Store. Servers have orders of their own for the uploads of one key, which change as parts come,
-// and some refuse markers within a key. So it goes on from key to key, and where a page ends within one it lists that
-// key's uploads all, and orders them by id.
+// Uploads implements objstore.Store. Servers order the uploads of one key differently, the order
+// changes as parts arrive, and some reject markers within a key. So it paginates by key. If a page
+// ends within a key, it lists all of that key's uploads and sorts them by ID.
 func (s *Store) Uploads(ctx context.Context, prefix string, after objstore.Upload, limit int) (objstore.UploadPage, error) {
 	if err := objstore.CheckPrefix(prefix); err != nil {
-		return objstore.UploadPage{}, invalid("list uploads", prefix, err)
+		return objstore.UploadPage{}, permanentError("list uploads", prefix, err)
 	}
-	page, err := s.uploads(ctx, prefix, after, objstore.PageLimit(limit))
+	page, err := s.listUploads(ctx, prefix, after, objstore.PageLimit(limit))
 	if err != nil {
-		return objstore.UploadPage{}, s.classify(ctx, "list uploads", prefix, err)
+		return objstore.UploadPage{}, s.classifyError(ctx, "list uploads", prefix, err)
 	}
 	return page, nil
 }
 
-func (s *Store) uploads(ctx context.Context, prefix string, after objstore.Upload, limit int) (objstore.UploadPage, error) {
+func (s *Store) listUploads(ctx context.Context, prefix string, after objstore.Upload, limit int) (objstore.UploadPage, error) {
 	var page objstore.UploadPage
 	if after.ID != "" && strings.HasPrefix(after.Key, prefix) {
 		same, err := s.uploadsOf(ctx, after.Key)
@@ -96,7 +98,7 @@ func (s *Store) uploads(ctx context.Context, prefix string, after objstore.Uploa
 		}
 		page.Uploads = slices.DeleteFunc(same, func(u objstore.Upload) bool { return u.ID <= after.ID })
 	}
-	page.More = len(page.Uploads) >= limit // that is enough; what else there is will be seen
+	page.More = len(page.Uploads) >= limit // the page is full; the next call finds any others
 	if !page.More {
 		next, err := s.uploadsPage(ctx, prefix, after.Key, limit)
 		if err != nil {
@@ -120,7 +122,7 @@ func (s *Store) uploads(ctx context.Context, prefix string, after objstore.Uploa
 	return page, nil
 }
 
-// uploadsOf lists the uploads of one key in order of ids, of more than a full page as many as that.
+// uploadsOf lists up to one full page of a key's uploads, sorted by ID.
 func (s *Store) uploadsOf(ctx context.Context, key string) ([]objstore.Upload, error) {
 	page, err := s.uploadsPage(ctx, key, "", objstore.MaxListed)
 	same := slices.DeleteFunc(page.Uploads, func(u objstore.Upload) bool { return u.Key != key })
@@ -129,11 +131,11 @@ func (s *Store) uploadsOf(ctx context.Context, key string) ([]objstore.Upload, e
 }
 
 func (s *Store) uploadsPage(ctx context.Context, prefix, afterKey string, limit int) (objstore.UploadPage, error) {
-	rctx, cancel := s.request(ctx, 0)
+	rctx, cancel := s.requestContext(ctx, 0)
 	defer cancel()
-	in := &s3.ListMultipartUploadsInput{Bucket: s.bucket(), Prefix: s.key(prefix), MaxUploads: aws.Int32(int32(limit))}
+	in := &s3.ListMultipartUploadsInput{Bucket: s.bucket(), Prefix: s.fullKey(prefix), MaxUploads: aws.Int32(int32(limit))}
 	if afterKey != "" {
-		in.KeyMarker = s.key(afterKey)
+		in.KeyMarker = s.fullKey(afterKey)
 	}
 	out, err := s.client.ListMultipartUploads(rctx, in)
 	if err != nil {
@@ -143,7 +145,7 @@ func (s *Store) uploadsPage(ctx context.Context, prefix, afterKey string, limit 
 	for _, u := range out.Uploads {
 		key, ours := strings.CutPrefix(aws.ToString(u.Key), s.prefix)
 		if !ours || !strings.HasPrefix(key, prefix) {
-			return objstore.UploadPage{}, invalid("list uploads", prefix, objstore.ErrNoStore)
+			return objstore.UploadPage{}, permanentError("list uploads", prefix, objstore.ErrNoStore)
 		}
 		if objstore.CheckKey(key) == nil && key > afterKey { // MinIO ignores the marker
 			page.Uploads = append(page.Uploads, objstore.Upload{
@@ -157,24 +159,24 @@ func (s *Store) uploadsPage(ctx context.Context, prefix, afterKey string, limit 
 
 // AbortUpload implements objstore.Store.
 func (s *Store) AbortUpload(ctx context.Context, u objstore.Upload) error {
-	if err := cmp.Or(objstore.CheckKey(u.Key), needed(u.ID)); err != nil {
-		return invalid("abort upload", u.Key, err)
+	if err := cmp.Or(objstore.CheckKey(u.Key), checkUploadID(u.ID)); err != nil {
+		return permanentError("abort upload", u.Key, err)
 	}
-	rctx, cancel := s.request(ctx, 0)
+	rctx, cancel := s.requestContext(ctx, 0)
 	defer cancel()
 	_, err := s.client.AbortMultipartUpload(rctx, &s3.AbortMultipartUploadInput{
-		Bucket: s.bucket(), Key: s.key(u.Key), UploadId: aws.String(u.ID),
+		Bucket: s.bucket(), Key: s.fullKey(u.Key), UploadId: aws.String(u.ID),
 	})
-	err = s.classify(ctx, "abort upload", u.Key, err)
+	err = s.classifyError(ctx, "abort upload", u.Key, err)
 	if errors.Is(err, objstore.ErrNotFound) {
 		return nil
 	}
 	return err
 }
 
-func needed(id string) error {
+func checkUploadID(id string) error {
 	if id == "" {
-		return bad("an upload has an id")
+		return invalidOptionf("the upload ID is empty")
 	}
 	return nil
 }

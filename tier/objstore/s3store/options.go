@@ -13,53 +13,55 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// Options are the settings of a Store. Zero values mean the defaults given.
+// Options configures a Store. Zero values select the defaults.
 type Options struct {
 	Bucket string
-	// Prefix stands before all keys, with a slash between them. At most 256 bytes.
+	// Prefix is prepended to all keys, followed by a slash. It has at most 256 bytes.
 	Prefix   string
 	Region   string // default us-east-1
-	Endpoint string // URL; empty is AWS
-	// PathStyle names the bucket in the path and not in the host, as most servers other than AWS want it.
+	Endpoint string // URL; empty for AWS
+	// PathStyle puts the bucket in the path instead of the host name, as most non-AWS servers
+	// require.
 	PathStyle bool
 
-	// AccessKeyID and SecretAccessKey are the credentials; empty, both, is the SDK's usual chain: environment, shared
-	// files, web identity, the instance's role.
+	// AccessKeyID and SecretAccessKey are static credentials. If both are empty, the SDK's default
+	// chain is used: environment, shared files, web identity, instance role.
 	AccessKeyID, SecretAccessKey, SessionToken string
 
-	StorageClass string        // of sealed objects; empty is the bucket's default
-	LockMode     string        // "governance" or "compliance" locks sealed objects; empty does not
-	Retention    time.Duration // for how long from their making; needed with LockMode
-	Encryption   string        // on the server: "AES256" or "aws:kms"; empty is the bucket's default
-	KMSKeyID     string        // with aws:kms; empty is the account's own key
+	StorageClass string        // for sealed objects; empty for the bucket's default
+	LockMode     string        // "governance" or "compliance" to lock sealed objects, or empty
+	Retention    time.Duration // lock duration from creation; required with LockMode
+	Encryption   string        // server-side: "AES256", "aws:kms", or empty for the bucket's default
+	KMSKeyID     string        // for aws:kms; empty for the account's default key
 
-	// PartBytes is the size from which on a body goes up in parts, of this size. 5 MiB to 64 MiB. Default 8 MiB.
+	// PartBytes is the multipart upload threshold and part size, from 5 MiB to 64 MiB. The default
+	// is 8 MiB.
 	PartBytes int64
-	// Parallel is how many bodies and parts may be under way to the store at once, over all of the store's callers.
-	// Default 4, at most 64.
+	// Parallel limits the bodies and parts in flight across all callers. The default is 4 and the
+	// maximum is 64.
 	Parallel int
-	// PartTries is how often a part is sent before the upload fails. Default 3.
+	// PartTries is the number of attempts per part. The default is 3.
 	PartTries int
-	// Timeout is how long a request may take beside the time for its body. Default 30 s.
+	// Timeout limits a request, excluding the time for its body. The default is 30 s.
 	Timeout time.Duration
-	// MinBytesPerSecond is the rate below which a body is given up. Default 65,536.
+	// MinBytesPerSecond is the transfer rate below which a body times out. The default is 65,536.
 	MinBytesPerSecond int64
 
-	// Now is the clock for retention dates. nil: the system's.
+	// Now is the fallback clock for responses without a Date. The default is the system clock.
 	Now func() time.Time
-	// Transport makes the requests. nil: one of the store's own.
+	// Transport sends the requests. If nil, the store creates its own.
 	Transport http.RoundTripper
 }
 
 const (
-	minPartBytes = 5 << 20 // what S3 asks of all parts but the last
+	minPartBytes = 5 << 20 // S3's minimum for all parts but the last
 	maxPartBytes = 64 << 20
 	maxParts     = 10_000
 	maxParallel  = 64
 )
 
-// filled returns the options with defaults, or what is wrong with them.
-func (o Options) filled() (Options, error) {
+// withDefaults applies the defaults and validates the options.
+func (o Options) withDefaults() (Options, error) {
 	o.Region = cmp.Or(o.Region, "us-east-1")
 	o.PartBytes = cmp.Or(o.PartBytes, 8<<20)
 	o.Parallel = cmp.Or(o.Parallel, 4)
@@ -74,29 +76,29 @@ func (o Options) filled() (Options, error) {
 	}
 	switch {
 	case (o.AccessKeyID == "") != (o.SecretAccessKey == ""):
-		return o, bad("an access key id and its secret are given together or not at all")
+		return o, invalidOptionf("the access key ID and secret must be set together")
 	case o.PartBytes < minPartBytes || o.PartBytes > maxPartBytes:
-		return o, bad("parts of %d bytes; %d to %d are allowed", o.PartBytes, minPartBytes, maxPartBytes)
+		return o, invalidOptionf("part size is %d bytes, must be %d to %d", o.PartBytes, minPartBytes, maxPartBytes)
 	case o.Parallel < 1 || o.Parallel > maxParallel:
-		return o, bad("%d parts at once; 1 to %d are allowed", o.Parallel, maxParallel)
+		return o, invalidOptionf("%d parallel parts, must be 1 to %d", o.Parallel, maxParallel)
 	case o.PartTries < 1 || o.Timeout < 0 || o.MinBytesPerSecond < 0:
-		return o, bad("a setting is negative")
+		return o, invalidOptionf("a setting is negative")
 	case o.LockMode != "" && (o.lockMode() == "" || o.Retention <= 0):
-		return o, bad("object lock %q for %v", o.LockMode, o.Retention)
+		return o, invalidOptionf("object lock %q for %v", o.LockMode, o.Retention)
 	case o.Encryption != "" && o.Encryption != string(types.ServerSideEncryptionAes256) &&
 		o.Encryption != string(types.ServerSideEncryptionAwsKms):
-		return o, bad("server-side encryption %q; AES256 and aws:kms are known", o.Encryption)
+		return o, invalidOptionf("server-side encryption %q must be AES256 or aws:kms", o.Encryption)
 	}
 	if o.Endpoint != "" {
 		u, err := url.Parse(o.Endpoint)
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-			return o, bad("the endpoint %q is no URL of http or https", o.Endpoint)
+			return o, invalidOptionf("the endpoint %q is not an http or https URL", o.Endpoint)
 		}
 	}
 	return o, nil
 }
 
-func bad(format string, args ...any) error {
+func invalidOptionf(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{objstore.ErrInvalid}, args...)...)
 }
 
@@ -110,10 +112,10 @@ func (o Options) lockMode() types.ObjectLockMode {
 	return ""
 }
 
-// transport is an http.Transport that keeps connections for those who read in parallel. What does not answer is given up by the
-// deadline of each request: some servers copy a large object together before they answer. It asks for no compression: ranges are
-// of the bytes as they are stored.
-func transport(timeout time.Duration) *http.Transport {
+// newTransport returns a transport that pools connections for parallel reads. It has no response
+// header timeout and relies on each request's deadline, because some servers assemble a large
+// object before responding. Compression is disabled because ranges refer to the stored bytes.
+func newTransport(timeout time.Duration) *http.Transport {
 	dialer := &net.Dialer{Timeout: min(timeout, 5*time.Second), KeepAlive: 15 * time.Second}
 	return &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,

@@ -14,62 +14,62 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// upload is one object being made of parts.
+// upload is a multipart upload in progress.
 type upload struct {
 	s    *Store
 	key  string
 	id   string
 	body objstore.Body
 	opts objstore.PutOptions
-	// parts and sums have one element a part. The reader sets the sum and the part's own goroutine the part; who needs
-	// them all waits for those.
+	// parts and sums have one element per part. readParts sets the sum and the part's goroutine
+	// sets the part. Read them only after both have finished.
 	parts []types.CompletedPart
 	sums  [][sha256.Size]byte
 }
 
-// putParts makes an object of parts. Its parts are sent in parallel, and read in order, each once; an upload that fails
-// is aborted, and one that cannot be aborted is found by Uploads.
+// putParts creates an object with a multipart upload. Parts are read once in order and sent in
+// parallel. A failed upload is aborted, and if the abort fails, Uploads lists it.
 func (s *Store) putParts(ctx context.Context, key string, body objstore.Body, opts objstore.PutOptions) (objstore.Object, error) {
 	n := max(1, (body.Size+s.opts.PartBytes-1)/s.opts.PartBytes)
 	if n > maxParts {
-		return objstore.Object{}, invalid("put", key, fmt.Errorf("%w: %d bytes are more than %d parts of %d",
+		return objstore.Object{}, permanentError("put", key, fmt.Errorf("%w: %d bytes exceeds %d parts of %d bytes",
 			objstore.ErrTooLarge, body.Size, maxParts, s.opts.PartBytes))
 	}
 	u := &upload{s: s, key: key, body: body, opts: opts,
 		parts: make([]types.CompletedPart, n), sums: make([][sha256.Size]byte, n)}
-	if err := u.begin(ctx); err != nil {
-		return objstore.Object{}, s.classify(ctx, "put", key, err)
+	if err := u.createUpload(ctx); err != nil {
+		return objstore.Object{}, s.classifyError(ctx, "put", key, err)
 	}
-	err := u.send(ctx)
+	err := u.sendParts(ctx)
 	var out *s3.CompleteMultipartUploadOutput
 	if err == nil {
-		out, err = u.complete(ctx)
+		out, err = u.completeUpload(ctx)
 	}
 	if err != nil {
 		actx, cancel := objstore.Cleanup(ctx)
 		defer cancel()
-		// The first error is the one to report.
+		// Report the original error.
 		_ = s.AbortUpload(actx, objstore.Upload{Key: key, ID: u.id})
-		return objstore.Object{}, s.classify(ctx, "put", key, err)
+		return objstore.Object{}, s.classifyError(ctx, "put", key, err)
 	}
-	if err := u.verify(aws.ToString(out.ChecksumSHA256)); err != nil {
-		return objstore.Object{}, invalid("put", key, err)
+	if err := u.verifyChecksum(aws.ToString(out.ChecksumSHA256)); err != nil {
+		return objstore.Object{}, permanentError("put", key, err)
 	}
-	return s.made(key, body, opts, out.ETag), nil
+	return s.createdObject(key, body, opts, out.ETag), nil
 }
 
-func (u *upload) begin(ctx context.Context) error {
+func (u *upload) createUpload(ctx context.Context) error {
 	s := u.s
 	in := &s3.CreateMultipartUploadInput{
-		Bucket: s.bucket(), Key: s.key(u.key), ChecksumAlgorithm: types.ChecksumAlgorithmSha256,
-		ChecksumType: types.ChecksumTypeComposite, Metadata: s.metadata(u.body, u.opts),
+		Bucket: s.bucket(), Key: s.fullKey(u.key), ChecksumAlgorithm: types.ChecksumAlgorithmSha256,
+		ChecksumType: types.ChecksumTypeComposite, Metadata: s.objectMetadata(u.body, u.opts),
 		ServerSideEncryption: types.ServerSideEncryption(s.opts.Encryption), SSEKMSKeyId: s.kmsKey(),
 	}
 	var err error
-	if in.StorageClass, in.ObjectLockMode, in.ObjectLockRetainUntilDate, err = s.sealing(ctx, u.key, u.opts); err != nil {
+	if in.StorageClass, in.ObjectLockMode, in.ObjectLockRetainUntilDate, err = s.sealOptions(ctx, u.key, u.opts); err != nil {
 		return err
 	}
-	rctx, cancel := s.request(ctx, 0)
+	rctx, cancel := s.requestContext(ctx, 0)
 	defer cancel()
 	out, err := s.client.CreateMultipartUpload(rctx, in)
 	if err != nil {
@@ -81,21 +81,21 @@ func (u *upload) begin(ctx context.Context) error {
 	return nil
 }
 
-// send reads the parts, one after the other, and sends several at once, as the store's slots allow. When one fails, no
-// more are begun, but those under way are waited for, and not cancelled: a server may finish a part whose sender is gone
-// behind the abort that follows, and the upload is there again.
-func (u *upload) send(ctx context.Context) error {
+// sendParts reads the parts in order and sends them concurrently, limited by the store's slots.
+// After a failure it starts no more parts, but waits for those in flight instead of canceling them.
+// A server may finish a canceled part after the abort, which would recreate the upload.
+func (u *upload) sendParts(ctx context.Context) error {
 	group, stop := errgroup.WithContext(ctx)
-	read := u.read(ctx, stop, group)
+	read := u.readParts(ctx, stop, group)
 	sent := group.Wait()
 	if sent != nil {
-		return sent // reading then ended because of it
+		return sent // this error is what stopped the reading
 	}
 	return read
 }
 
-// read reads the parts for their sums until stop ends, and has each sent under ctx.
-func (u *upload) read(ctx, stop context.Context, group *errgroup.Group) error {
+// readParts hashes each part and starts sending it with ctx, until stop is done.
+func (u *upload) readParts(ctx, stop context.Context, group *errgroup.Group) error {
 	whole := u.body.Check()
 	for i := range u.parts {
 		off := int64(i) * u.s.opts.PartBytes
@@ -104,49 +104,50 @@ func (u *upload) read(ctx, stop context.Context, group *errgroup.Group) error {
 			return err
 		}
 		sum := sha256.New()
-		if err := hash(io.MultiWriter(whole, sum), u.body, off, n); err != nil {
+		if err := hashRange(io.MultiWriter(whole, sum), u.body, off, n); err != nil {
 			u.s.slots.Release(1)
-			return invalid("put", u.key, err)
+			return permanentError("put", u.key, err)
 		}
 		u.sums[i] = [sha256.Size]byte(sum.Sum(nil))
 		group.Go(func() error {
 			defer u.s.slots.Release(1)
-			return u.part(ctx, i, off, n)
+			return u.sendPart(ctx, i, off, n)
 		})
 	}
 	if !whole.Passed() {
-		return invalid("put", u.key, objstore.ErrMismatch)
+		return permanentError("put", u.key, objstore.ErrMismatch)
 	}
 	return nil
 }
 
-// part sends part i. To send one twice does no harm, so it is tried a few times: to lose one must not mean to begin
-// a large upload anew.
-func (u *upload) part(ctx context.Context, i int, off, n int64) error {
+// sendPart sends part i. Sending a part is idempotent, so it is retried a few times to avoid
+// restarting a large upload.
+func (u *upload) sendPart(ctx context.Context, i int, off, n int64) error {
 	s, number := u.s, aws.Int32(int32(i+1))
 	retry := objstore.Retry{Tries: s.opts.PartTries}
 	return retry.Do(ctx, func(ctx context.Context) error {
-		rctx, cancel := s.request(ctx, n)
+		rctx, cancel := s.requestContext(ctx, n)
 		defer cancel()
 		out, err := s.client.UploadPart(rctx, &s3.UploadPartInput{
-			Bucket: s.bucket(), Key: s.key(u.key), UploadId: aws.String(u.id), PartNumber: number,
-			Body: sent{u.body.Section(off, n)}, ContentLength: aws.Int64(n),
-			ChecksumAlgorithm: types.ChecksumAlgorithmSha256, ChecksumSHA256: encoded(u.sums[i]),
+			Bucket: s.bucket(), Key: s.fullKey(u.key), UploadId: aws.String(u.id), PartNumber: number,
+			Body: requestBody{u.body.Section(off, n)}, ContentLength: aws.Int64(n),
+			ChecksumAlgorithm: types.ChecksumAlgorithmSha256, ChecksumSHA256: encodeChecksum(u.sums[i]),
 		}, payloadHash(u.sums[i]))
 		if err != nil {
-			return s.classify(ctx, "put", u.key, err)
+			return s.classifyError(ctx, "put", u.key, err)
 		}
-		u.parts[i] = types.CompletedPart{ETag: out.ETag, PartNumber: number, ChecksumSHA256: encoded(u.sums[i])}
+		u.parts[i] = types.CompletedPart{ETag: out.ETag, PartNumber: number, ChecksumSHA256: encodeChecksum(u.sums[i])}
 		return nil
 	})
 }
 
-// complete makes the object of the parts, unless there is one, or another one than it is to take the place of.
-func (u *upload) complete(ctx context.Context) (*s3.CompleteMultipartUploadOutput, error) {
-	rctx, cancel := u.s.request(ctx, u.body.Size) // servers that copy the parts together take their time
+// completeUpload assembles the parts, on condition that the key does not exist or has the ETag
+// opts.Instead.
+func (u *upload) completeUpload(ctx context.Context) (*s3.CompleteMultipartUploadOutput, error) {
+	rctx, cancel := u.s.requestContext(ctx, u.body.Size) // some servers copy the parts before responding
 	defer cancel()
 	in := &s3.CompleteMultipartUploadInput{
-		Bucket: u.s.bucket(), Key: u.s.key(u.key), UploadId: aws.String(u.id), IfNoneMatch: aws.String("*"),
+		Bucket: u.s.bucket(), Key: u.s.fullKey(u.key), UploadId: aws.String(u.id), IfNoneMatch: aws.String("*"),
 		ChecksumType:    types.ChecksumTypeComposite,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts},
 	}
@@ -156,15 +157,16 @@ func (u *upload) complete(ctx context.Context) (*s3.CompleteMultipartUploadOutpu
 	return u.s.client.CompleteMultipartUpload(rctx, in)
 }
 
-// verify compares the store's checksum of checksums, where it gives one, with our own.
-func (u *upload) verify(got string) error {
+// verifyChecksum compares the store's composite checksum, if it returned one, with the expected
+// value.
+func (u *upload) verifyChecksum(got string) error {
 	h := sha256.New()
 	for _, sum := range u.sums {
 		h.Write(sum[:])
 	}
 	want := fmt.Sprintf("%s-%d", base64.StdEncoding.EncodeToString(h.Sum(nil)), len(u.sums))
 	if got != "" && got != want {
-		return fmt.Errorf("%w: the parts give %s, the store has %s", objstore.ErrMismatch, want, got)
+		return fmt.Errorf("%w: computed %s from the parts, the store has %s", objstore.ErrMismatch, want, got)
 	}
 	return nil
 }

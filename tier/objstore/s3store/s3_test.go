@@ -16,10 +16,10 @@ import (
 	"go.uber.org/goleak"
 )
 
-// server is the one server of all tests of this package; each has a prefix of its own.
+// server is shared by all tests in this package. Each test uses its own prefix.
 var server *s3test.Server
 
-// kind is the server that the suite runs against; make test-minio sets the other one.
+// kind selects the S3 server. make test-minio selects MinIO.
 var kind = flag.String("s3", s3test.VersityGW, "the S3 server to test against: versitygw or minio")
 
 func TestMain(m *testing.M) {
@@ -44,7 +44,7 @@ func run(m *testing.M) int {
 
 var prefixes atomic.Int64
 
-// options are those of an empty store in the server's bucket.
+// options returns the options for an empty store in the server's bucket.
 func options() s3store.Options {
 	return s3store.Options{
 		Bucket: server.Bucket, Prefix: fmt.Sprintf("test-%d", prefixes.Add(1)), Region: server.Region,
@@ -69,7 +69,7 @@ func open(t testing.TB, opts s3store.Options) *s3store.Store {
 }
 
 func TestStore(t *testing.T) {
-	ignore := goleak.IgnoreCurrent() // the server's
+	ignore := goleak.IgnoreCurrent() // the server's goroutines
 	storetest.Run(t, storetest.Kit{
 		Open: func(t testing.TB) objstore.Store { return open(t, options()) },
 		OpenLocked: func(t testing.TB) objstore.Store {
@@ -83,7 +83,7 @@ func TestStore(t *testing.T) {
 	goleak.VerifyNone(t, ignore)
 }
 
-// In a bucket with versions the same promises hold.
+// The same guarantees hold in a versioned bucket.
 func TestStoreWithVersions(t *testing.T) {
 	storetest.Run(t, storetest.Kit{
 		Open: func(t testing.TB) objstore.Store {
@@ -96,7 +96,7 @@ func TestStoreWithVersions(t *testing.T) {
 	})
 }
 
-func TestPreconditionsOfTheServer(t *testing.T) {
+func TestBadBucketOrCredentials(t *testing.T) {
 	bad := func(change func(*s3store.Options)) objstore.Store {
 		opts := options()
 		change(&opts)
@@ -179,16 +179,16 @@ func TestPreflight(t *testing.T) {
 		t.Errorf("no bucket: %s, %v", r, err)
 	}
 	opts = options()
-	opts.Endpoint = "http://127.0.0.1:1" // nobody listens there
+	opts.Endpoint = "http://127.0.0.1:1" // nothing listens there
 	_, err := objstore.Preflight(t.Context(), open(t, opts), "node-1", false)
 	if _, again := objstore.Temporary(err); !again {
 		t.Errorf("no server: %v", err)
 	}
 }
 
-// TestLockByTheServersClock: what the server's retention keeps is locked though the retention has just ended by the Date of
-// its next answer; long behind the end a refusal has another reason.
-func TestLockByTheServersClock(t *testing.T) {
+// TestLockUsesServerClock checks that a rejected delete is reported as locked if the retention has
+// only just expired by the server's Date, but not if it expired long ago.
+func TestLockUsesServerClock(t *testing.T) {
 	opts := options()
 	opts.Bucket, opts.LockMode, opts.Retention = server.LockedBucket, "governance", time.Hour
 	s := open(t, opts)
@@ -196,7 +196,7 @@ func TestLockByTheServersClock(t *testing.T) {
 		t.Fatal(err)
 	}
 	for ahead, locked := range map[time.Duration]bool{0: true, 61 * time.Minute: true, 2 * time.Hour: false} {
-		opts.Transport = datedAhead(ahead)
+		opts.Transport = skewedDateTransport(ahead)
 		if err := open(t, opts).Delete(t.Context(), "k"); err == nil || errors.Is(err, objstore.ErrLocked) != locked {
 			t.Errorf("%v ahead: %v; locked %v", ahead, err, locked)
 		}

@@ -19,14 +19,14 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// Store is an object store over S3. All methods are safe for concurrent use.
+// Store is an object store backed by S3. It is safe for concurrent use.
 type Store struct {
 	opts    Options
 	client  *s3.Client
 	signing atomic.Pointer[aws.CredentialsCache] // replaced by SetCredentials
-	prefix  string                               // of all keys: empty, or with a slash at its end
-	slots   *semaphore.Weighted                  // one for each body or part under way
-	idle    interface{ CloseIdleConnections() }  // nil when the transport is the caller's
+	prefix  string                               // key prefix; empty or ending with a slash
+	slots   *semaphore.Weighted                  // one per body or part in flight
+	idle    interface{ CloseIdleConnections() }  // nil if the caller provided the transport
 }
 
 var (
@@ -34,10 +34,10 @@ var (
 	_ objstore.Locking = (*Store)(nil)
 )
 
-// New returns a store over a bucket. It makes no request and looks for no credentials: [objstore.Preflight] says whether the
-// bucket will do. An error is objstore.ErrInvalid, of the options.
+// New returns a store for a bucket. It makes no requests and does not load credentials. Use
+// [objstore.Preflight] to check the bucket. Invalid options return objstore.ErrInvalid.
 func New(opts Options) (*Store, error) {
-	opts, err := opts.filled()
+	opts, err := opts.withDefaults()
 	if err != nil {
 		return nil, fmt.Errorf("s3: %w", err)
 	}
@@ -47,20 +47,20 @@ func New(opts Options) (*Store, error) {
 	}
 	round := opts.Transport
 	if round == nil {
-		t := transport(opts.Timeout)
+		t := newTransport(opts.Timeout)
 		round, s.idle = t, t
 	}
 	s.SetCredentials(opts.AccessKeyID, opts.SecretAccessKey, opts.SessionToken)
 	o := s3.Options{
 		Region:                     opts.Region,
 		UsePathStyle:               opts.PathStyle,
-		Credentials:                aws.CredentialsProviderFunc(s.retrieve),
+		Credentials:                aws.CredentialsProviderFunc(s.retrieveCredentials),
 		HTTPClient:                 &http.Client{Transport: round, CheckRedirect: noRedirects},
 		Retryer:                    aws.NopRetryer{},
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenSupported,
-		// Blocks have checksums, whole objects their SHA-256; S3 has none for a range.
+		// S3 has no checksum for a range. Callers verify block checksums or the object's SHA-256.
 		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
-		// Bodies are small enough to be sent without asking first.
+		// Bodies are small enough to send without Expect: 100-continue.
 		ContinueHeaderThresholdBytes: -1,
 	}
 	if opts.Endpoint != "" {
@@ -70,50 +70,52 @@ func New(opts Options) (*Store, error) {
 	return s, nil
 }
 
-// SetCredentials has later requests signed with these. With empty ones the SDK's chain is read anew.
+// SetCredentials sets the credentials for later requests. If they are empty, the SDK's default
+// chain is reloaded.
 func (s *Store) SetCredentials(id, secret, token string) {
 	o := Options{Region: s.opts.Region, AccessKeyID: id, SecretAccessKey: secret, SessionToken: token}
-	s.signing.Store(aws.NewCredentialsCache(credentials{o.provider()}))
+	s.signing.Store(aws.NewCredentialsCache(credentials{o.credentialsProvider()}))
 }
 
-func (s *Store) retrieve(ctx context.Context) (aws.Credentials, error) {
+func (s *Store) retrieveCredentials(ctx context.Context) (aws.Credentials, error) {
 	return s.signing.Load().Retrieve(ctx)
 }
 
-// noRedirects: a redirect names the region a bucket is in. Following it would send the request, signed, elsewhere.
+// noRedirects disables redirects. S3 uses them to name a bucket's region, and following one would
+// send a signed request elsewhere.
 func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-// provider returns the credentials of the options, or the SDK's chain.
-func (o Options) provider() aws.CredentialsProvider {
+// credentialsProvider returns the static credentials, or the SDK's default chain.
+func (o Options) credentialsProvider() aws.CredentialsProvider {
 	if o.AccessKeyID != "" {
 		return awscredentials.NewStaticCredentialsProvider(o.AccessKeyID, o.SecretAccessKey, o.SessionToken)
 	}
-	return &chain{region: o.Region}
+	return &defaultChain{region: o.Region}
 }
 
-// chain is the SDK's usual chain of credentials. Its files are read when the first credentials are needed, and again
-// until that worked: what is wrong with them is then an error of the request, which may be made again.
-type chain struct {
+// defaultChain loads the SDK's default credential chain on first use, retrying until it succeeds. A
+// bad configuration file therefore fails a request, which can be retried.
+type defaultChain struct {
 	region string
 
 	mu    sync.Mutex
-	found aws.CredentialsProvider // guarded by mu; nil until the chain was read
+	found aws.CredentialsProvider // guarded by mu; nil until loaded
 }
 
-func (c *chain) Retrieve(ctx context.Context) (aws.Credentials, error) {
-	found, err := c.read(ctx)
+func (c *defaultChain) Retrieve(ctx context.Context) (aws.Credentials, error) {
+	found, err := c.loadProvider(ctx)
 	if err != nil {
 		return aws.Credentials{}, err
 	}
 	return found.Retrieve(ctx)
 }
 
-func (c *chain) read(ctx context.Context) (aws.CredentialsProvider, error) {
+func (c *defaultChain) loadProvider(ctx context.Context) (aws.CredentialsProvider, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.found == nil {
 		conf, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithRegion(c.region),
-			awsconfig.WithLogger(logging.Nop{})) // which would be standard error: what matters is in the error
+			awsconfig.WithLogger(logging.Nop{})) // the default logs to stderr; the error has what matters
 		if err != nil {
 			return nil, err
 		}
@@ -122,7 +124,7 @@ func (c *chain) read(ctx context.Context) (aws.CredentialsProvider, error) {
 	return c.found, nil
 }
 
-// Close gives up idle connections.
+// Close closes idle connections.
 func (s *Store) Close() error {
 	if s.idle != nil {
 		s.idle.CloseIdleConnections()
@@ -135,19 +137,21 @@ func (s *Store) Name() string {
 	return strings.TrimSuffix("s3://"+s.opts.Bucket+"/"+s.prefix, "/")
 }
 
-func (s *Store) key(key string) *string { return aws.String(s.prefix + key) }
+func (s *Store) fullKey(key string) *string { return aws.String(s.prefix + key) }
 
 func (s *Store) bucket() *string { return aws.String(s.opts.Bucket) }
 
-// allowed is how long a request with a body of n bytes may take.
-func (s *Store) allowed(n int64) time.Duration {
+// timeoutFor returns the timeout for a request with a body of n bytes.
+func (s *Store) timeoutFor(n int64) time.Duration {
 	return s.opts.Timeout + time.Duration(float64(n)/float64(s.opts.MinBytesPerSecond)*float64(time.Second))
 }
 
-// request gives a request with a body of n bytes its deadline.
-func (s *Store) request(ctx context.Context, n int64) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, s.allowed(n))
+// requestContext returns a context with the deadline for a request with a body of n bytes.
+func (s *Store) requestContext(ctx context.Context, n int64) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, s.timeoutFor(n))
 }
 
-// invalid is the error for arguments that are outside the bounds.
-func invalid(op, key string, err error) error { return &objstore.Error{Op: op, Key: key, Err: err} }
+// permanentError wraps a failure that a retry will not fix.
+func permanentError(op, key string, err error) error {
+	return &objstore.Error{Op: op, Key: key, Err: err}
+}

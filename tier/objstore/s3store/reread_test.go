@@ -10,9 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore/s3store"
 )
 
-// What is sent is read behind what was hashed: bytes that have changed in between, or cannot be read any more, make no
-// object.
-func TestSentAnew(t *testing.T) {
+// A body is read again for sending after it is hashed. If it has changed or become unreadable, no
+// object is created.
+func TestBodyChangesAfterHashing(t *testing.T) {
 	broken := errors.New("the disk is gone")
 	for _, size := range []int{10_000, 12<<20 + 5} {
 		data := bytes.Repeat([]byte("0123456789abcdef"), size/16+1)[:size]
@@ -43,7 +43,7 @@ func TestSentAnew(t *testing.T) {
 	}
 }
 
-// BenchmarkPut sends large bodies. What it allocates a MiB does not grow with the parts.
+// BenchmarkPut uploads large bodies. Allocation per MiB should not depend on the part size.
 func BenchmarkPut(b *testing.B) {
 	opts := options()
 	opts.PartBytes = 16 << 20
