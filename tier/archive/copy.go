@@ -15,28 +15,29 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// CopyOptions are the settings of Copy.
+// CopyOptions configures Copy.
 type CopyOptions struct {
-	Retry    objstore.Retry // of each object. Zero: 3 tries
-	Parallel int            // objects at a time. Default 8
-	// SegmentsOnly leaves out what is published, for a cluster that publishes anew in the copy: the archive may be another's now.
+	Retry    objstore.Retry // per object; the zero value makes 3 attempts
+	Parallel int            // concurrent objects; default 8
+	// SegmentsOnly omits the published state. It is for a cluster that will publish again in the
+	// copy, since the source may now belong to another cluster.
 	SegmentsOnly bool
-	// Scratch makes a place for the bytes of one object, which are checked before any of them is put.
+	// Scratch creates temporary storage for one object, which is verified before it is uploaded.
 	Scratch func() (Scratch, error)
-	// Progress is told of the bytes that were copied or found there, and of all. It is called from one goroutine at a time. nil:
-	// nobody is.
+	// Progress, if set, receives the bytes copied or already present, and the total. Calls are
+	// serialized.
 	Progress func(done, total int64)
 }
 
-// copier is one call of Copy.
+// copier holds the state of one Copy call.
 type copier struct {
 	CopyOptions
 	from, to objstore.Store
 
-	mu   sync.Mutex                 // guards everything below
-	need map[string]manifest.Object // the segments' objects that latest names and that are not copied yet, by name
-	sum  Copied
-	done int64 // bytes
+	mu     sync.Mutex                 // guards the fields below
+	need   map[string]manifest.Object // segment objects referenced by latest and not yet copied
+	result Copied
+	done   int64 // bytes
 }
 
 // Scratch is a temporary file. Close removes it.
@@ -46,32 +47,35 @@ type Scratch interface {
 	io.Closer
 }
 
-// Copied is the result of a copy.
+// Copied is the result of Copy.
 type Copied struct {
-	Published Latest // what the target's latest names now; Version 0 for nothing
-	Objects   int    // that this call has put
-	Bytes     int64  // of these
-	Present   int    // objects that were in the target already
-	Foreign   int    // objects that are not the archive's, and were left out
-	// Failed are the objects that could not be copied. While there are any, nothing new is published in the target.
+	Published Latest // the target's latest; Version is 0 if there is none
+	Objects   int    // objects uploaded by this call
+	Bytes     int64  // their total size
+	Present   int    // objects already in the target
+	Foreign   int    // objects skipped because they are not part of the archive
+	// Failed lists the objects that could not be copied. If there are any, nothing new is published
+	// in the target.
 	Failed []CopyError
 }
 
-// CopyError is why an object could not be copied.
+// CopyError describes an object that could not be copied.
 type CopyError struct {
 	Object string
 	Err    error
 }
 
-// maxCopyErrors is how many objects fail before the copy ends: then the store fails, and not each object.
+// maxCopyErrors is the number of failed objects after which the store itself is assumed to be
+// failing and the copy stops.
 const maxCopyErrors = 100
 
-// Copy copies an archive into another store, the target. Files cannot be copied instead, because stores of different kinds keep
-// objects in different forms. All that the archive's latest names is copied before the target's latest names it. Objects that the
-// target has are left out, so another call finishes a copy that was cut short.
+// Copy copies an archive to another store. A plain file copy does not work, because each kind of
+// store has its own object format. The target's latest is updated only after everything it
+// references has been copied. Objects already in the target are skipped, so calling Copy again
+// resumes an interrupted copy.
 //
-// An error says that nothing more can be copied: a store fails, from holds no archive, or the target holds another ledger's, or a
-// newer one.
+// An error means that the copy cannot continue: a store is failing, the source has no archive, or
+// the target has a newer archive or another ledger's.
 func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (*Copied, error) {
 	c := &copier{CopyOptions: opts, from: from, to: to}
 	id, err := ReadIdentity(ctx, c.from)
@@ -97,17 +101,17 @@ func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (*Copi
 	if err := c.copyObjects(ctx); err != nil {
 		return nil, err
 	}
-	if len(c.sum.Failed) > 0 || latest.Version == 0 {
-		return &c.sum, nil
+	if len(c.result.Failed) > 0 || latest.Version == 0 {
+		return &c.result, nil
 	}
 	for name := range c.need {
-		return nil, damaged(c.from, name, "it is recorded, and not there; have a node repair it: scribe scrub")
+		return nil, corruptError(c.from, name, "the object is recorded but missing; have a node repair it: scribe scrub")
 	}
-	c.sum.Published = latest
-	return &c.sum, c.publish(ctx, latest, now, etag)
+	c.result.Published = latest
+	return &c.result, c.publishPointers(ctx, latest, now, etag)
 }
 
-// readNeeded reads the archive's latest, and fills in need.
+// readNeeded reads the source's latest and fills in c.need.
 func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	c.need = make(map[string]manifest.Object)
 	latest, err := ReadLatest(ctx, c.from)
@@ -128,37 +132,37 @@ func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	return latest, nil
 }
 
-// readTarget returns the target's latest and its ETag. A latest that is newer than the archive's is an error, since a cluster
-// then publishes in the target.
+// readTarget returns the target's latest and its ETag. It is an error if that is newer than the
+// source's, since a cluster is then publishing to the target.
 func (c *copier) readTarget(ctx context.Context, latest *Latest) (now Latest, etag string, err error) {
 	now, etag, err = readLatest(ctx, c.to)
 	if errors.Is(err, ErrNothingPublished) {
 		return Latest{}, "", nil
 	}
 	if err == nil && now != *latest && now.Version >= latest.Version {
-		err = fmt.Errorf("%w: %s is at version %d of what was published, and %s at %d; is it the other way round?", ErrBehind,
+		err = fmt.Errorf("%w: %s is at published version %d and %s is at %d; check that source and target are not swapped", ErrBehind,
 			c.to.Name(), now.Version, c.from.Name(), latest.Version)
 	}
 	return now, etag, err
 }
 
-// copyObjects copies all objects that never change.
+// copyObjects copies all immutable objects.
 func (c *copier) copyObjects(ctx context.Context) error {
 	var all []objstore.Object
 	var total int64
 	for after := ""; ; {
 		page, err := c.from.List(ctx, "", after, 0)
 		if err != nil {
-			return failed(c.from, "list it", err)
+			return storeError(c.from, "list objects", err)
 		}
 		for _, o := range page.Objects {
 			if c.SegmentsOnly && !strings.HasPrefix(o.Key, objstore.SegmentPrefix) {
 				continue
 			}
-			if madeOnce(o.Key) {
+			if isImmutable(o.Key) {
 				all, total = append(all, o), total+o.Size
 			} else if !isPointer(o.Key) && !strings.HasPrefix(o.Key, objstore.ScratchPrefix) {
-				c.sum.Foreign++
+				c.result.Foreign++
 			}
 		}
 		if after = page.Next; after == "" {
@@ -173,14 +177,14 @@ func (c *copier) copyObjects(ctx context.Context) error {
 		}
 		group.Go(func() error {
 			made, err := c.copyObject(ctx, o.Key)
-			return c.count(ctx, o, made, err, total)
+			return c.recordOutcome(ctx, o, made, err, total)
 		})
 	}
 	return group.Wait()
 }
 
-// count records what became of one object. An error ends the copy.
-func (c *copier) count(ctx context.Context, o objstore.Object, made bool, err error, total int64) error {
+// recordOutcome records the result for one object. An error stops the copy.
+func (c *copier) recordOutcome(ctx context.Context, o objstore.Object, made bool, err error, total int64) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -189,15 +193,15 @@ func (c *copier) count(ctx context.Context, o objstore.Object, made bool, err er
 	switch {
 	case errors.Is(err, errSwept):
 	case err != nil:
-		c.sum.Failed = append(c.sum.Failed, CopyError{o.Key, err})
-		if len(c.sum.Failed) == maxCopyErrors {
-			return fmt.Errorf("%d objects could not be copied, the last one: %w", maxCopyErrors, err)
+		c.result.Failed = append(c.result.Failed, CopyError{o.Key, err})
+		if len(c.result.Failed) == maxCopyErrors {
+			return fmt.Errorf("%d objects could not be copied; last error: %w", maxCopyErrors, err)
 		}
 	case made:
-		c.sum.Objects++
-		c.sum.Bytes += o.Size
+		c.result.Objects++
+		c.result.Bytes += o.Size
 	default:
-		c.sum.Present++
+		c.result.Present++
 	}
 	delete(c.need, o.Key)
 	if c.done += o.Size; c.Progress != nil {
@@ -206,9 +210,9 @@ func (c *copier) count(ctx context.Context, o objstore.Object, made bool, err er
 	return nil
 }
 
-// publish has the target's pointers name what the archive's named when the copy began. now is the target's latest, and etag its
-// ETag.
-func (c *copier) publish(ctx context.Context, latest, now Latest, etag string) error {
+// publishPointers sets the target's pointers to the source's values at the start of the copy. now
+// and etag describe the target's current latest.
+func (c *copier) publishPointers(ctx context.Context, latest, now Latest, etag string) error {
 	p, err := ReadVersion(ctx, c.to, latest)
 	if err != nil {
 		return err
@@ -219,19 +223,19 @@ func (c *copier) publish(ctx context.Context, latest, now Latest, etag string) e
 		if err != nil {
 			return err
 		}
-		if err := w.move(ctx, objstore.LatestName, b, etag); err != nil {
+		if err := w.updatePointer(ctx, objstore.LatestName, b, etag); err != nil {
 			return err
 		}
 	}
-	return w.moveCheckpoint(ctx)
+	return w.updateCheckpoint(ctx)
 }
 
 func isPointer(name string) bool {
 	return name == objstore.LedgerName || name == objstore.LatestName || name == objstore.CheckpointName || name == objstore.TimeName
 }
 
-// madeOnce says whether a name is that of an object of an archive which never changes.
-func madeOnce(name string) bool {
+// isImmutable reports whether name is an immutable archive object.
+func isImmutable(name string) bool {
 	_, err1 := objstore.ParseSegmentName(name)
 	_, err2 := objstore.ParseTileName(name)
 	_, err3 := objstore.ParseManifestName(name)

@@ -15,30 +15,30 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// memory is a Scratch.
-type memory struct {
+// memScratch is an in-memory Scratch.
+type memScratch struct {
 	bytes.Buffer
 	open *int
 }
 
-func (m *memory) ReadAt(p []byte, off int64) (int, error) {
+func (m *memScratch) ReadAt(p []byte, off int64) (int, error) {
 	return bytes.NewReader(m.Bytes()).ReadAt(p, off)
 }
 
-func (m *memory) Close() error { *m.open--; return nil }
+func (m *memScratch) Close() error { *m.open--; return nil }
 
-// copied is what a copier made; every place for bytes must be given back.
-func copied(t testing.TB, from, to objstore.Store) (*archive.Copied, error) {
+// runCopy runs Copy and checks that every Scratch is closed.
+func runCopy(t testing.TB, from, to objstore.Store) (*archive.Copied, error) {
 	t.Helper()
-	return copiedAs(t, from, to, archive.CopyOptions{})
+	return runCopyWith(t, from, to, archive.CopyOptions{})
 }
 
-func copiedAs(t testing.TB, from, to objstore.Store, o archive.CopyOptions) (*archive.Copied, error) {
+func runCopyWith(t testing.TB, from, to objstore.Store, o archive.CopyOptions) (*archive.Copied, error) {
 	t.Helper()
 	open := 0
-	o.Retry, o.Parallel, o.Scratch = quick, 1, func() (archive.Scratch, error) {
+	o.Retry, o.Parallel, o.Scratch = instantRetry, 1, func() (archive.Scratch, error) {
 		open++
-		return &memory{open: &open}, nil
+		return &memScratch{open: &open}, nil
 	}
 	sum, err := archive.Copy(context.Background(), from, to, o)
 	if open != 0 {
@@ -47,8 +47,8 @@ func copiedAs(t testing.TB, from, to objstore.Store, o archive.CopyOptions) (*ar
 	return sum, err
 }
 
-// shelf is the archive of a real ledger, with a segment that is not copied in memory.
-func shelf(t testing.TB, opts objstore.MemOptions) (*objstore.Mem, *buckettest.Writer) {
+// newArchive returns the archive of a real ledger, with one segment too large to copy in memory.
+func newArchive(t testing.TB, opts objstore.MemOptions) (*objstore.Mem, *buckettest.Writer) {
 	t.Helper()
 	s := objstore.NewMem(opts)
 	w := buckettest.New(t, s, buckettest.Options{})
@@ -59,7 +59,7 @@ func shelf(t testing.TB, opts objstore.MemOptions) (*objstore.Mem, *buckettest.W
 	return s, w
 }
 
-func folder(t testing.TB) *objstore.Dir {
+func newDirStore(t testing.TB) *objstore.Dir {
 	t.Helper()
 	d, err := objstore.NewDir(vfs.NewMem(), "store", objstore.DirOptions{})
 	must(t, err)
@@ -83,11 +83,11 @@ func sameObjects(t testing.TB, a, b objstore.Store) {
 	}
 }
 
-// TestCopy: a bucket becomes a folder and that a bucket again. What was copied is not copied again, and what came since is.
+// TestCopy copies a bucket to a directory and back. A repeated copy transfers only new objects.
 func TestCopy(t *testing.T) {
-	from, w := shelf(t, objstore.MemOptions{})
-	to := folder(t)
-	sum, err := copied(t, from, to)
+	from, w := newArchive(t, objstore.MemOptions{})
+	to := newDirStore(t)
+	sum, err := runCopy(t, from, to)
 	must(t, err)
 	if sum.Objects < 5 || sum.Bytes < 2<<20 || sum.Present != 0 || len(sum.Failed) != 0 || sum.Published.Version != 2 {
 		t.Errorf("%+v", sum)
@@ -95,13 +95,13 @@ func TestCopy(t *testing.T) {
 	sameObjects(t, from, to)
 	w.Fill(100)
 	w.Publish()
-	more, err := copied(t, from, to)
+	more, err := runCopy(t, from, to)
 	must(t, err)
 	if more.Present != sum.Objects || more.Objects == 0 || more.Published.Version != 3 {
 		t.Errorf("%+v, then %+v", sum, more)
 	}
 	back := objstore.NewMem(objstore.MemOptions{})
-	if _, err := copied(t, to, back); err != nil {
+	if _, err := runCopy(t, to, back); err != nil {
 		t.Fatal(err)
 	}
 	sameObjects(t, from, back)
@@ -110,9 +110,10 @@ func TestCopy(t *testing.T) {
 	}
 }
 
-// TestCopyCutShort at each of its requests: the copy has what it had published, whole, and the next one finishes it.
-func TestCopyCutShort(t *testing.T) {
-	from, w := shelf(t, objstore.MemOptions{})
+// TestCopyInterrupted interrupts a copy at various requests. The target's published state stays
+// complete, and the next copy finishes.
+func TestCopyInterrupted(t *testing.T) {
+	from, w := newArchive(t, objstore.MemOptions{})
 	before := w.Publish().State.TreeSize
 	for at := int64(0); ; at += 3 {
 		end, died := int64(-1), false
@@ -124,7 +125,7 @@ func TestCopyCutShort(t *testing.T) {
 			return objstore.Fault{}
 		}})
 		end = at
-		sum, err := copied(t, from, to)
+		sum, err := runCopy(t, from, to)
 		end = -1
 		if !died {
 			must(t, err)
@@ -134,21 +135,22 @@ func TestCopyCutShort(t *testing.T) {
 			return
 		}
 		if err == nil && len(sum.Failed) == 0 {
-			t.Fatalf("request %d failed, and nothing is said", at)
+			t.Fatalf("request %d failed without an error being reported", at)
 		}
 		if got := mustRead(t, to); got != 0 && got != before {
 			t.Fatalf("request %d: published are %d entries", at, got)
 		}
-		if _, err := copied(t, from, to); err != nil {
+		if _, err := runCopy(t, from, to); err != nil {
 			t.Fatalf("request %d: %v", at, err)
 		}
 		sameObjects(t, from, to)
 	}
 }
 
-// TestCopyOfDamage: one bad object is named, and the others are copied; nothing is published that would need it.
-func TestCopyOfDamage(t *testing.T) {
-	from, _ := shelf(t, objstore.MemOptions{})
+// TestCopyCorruptObject checks that a corrupt object is reported, the others are copied, and
+// nothing that needs it is published.
+func TestCopyCorruptObject(t *testing.T) {
+	from, _ := newArchive(t, objstore.MemOptions{})
 	var bad string
 	for name := range contents(t, from) {
 		if strings.HasPrefix(name, objstore.SegmentPrefix) {
@@ -156,8 +158,8 @@ func TestCopyOfDamage(t *testing.T) {
 		}
 	}
 	from.Tamper(bad, func(b []byte) []byte { b[len(b)/2] ^= 1; return b })
-	to := folder(t)
-	sum, err := copied(t, from, to)
+	to := newDirStore(t)
+	sum, err := runCopy(t, from, to)
 	must(t, err)
 	if len(sum.Failed) != 1 || sum.Failed[0].Object != bad || !errors.As(sum.Failed[0].Err, new(*vfs.CorruptError)) || sum.Published.Version != 0 {
 		t.Errorf("%+v", sum)
@@ -165,18 +167,20 @@ func TestCopyOfDamage(t *testing.T) {
 	if got := mustRead(t, to); got != 0 {
 		t.Errorf("%d entries are published", got)
 	}
-	if had, has := len(contents(t, from)), len(contents(t, to)); has != had-3 { // without it, latest and checkpoint
+	// all but the corrupt object, latest and checkpoint
+	if had, has := len(contents(t, from)), len(contents(t, to)); has != had-3 {
 		t.Errorf("%d of %d objects are there", has, had)
 	}
 	must(t, from.Delete(context.Background(), bad))
-	if _, err := copied(t, from, to); !errors.As(err, new(*vfs.CorruptError)) || !strings.Contains(err.Error(), bad) {
+	if _, err := runCopy(t, from, to); !errors.As(err, new(*vfs.CorruptError)) || !strings.Contains(err.Error(), bad) {
 		t.Errorf("an object that is gone: %v", err)
 	}
 }
 
-// TestCopyReadsBack: the store is away when an object is to be read back, and damages it then. That is noticed.
+// TestCopyReadsBack checks that corruption is detected when the first read-back fails and the retry
+// returns bad data.
 func TestCopyReadsBack(t *testing.T) {
-	from, _ := shelf(t, objstore.MemOptions{})
+	from, _ := newArchive(t, objstore.MemOptions{})
 	away := make(map[string]bool)
 	to := objstore.NewMem(objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
 		if q.Op != objstore.OpGet || !strings.HasPrefix(q.Key, objstore.SegmentPrefix) {
@@ -188,52 +192,54 @@ func TestCopyReadsBack(t *testing.T) {
 		}
 		return objstore.Fault{Kind: objstore.Flipped, At: 1000}
 	}})
-	sum, err := copied(t, from, to)
+	sum, err := runCopy(t, from, to)
 	must(t, err)
 	if len(away) == 0 || len(sum.Failed) != len(away) || sum.Published.Version != 0 {
-		t.Errorf("%d objects are damaged: %+v", len(away), sum)
+		t.Errorf("%d objects are corrupt: %+v", len(away), sum)
 	}
 }
 
-// TestCopyOfWhatGoes: an object goes once it is listed. Nothing is published when it is needed, and none is missed when it was swept.
-func TestCopyOfWhatGoes(t *testing.T) {
-	from, _ := shelf(t, objstore.MemOptions{})
+// TestCopyObjectDeletedAfterListing checks that an object deleted after listing prevents publishing
+// if it is needed, and is ignored otherwise.
+func TestCopyObjectDeletedAfterListing(t *testing.T) {
+	from, _ := newArchive(t, objstore.MemOptions{})
 	names := slices.Sorted(maps.Keys(contents(t, from)))
 	first := func(prefix string) string {
 		return names[slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) })]
 	}
-	to, swept := folder(t), first(objstore.ManifestPrefix) // that of the state before the last one
-	sum, err := copied(t, going{from, swept}, to)
+	to, swept := newDirStore(t), first(objstore.ManifestPrefix) // the previous state's manifest
+	sum, err := runCopy(t, vanishingStore{from, swept}, to)
 	must(t, err)
 	if len(sum.Failed) != 0 || sum.Published.Version != 2 || len(contents(t, to)) != len(names)-1 {
-		t.Errorf("what was swept: %+v", sum)
+		t.Errorf("swept object: %+v", sum)
 	}
-	to, needed := folder(t), first(objstore.SegmentPrefix)
-	sum, err = copied(t, going{from, needed}, to)
+	to, needed := newDirStore(t), first(objstore.SegmentPrefix)
+	sum, err = runCopy(t, vanishingStore{from, needed}, to)
 	must(t, err)
 	if len(sum.Failed) != 1 || sum.Failed[0].Object != needed || sum.Published.Version != 0 || mustRead(t, to) != 0 {
-		t.Errorf("what is needed: %+v", sum)
+		t.Errorf("needed object: %+v", sum)
 	}
 }
 
-// going lists an object that is gone when it is asked for.
-type going struct {
+// vanishingStore lists an object that no longer exists.
+type vanishingStore struct {
 	objstore.Store
 	name string
 }
 
-func (g going) Head(ctx context.Context, key string) (objstore.Object, error) {
+func (g vanishingStore) Head(ctx context.Context, key string) (objstore.Object, error) {
 	if key == g.name {
 		return objstore.Object{}, &objstore.Error{Op: "head", Key: key, Err: objstore.ErrNotFound}
 	}
 	return g.Store.Head(ctx, key)
 }
 
-// TestCopySegments: a cluster that has lost its archive to another one gets the entries, and nothing that was published.
+// TestCopySegments checks that SegmentsOnly, for a cluster that lost its archive to another, copies
+// the entries but no published state.
 func TestCopySegments(t *testing.T) {
-	from, _ := shelf(t, objstore.MemOptions{})
-	to := folder(t)
-	if _, err := copiedAs(t, from, to, archive.CopyOptions{SegmentsOnly: true}); err != nil {
+	from, _ := newArchive(t, objstore.MemOptions{})
+	to := newDirStore(t)
+	if _, err := runCopyWith(t, from, to, archive.CopyOptions{SegmentsOnly: true}); err != nil {
 		t.Fatal(err)
 	}
 	want := 1 // ledger.json
@@ -247,23 +253,23 @@ func TestCopySegments(t *testing.T) {
 	}
 }
 
-// TestCopyRefused where it would lose something: what the other store has is newer, or another ledger's.
-func TestCopyRefused(t *testing.T) {
-	from, w := shelf(t, objstore.MemOptions{})
+// TestCopyRejected checks that Copy does not overwrite a newer archive or another ledger's.
+func TestCopyRejected(t *testing.T) {
+	from, w := newArchive(t, objstore.MemOptions{})
 	to := objstore.NewMem(objstore.MemOptions{})
-	if _, err := copied(t, from, to); err != nil {
+	if _, err := runCopy(t, from, to); err != nil {
 		t.Fatal(err)
 	}
 	w.Fill(10)
 	w.Publish()
 	was := contents(t, from)
-	if _, err := copied(t, to, from); !errors.Is(err, archive.ErrBehind) {
-		t.Errorf("the wrong way round: %v", err)
+	if _, err := runCopy(t, to, from); !errors.Is(err, archive.ErrBehind) {
+		t.Errorf("source and target swapped: %v", err)
 	}
-	if _, err := copied(t, claimed(t, objstore.MemOptions{}), from); !errors.As(err, new(*archive.ForeignError)) {
+	if _, err := runCopy(t, newClaimedStore(t, objstore.MemOptions{}), from); !errors.As(err, new(*archive.ForeignError)) {
 		t.Errorf("another ledger's: %v", err)
 	}
-	if _, err := copied(t, objstore.NewMem(objstore.MemOptions{}), from); !errors.Is(err, objstore.ErrNotFound) {
+	if _, err := runCopy(t, objstore.NewMem(objstore.MemOptions{}), from); !errors.Is(err, objstore.ErrNotFound) {
 		t.Errorf("an empty store: %v", err)
 	}
 	if !maps.Equal(was, contents(t, from)) {

@@ -12,65 +12,66 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// smallBytes is the size up to which an object is copied in memory, and not in a Scratch.
-const smallBytes = 1 << 20
+// maxInMemoryBytes is the largest object that is buffered in memory instead of in a Scratch.
+const maxInMemoryBytes = 1 << 20
 
-// errSwept is the error of an object that was listed, and that the archive's cluster has deleted since.
-var errSwept = errors.New("it was swept meanwhile")
+// errSwept means that the source cluster deleted an object after it was listed.
+var errSwept = errors.New("the object was deleted during the copy")
 
-// copyObject copies one object, unless the target has it, and reads it back. made says that this call has put it.
+// copyObject copies one object, unless the target has it, and reads it back. made reports whether
+// this call uploaded it.
 func (c *copier) copyObject(ctx context.Context, name string) (made bool, err error) {
 	c.mu.Lock()
 	need, needed := c.need[name]
 	c.mu.Unlock()
 	err = c.Retry.Do(ctx, func(ctx context.Context) error {
-		is, err := c.from.Head(ctx, name)
+		src, err := c.from.Head(ctx, name)
 		if errors.Is(err, objstore.ErrNotFound) && !needed {
 			return errSwept
 		}
 		if err != nil {
 			return err
 		}
-		has, err := c.to.Head(ctx, name)
+		dst, err := c.to.Head(ctx, name)
 		if err != nil && !errors.Is(err, objstore.ErrNotFound) {
 			return err
 		}
-		if err == nil && !made && has.Size == is.Size && has.SHA256 != nil && bytes.Equal(has.SHA256, is.SHA256) {
-			return nil // an earlier copy has put it
+		if err == nil && !made && dst.Size == src.Size && dst.SHA256 != nil && bytes.Equal(dst.SHA256, src.SHA256) {
+			return nil // copied earlier
 		}
-		body, done, err := c.fetch(ctx, name)
+		body, done, err := c.downloadObject(ctx, name)
 		if err != nil {
 			return err
 		}
 		defer done()
 		if needed && (uint64(body.Size) != need.Bytes || body.SHA256 != need.SHA256) {
-			return damaged(c.from, name, "its %d bytes have SHA-256 %x, and %d bytes with %x are recorded; have a node repair it: scribe scrub",
+			return corruptError(c.from, name, "its %d bytes have SHA-256 %x, but the manifest records %d bytes with %x; have a node repair it: scribe scrub",
 				body.Size, body.SHA256, need.Bytes, need.SHA256)
 		}
 		sealed := strings.HasPrefix(name, objstore.SegmentPrefix)
-		_, _, err = objstore.PutSame(ctx, c.to, name, body, objstore.PutOptions{Metadata: is.Metadata, Sealed: sealed})
+		_, _, err = objstore.PutSame(ctx, c.to, name, body, objstore.PutOptions{Metadata: src.Metadata, Sealed: sealed})
 		if errors.Is(err, objstore.ErrChanged) {
-			return fmt.Errorf("another object stands in its place in %s; delete that, or copy to a new place: %w", c.to.Name(), err)
+			return fmt.Errorf("a different object with this name exists in %s; delete it, or copy to a new location: %w", c.to.Name(), err)
 		}
 		if err != nil {
 			return err
 		}
 		made = true
-		return c.verify(ctx, name, body)
+		return c.verifyUpload(ctx, name, body)
 	})
 	return made, err
 }
 
-// fetch reads an object whole, and compares it with the SHA-256 that it was put with. The caller calls done when it no longer
-// needs the body.
-func (c *copier) fetch(ctx context.Context, name string) (body objstore.Body, done func(), err error) {
+// downloadObject reads a whole object and verifies its stored SHA-256. The caller must call done
+// when finished with the body.
+func (c *copier) downloadObject(ctx context.Context, name string) (body objstore.Body, done func(), err error) {
 	r, err := c.from.Get(ctx, name, 0, objstore.Rest)
 	if err != nil {
 		return body, nil, err
 	}
-	body, done, err = c.buffer(r)
+	body, done, err = c.bufferBody(r)
 	if err = errors.Join(err, r.Close()); err == nil && r.Object.SHA256 != nil && !bytes.Equal(r.Object.SHA256, body.SHA256[:]) {
-		err = damaged(c.from, name, "its bytes have SHA-256 %x, and it was put with %x; have a node repair it: scribe scrub", body.SHA256,
+		err = corruptError(c.from, name, "its content has SHA-256 %x, but was uploaded with %x; have a node repair it: scribe scrub", body.SHA256,
 			r.Object.SHA256)
 	}
 	if err != nil {
@@ -79,25 +80,25 @@ func (c *copier) fetch(ctx context.Context, name string) (body objstore.Body, do
 	return body, done, err
 }
 
-// buffer reads all bytes of an object, into memory or, if there are many, into a Scratch. done is never nil.
-func (c *copier) buffer(r *objstore.Reader) (body objstore.Body, done func(), err error) {
-	if r.Length <= smallBytes {
+// bufferBody reads an object into memory, or into a Scratch if it is large. done is never nil.
+func (c *copier) bufferBody(r *objstore.Reader) (body objstore.Body, done func(), err error) {
+	if r.Length <= maxInMemoryBytes {
 		b := make([]byte, r.Length)
 		_, err := io.ReadFull(r, b)
 		return objstore.BytesBody(b), func() {}, err
 	}
 	file, err := c.Scratch()
 	if err != nil {
-		return body, func() {}, fmt.Errorf("make room for it: %w", err)
+		return body, func() {}, fmt.Errorf("create scratch file: %w", err)
 	}
 	if _, err = io.Copy(file, r); err == nil {
 		body, err = objstore.NewBody(file, r.Length)
 	}
-	return body, func() { _ = file.Close() }, err // nothing of it is needed any more
+	return body, func() { _ = file.Close() }, err // the content is no longer needed
 }
 
-// verify reads an object back that was put, and compares it with its body.
-func (c *copier) verify(ctx context.Context, name string, body objstore.Body) error {
+// verifyUpload reads back an uploaded object and compares it with body.
+func (c *copier) verifyUpload(ctx context.Context, name string, body objstore.Body) error {
 	r, err := c.to.Get(ctx, name, 0, objstore.Rest)
 	if err != nil {
 		return err
@@ -108,7 +109,7 @@ func (c *copier) verify(ctx context.Context, name string, body objstore.Body) er
 		return err
 	}
 	if n != body.Size || !bytes.Equal(h.Sum(nil), body.SHA256[:]) {
-		return damaged(c.to, name, "it does not come back as it was put; delete it, and copy again")
+		return corruptError(c.to, name, "the object read back differs from what was uploaded; delete it and copy again")
 	}
 	return nil
 }

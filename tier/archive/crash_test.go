@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// broken is a store that refuses every change after an object was made.
+// broken is a store that rejects all writes after a given object is created.
 type broken struct {
 	objstore.Store
 	after string
@@ -34,15 +34,15 @@ func (b *broken) Replace(ctx context.Context, key string, body objstore.Body, m 
 	return b.Store.Replace(ctx, key, body, m, o)
 }
 
-// TestCrashAtEveryRequest ends a publisher at each of its requests, with what that was to do done or not done. What is
-// published is the state before or the new one, whole, and the next call publishes the new one.
+// TestCrashAtEveryRequest stops a publisher at each request, with and without the request taking
+// effect. The old or the new state is published in full, and a retry publishes the new one.
 func TestCrashAtEveryRequest(t *testing.T) {
 	h := newHistory().grow(1000, 0)
 	for _, from := range []uint64{0, 600} {
 		for _, lost := range []bool{false, true} {
 			for at := int64(0); ; at++ {
 				end, died := int64(-1), false
-				s := claimed(t, objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
+				s := newClaimedStore(t, objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
 					switch {
 					case end < 0 || q.N < end:
 						return objstore.Fault{}
@@ -56,7 +56,7 @@ func TestCrashAtEveryRequest(t *testing.T) {
 				if from > 0 {
 					must(t, h.publish(s, from, 300))
 				}
-				end = requests(s) + at
+				end = requestCount(s) + at
 				err := h.publish(s, 1000, from, 800)
 				end = -1
 				if !died {
@@ -79,8 +79,8 @@ func TestCrashAtEveryRequest(t *testing.T) {
 	}
 }
 
-// requests is how many requests a store has answered.
-func requests(s *objstore.Mem) (n int64) {
+// requestCount returns the number of requests that a store has served.
+func requestCount(s *objstore.Mem) (n int64) {
 	for op := objstore.OpPut; op <= objstore.OpAbort; op++ {
 		n += s.Count(op)
 	}
@@ -98,15 +98,15 @@ func checkPointer(t testing.TB, s objstore.Store, size uint64) {
 	}
 }
 
-// TestFaultyStore publishes a growing ledger through a store that fails in every way it can: what is published is whole
-// and never shrinks, and all of it is once the store is well.
+// TestFaultyStore publishes a growing ledger through a store with random faults. The published
+// state stays complete and never shrinks, and catches up when the faults stop.
 func TestFaultyStore(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		mix := objstore.FaultMix{Overloaded: 0.1, AnswerLost: 0.1, Cut: 0.05, Flipped: 0.05, Refused: 0.02}.
 			Draw(rapid.Uint64().Draw(rt, "seed"))
-		ill := false
-		s := claimed(t, objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
-			if ill {
+		faulty := false
+		s := newClaimedStore(t, objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
+			if faulty {
 				return mix(q)
 			}
 			return objstore.Fault{}
@@ -114,9 +114,9 @@ func TestFaultyStore(t *testing.T) {
 		h, published := newHistory(), uint64(0)
 		for size := uint64(200); size < 1500; size += 230 {
 			h.grow(size, 0)
-			ill = true
+			faulty = true
 			err := h.publish(s, size, 200, size-100)
-			ill = false
+			faulty = false
 			got := mustRead(t, s)
 			if got < published || err == nil && got != size {
 				rt.Fatalf("published are %d entries, %d before, %d last: %v", got, published, size, err)
@@ -128,41 +128,42 @@ func TestFaultyStore(t *testing.T) {
 	})
 }
 
-// between is a store that does something else once, before one of its requests.
-type between struct {
+// interleavingStore runs a function once, before one of its requests.
+type interleavingStore struct {
 	objstore.Store
 	at int
 	do func()
 }
 
-func (b *between) step() {
+func (b *interleavingStore) step() {
 	if b.at--; b.at == -1 {
 		b.do()
 	}
 }
 
-func (b *between) Put(ctx context.Context, key string, body objstore.Body, o objstore.PutOptions) (objstore.Object, error) {
+func (b *interleavingStore) Put(ctx context.Context, key string, body objstore.Body, o objstore.PutOptions) (objstore.Object, error) {
 	b.step()
 	return b.Store.Put(ctx, key, body, o)
 }
 
-func (b *between) Replace(ctx context.Context, key string, body objstore.Body, m string, o objstore.PutOptions) (objstore.Object, error) {
+func (b *interleavingStore) Replace(ctx context.Context, key string, body objstore.Body, m string, o objstore.PutOptions) (objstore.Object, error) {
 	b.step()
 	return b.Store.Replace(ctx, key, body, m, o)
 }
 
-func (b *between) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
+func (b *interleavingStore) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
 	b.step()
 	return b.Store.Get(ctx, key, off, n)
 }
 
-func (b *between) Head(ctx context.Context, key string) (objstore.Object, error) {
+func (b *interleavingStore) Head(ctx context.Context, key string) (objstore.Object, error) {
 	b.step()
 	return b.Store.Head(ctx, key)
 }
 
-// TestTwoPublishers lets another publisher do all of its work between any two requests of one: of the same ledger, further
-// or merged, and of one that has parted from it. What is published never shrinks, and is of one of the two.
+// TestTwoPublishers runs a second publisher to completion between any two requests of the first.
+// The second may be ahead, behind, compacted differently or diverged. The published state never
+// shrinks and comes from one of the two.
 func TestTwoPublishers(t *testing.T) {
 	for _, begun := range []uint64{0, 400} {
 		for name, second := range map[string]func(h *history, s objstore.Store) error{
@@ -176,12 +177,12 @@ func TestTwoPublishers(t *testing.T) {
 			t.Run(fmt.Sprintf("%s from %d", name, begun), func(t *testing.T) {
 				for at := 0; ; at++ {
 					h := newHistory().grow(1000, 0)
-					s := claimed(t, objstore.MemOptions{})
+					s := newClaimedStore(t, objstore.MemOptions{})
 					if begun > 0 {
 						must(t, h.publish(s, begun))
 					}
 					before, other := uint64(0), error(nil)
-					b := &between{Store: s, at: at}
+					b := &interleavingStore{Store: s, at: at}
 					b.do = func() {
 						other = second(h, s)
 						before = mustRead(t, s)
@@ -211,7 +212,7 @@ func TestTwoPublishers(t *testing.T) {
 					}
 					if name == "merged" {
 						if p, err := archive.Read(t.Context(), s); err != nil || len(p.State.Segments) != 1 {
-							t.Fatalf("at %d: what was merged is published as %v, %v", at, p, err)
+							t.Fatalf("at %d: the compacted state is published as %v, %v", at, p, err)
 						}
 					}
 				}

@@ -11,15 +11,15 @@ import (
 )
 
 var (
-	// ErrNothingPublished: the store holds no published state.
+	// ErrNothingPublished means that the store has no published state.
 	ErrNothingPublished = errors.New("archive: nothing is published")
-	// ErrBehind: what is published is newer than what was to be published.
-	ErrBehind = errors.New("archive: what is published is newer")
-	// ErrFormat: a later program has written it, which this one cannot read.
+	// ErrBehind means that the published state is newer than the one being published.
+	ErrBehind = errors.New("archive: the published state is newer")
+	// ErrFormat means that the archive was written by a newer version in an unsupported format.
 	ErrFormat = errors.New("archive: unknown format")
 )
 
-// ForeignError says that a store holds another ledger's archive.
+// ForeignError means that a store holds another ledger's archive.
 type ForeignError struct {
 	Store     string
 	Has, Want Identity
@@ -27,21 +27,21 @@ type ForeignError struct {
 
 func (e *ForeignError) Error() string {
 	if e.Has.LedgerID == e.Want.LedgerID {
-		return fmt.Sprintf("%s/%s says that the origin of ledger %s is %.200q, and here it is %.200q; set it to what it was",
+		return fmt.Sprintf("%s/%s records the origin of ledger %s as %.200q, but the configured origin is %.200q; set it to what it was",
 			e.Store, objstore.LedgerName, e.Has.LedgerID, e.Has.Origin, e.Want.Origin)
 	}
-	return fmt.Sprintf("%s is the archive of ledger %.64s, as %s says, and not of ledger %.64s; use another bucket or prefix",
+	return fmt.Sprintf("%s is the archive of ledger %.64s according to %s, and not of ledger %.64s; use another bucket or prefix",
 		e.Store, e.Has.LedgerID, objstore.LedgerName, e.Want.LedgerID)
 }
 
-// ConflictError says that what is published and what was to be published have parted: both extend the same beginning, and
-// neither extends the other. Nothing was changed.
+// ConflictError means that the published tree and the local tree have diverged, so neither extends
+// the other. Nothing was changed.
 type ConflictError struct {
 	Store  string
-	Object string // which has what is published
-	Size   uint64 // of the tree
-	// Published and Own are the roots at Size; zero where there is none: Own of a ledger that has fewer entries, Published when
-	// the difference was met before they were compared.
+	Object string // the conflicting published object
+	Size   uint64 // tree size
+	// Published and Own are the roots at Size. Own is zero if the local ledger has fewer entries.
+	// Published is zero if the conflict was found before the roots were compared.
 	Published, Own merkle.Hash
 }
 
@@ -52,17 +52,17 @@ func (e *ConflictError) Error() string {
 		}
 		return fmt.Sprintf(" (root %s)", h)
 	}
-	return fmt.Sprintf("%s/%s: what is published of the ledger's first %d entries%s is not what this ledger has%s: "+
-		"they have parted, as after a restore while members of the old cluster go on; stop the one that is not wanted, or give it a "+
-		"bucket or prefix of its own", e.Store, e.Object, e.Size, root(e.Published), root(e.Own))
+	return fmt.Sprintf("%s/%s: the published first %d entries%s differ from this ledger's%s: the two have "+
+		"diverged, which happens if members of the old cluster keep running after a restore; "+
+		"stop the unwanted cluster, or give it its own bucket or prefix", e.Store, e.Object, e.Size, root(e.Published), root(e.Own))
 }
 
-// OwnerError says that the archive belongs to another cluster of the same ledger: one that was restored from it, or one that
-// was the first to publish. Nothing was changed.
+// OwnerError means that the archive belongs to another cluster of the same ledger, which was
+// restored from it or published first. Nothing was changed.
 type OwnerError struct {
 	Store string
 	Owner Owner
-	Own   string // the cluster that has asked
+	Own   string // the calling cluster
 }
 
 func (e *OwnerError) Error() string {
@@ -71,12 +71,13 @@ func (e *OwnerError) Error() string {
 		"(docs/operations/tiering.md)", e.Store, e.Owner.Cluster, e.Owner.Since, cmp.Or(e.Own, "without a name"))
 }
 
-// damaged is the error of an object that is not what it should be, or is not there. The reason says what to do, too.
-func damaged(s objstore.Store, name, format string, args ...any) error {
+// corruptError returns the error for a corrupt or missing object. The reason should include a
+// remedy.
+func corruptError(s objstore.Store, name, format string, args ...any) error {
 	return &vfs.CorruptError{File: s.Name() + "/" + name, Reason: fmt.Sprintf(format, args...)}
 }
 
-// failed is the store's error with what was being done.
-func failed(s objstore.Store, doing string, err error) error {
-	return fmt.Errorf("archive %s: %s: %w", s.Name(), doing, err)
+// storeError wraps a store error with the operation that failed.
+func storeError(s objstore.Store, op string, err error) error {
+	return fmt.Errorf("archive %s: %s: %w", s.Name(), op, err)
 }

@@ -17,7 +17,7 @@ import (
 
 var identity = archive.Identity{Format: 1, LedgerID: "ledger-1", Origin: "scribe/ledger-1"}
 
-// history is a ledger without values: its leaves and its tree.
+// history is a ledger with leaves and a tree but no values.
 type history struct {
 	leaves []merkle.Hash
 	tree   *tlog.Tree
@@ -31,7 +31,7 @@ func newHistory() *history {
 	return &history{tree: tree}
 }
 
-// grow appends entries. Those of another branch differ.
+// grow appends entries, which differ between branches.
 func (h *history) grow(to uint64, branch byte) *history {
 	for n := uint64(len(h.leaves)); n < to; n++ {
 		leaf := merkle.Hash(sha256.Sum256(binary.BigEndian.AppendUint64([]byte{branch}, n)))
@@ -41,7 +41,7 @@ func (h *history) grow(to uint64, branch byte) *history {
 	return h
 }
 
-// fork returns another history with the same first entries.
+// fork returns a new history with the same first size entries.
 func (h *history) fork(size uint64) *history {
 	f := newHistory()
 	f.leaves = append(f.leaves, h.leaves[:size]...)
@@ -58,7 +58,7 @@ func (h *history) RootAt(size uint64) (merkle.Hash, error) { return h.tree.RootA
 
 func (h *history) TileHashes(t merkle.Tile) ([]merkle.Hash, error) { return h.tree.TileHashes(t, h) }
 
-// state returns the state of the first size entries in segments that end before the given seqs.
+// state returns the state of the first size entries, split into segments at the given seqs.
 func (h *history) state(size uint64, ends ...uint64) *manifest.State {
 	var f tlog.Frontier
 	for _, leaf := range h.leaves[:size] {
@@ -80,7 +80,7 @@ func (h *history) state(size uint64, ends ...uint64) *manifest.State {
 	return s
 }
 
-// publication is what publishes a state.
+// publication returns the Publication for a state.
 func (h *history) publication(s *manifest.State) archive.Publication {
 	root, err := h.RootAt(s.TreeSize)
 	if err != nil {
@@ -91,17 +91,17 @@ func (h *history) publication(s *manifest.State) archive.Publication {
 	if err != nil {
 		panic(err)
 	}
-	return archive.Publication{Identity: identity, State: s, Checkpoint: []byte(text), Tree: h, Parallel: 1, Retry: quick}
+	return archive.Publication{Identity: identity, State: s, Checkpoint: []byte(text), Tree: h, Parallel: 1, Retry: instantRetry}
 }
 
 func (h *history) publish(s objstore.Store, size uint64, ends ...uint64) error {
 	return archive.Publish(context.Background(), s, h.publication(h.state(size, ends...)))
 }
 
-// quick tries three times, and does not wait.
-var quick = objstore.Retry{Sleep: func(context.Context, time.Duration) error { return nil }}
+// instantRetry makes three attempts without waiting.
+var instantRetry = objstore.Retry{Sleep: func(context.Context, time.Duration) error { return nil }}
 
-func claimed(t testing.TB, opts objstore.MemOptions) *objstore.Mem {
+func newClaimedStore(t testing.TB, opts objstore.MemOptions) *objstore.Mem {
 	t.Helper()
 	s := objstore.NewMem(opts)
 	if err := archive.Claim(t.Context(), s, identity); err != nil {
@@ -117,7 +117,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// mustRead reads the archive and returns the size of what is published; 0 for nothing.
+// mustRead reads the archive and returns the published size, or 0 if nothing is published.
 func mustRead(t testing.TB, s objstore.Store) uint64 {
 	t.Helper()
 	p, err := archive.Read(context.Background(), s)
@@ -129,7 +129,8 @@ func mustRead(t testing.TB, s objstore.Store) uint64 {
 	return p.State.TreeSize
 }
 
-// checkTiles computes the root of a checkpoint from the published tiles alone, and holds every tile against those above it.
+// checkTiles recomputes a checkpoint's root from the published tiles and checks each tile against
+// the level above.
 func checkTiles(t testing.TB, s objstore.Store, c tlog.Checkpoint) {
 	t.Helper()
 	read := func(tile merkle.Tile) []merkle.Hash {
@@ -144,7 +145,7 @@ func checkTiles(t testing.TB, s objstore.Store, c tlog.Checkpoint) {
 		return out
 	}
 	var f tlog.Frontier
-	var below []merkle.Hash // roots of the complete tiles of the level below
+	var below []merkle.Hash // roots of the full tiles one level down
 	for level := 0; c.Size>>(8*level) > 0; level++ {
 		var complete []merkle.Hash
 		for i := uint64(0); ; i++ {
@@ -171,7 +172,7 @@ func checkTiles(t testing.TB, s objstore.Store, c tlog.Checkpoint) {
 	}
 }
 
-// contents are the objects of a store.
+// contents returns the ETags of a store's objects by key.
 func contents(t testing.TB, s objstore.Store) map[string]string {
 	t.Helper()
 	out := map[string]string{}

@@ -15,22 +15,24 @@ import (
 
 const (
 	format = 1
-	// maxNoteBytes bounds what is read as ledger.json or latest.
+	// maxNoteBytes limits the size of ledger.json and latest.
 	maxNoteBytes = 16 << 10
 )
 
-// Identity says whose ledger a store holds: ledger.json, made once.
+// Identity identifies the ledger that a store holds. It is written once, as ledger.json.
 type Identity struct {
-	Format   int    `json:"format"` // 0 to Claim is the one that it writes
+	Format   int    `json:"format"` // ignored by Claim, which writes the current format
 	LedgerID string `json:"ledger_id"`
-	Origin   string `json:"origin"` // with which the ledger began
+	Origin   string `json:"origin"` // the ledger's initial origin
 }
 
-// HasOrigin says whether a checkpoint's origin is one of this ledger's: the first, or one under which it went on after a restore.
+// HasOrigin reports whether a checkpoint's origin belongs to this ledger, as its initial origin or
+// one adopted after a restore.
 func (id *Identity) HasOrigin(origin string) bool { return sign.Descends(id.Origin, origin) }
 
-// Claim makes the store the archive of a ledger, unless it is: it puts ledger.json if there is none. *ForeignError when it
-// is another ledger's, *vfs.CorruptError when ledger.json cannot be read, and the store's errors.
+// Claim makes the store the archive of a ledger by writing ledger.json if it is missing. It returns
+// a *ForeignError if the store belongs to another ledger, a *vfs.CorruptError if ledger.json is
+// unreadable, or the store's error.
 func Claim(ctx context.Context, s objstore.Store, id Identity) error {
 	id.Format = format
 	b, err := id.encode()
@@ -38,37 +40,37 @@ func Claim(ctx context.Context, s objstore.Store, id Identity) error {
 		return err
 	}
 	_, _, err = objstore.PutSame(ctx, s, objstore.LedgerName, objstore.BytesBody(b), objstore.PutOptions{})
-	if errors.Is(err, objstore.ErrChanged) { // it is there and differs, if only in how it is written
+	if errors.Is(err, objstore.ErrChanged) { // it exists and may differ only in formatting
 		return checkIdentity(ctx, s, id)
 	}
 	if err != nil {
-		return failed(s, "claim it", err)
+		return storeError(s, "claim", err)
 	}
 	return nil
 }
 
-// ReadIdentity returns what ledger.json says. objstore.ErrNotFound when there is none.
+// ReadIdentity reads ledger.json. It returns objstore.ErrNotFound if there is none.
 func ReadIdentity(ctx context.Context, s objstore.Store) (Identity, error) {
 	b, _, err := objstore.ReadAll(ctx, s, objstore.LedgerName, maxNoteBytes)
-	if isDamage(err) {
-		return Identity{}, damaged(s, objstore.LedgerName, "%v; %s", err, restoreLedger)
+	if isCorruption(err) {
+		return Identity{}, corruptError(s, objstore.LedgerName, "%v; %s", err, restoreLedgerAdvice)
 	}
 	if err != nil {
-		return Identity{}, failed(s, "read whose it is", err)
+		return Identity{}, storeError(s, "read identity", err)
 	}
 	id, err := decodeIdentity(b)
 	if errors.Is(err, ErrFormat) {
-		return Identity{}, failed(s, objstore.LedgerName, err)
+		return Identity{}, storeError(s, objstore.LedgerName, err)
 	}
 	if err != nil {
-		return Identity{}, damaged(s, objstore.LedgerName, "%v; %s", err, restoreLedger)
+		return Identity{}, corruptError(s, objstore.LedgerName, "%v; %s", err, restoreLedgerAdvice)
 	}
 	return id, nil
 }
 
-const restoreLedger = "put back the object that was there: its ledger id and origin are those of the checkpoints"
+const restoreLedgerAdvice = "restore the original object, whose ledger id and origin match the checkpoints"
 
-// checkIdentity refuses another ledger's archive.
+// checkIdentity returns a *ForeignError if the archive belongs to another ledger.
 func checkIdentity(ctx context.Context, s objstore.Store, want Identity) error {
 	has, err := ReadIdentity(ctx, s)
 	if err != nil {
@@ -80,13 +82,13 @@ func checkIdentity(ctx context.Context, s objstore.Store, want Identity) error {
 	return nil
 }
 
-// isDamage says of an error of reading an object whole that its bytes are not what they should be.
-func isDamage(err error) bool {
+// isCorruption reports whether an error from objstore.ReadAll means that the content is bad.
+func isCorruption(err error) bool {
 	return errors.Is(err, objstore.ErrMismatch) || errors.Is(err, objstore.ErrTooLarge)
 }
 
 func (id *Identity) encode() ([]byte, error) {
-	if err := id.check(); err != nil {
+	if err := id.validate(); err != nil {
 		return nil, err
 	}
 	return encodeNote(id)
@@ -94,12 +96,12 @@ func (id *Identity) encode() ([]byte, error) {
 
 func decodeIdentity(b []byte) (id Identity, err error) {
 	if err = decodeNote(b, &id); err == nil {
-		err = id.check()
+		err = id.validate()
 	}
 	return id, err
 }
 
-func (id *Identity) check() error {
+func (id *Identity) validate() error {
 	if id.LedgerID == "" || len(id.LedgerID) > manifest.MaxNameBytes {
 		return fmt.Errorf("archive: ledger id %.80q", id.LedgerID)
 	}
@@ -108,33 +110,34 @@ func (id *Identity) check() error {
 	return err
 }
 
-// encodeNote writes a small object: JSON, for people too.
+// encodeNote encodes a small object as indented JSON.
 func encodeNote(v any) ([]byte, error) {
 	b, err := json.MarshalIndent(v, "", "  ")
 	return append(b, '\n'), err
 }
 
-// decodeNote reads what encodeNote wrote, all of it, and knows every field; ErrFormat for that of another format.
+// decodeNote is the inverse of encodeNote. It rejects unknown fields and returns ErrFormat for
+// another format version.
 func decodeNote(b []byte, v any) error {
 	var which struct {
 		Format int `json:"format"`
 	}
 	if err := json.Unmarshal(b, &which); err != nil {
-		return notWritten(err)
+		return malformedNoteError(err)
 	}
 	if which.Format != format {
-		return fmt.Errorf("%w %d, this program knows %d", ErrFormat, which.Format, format)
+		return fmt.Errorf("%w %d, this binary supports %d", ErrFormat, which.Format, format)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
-		return notWritten(err)
+		return malformedNoteError(err)
 	}
 	return nil
 }
 
-// notWritten says what of a small object is not as encodeNote writes it, in words of JSON and not of this program.
-func notWritten(err error) error {
+// malformedNoteError describes a decoding error in JSON terms, without Go type names.
+func malformedNoteError(err error) error {
 	const text = "it is not what is written there: "
 	var wrong *json.UnmarshalTypeError
 	switch {

@@ -11,33 +11,34 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// maxManifestBytes bounds what is read as a manifest; a state with a full idempotency window and a million segments fits.
+// maxManifestBytes limits the manifest size. It allows a full idempotency window and a million
+// segments.
 const maxManifestBytes = 512 << 20
 
-// Latest names the newest published state: the object latest.
+// Latest is the content of the latest object, which references the newest published state.
 type Latest struct {
-	Version        uint64 // counts what was published; each is one more than that before it
+	Version        uint64 // incremented on every update
 	LedgerID       string
 	TreeSize       uint64
-	Root           merkle.Hash // of the ledger's first TreeSize entries
-	Manifest       string      // object, by objstore.ManifestName
+	Root           merkle.Hash // root of the first TreeSize entries
+	Manifest       string      // object name; see objstore.ManifestName
 	ManifestBytes  uint64
 	ManifestSHA256 merkle.Hash
 	Owner          Owner
 }
 
-// Owner is the cluster that the archive belongs to: it alone publishes, uploads and sweeps. The zero one is nobody; the
-// first cluster of the ledger to publish becomes it then.
+// Owner identifies the only cluster that may publish, upload and sweep. The zero value means no
+// owner, in which case the ledger's first cluster to publish becomes the owner.
 type Owner struct {
-	Cluster  string      // empty: nobody
-	Since    uint64      // the version with which it took the archive
-	Restored merkle.Hash // SHA-256 of the manifest that it took over with the archive; zero when it began without one
+	Cluster  string      // empty if there is no owner
+	Since    uint64      // version at which it became the owner
+	Restored merkle.Hash // SHA-256 of the manifest it took over, or zero if it took over none
 }
 
-// Lets says whether a cluster may publish: it is the owner, or there is none.
+// Allows reports whether cluster may publish, because it is the owner or there is none.
 func (o Owner) Lets(cluster string) bool { return o.Cluster == "" || o.Cluster == cluster }
 
-// latestJSON is how Latest is written.
+// latestJSON is the stored form of Latest.
 type latestJSON struct {
 	Format         int    `json:"format"`
 	LedgerID       string `json:"ledger_id"`
@@ -53,7 +54,7 @@ type latestJSON struct {
 }
 
 func (l *Latest) encode() ([]byte, error) {
-	if err := l.check(); err != nil {
+	if err := l.validate(); err != nil {
 		return nil, err
 	}
 	w := latestJSON{Format: format, LedgerID: l.LedgerID, Version: l.Version, TreeSize: l.TreeSize,
@@ -81,59 +82,60 @@ func decodeLatest(b []byte) (Latest, error) {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return Latest{}, err
 	}
-	return l, l.check()
+	return l, l.validate()
 }
 
-func (l *Latest) check() error {
+func (l *Latest) validate() error {
 	switch {
 	case l.LedgerID == "" || len(l.LedgerID) > manifest.MaxNameBytes:
 		return fmt.Errorf("archive: ledger id %.80q", l.LedgerID)
 	case l.Version == 0 || l.TreeSize == 0 || l.ManifestBytes == 0 || l.ManifestBytes > maxManifestBytes:
-		return fmt.Errorf("archive: version %d of %d entries in a manifest of %d bytes", l.Version, l.TreeSize, l.ManifestBytes)
+		return fmt.Errorf("archive: invalid latest: version %d, %d entries, manifest of %d bytes", l.Version, l.TreeSize, l.ManifestBytes)
 	case l.Manifest != objstore.ManifestName(l.TreeSize, l.ManifestSHA256):
 		return fmt.Errorf("archive: manifest %.80q is not named after %d entries and SHA-256 %s", l.Manifest, l.TreeSize,
 			hex.EncodeToString(l.ManifestSHA256[:8]))
 	}
-	return l.Owner.check(l.Version)
+	return l.Owner.validate(l.Version)
 }
 
-func (o *Owner) check(version uint64) error {
+func (o *Owner) validate(version uint64) error {
 	switch {
 	case len(o.Cluster) > manifest.MaxNameBytes:
 		return fmt.Errorf("archive: cluster %.80q", o.Cluster)
 	case o.Cluster == "" && *o != Owner{}:
 		return errors.New("archive: the owner has no name")
 	case o.Cluster != "" && (o.Since == 0 || o.Since > version):
-		return fmt.Errorf("archive: cluster %.80q owns it since version %d, and this is version %d", o.Cluster, o.Since, version)
+		return fmt.Errorf("archive: cluster %.80q has invalid ownership version %d at version %d", o.Cluster, o.Since, version)
 	}
 	return nil
 }
 
-// ReadLatest returns what the newest published state is: one small request, for those who follow it. ErrNothingPublished
-// when there is none, *vfs.CorruptError when it cannot be read, and the store's errors.
+// ReadLatest reads latest with one small request, which makes it suitable for polling. It returns
+// ErrNothingPublished if there is none, a *vfs.CorruptError if it is unreadable, or the store's
+// error.
 func ReadLatest(ctx context.Context, s objstore.Store) (Latest, error) {
 	l, _, err := readLatest(ctx, s)
 	return l, err
 }
 
-// readLatest is ReadLatest, and the ETag by which it is replaced.
+// readLatest is like ReadLatest but also returns the ETag.
 func readLatest(ctx context.Context, s objstore.Store) (Latest, string, error) {
-	const restore = "put back an earlier version of the object, or delete it to have the ledger publish anew"
+	const restore = "restore an earlier version of the object, or delete it so that the ledger publishes again"
 	b, o, err := objstore.ReadAll(ctx, s, objstore.LatestName, maxNoteBytes)
 	switch {
 	case errors.Is(err, objstore.ErrNotFound):
 		return Latest{}, "", fmt.Errorf("%w: %s has no object %s", ErrNothingPublished, s.Name(), objstore.LatestName)
-	case isDamage(err):
-		return Latest{}, "", damaged(s, objstore.LatestName, "%v; %s", err, restore)
+	case isCorruption(err):
+		return Latest{}, "", corruptError(s, objstore.LatestName, "%v; %s", err, restore)
 	case err != nil:
-		return Latest{}, "", failed(s, "read what is published", err)
+		return Latest{}, "", storeError(s, "read the published state", err)
 	}
 	l, err := decodeLatest(b)
 	if errors.Is(err, ErrFormat) {
-		return Latest{}, "", failed(s, objstore.LatestName, err)
+		return Latest{}, "", storeError(s, objstore.LatestName, err)
 	}
 	if err != nil {
-		return Latest{}, "", damaged(s, objstore.LatestName, "%v; %s", err, restore)
+		return Latest{}, "", corruptError(s, objstore.LatestName, "%v; %s", err, restore)
 	}
 	return l, o.ETag, nil
 }

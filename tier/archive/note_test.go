@@ -14,7 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-var update = flag.Bool("update", false, "write golden files anew")
+var update = flag.Bool("update", false, "rewrite golden files")
 
 func goldenIdentity() Identity {
 	const id = "0123456789abcdef0123456789abcdef"
@@ -28,7 +28,7 @@ func goldenLatest() Latest {
 		Owner: Owner{Cluster: "fedcba9876543210fedcba9876543210", Since: 5, Restored: merkle.Hash{9, 8, 7, 31: 1}}}
 }
 
-// TestGolden holds the formats that outlive the program.
+// TestGolden pins the stored formats.
 func TestGolden(t *testing.T) {
 	id, latest := goldenIdentity(), goldenLatest()
 	for name, encode := range map[string]func() ([]byte, error){"ledger.json": id.encode, "latest": latest.encode} {
@@ -60,7 +60,8 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// TestLatestWithoutOwner: nobody is the owner of what was published before there were owners, and it is written as it was.
+// TestLatestWithoutOwner checks that a latest from before ownership existed has no owner and
+// round-trips unchanged.
 func TestLatestWithoutOwner(t *testing.T) {
 	was, err := os.ReadFile(filepath.Join("testdata", "latest-unowned"))
 	if err != nil {
@@ -89,7 +90,7 @@ func TestLatestWithoutOwner(t *testing.T) {
 	}
 }
 
-// TestLaterFormat: what a later program has written is refused as that, whatever else is in it.
+// TestLaterFormat checks that a newer format returns ErrFormat regardless of its other fields.
 func TestLaterFormat(t *testing.T) {
 	id, latest := goldenIdentity(), goldenLatest()
 	for _, encode := range []func() ([]byte, error){id.encode, latest.encode} {
@@ -106,7 +107,7 @@ func TestLaterFormat(t *testing.T) {
 	}
 }
 
-// FuzzLatest: what is read is written the same again.
+// FuzzLatest checks that decoded values round-trip.
 func FuzzLatest(f *testing.F) {
 	latest := goldenLatest()
 	b, _ := latest.encode()
@@ -129,7 +130,7 @@ func FuzzLatest(f *testing.F) {
 	})
 }
 
-// FuzzIdentity: what is read is written the same again.
+// FuzzIdentity checks that decoded values round-trip.
 func FuzzIdentity(f *testing.F) {
 	id := goldenIdentity()
 	b, _ := id.encode()
@@ -150,8 +151,8 @@ func FuzzIdentity(f *testing.F) {
 	})
 }
 
-// TestWrongNotes: what is wrong with a pointer is told without the names of Go's types.
-func TestWrongNotes(t *testing.T) {
+// TestMalformedNotes checks that decoding errors do not mention Go types.
+func TestMalformedNotes(t *testing.T) {
 	for text, want := range map[string]string{
 		`[1, 2]`:                        "it is a JSON array, not an object",
 		`"latest"`:                      "it is a JSON string, not an object",

@@ -15,18 +15,18 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// TestPublishAndRead publishes a ledger that grows and merges: what is read is what was published last, its tiles give the
-// published root at every size, and the pointer to the checkpoint is the newest one.
+// TestPublishAndRead publishes a ledger that grows and compacts. Read returns the last published
+// state, the tiles yield the published root, and the checkpoint pointer is current.
 func TestPublishAndRead(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		s := claimed(t, objstore.MemOptions{})
+		s := newClaimedStore(t, objstore.MemOptions{})
 		h, size := newHistory(), uint64(0)
 		var ends []uint64
 		for version := uint64(1); version <= 6; version++ {
 			if grown := rapid.SampledFrom([]uint64{0, 1, 3, 255, 256, 257, 700, 5_000}).Draw(rt, "grown"); grown > 0 || size == 0 {
 				size += max(grown, 1)
 				ends = append(ends, size)
-			} else if len(ends) > 1 { // merge some: their ends go
+			} else if len(ends) > 1 { // compact by removing a boundary
 				i := rapid.IntRange(0, len(ends)-2).Draw(rt, "merged")
 				ends = append(ends[:i:i], ends[i+1:]...)
 			} else {
@@ -53,14 +53,14 @@ func TestPublishAndRead(t *testing.T) {
 	})
 }
 
-// TestPublishOnlyWhatIsNew: the tiles that are published are not put again.
+// TestPublishOnlyWhatIsNew checks that published tiles are not uploaded again.
 func TestPublishOnlyWhatIsNew(t *testing.T) {
-	s := claimed(t, objstore.MemOptions{})
+	s := newClaimedStore(t, objstore.MemOptions{})
 	h := newHistory().grow(100_000, 0)
 	must(t, h.publish(s, 99_000))
 	before := s.Count(objstore.OpPut)
 	must(t, h.publish(s, 99_010, 99_000))
-	// Of the leaves one partial tile, and nothing above; a checkpoint, a manifest.
+	// One partial leaf tile, a checkpoint and a manifest.
 	if got := s.Count(objstore.OpPut) - before; got != 3 {
 		t.Errorf("%d puts", got)
 	}
@@ -74,9 +74,9 @@ func TestPublishOnlyWhatIsNew(t *testing.T) {
 	}
 }
 
-// TestParallel puts tiles from several goroutines.
+// TestParallel uploads tiles concurrently.
 func TestParallel(t *testing.T) {
-	s := claimed(t, objstore.MemOptions{})
+	s := newClaimedStore(t, objstore.MemOptions{})
 	h := newHistory().grow(70_000, 0)
 	p := h.publication(h.state(70_000, 5, 6))
 	p.Parallel = 8
@@ -93,14 +93,15 @@ func TestParallel(t *testing.T) {
 
 var errTile = errors.New("no leaves")
 
-// failing has a tree without tiles.
+// failing is a tree whose tiles cannot be read.
 type failing struct{ *history }
 
 func (failing) TileHashes(merkle.Tile) ([]merkle.Hash, error) { return nil, errTile }
 
-// TestNeverContradicted: what does not extend what is published is refused, and changes nothing.
-func TestNeverContradicted(t *testing.T) {
-	s := claimed(t, objstore.MemOptions{})
+// TestPublishMustExtend checks that a state that does not extend the published one is rejected and
+// changes nothing.
+func TestPublishMustExtend(t *testing.T) {
+	s := newClaimedStore(t, objstore.MemOptions{})
 	h := newHistory().grow(600, 0)
 	must(t, h.publish(s, 500, 100, 200, 400))
 	before := contents(t, s)
@@ -110,19 +111,19 @@ func TestNeverContradicted(t *testing.T) {
 	foreign.Identity = other
 	foreign.State.ClusterID = other.LedgerID
 	foreign.Checkpoint = []byte(strings.Replace(string(foreign.Checkpoint), identity.Origin, other.Origin, 1))
-	parted := h.fork(450).grow(700, 1)
+	diverged := h.fork(450).grow(700, 1)
 	for name, c := range map[string]struct {
 		err  error
 		want any
 	}{
-		"a shorter one":                     {h.publish(s, 499), archive.ErrBehind},
-		"the same, before it was merged":    {h.publish(s, 500, 100, 150, 200, 400), archive.ErrBehind},
-		"longer, from before it was merged": {h.publish(s, 600, 100, 200, 300, 400, 500), archive.ErrBehind},
-		"one with fewer entries":            {h.fork(480).publish(s, 480), archive.ErrBehind},
-		"one that parted":                   {parted.publish(s, 700, 450), new(*archive.ConflictError)},
-		"one that parted, shorter":          {parted.publish(s, 440), new(*archive.ConflictError)},
-		"another ledger's":                  {archive.Publish(t.Context(), s, foreign), new(*archive.ForeignError)},
-		"another ledger's claim":            {archive.Claim(t.Context(), s, other), new(*archive.ForeignError)},
+		"a shorter one":                {h.publish(s, 499), archive.ErrBehind},
+		"same size, before compaction": {h.publish(s, 500, 100, 150, 200, 400), archive.ErrBehind},
+		"longer, before compaction":    {h.publish(s, 600, 100, 200, 300, 400, 500), archive.ErrBehind},
+		"one with fewer entries":       {h.fork(480).publish(s, 480), archive.ErrBehind},
+		"diverged":                     {diverged.publish(s, 700, 450), new(*archive.ConflictError)},
+		"diverged, shorter":            {diverged.publish(s, 440), new(*archive.ConflictError)},
+		"another ledger's":             {archive.Publish(t.Context(), s, foreign), new(*archive.ForeignError)},
+		"another ledger's claim":       {archive.Claim(t.Context(), s, other), new(*archive.ForeignError)},
 	} {
 		switch want := c.want.(type) {
 		case error:
@@ -136,7 +137,7 @@ func TestNeverContradicted(t *testing.T) {
 		}
 	}
 	var conflict *archive.ConflictError
-	if err := parted.publish(s, 700); !errors.As(err, &conflict) || conflict.Size != 500 || conflict.Object != "latest" ||
+	if err := diverged.publish(s, 700); !errors.As(err, &conflict) || conflict.Size != 500 || conflict.Object != "latest" ||
 		conflict.Published == conflict.Own {
 		t.Errorf("%+v", conflict)
 	}
@@ -148,10 +149,10 @@ func TestNeverContradicted(t *testing.T) {
 	must(t, h.publish(s, 600, 400, 550))
 }
 
-// TestPartedBeyond: two ledgers part behind what is published, and one of them has put some of what it was to publish. The
-// other finds that in its way.
-func TestPartedBeyond(t *testing.T) {
-	s := claimed(t, objstore.MemOptions{})
+// TestDivergedAfterPublishedSize has two ledgers diverge after the published size. When one has
+// uploaded part of its state, the other gets a conflict.
+func TestDivergedAfterPublishedSize(t *testing.T) {
+	s := newClaimedStore(t, objstore.MemOptions{})
 	h := newHistory().grow(900, 0)
 	must(t, h.publish(s, 500))
 	other := h.fork(500).grow(900, 1)
@@ -171,9 +172,10 @@ func TestPartedBeyond(t *testing.T) {
 	must(t, other.publish(s, 800))
 }
 
-// TestRefusesWhatDoesNotFit: a state, a checkpoint and a tree that do not belong together are not published.
-func TestRefusesWhatDoesNotFit(t *testing.T) {
-	s := claimed(t, objstore.MemOptions{})
+// TestRejectsInconsistentPublication checks that a mismatched state, checkpoint and tree are not
+// published.
+func TestRejectsInconsistentPublication(t *testing.T) {
+	s := newClaimedStore(t, objstore.MemOptions{})
 	h := newHistory().grow(300, 0)
 	before := contents(t, s)
 	for name, spoil := range map[string]func(*archive.Publication){

@@ -11,12 +11,12 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestReadNamesWhatIsDamaged: whatever is missing, damaged, older, or of another ledger, the error is about that object and
-// says what to do; and it is never taken for an archive in which nothing was published.
-func TestReadNamesWhatIsDamaged(t *testing.T) {
+// TestReadReportsCorruptObject checks that if an object is missing, corrupt, stale or another
+// ledger's, the error names it and gives a remedy. It is never reported as an empty archive.
+func TestReadReportsCorruptObject(t *testing.T) {
 	h := newHistory().grow(700, 0)
 	fill := func() *objstore.Mem {
-		s := claimed(t, objstore.MemOptions{})
+		s := newClaimedStore(t, objstore.MemOptions{})
 		must(t, h.publish(s, 500, 300))
 		must(t, h.publish(s, 600, 500))
 		return s
@@ -49,7 +49,7 @@ func TestReadNamesWhatIsDamaged(t *testing.T) {
 			changes["another state"] = func([]byte) []byte { return h.state(600, 400).Encode() }
 		}
 		for what, change := range changes {
-			for _, sealed := range []bool{false, true} { // with the SHA-256 that the store had, or with its own
+			for _, sealed := range []bool{false, true} { // keep the stored SHA-256, or store a matching one
 				s := fill()
 				if sealed {
 					b := change(body(s, name))
@@ -65,7 +65,8 @@ func TestReadNamesWhatIsDamaged(t *testing.T) {
 					t.Errorf("%s of %s: %+v, %v", what, name, p, err)
 					continue
 				}
-				// What was put so on purpose may show only where it meets the others.
+				// A deliberately rewritten object may be detected only as a mismatch with another
+				// object.
 				if corrupt.File != "mem/"+name && !sealed || !strings.Contains(corrupt.Reason, ";") {
 					t.Errorf("%s of %s: %v", what, name, err)
 				}
@@ -82,11 +83,11 @@ func TestReadNamesWhatIsDamaged(t *testing.T) {
 			t.Errorf("without %s: %v", name, err)
 		}
 	}
-	// An older version of latest is an older archive: what it names is still there.
+	// An older latest is a valid older archive, since its objects still exist.
 	s := fill()
 	s.Tamper(objstore.LatestName, func([]byte) []byte { return older })
 	if _, err := archive.Read(t.Context(), s); err == nil {
-		t.Error("bytes that the store did not announce were read")
+		t.Error("content that does not match its SHA-256 was accepted")
 	}
 	must(t, s.Delete(t.Context(), objstore.LatestName))
 	_, err = s.Put(t.Context(), objstore.LatestName, objstore.BytesBody(older), objstore.PutOptions{})
@@ -97,25 +98,26 @@ func TestReadNamesWhatIsDamaged(t *testing.T) {
 }
 
 func fillTo(t *testing.T, h *history, size uint64) *objstore.Mem {
-	s := claimed(t, objstore.MemOptions{})
+	s := newClaimedStore(t, objstore.MemOptions{})
 	must(t, h.publish(s, size, 300))
 	return s
 }
 
-// TestReadOfAStoreThatFails: what the store refuses, or does not answer, is no damage, and nothing that is not there.
-func TestReadOfAStoreThatFails(t *testing.T) {
+// TestReadFromFailingStore checks that store failures are not reported as corruption or as missing
+// objects.
+func TestReadFromFailingStore(t *testing.T) {
 	h := newHistory().grow(700, 0)
 	for _, kind := range []objstore.FaultKind{objstore.Overloaded, objstore.Refused, objstore.Cut, objstore.AnswerLost} {
 		for at := int64(0); at < 4; at++ {
 			var faults func(objstore.Request) objstore.Fault
-			s := claimed(t, objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
+			s := newClaimedStore(t, objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
 				if faults == nil {
 					return objstore.Fault{}
 				}
 				return faults(q)
 			}})
 			must(t, h.publish(s, 700))
-			from := requests(s)
+			from := requestCount(s)
 			faults = func(q objstore.Request) objstore.Fault {
 				if q.N == from+at {
 					return objstore.Fault{Kind: kind, At: 10}
@@ -133,11 +135,12 @@ func TestReadOfAStoreThatFails(t *testing.T) {
 	}
 }
 
-// TestPublishMends: a pointer to the checkpoint and a manifest that are damaged stand in nobody's way.
-func TestPublishMends(t *testing.T) {
+// TestPublishRepairs checks that a corrupt checkpoint pointer or manifest does not block
+// publishing.
+func TestPublishRepairs(t *testing.T) {
 	h := newHistory().grow(900, 0)
 	for _, name := range []string{objstore.CheckpointName, ""} {
-		s := claimed(t, objstore.MemOptions{})
+		s := newClaimedStore(t, objstore.MemOptions{})
 		must(t, h.publish(s, 500))
 		if name == "" {
 			latest, err := archive.ReadLatest(t.Context(), s)

@@ -8,15 +8,17 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// TakeOver makes another cluster the owner of what is published, for a restore that goes on in the archive that it reads: from
-// then on the cluster before publishes nothing more, so that what is restored stays the newest state until the new cluster
-// publishes its own. claimant says, of what is published, which cluster that is; "" leaves everything as it is. Nothing
-// changes but the owner and the version, by If-Match. A cluster that is the owner stays it, with no change: a restore that
-// was cut short is run again, by the same cluster or another.
+// TakeOver transfers ownership of the archive, for a restore that continues in the archive it reads
+// from. The previous owner can then no longer publish, so the restored state stays the newest until
+// the new cluster publishes. claimant receives the current latest and returns the new owner, or ""
+// to change nothing. Only the owner and the version are updated, using If-Match. Nothing changes if
+// the cluster is already the owner, so the same or another cluster can rerun an interrupted
+// restore.
 //
-// It returns latest as it stands then; each request is made once. Errors are those of ReadLatest, and the store's.
+// TakeOver returns the resulting latest. It does not retry failed requests. It returns the errors
+// of ReadLatest and the store.
 func TakeOver(ctx context.Context, s objstore.Store, claimant func(now Latest) string) (Latest, error) {
-	for range maxMoves {
+	for range maxPointerAttempts {
 		now, etag, err := readLatest(ctx, s)
 		if err != nil {
 			return Latest{}, err
@@ -36,8 +38,8 @@ func TakeOver(ctx context.Context, s objstore.Store, claimant func(now Latest) s
 			return now, nil
 		}
 		if !errors.Is(err, objstore.ErrChanged) {
-			return Latest{}, failed(s, "take it over", err)
+			return Latest{}, storeError(s, "take over", err)
 		}
 	}
-	return Latest{}, failed(s, "take it over", fmt.Errorf("%w again and again: publishers are at work", errMoved))
+	return Latest{}, storeError(s, "take over", fmt.Errorf("%w repeatedly: publishers are active", errPointerChanged))
 }

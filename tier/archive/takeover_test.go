@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// as publishes a state for a cluster.
-func (h *history) as(cluster string, s objstore.Store, size uint64, ends ...uint64) error {
+// publishAs publishes a state as the given cluster.
+func (h *history) publishAs(cluster string, s objstore.Store, size uint64, ends ...uint64) error {
 	p := h.publication(h.state(size, ends...))
 	p.Cluster = cluster
 	return archive.Publish(context.Background(), s, p)
@@ -32,17 +32,17 @@ func mustOwn(t testing.TB, s objstore.Store, cluster string, since uint64) archi
 	return now
 }
 
-// TestOwner: the first cluster that publishes owns the archive, and others publish nothing, until one takes it over. What is
-// published stays the same by that, for a reader as well.
+// TestOwner checks that the first cluster to publish owns the archive and that others cannot
+// publish until they take it over. A takeover does not change the published state.
 func TestOwner(t *testing.T) {
-	s := claimed(t, objstore.MemOptions{})
+	s := newClaimedStore(t, objstore.MemOptions{})
 	h := newHistory().grow(900, 0)
-	must(t, h.publish(s, 100)) // by nobody, as before there were owners
+	must(t, h.publish(s, 100)) // no cluster, as before ownership existed
 	mustOwn(t, s, "", 0)
-	must(t, h.as("old", s, 100)) // the same state is taken, too
+	must(t, h.publishAs("old", s, 100)) // republishing the same state also claims ownership
 	mustOwn(t, s, "old", 2)
-	must(t, h.as("old", s, 100))
-	must(t, h.as("old", s, 500, 100))
+	must(t, h.publishAs("old", s, 100))
+	must(t, h.publishAs("old", s, 500, 100))
 	before := mustOwn(t, s, "old", 2)
 	if before.Version != 3 {
 		t.Fatalf("%+v", before)
@@ -50,12 +50,12 @@ func TestOwner(t *testing.T) {
 	objects := contents(t, s)
 	var owned *archive.OwnerError
 	for name, err := range map[string]error{
-		"further":     h.as("new", s, 900, 100, 500),
-		"the same":    h.as("new", s, 500, 100),
-		"behind":      h.as("new", s, 100),
-		"parted":      h.fork(100).grow(900, 1).as("new", s, 900, 100),
-		"of nobody":   h.publish(s, 900, 100, 500),
-		"nobody same": h.publish(s, 500, 100),
+		"further":                h.publishAs("new", s, 900, 100, 500),
+		"the same":               h.publishAs("new", s, 500, 100),
+		"behind":                 h.publishAs("new", s, 100),
+		"parted":                 h.fork(100).grow(900, 1).publishAs("new", s, 900, 100),
+		"no cluster":             h.publish(s, 900, 100, 500),
+		"no cluster, same state": h.publish(s, 500, 100),
 	} {
 		if !errors.As(err, &owned) || owned.Owner != before.Owner || owned.Store != "mem" {
 			t.Errorf("%s: %v", name, err)
@@ -81,33 +81,33 @@ func TestOwner(t *testing.T) {
 	if p.State.TreeSize != 500 || p.Version != 4 || p.Owner != want.Owner {
 		t.Fatalf("%+v", p)
 	}
-	if err := h.as("old", s, 900, 100, 500); !errors.As(err, &owned) || owned.Owner.Cluster != "new" || owned.Own != "old" {
+	if err := h.publishAs("old", s, 900, 100, 500); !errors.As(err, &owned) || owned.Owner.Cluster != "new" || owned.Own != "old" {
 		t.Fatal(err)
 	}
-	must(t, h.as("new", s, 800, 100, 500))
+	must(t, h.publishAs("new", s, 800, 100, 500))
 	mustOwn(t, s, "new", 4)
 	if left, err := takeOver(s, ""); err != nil || left.Owner.Cluster != "new" {
 		t.Fatalf("%+v, %v", left, err)
 	}
-	if _, err := takeOver(claimed(t, objstore.MemOptions{}), "new"); !errors.Is(err, archive.ErrNothingPublished) {
+	if _, err := takeOver(newClaimedStore(t, objstore.MemOptions{}), "new"); !errors.Is(err, archive.ErrNothingPublished) {
 		t.Fatal(err)
 	}
 }
 
-// TestTakenWhilePublishing takes the archive over between any two requests of a publisher. It has published before, or not
-// at all: what was taken over stays the newest state until the new owner publishes.
-func TestTakenWhilePublishing(t *testing.T) {
+// TestTakeOverWhilePublishing takes over between any two requests of a publisher. The publication
+// either precedes the takeover or fails, and the state taken over stays the newest.
+func TestTakeOverWhilePublishing(t *testing.T) {
 	for at := 0; ; at++ {
 		h := newHistory().grow(1000, 0)
-		s := claimed(t, objstore.MemOptions{})
-		must(t, h.as("old", s, 400))
+		s := newClaimedStore(t, objstore.MemOptions{})
+		must(t, h.publishAs("old", s, 400))
 		var taken archive.Latest
-		b := &between{Store: s, at: at, do: func() {
+		b := &interleavingStore{Store: s, at: at, do: func() {
 			var err error
 			taken, err = takeOver(s, "new")
 			must(t, err)
 		}}
-		err := h.as("old", b, 800, 400, 600)
+		err := h.publishAs("old", b, 800, 400, 600)
 		if b.at >= 0 {
 			if at < 10 {
 				t.Fatalf("only %d requests", at)
@@ -127,23 +127,23 @@ func TestTakenWhilePublishing(t *testing.T) {
 	}
 }
 
-// TestTakeOverCut ends a take-over at each of its requests, done or not done, and lets publishers, and others that take it
-// over, come between. One owner comes of it, of what is published then.
-func TestTakeOverCut(t *testing.T) {
+// TestTakeOverInterrupted interrupts a takeover at each request, with and without effect, and
+// interleaves publishers and other takeovers. The result is a single owner of the current state.
+func TestTakeOverInterrupted(t *testing.T) {
 	for _, kind := range []objstore.FaultKind{objstore.Refused, objstore.AnswerLost} {
 		for at := range int64(2) {
 			t.Run(fmt.Sprintf("%v at %d", kind, at), func(t *testing.T) {
 				end := int64(-1)
-				s := claimed(t, objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
+				s := newClaimedStore(t, objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
 					if q.N == end {
 						return objstore.Fault{Kind: kind}
 					}
 					return objstore.Fault{}
 				}})
-				must(t, newHistory().grow(400, 0).as("old", s, 400))
-				end = requests(s) + at
+				must(t, newHistory().grow(400, 0).publishAs("old", s, 400))
+				end = requestCount(s) + at
 				if _, err := takeOver(s, "new"); err == nil {
-					t.Fatal("nothing was cut")
+					t.Fatal("the takeover was not interrupted")
 				}
 				end = -1
 				now, err := takeOver(s, "new")
@@ -156,12 +156,12 @@ func TestTakeOverCut(t *testing.T) {
 	}
 	for _, second := range []string{"published", "new", "other"} {
 		h := newHistory().grow(800, 0)
-		s := claimed(t, objstore.MemOptions{})
-		must(t, h.as("old", s, 400))
+		s := newClaimedStore(t, objstore.MemOptions{})
+		must(t, h.publishAs("old", s, 400))
 		asked := 0
-		b := &between{Store: s, at: 1, do: func() {
+		b := &interleavingStore{Store: s, at: 1, do: func() {
 			if second == "published" {
-				must(t, h.as("old", s, 800, 400))
+				must(t, h.publishAs("old", s, 800, 400))
 			} else if _, err := takeOver(s, second); err != nil {
 				t.Fatal(err)
 			}

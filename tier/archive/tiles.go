@@ -11,13 +11,13 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// newTiles are the tiles of a tree of to leaves that one of from leaves does not have: complete ones, and at the right edge
-// of each level a partial one.
+// newTiles yields the tiles in a tree of to leaves that are not in a tree of from leaves. These are
+// full tiles, plus a partial tile at the right edge of each level.
 func newTiles(from, to uint64) iter.Seq[merkle.Tile] {
 	return func(yield func(merkle.Tile) bool) {
 		for level := 0; level < 8; level++ {
 			had, has := from>>(merkle.TileHeight*level), to>>(merkle.TileHeight*level)
-			if had == has { // and so on the levels above
+			if had == has { // higher levels are unchanged too
 				return
 			}
 			for i := had / merkle.TileWidth; i*merkle.TileWidth < has; i++ {
@@ -29,10 +29,10 @@ func newTiles(from, to uint64) iter.Seq[merkle.Tile] {
 	}
 }
 
-// putTiles puts what the tree has more than one of from leaves.
+// putTiles uploads the tiles added since the tree had from leaves.
 func (w *publisher) putTiles(ctx context.Context, from uint64) error {
 	if w.p.Parallel == 1 {
-		for t := range newTiles(from, w.size()) {
+		for t := range newTiles(from, w.treeSize()) {
 			if err := w.putTile(ctx, t); err != nil {
 				return err
 			}
@@ -41,7 +41,7 @@ func (w *publisher) putTiles(ctx context.Context, from uint64) error {
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(w.p.Parallel)
-	for t := range newTiles(from, w.size()) {
+	for t := range newTiles(from, w.treeSize()) {
 		if ctx.Err() != nil {
 			break
 		}
@@ -53,7 +53,7 @@ func (w *publisher) putTiles(ctx context.Context, from uint64) error {
 func (w *publisher) putTile(ctx context.Context, t merkle.Tile) error {
 	hashes, err := w.p.Tree.TileHashes(t)
 	if err != nil {
-		return failed(w.store, "read tile "+t.Path(), err)
+		return storeError(w.store, "read tile "+t.Path(), err)
 	}
 	b := make([]byte, 0, len(hashes)*merkle.HashSize)
 	for i := range hashes {
@@ -61,8 +61,8 @@ func (w *publisher) putTile(ctx context.Context, t merkle.Tile) error {
 	}
 	name := objstore.TileName(t)
 	err = w.putOnce(ctx, name, b)
-	if errors.Is(err, objstore.ErrChanged) { // one that published more than latest says, and has not got there
-		return &ConflictError{Store: w.store.Name(), Object: name, Size: w.size(), Own: w.root}
+	if errors.Is(err, objstore.ErrChanged) { // written by a diverged publisher that did not update latest
+		return &ConflictError{Store: w.store.Name(), Object: name, Size: w.treeSize(), Own: w.root}
 	}
 	return err
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// tilesOf are all tiles of a tree, by the definition.
+// tilesOf returns all tiles of a tree, computed from the definition.
 func tilesOf(size uint64) map[merkle.Tile]bool {
 	out := map[merkle.Tile]bool{}
 	for level := range 8 {
@@ -25,7 +25,7 @@ func tilesOf(size uint64) map[merkle.Tile]bool {
 	return out
 }
 
-// TestNewTiles: what is put is exactly what the larger tree has and the smaller one has not, each once.
+// TestNewTiles checks that newTiles yields each tile that only the larger tree has exactly once.
 func TestNewTiles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		size := rapid.OneOf(rapid.Uint64Range(0, 1000), rapid.SampledFrom([]uint64{255, 256, 257, 65_535, 65_536, 65_537}),
