@@ -75,7 +75,12 @@ func TestKeyLifecycle(t *testing.T) {
 	if _, err := l.table.Authenticate(text, now.Add(time.Hour)); !errors.Is(err, ErrExpired) {
 		t.Errorf("an hour later: %v", err)
 	}
-	if _, err := l.table.Authenticate(text[:len(text)-1]+"b", now); !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrSecret) {
+	// Change the first character: the last one carries only one bit of the secret.
+	other := secretMark + "a" + text[len(secretMark)+1:]
+	if other == text {
+		other = secretMark + "b" + text[len(secretMark)+1:]
+	}
+	if _, err := l.table.Authenticate(other, now); !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrSecret) {
 		t.Errorf("another secret: %v", err)
 	}
 
