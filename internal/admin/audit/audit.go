@@ -8,38 +8,42 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Options of an Auditor. Zero fields mean the default named beside them.
+// Options configures an Auditor.
 type Options struct {
-	// Keys are public keys of the log that the caller trusts. They replace those of the state, unless the state began with the same
-	// ones: then the keys count that these have handed over to since.
+	// Keys are the log's trusted public keys. They replace the keys in the state, unless the state
+	// started from the same keys, in which case their successors remain trusted.
 	Keys []string
-	// All has the entries read again that the state says were audited. Its checkpoint still binds the ledger.
+	// All re-reads the entries that the state marks as audited. The ledger must still be consistent
+	// with the state's checkpoint.
 	All bool
-	// NoValues says that a Feed gives the hashes of values in their place. A later audit with values begins at entry 0.
+	// NoValues indicates that a Feed yields value hashes instead of values. A later audit with
+	// values restarts at entry 0.
 	NoValues bool
-	// Policy judges a checkpoint that one of these keys has signed: by its witnesses, say. Default: it is enough.
+	// Policy, if set, applies further checks, such as a witness policy, to a checkpoint signed by
+	// one of keys.
 	Policy func(note string, keys []string) error
-	// Save is given the state whenever there is something new to remember. Default: nobody remembers.
+	// Save, if set, is called with the state whenever it changes.
 	Save func(*State) error
-	// Scratch makes a temporary file, which is gone once it is closed.
+	// Scratch creates a temporary file that is deleted when closed.
 	Scratch func() (Scratch, error)
-	// LegEntries is how many entries of a Feed are read before the state is saved. Default 65,536.
-	LegEntries uint64
-	// Progress is told how many of how many entries were read. Default nobody.
+	// BatchEntries is the number of Feed entries read between saves of the state. The default is
+	// 65,536.
+	BatchEntries uint64
+	// Progress, if set, receives the number of entries read and the total.
 	Progress func(done, total uint64)
 }
 
-// ErrNoKey says that there is no public key to check a checkpoint with.
+// ErrNoKey indicates that no public key is available to verify a checkpoint.
 var ErrNoKey = errors.New("the log's public key is not known")
 
 // Auditor audits one ledger, one step at a time.
 type Auditor struct {
 	opts  Options
 	state State
-	runs  runs // of what a Feed has given
+	runs  runStore // entries read from a Feed
 }
 
-// New makes an auditor that goes on from a state; nil is that of a ledger never seen.
+// New returns an Auditor that resumes from state, or starts from scratch if state is nil.
 func New(state *State, opts Options) *Auditor {
 	a := &Auditor{opts: opts}
 	if state != nil {
@@ -54,40 +58,42 @@ func New(state *State, opts Options) *Auditor {
 	return a
 }
 
-// Close removes its temporary files.
+// Close removes the auditor's temporary files.
 func (a *Auditor) Close() error { return a.runs.close() }
 
-// State is what it would go on from.
+// State returns a copy of the current state.
 func (a *Auditor) State() *State {
 	s := a.state
 	return &s
 }
 
-// save remembers the entries up to the edge of p, which are proven to be a beginning of its checkpoint.
-func (a *Auditor) save(p *prefix, sorted []tlog.Descriptor) error {
-	edge := p.edge
+// saveProgress records the entries up to p's frontier as audited. They must be a proven prefix of
+// p's checkpoint.
+func (a *Auditor) saveProgress(p *treeCursor, sorted []tlog.Descriptor) error {
+	edge := p.frontier
 	a.state.Edge, a.state.Sorted = &edge, sorted
 	a.state.NoValues = a.opts.NoValues
-	return a.store()
+	return a.saveState()
 }
 
-func (a *Auditor) store() error {
+func (a *Auditor) saveState() error {
 	if a.opts.Save == nil {
 		return nil
 	}
 	return a.opts.Save(a.State())
 }
 
-func (a *Auditor) progress(done, total uint64) {
+func (a *Auditor) reportProgress(done, total uint64) {
 	if a.opts.Progress != nil {
 		a.opts.Progress(done, total)
 	}
 }
 
-// finished is the last check of a step: without a finding, every entry of the checkpoint has to be audited.
-func (a *Auditor) finished(r *Report) error {
+// checkComplete is the final check of a step: if there are no findings, every entry of the
+// checkpoint must have been audited.
+func (a *Auditor) checkComplete(r *Report) error {
 	if done := a.state.Audited(); r.Clean() && done != r.Checkpoint.Size {
-		return fmt.Errorf("only %d of %d entries could be shown to hold", done, r.Checkpoint.Size)
+		return fmt.Errorf("only %d of %d entries could be verified", done, r.Checkpoint.Size)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// Bucket is a Copy: a ledger's archive as it was published last.
+// Bucket is a Copy backed by the latest publication of a ledger's archive.
 type Bucket struct {
 	tileTree
 	store     objstore.Store
@@ -23,8 +23,8 @@ type Bucket struct {
 	objects   map[string]objstore.SealedObject
 }
 
-// OpenBucket reads what is published in a store, which stays the caller's. Errors are those of archive.Read: a *vfs.CorruptError is
-// damage of the archive.
+// OpenBucket reads the latest publication in store, which the caller still owns. It returns the
+// errors of archive.Read; a *vfs.CorruptError means that the archive is corrupt.
 func OpenBucket(ctx context.Context, store objstore.Store) (*Bucket, error) {
 	b := &Bucket{store: store, objects: make(map[string]objstore.SealedObject)}
 	err := objstore.Retry{}.Do(ctx, func(ctx context.Context) (err error) {
@@ -44,11 +44,12 @@ func OpenBucket(ctx context.Context, store objstore.Store) (*Bucket, error) {
 	return b, nil
 }
 
-// maxPublications bounds how often one step begins anew with a newer publication.
+// maxPublications limits the number of publications that one step tries.
 const maxPublications = 3
 
-// Archive is Copy of what is published in a store. A ledger deletes merged segments and partial tiles some time after it has published
-// others in their place, so a long audit may miss them: then it goes on with the newer publication.
+// Archive runs Copy on the latest publication in store. A ledger eventually deletes compacted
+// segments and partial tiles after publishing their replacements, so a long audit may find them
+// missing. In that case, Archive continues with the newer publication.
 func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (*Report, error) {
 	b, err := OpenBucket(ctx, store)
 	if err != nil {
@@ -61,27 +62,29 @@ func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (*Report, e
 		}
 		was := b.published.Version
 		if b, err = OpenBucket(ctx, store); err != nil {
-			return r, nil // nothing excuses the findings
+			return r, nil // no newer publication explains the findings
 		}
-		if b.published.Version == was || slices.ContainsFunc(r.Findings, b.stands) {
+		if b.published.Version == was || slices.ContainsFunc(r.Findings, b.stillApplies) {
 			return r, b.Close()
 		}
 	}
 }
 
-// stands says that a finding in an older publication cannot come from what this one has replaced.
-func (b *Bucket) stands(f Finding) bool {
+// stillApplies reports whether f, a finding in an older publication, cannot be explained by objects
+// that b has replaced.
+func (b *Bucket) stillApplies(f Finding) bool {
 	_, listed := b.objects[f.File]
 	return f.Kind != KindTree && (f.Kind != KindFile || listed)
 }
 
-// Close ends its reads.
+// Close releases the resources used for reading.
 func (b *Bucket) Close() error { return b.ranges.Close() }
 
 // Name implements Source.
 func (b *Bucket) Name() string { return b.store.Name() }
 
-// Keys are the public keys that the archive says sign for the ledger. They are worth as much as the archive.
+// Keys returns the signing keys that the archive lists. They are only as trustworthy as the
+// archive.
 func (b *Bucket) Keys() []string {
 	signing, err := sign.Decode(b.published.State.Setting(signingSetting))
 	if err != nil {
@@ -114,7 +117,7 @@ func (b *Bucket) readTile(ctx context.Context, t merkle.Tile) ([]merkle.Hash, er
 		return objstore.ReadAt(ctx, b.store, objstore.TileName(t), data, 0)
 	})
 	if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrRange) {
-		return nil, damagef(objstore.TileName(t), "the tile is missing, or too short")
+		return nil, corruptionf(objstore.TileName(t), "the tile is missing or truncated")
 	}
 	if err != nil {
 		return nil, err

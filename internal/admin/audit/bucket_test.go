@@ -14,7 +14,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// archiveInFolder is a ledger whose archive is in a folder, where somebody may put other files.
+// archiveInFolder returns a ledger whose archive is in a folder store, so that tests can modify its
+// files.
 func archiveInFolder(t testing.TB) (*testLedger, vfs.FS) {
 	t.Helper()
 	fs := vfs.NewMem()
@@ -23,16 +24,17 @@ func archiveInFolder(t testing.TB) (*testLedger, vfs.FS) {
 	return newLedgerIn(t, store), fs
 }
 
-// segmentObject is the first segment, as a file to plant faults in.
-func (l *testLedger) segmentObject(fs vfs.FS) *planted {
+// segmentObject returns the first segment's file for fault injection.
+func (l *testLedger) segmentObject(fs vfs.FS) *faultyCopy {
 	l.t.Helper()
 	page, err := l.Store.List(l.t.Context(), objstore.SegmentPrefix, "", 0)
 	must(l.t, err)
 	key := page.Objects[0].Key
-	return &planted{t: l.t, fs: fs, file: "a/" + key, data: get(l.t, l.Store, key)}
+	return &faultyCopy{t: l.t, fs: fs, file: "a/" + key, data: get(l.t, l.Store, key)}
 }
 
-// TestManyFaults: twenty values are edited in one segment, and everything in its file is made to fit. The tiles of the archive tell each.
+// TestManyFaults edits twenty values in one segment and makes the file self-consistent. The
+// archive's tiles must identify each one.
 func TestManyFaults(t *testing.T) {
 	l, fs := archiveInFolder(t)
 	l.Fill(3000)
@@ -47,7 +49,7 @@ func TestManyFaults(t *testing.T) {
 		p.data[bytes.Index(p.data, all[i].Value)] ^= 1
 		changed[all[i].Seq] = string(all[i].Key)
 	}
-	p.mend()
+	p.rehash()
 	r, saved := l.audit(nil, Options{})
 	for i := range r.Findings {
 		f := &r.Findings[i]
@@ -62,7 +64,7 @@ func TestManyFaults(t *testing.T) {
 	}
 }
 
-// TestArchiveFaults plants what only an archive can have.
+// TestArchiveFaults injects the faults that are specific to archives.
 func TestArchiveFaults(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -76,7 +78,7 @@ func TestArchiveFaults(t *testing.T) {
 		{"a missing tile", func(l *testLedger, _ vfs.FS) {
 			must(l.t, l.Store.Delete(l.t.Context(), objstore.TileName(merkle.Tile{Index: 2, Width: 256})))
 		}, KindTree, "tile/0/002"},
-		{"a checkpoint that nobody signed", func(l *testLedger, _ vfs.FS) {
+		{"an unsigned checkpoint", func(l *testLedger, _ vfs.FS) {
 			name := objstore.CheckpointNameAt(1100)
 			text, _, _ := bytes.Cut(get(l.t, l.Store, name), []byte("\n\n"))
 			put(l.t, l.Store, name, append(text, '\n'))
@@ -94,7 +96,7 @@ func TestArchiveFaults(t *testing.T) {
 			put(l.t, l.Store, objstore.CheckpointNameAt(1100), []byte(note))
 			l.sign(1100)
 		}, KindCheckpoint, "not signed"},
-		{"a segment that was cut", func(l *testLedger, fs vfs.FS) {
+		{"a truncated segment", func(l *testLedger, fs vfs.FS) {
 			p := l.segmentObject(fs)
 			p.data = p.data[:3000]
 			p.write()
@@ -126,7 +128,7 @@ func (l *testLedger) edit(object string, at int) {
 	put(l.t, l.Store, object, b)
 }
 
-// TestHistory: what was seen before is not forgotten.
+// TestHistory checks that a rolled-back or forked ledger is detected.
 func TestHistory(t *testing.T) {
 	l := newLedger(t)
 	l.Fill(300)
@@ -140,7 +142,7 @@ func TestHistory(t *testing.T) {
 	put(t, l.Store, objstore.LatestName, latest)
 	r, _ := l.audit(second, Options{})
 	if len(r.Findings) != 1 || r.Findings[0].Kind != KindHistory {
-		t.Errorf("an older archive is put back: %+v", r.Findings)
+		t.Errorf("an archive was rolled back: %+v", r.Findings)
 	}
 
 	second.Source = "a server"
@@ -148,7 +150,7 @@ func TestHistory(t *testing.T) {
 		t.Errorf("an archive lags the server: %+v", r)
 	}
 
-	// Another ledger that goes by the same name, with the same key.
+	// A different ledger with the same origin and key.
 	other := newLedger(t)
 	other.key = l.key
 	other.Fill(299)

@@ -19,22 +19,22 @@ func segmentPart(g *manifest.Segment) ledger.SegmentPart {
 
 func segmentName(g *manifest.Segment) string { return tlog.SegmentID(g.FirstSeq, g.LastSeq) + ".seg" }
 
-// TestBucketStepByStep follows an archive over seals and a merge. Each segment entry is checked once, and nothing is read twice that is
-// known.
+// TestBucketStepByStep audits an archive across seals and a compaction. Each segment entry is
+// checked once, and audited entries are not re-read needlessly.
 func TestBucketStepByStep(t *testing.T) {
 	l := newLedger(t)
 	l.Fill(700)
 	l.Put("large", l.Noise(70<<10))
 	l.publish()
 	r, state := l.audit(nil, Options{})
-	clean(t, r)
+	requireClean(t, r)
 	if r.Entries != 701 || r.Records != 0 || r.Before != 0 || state.Audited() != 701 || len(state.Sorted) != 1 {
 		t.Errorf("%+v, %d entries audited, %v", r, state.Audited(), state.Sorted)
 	}
 	l.Fill(500)
 	l.publish()
 	r, state = l.audit(state, Options{})
-	clean(t, r)
+	requireClean(t, r)
 	if r.Entries != 501 || r.Records != 1 || r.Before != 701 {
 		t.Errorf("%+v", r)
 	}
@@ -42,18 +42,18 @@ func TestBucketStepByStep(t *testing.T) {
 	l.Fill(100)
 	l.publish()
 	r, state = l.audit(state, Options{})
-	clean(t, r)
+	requireClean(t, r)
 	t.Logf("%+v", r)
 	if r.Records != 2 || state.Audited() != r.Checkpoint.Size {
 		t.Errorf("%+v", r)
 	}
 	r, _ = l.audit(state, Options{})
-	clean(t, r)
+	requireClean(t, r)
 	if r.Entries != 0 {
 		t.Errorf("nothing is new, and %d entries are read", r.Entries)
 	}
 	r, _ = l.audit(nil, Options{})
-	clean(t, r)
+	requireClean(t, r)
 	if r.Records != 3 || r.Entries != r.Checkpoint.Size {
 		t.Errorf("%+v", r)
 	}
@@ -69,8 +69,8 @@ func TestDirectory(t *testing.T) {
 	for _, size := range []uint64{1, 255, 700, 702, 1100, 1301} {
 		d, err := OpenDirectory(l.directory(size), "d")
 		must(t, err)
-		r, state := step(t, nil, Options{Keys: d.Keys()}, d)
-		clean(t, r)
+		r, state := auditCopy(t, nil, Options{Keys: d.Keys()}, d)
+		requireClean(t, r)
 		if r.Checkpoint.Size != size || r.Uncovered != 1301-size || state.Audited() != size {
 			t.Errorf("%d entries: %+v", size, r)
 		}

@@ -19,9 +19,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Directory is a Copy: the segments of a node's data directory, as its manifest lists them. What is in its log alone is not looked at.
+// Directory is a Copy backed by the segments that a node's manifest lists. Entries that are only in
+// the WAL are not audited.
 type Directory struct {
-	// Witnessed has Checkpoint prefer the one that was published, with its cosignatures, to a newer one that only the ledger has signed.
+	// Witnessed makes Checkpoint prefer the published, cosigned checkpoint to a newer one signed
+	// only by the ledger.
 	Witnessed bool
 
 	tileTree
@@ -30,7 +32,7 @@ type Directory struct {
 	state    *manifest.State
 	signing  *sign.State
 	segments []Segment
-	upper    *merkle.Upper // of the ledger tree, as the segments store it; nil until it is needed
+	upper    *merkle.Upper // upper levels of the ledger tree, loaded lazily from the segments
 	tables   map[uint64]*sstable.Table
 	files    []io.Closer
 }
@@ -41,10 +43,11 @@ const (
 	segmentSuffix    = ".seg"
 )
 
-// ErrNoSigned says that a copy has no signed checkpoint of entries that are in its segments.
+// ErrNoSigned indicates that a copy has no signed checkpoint that is covered by its segments.
 var ErrNoSigned = errors.New("the manifest has no signed checkpoint of entries that are in segments; audit the running node")
 
-// OpenDirectory reads the manifest of a data directory, which nobody may write to meanwhile.
+// OpenDirectory reads the manifest of a data directory. The directory must not be modified while it
+// is open.
 func OpenDirectory(fsys vfs.FS, dir string) (*Directory, error) {
 	name := path.Join(dir, identity.ManifestName)
 	b, err := vfs.ReadFile(fsys, name, maxManifestBytes)
@@ -53,10 +56,10 @@ func OpenDirectory(fsys vfs.FS, dir string) (*Directory, error) {
 	}
 	d := &Directory{fs: fsys, dir: dir, tables: make(map[uint64]*sstable.Table)}
 	if d.state, err = manifest.Decode(b); err != nil {
-		return nil, damagef(name, "%v", err)
+		return nil, corruptionf(name, "%v", err)
 	}
 	if d.signing, err = sign.Decode(d.state.Setting(signingSetting)); err != nil {
-		return nil, damagef(name, "%v", err)
+		return nil, corruptionf(name, "%v", err)
 	}
 	for _, g := range d.state.Segments {
 		d.segments = append(d.segments, Segment{First: g.FirstSeq, Last: g.LastSeq, Root: g.Root,
@@ -66,7 +69,8 @@ func OpenDirectory(fsys vfs.FS, dir string) (*Directory, error) {
 	return d, nil
 }
 
-// Keys are the public keys that the directory says sign for the ledger. They are worth as much as the directory.
+// Keys returns the signing keys that the manifest lists. They are only as trustworthy as the
+// directory.
 func (d *Directory) Keys() []string { return keysOf(d.signing) }
 
 // KeyChanges implements Source.
@@ -75,7 +79,7 @@ func (d *Directory) KeyChanges(ctx context.Context) ([]string, error) {
 	return d.signing.WithUnlisted(notes), err
 }
 
-// Close closes what proofs have opened.
+// Close closes the files that were opened for proofs.
 func (d *Directory) Close() (err error) {
 	for _, f := range d.files {
 		err = errors.Join(err, f.Close())
@@ -86,7 +90,7 @@ func (d *Directory) Close() (err error) {
 // Name implements Source.
 func (d *Directory) Name() string { return d.dir }
 
-// Checkpoint implements Source. It is the newest one of entries that are in segments.
+// Checkpoint implements Source. It returns the newest checkpoint that the segments cover.
 func (d *Directory) Checkpoint(context.Context) (string, error) {
 	if d.signing != nil {
 		notes := []sign.Signed{d.signing.Newest, d.signing.Shown}
@@ -111,10 +115,10 @@ func (d *Directory) Open(_ context.Context, s Segment) (segfile.Source, io.Close
 	if errors.Is(err, fs.ErrNotExist) {
 		for _, g := range d.state.Segments {
 			if g.FirstSeq == s.First && g.Object.Exists() {
-				return nil, nil, fmt.Errorf("%s is in the object store alone, as %s: audit the archive there", s.File, g.Object.Name)
+				return nil, nil, fmt.Errorf("%s exists only in the object store, as %s: audit the archive instead", s.File, g.Object.Name)
 			}
 		}
-		return nil, nil, damagef(s.File, "the file is missing")
+		return nil, nil, corruptionf(s.File, "the file is missing")
 	}
 	if err != nil {
 		return nil, nil, err
@@ -133,8 +137,8 @@ func (d *Directory) Open(_ context.Context, s Segment) (segfile.Source, io.Close
 	return src, f, nil
 }
 
-// table opens a segment for the proofs of the ledger tree, and keeps it open.
-func (d *Directory) table(ctx context.Context, seq uint64) (*sstable.Table, error) {
+// cachedTable returns the table that contains seq, keeping it open for later proofs.
+func (d *Directory) cachedTable(ctx context.Context, seq uint64) (*sstable.Table, error) {
 	g, ok := d.state.Segment(seq)
 	if !ok {
 		return nil, merkle.ErrRange
@@ -155,13 +159,14 @@ func (d *Directory) table(ctx context.Context, seq uint64) (*sstable.Table, erro
 	return t, err
 }
 
-// readTile makes a tile of what the segments store of the ledger tree: leaves, and the hashes of their tiles.
+// readTile builds a tile from the parts of the ledger tree that segments store: the leaves and the
+// roots of leaf tiles.
 func (d *Directory) readTile(ctx context.Context, tile merkle.Tile) ([]merkle.Hash, error) {
 	first := tile.Index * merkle.TileWidth
 	out := make([]merkle.Hash, tile.Width)
 	if tile.Level == 0 {
 		for i := range out {
-			t, err := d.table(ctx, first+uint64(i))
+			t, err := d.cachedTable(ctx, first+uint64(i))
 			if err == nil {
 				err = t.Leaves(first+uint64(i), out[i:i+1])
 			}
@@ -174,7 +179,7 @@ func (d *Directory) readTile(ctx context.Context, tile merkle.Tile) ([]merkle.Ha
 	if d.upper == nil {
 		var level8 []merkle.Hash
 		for _, g := range d.segments {
-			t, err := d.table(ctx, g.First)
+			t, err := d.cachedTable(ctx, g.First)
 			if err != nil {
 				return nil, err
 			}

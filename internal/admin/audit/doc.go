@@ -1,33 +1,43 @@
-// Package audit follows a ledger from outside, and trusts nothing but the log's public keys and what it has seen before.
+// Package audit verifies a ledger from the outside. It trusts only the log's public keys and the
+// results of earlier audits.
 //
 //	a := audit.New(state, audit.Options{Keys: keys, Save: save, Scratch: scratch})
 //	report, err := a.Copy(ctx, copy)     // a node's files (OpenDirectory)
 //	report, err := a.Archive(ctx, store) // an archive
 //	report, err := a.Feed(ctx, feed)     // a server
 //
-// Each call is one step: from the checkpoint that was audited last to the newest one. What a step shows, when its report has no finding:
+// Each call is one audit step, from the last audited checkpoint to the newest. A report without
+// findings establishes that:
 //
-//   - The checkpoint is signed by a key that is trusted, and the ledger before it is the beginning of this one.
-//   - Every new entry, its value included, is the one that the log has signed: all leaves are computed again, from the values up.
-//   - Every new segment entry (op 3) has the root of the sorted form of its entries, those of merges too. Proofs that a key is absent, or
-//     a version the newest, stand on this, and cannot show it themselves.
-//   - Of files, every byte: checksums, indexes, filters, and the hashes by which others prove.
+//   - The checkpoint is signed by a trusted key and is consistent with the previous one.
+//   - Every new entry, including its value, is the one that the log signed. All leaf hashes are
+//     recomputed from the values.
+//   - Every new segment entry (op 3), including those of compactions, records the root of its
+//     entries in sorted order. Proofs that a key is absent or that a version is the latest depend
+//     on this but cannot establish it.
+//   - When auditing files, every byte is correct: checksums, indexes, filters and the stored hashes
+//     used for proofs.
 //
-// A Finding names the place as exactly as the proofs that are at hand can tell: segment, file, block, entry and key.
+// A Finding locates a problem as precisely as the available proofs allow: segment, file, block,
+// entry and key.
 //
-// # How
+// # Algorithm
 //
-// Entries come in the order of keys (segment files) or in that of seqs (a server), and both trees are needed. So leaves of files are put
-// in order by buckets (seqOrder), and those of a server are sorted into runs, which are merged (runs). One walk in the order of keys gives
-// the roots of all segments that its entries were ever in (forest). Where a root differs, proofs of consistency with the signed root find
-// the first entry that does, and the next (prefix).
+// Segment files yield entries in key order and a server yields them in seq order, but the audit
+// needs both the ledger tree and the segment trees. Leaves from files are therefore bucket-sorted
+// by seq (seqSorter), and leaves from a server are merge-sorted by key (runStore). One pass in key
+// order computes the roots of all segments that the entries have ever belonged to (forest). If the
+// ledger root differs, consistency proofs against the signed root locate each modified entry
+// (treeCursor).
 //
-// # Bounds
+// # Resource usage
 //
-// Memory does not grow with the ledger: some 100 MiB. Temporary files take 34 bytes for each entry of a segment file that is being read,
-// or about 60 for each entry of a server: 4 GiB at most, beside those of a merge that is being checked. The state has a few kilobytes; it is
-// saved when a segment, or 65,536 entries, are audited, and an audit that was cut short goes on from there.
+// Memory use is about 100 MiB regardless of the ledger's size. Temporary files take 34 bytes per
+// entry of the segment file being read, or about 60 bytes per entry from a server, up to 4 GiB plus
+// the entries of a compaction being checked. The state is a few kilobytes. It is saved after each
+// segment or every 65,536 entries, and an interrupted audit resumes from there.
 //
-// An Auditor is for one goroutine. It starts some to read and hash, and joins them before a call returns. Sources, and temporary files,
-// are handed in; the caller closes the source.
+// An Auditor is not safe for concurrent use. It starts goroutines for reading and hashing, and
+// waits for them before a call returns. The caller supplies the source and temporary files, and
+// closes the source.
 package audit

@@ -17,7 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// ErrTooLarge says that a ledger is more than Export takes.
+// ErrTooLarge indicates that a ledger exceeds the limits of Export.
 var ErrTooLarge = fmt.Errorf("the ledger is too large to be copied entry by entry: more than %d entries, or %d MiB", maxExported,
 	maxExportedBytes>>20)
 
@@ -26,8 +26,9 @@ const (
 	maxExportedBytes = 256 << 20
 )
 
-// Export writes a small ledger that a server gives into a directory, as OpenDirectory reads one: all entries of a signed checkpoint as one
-// segment, the checkpoint, and the keys. It checks nothing, which is for an audit to do. It is for demonstrations.
+// Export copies a small ledger from a server into a directory that OpenDirectory can read: a signed
+// checkpoint, its entries as one segment, and the keys. It verifies nothing, and is meant for
+// demonstrations.
 func Export(ctx context.Context, from Feed, keys []string, fsys vfs.FS, dir string) error {
 	note, err := from.Checkpoint(ctx)
 	if err != nil {
@@ -62,17 +63,17 @@ func Export(ctx context.Context, from Feed, keys []string, fsys vfs.FS, dir stri
 		}
 	}
 	if uint64(len(entries)) != c.Size {
-		return fmt.Errorf("%s has a checkpoint of %d entries, and gives %d", from.Name(), c.Size, len(entries))
+		return fmt.Errorf("%s has a checkpoint of %d entries, but returned %d", from.Name(), c.Size, len(entries))
 	}
 	var frontier tlog.Frontier
 	nodes := frontier.AppendLeaves(leaves)
 	slices.SortFunc(entries, func(a, b sstable.Entry) int {
-		if (&place{a.Op, a.Seq, a.Key}).before(&place{b.Op, b.Seq, b.Key}) {
+		if (&sortKey{a.Op, a.Seq, a.Key}).sortsBefore(&sortKey{b.Op, b.Seq, b.Key}) {
 			return -1
 		}
 		return 1
 	})
-	info, file, err := segmentOf(entries, nodes)
+	info, file, err := buildSegment(entries, nodes)
 	if err != nil {
 		return err
 	}
@@ -96,7 +97,7 @@ func Export(ctx context.Context, from Feed, keys []string, fsys vfs.FS, dir stri
 	return vfs.WriteFileAtomic(fsys, dir, identity.ManifestName, state.Encode())
 }
 
-func segmentOf(sorted []sstable.Entry, nodes []merkle.Hash) (info sstable.Info, file []byte, err error) {
+func buildSegment(sorted []sstable.Entry, nodes []merkle.Hash) (info sstable.Info, file []byte, err error) {
 	var out bytes.Buffer
 	w, err := sstable.NewWriter(&out, 0, uint64(len(sorted))-1, sstable.WriterOptions{Compression: segfile.NoCompression}) // so Forge can change any value
 	if err != nil {

@@ -14,100 +14,102 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Feed is a ledger that gives its entries one after the other: a server. Nothing that it says is taken for granted.
+// Feed is a ledger that yields its entries in seq order, such as a server. Its contents are
+// untrusted.
 type Feed interface {
 	Source
-	// Entries gives the entries from one seq to another, which is not among them, with their values; under Options.NoValues with
-	// ValueSize and ValueHash in their place.
+	// Entries yields the entries in [from, to) with their values, or with ValueSize and ValueHash
+	// instead if Options.NoValues is set.
 	Entries(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error]
 }
 
-// feedAudit is one step along a Feed.
+// feedAudit is the state of one audit step over a Feed.
 type feedAudit struct {
 	a       *Auditor
 	feed    Feed
-	p       *prefix
+	p       *treeCursor
 	r       *Report
-	records []record
+	records []segmentRecord
 	leaves  []merkle.Hash
 	leaf    leafHasher
 	total   uint64
 }
 
-// legEntries is how many entries are read before the segments that they record are checked, and the state is saved.
-const legEntries = 1 << 16
+// defaultBatchEntries is the number of entries read before their segment entries are checked and
+// the state is saved.
+const defaultBatchEntries = 1 << 16
 
-// Feed audits what is new in a ledger since the last step, up to its checkpoint. Whatever does not hold is in the report; an error says
-// that the audit could not be done, or not finished.
+// Feed audits the entries of feed from the previous step up to its checkpoint. Verification
+// failures are findings in the report; an error means that the audit could not be completed.
 func (a *Auditor) Feed(ctx context.Context, feed Feed) (*Report, error) {
 	r := &Report{}
-	p, err := a.accept(ctx, feed, true, r)
+	p, err := a.acceptCheckpoint(ctx, feed, true, r)
 	if p == nil || err != nil {
 		return r, err
 	}
-	a.runs.make = a.opts.Scratch
-	s := &feedAudit{a: a, feed: feed, p: p, r: r, total: p.to.Size - p.edge.Size()}
+	a.runs.newScratch = a.opts.Scratch
+	s := &feedAudit{a: a, feed: feed, p: p, r: r, total: p.to.Size - p.frontier.Size()}
 	if err = s.run(ctx); err != nil || !r.Clean() {
-		err = errors.Join(err, a.runs.close()) // they may have entries that are not the signed ones
+		err = errors.Join(err, a.runs.close()) // the runs may contain unverified entries
 	}
-	return r.ended(err)
+	return r.finishWithError(err)
 }
 
 func (s *feedAudit) run(ctx context.Context) error {
 	a, p := s.a, s.p
-	for p.good = p.edge.Size(); p.edge.Size() < p.to.Size && !p.ended && !s.r.More; {
-		if err := s.leg(ctx, min(p.edge.Size()+cmp.Or(a.opts.LegEntries, legEntries), p.to.Size)); err != nil {
+	for p.provenSize = p.frontier.Size(); p.frontier.Size() < p.to.Size && !p.ended && !s.r.More; {
+		if err := s.auditBatch(ctx, min(p.frontier.Size()+cmp.Or(a.opts.BatchEntries, defaultBatchEntries), p.to.Size)); err != nil {
 			return err
 		}
-		if s.r.Clean() && !p.blind {
-			if err := a.save(p, nil); err != nil {
+		if s.r.Clean() && !p.proofMissing {
+			if err := a.saveProgress(p, nil); err != nil {
 				return err
 			}
 		}
 	}
-	if p.blind && s.r.Clean() {
-		s.r.add(unproven(s.feed))
+	if p.proofMissing && s.r.Clean() {
+		s.r.add(badProofFinding(s.feed))
 	}
-	return a.finished(s.r)
+	return a.checkComplete(s.r)
 }
 
-// leg audits the entries up to one.
-func (s *feedAudit) leg(ctx context.Context, to uint64) error {
+// auditBatch audits the entries before seq to.
+func (s *feedAudit) auditBatch(ctx context.Context, to uint64) error {
 	s.records = s.records[:0]
-	if err := s.read(ctx, s.p, to, true); err != nil {
+	if err := s.readEntries(ctx, s.p, to, true); err != nil {
 		return err
 	}
-	for _, group := range together(s.records) {
-		if err := s.settle(ctx, group); err != nil {
+	for _, group := range groupAdjacent(s.records) {
+		if err := s.checkRecords(ctx, group); err != nil {
 			return err
 		}
 	}
-	return s.a.runs.forget()
+	return s.a.runs.dropOldest()
 }
 
-// read reads entries from the edge of p on, and follows the ledger tree through them.
-func (s *feedAudit) read(ctx context.Context, p *prefix, to uint64, fresh bool) error {
-	first := p.edge.Size()
+// readEntries reads the entries from p's frontier up to seq to, and advances p over them.
+func (s *feedAudit) readEntries(ctx context.Context, p *treeCursor, to uint64, fresh bool) error {
+	first := p.frontier.Size()
 	s.leaves = s.leaves[:0]
 	for e, err := range s.feed.Entries(ctx, first, to) {
 		if err != nil {
 			return err
 		}
 		if want := first + uint64(len(s.leaves)); e.Seq != want {
-			return fmt.Errorf("%s gives entry %d where %d should be", s.feed.Name(), e.Seq, want)
+			return fmt.Errorf("%s returned entry %d instead of entry %d", s.feed.Name(), e.Seq, want)
 		}
 		if !s.a.opts.NoValues {
 			e.ValueSize, e.ValueHash = uint64(len(e.Value)), sha256.Sum256(e.Value)
 		}
-		leaf := s.leaf.of(&e.Record)
+		leaf := s.leaf.hashRecord(&e.Record)
 		if err := s.a.runs.add(e.Op, e.Seq, e.Key, leaf); err != nil {
 			return err
 		}
 		if fresh {
-			s.count(e)
+			s.recordEntry(e)
 		}
 		if s.leaves = append(s.leaves, leaf); len(s.leaves) == bucketEntries || e.Seq+1 == to {
-			if err := s.judge(ctx, p, first); err != nil {
+			if err := s.verifyLeaves(ctx, p, first); err != nil {
 				return err
 			}
 			first += uint64(len(s.leaves))
@@ -115,37 +117,38 @@ func (s *feedAudit) read(ctx context.Context, p *prefix, to uint64, fresh bool) 
 		}
 	}
 	if first != to {
-		return fmt.Errorf("%s has a checkpoint of %d entries, and gives %d", s.feed.Name(), s.p.to.Size, first+uint64(len(s.leaves)))
+		return fmt.Errorf("%s has a checkpoint of %d entries, but returned %d", s.feed.Name(), s.p.to.Size, first+uint64(len(s.leaves)))
 	}
 	return nil
 }
 
-// count takes note of an entry that is read for the first time.
-func (s *feedAudit) count(e *sstable.Entry) {
+// recordEntry updates the statistics for an entry read for the first time, and collects it if it is
+// a segment entry.
+func (s *feedAudit) recordEntry(e *sstable.Entry) {
 	s.r.ValueBytes += uint64(len(e.Value))
 	if s.r.Entries++; s.r.Entries%merkle.TileWidth == 0 || s.r.Entries == s.total {
-		s.a.progress(s.r.Entries, s.total)
+		s.a.reportProgress(s.r.Entries, s.total)
 	}
 	if e.Op != tlog.OpSegment {
 		return
 	}
-	r, err := recordOf(&e.Record, e.Value)
+	r, err := parseRecord(&e.Record, e.Value)
 	if s.a.opts.NoValues {
 		r, err = recordByKey(&e.Record)
 	}
 	switch {
 	case err == nil:
 		s.records = append(s.records, r)
-	case len(s.r.Findings) < maxTold:
+	case len(s.r.Findings) < maxReported:
 		s.r.add(Finding{Kind: KindSegment, File: s.feed.Name(), Seq: &e.Seq, Key: e.Key, Problem: err.Error()})
 	default:
 		s.r.More = true
 	}
 }
 
-// judge holds the entries that were read against the signed ledger.
-func (s *feedAudit) judge(ctx context.Context, p *prefix, first uint64) error {
-	u, err := p.extend(ctx, first, &memoryRun{leaves: s.leaves})
+// verifyLeaves verifies the buffered leaves against the signed ledger.
+func (s *feedAudit) verifyLeaves(ctx context.Context, p *treeCursor, first uint64) error {
+	u, err := p.extendRun(ctx, first, &memoryRun{leaves: s.leaves})
 	if err != nil {
 		return err
 	}
@@ -153,7 +156,7 @@ func (s *feedAudit) judge(ctx context.Context, p *prefix, first uint64) error {
 	for _, c := range u.changed {
 		f := Finding{Kind: KindEntry, File: s.feed.Name(), Seq: &c.first, Problem: "its record and value are not what the log has signed"}
 		if c.first != c.last {
-			f.Last, f.Problem = &c.last, "at least one of them is not what the log has signed, and the proofs that are given do not tell which"
+			f.Last, f.Problem = &c.last, "at least one of them is not what the log has signed, and the available proofs do not show which"
 		} else {
 			for e, err := range s.feed.Entries(ctx, c.first, c.first+1) {
 				if err == nil {
@@ -166,25 +169,25 @@ func (s *feedAudit) judge(ctx context.Context, p *prefix, first uint64) error {
 	return nil
 }
 
-// settle compares what the ledger records of some segments with the sorted form of their entries. Those that are not at hand any more are
-// read once more.
-func (s *feedAudit) settle(ctx context.Context, group []record) error {
-	if !s.r.Clean() || s.p.blind {
-		return nil // a root says nothing unless its entries are known to be the signed ones
+// checkRecords compares the recorded roots of a group of segments with those of their sorted
+// entries. It re-reads entries that are no longer in the runs.
+func (s *feedAudit) checkRecords(ctx context.Context, group []segmentRecord) error {
+	if !s.r.Clean() || s.p.proofMissing {
+		return nil // a root is meaningless unless its entries have been verified
 	}
 	all, spans := group[0].span(), make([]span, len(group))
 	for i := range group {
 		spans[i] = group[i].span()
 		all = span{min(all.first, spans[i].first), max(all.last, spans[i].last)}
 	}
-	from, missing := s.a.runs.streams(all)
-	for ; missing != nil; from, missing = s.a.runs.streams(all) {
-		p := &prefix{tree: s.feed, to: s.p.to}
-		err := p.jump(ctx, missing.first)
+	from, missing := s.a.runs.openStreams(all)
+	for ; missing != nil; from, missing = s.a.runs.openStreams(all) {
+		p := &treeCursor{tree: s.feed, to: s.p.to}
+		err := p.jumpTo(ctx, missing.first)
 		if err == nil {
-			err = s.read(ctx, p, missing.last+1, false)
+			err = s.readEntries(ctx, p, missing.last+1, false)
 		}
-		if s.p.blind = p.blind || isUnproven(err); s.p.blind {
+		if s.p.proofMissing = p.proofMissing || isUnproven(err); s.p.proofMissing {
 			return nil
 		}
 		if err != nil || !s.r.Clean() {
@@ -193,25 +196,26 @@ func (s *feedAudit) settle(ctx context.Context, group []record) error {
 	}
 	f, err := newForest(spans)
 	if err == nil {
-		err = gather(ctx, from, all, f, func(uint64, *merkle.Hash) error { return nil })
+		err = mergeStreams(ctx, from, all, f, func(uint64, *merkle.Hash) error { return nil })
 	}
 	if err != nil {
 		return err
 	}
-	roots := f.roots()
+	roots := f.completeRoots()
 	for i := range group {
 		s.r.Records++
-		if root := roots[spans[i]]; !group[i].has(root) {
+		if root := roots[spans[i]]; !group[i].hasRoot(root) {
 			s.r.add(wrongRoot(&group[i], root, s.feed.Name()))
 		}
 	}
 	return nil
 }
 
-// together sorts records into groups whose segments overlap or touch: the entries of a group are merged once.
-func together(records []record) (out [][]record) {
+// groupAdjacent groups records whose segments overlap or touch, so that each group's entries are
+// merged once.
+func groupAdjacent(records []segmentRecord) (out [][]segmentRecord) {
 	records = slices.Clone(records)
-	slices.SortFunc(records, func(a, b record) int { return cmp.Compare(a.FirstSeq, b.FirstSeq) })
+	slices.SortFunc(records, func(a, b segmentRecord) int { return cmp.Compare(a.FirstSeq, b.FirstSeq) })
 	end := uint64(0)
 	for _, r := range records {
 		if len(out) == 0 || r.FirstSeq > end+1 {
@@ -223,7 +227,7 @@ func together(records []record) (out [][]record) {
 	return out
 }
 
-// memoryRun is a leafRun in memory.
+// memoryRun is an in-memory leafRun.
 type memoryRun struct {
 	leaves []merkle.Hash
 	done   bool
@@ -231,7 +235,7 @@ type memoryRun struct {
 
 func (m *memoryRun) rewind() { m.done = false }
 
-func (m *memoryRun) bucket() ([]merkle.Hash, error) {
+func (m *memoryRun) nextBucket() ([]merkle.Hash, error) {
 	if m.done {
 		return nil, nil
 	}

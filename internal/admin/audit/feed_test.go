@@ -14,23 +14,23 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// memoryFeed is a Feed of entries in memory, signed as they are.
+// memoryFeed is an in-memory Feed that signs its own entries.
 type memoryFeed struct {
 	t       testing.TB
 	entries []sstable.Entry
 	leafTree
-	size uint64 // of the checkpoint; 0: all
+	size uint64 // checkpoint size; 0 means all entries
 	key  *sign.Key
 
-	gives  func(e sstable.Entry) sstable.Entry // nil: what there is
-	breaks uint64                              // the entry that cannot be had; 0: none
+	modify func(e sstable.Entry) sstable.Entry // if set, modifies each entry returned
+	failAt uint64                              // seq at which reading fails; 0 means never
 	read   int
 
-	unproven uint64 // the size whose proof is wrong; 0: none
+	unproven uint64 // tree size for which the proof is wrong; 0 means none
 	changes  []string
 }
 
-// feed takes the entries of the ledger. change may make other ones of them before they are signed.
+// feed returns a feed of the ledger's entries. change, if set, modifies each entry before signing.
 func (l *testLedger) feed(change func(*sstable.Entry)) *memoryFeed {
 	l.t.Helper()
 	f := &memoryFeed{t: l.t}
@@ -78,13 +78,13 @@ var errBroken = errors.New("the connection is gone")
 func (f *memoryFeed) Entries(_ context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
 	return func(yield func(*sstable.Entry, error) bool) {
 		for ; from < to; from++ {
-			if f.breaks == from && from > 0 {
+			if f.failAt == from && from > 0 {
 				yield(nil, errBroken)
 				return
 			}
 			e := f.entries[from]
-			if f.gives != nil {
-				e = f.gives(e)
+			if f.modify != nil {
+				e = f.modify(e)
 			}
 			f.read++
 			if !yield(&e, nil) {
@@ -94,8 +94,8 @@ func (f *memoryFeed) Entries(_ context.Context, from, to uint64) iter.Seq2[*ssta
 	}
 }
 
-// follow audits a feed, and returns what it remembers.
-func (f *memoryFeed) follow(a *Auditor) *Report {
+// runAudit audits the feed and returns the report.
+func (f *memoryFeed) runAudit(a *Auditor) *Report {
 	f.t.Helper()
 	r, err := a.Feed(f.t.Context(), f)
 	must(f.t, err)
@@ -109,7 +109,7 @@ func (f *memoryFeed) auditor(was *State, o Options) *Auditor {
 	return a
 }
 
-// mergedLedger has four segments that were merged into one.
+// mergedLedger returns a ledger with four segments compacted into one.
 func mergedLedger(t testing.TB) *testLedger {
 	l := newLedger(t)
 	for range 4 {
@@ -120,7 +120,8 @@ func mergedLedger(t testing.TB) *testLedger {
 	return l
 }
 
-// TestFeed follows a ledger as it grows, in one process, and with one for each step: then what merges join is read once more.
+// TestFeed audits a growing ledger, both in one process and with a restart after each step, which
+// forces compacted entries to be re-read.
 func TestFeed(t *testing.T) {
 	l := mergedLedger(t)
 	l.Fill(300)
@@ -129,12 +130,12 @@ func TestFeed(t *testing.T) {
 	for name, restart := range map[string]bool{"one process": false, "one for each step": true} {
 		t.Run(name, func(t *testing.T) {
 			f.t, f.read = t, 0
-			a := f.auditor(nil, Options{LegEntries: 400})
+			a := f.auditor(nil, Options{BatchEntries: 400})
 			a.runs.memory = 20 << 10
 			records := uint64(0)
 			for f.size = 1; f.size <= uint64(len(f.entries)); f.size += 83 {
-				r := f.follow(a)
-				clean(t, r)
+				r := f.runAudit(a)
+				requireClean(t, r)
 				records += r.Records
 				if a.State().Audited() != f.size {
 					t.Fatalf("%d of %d entries are audited", a.State().Audited(), f.size)
@@ -150,25 +151,25 @@ func TestFeed(t *testing.T) {
 	}
 }
 
-// TestFeedResumes: what was audited before the connection broke is not read again.
+// TestFeedResumes checks that entries audited before a connection failure are not re-read.
 func TestFeedResumes(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
-	f.breaks = 1000
+	f.failAt = 1000
 	var saved *State
-	a := f.auditor(nil, Options{LegEntries: 256, Save: func(s *State) error { saved = s; return nil }})
+	a := f.auditor(nil, Options{BatchEntries: 256, Save: func(s *State) error { saved = s; return nil }})
 	if _, err := a.Feed(t.Context(), f); !errors.Is(err, errBroken) || saved.Audited() != 768 {
 		t.Fatalf("%d entries are audited: %v", saved.Audited(), err)
 	}
-	f.breaks, f.read = 0, 0
-	r := f.follow(f.auditor(saved, Options{}))
-	clean(t, r)
+	f.failAt, f.read = 0, 0
+	r := f.runAudit(f.auditor(saved, Options{}))
+	requireClean(t, r)
 	if r.Before != 768 || r.Entries != uint64(len(f.entries))-768 {
 		t.Errorf("%+v", r)
 	}
 }
 
-// TestFeedThatLies: whatever a server shows otherwise than it was signed is found, and named.
-func TestFeedThatLies(t *testing.T) {
+// TestFeedWithModifiedEntry checks that any modification of a signed entry is detected and located.
+func TestFeedWithModifiedEntry(t *testing.T) {
 	l := mergedLedger(t)
 	for name, change := range map[string]func(*sstable.Entry){
 		"value":        func(e *sstable.Entry) { e.Value = []byte("x") },
@@ -178,23 +179,24 @@ func TestFeedThatLies(t *testing.T) {
 		"nothing":      func(e *sstable.Entry) { e.Key = nil },
 	} {
 		f := l.feed(nil)
-		f.gives = func(e sstable.Entry) sstable.Entry {
+		f.modify = func(e sstable.Entry) sstable.Entry {
 			if e.Seq == 777 {
 				change(&e)
 			}
 			return e
 		}
-		r := f.follow(f.auditor(nil, Options{}))
+		r := f.runAudit(f.auditor(nil, Options{}))
 		if len(r.Findings) != 1 || r.Findings[0].Kind != KindEntry || *r.Findings[0].Seq != 777 || r.Findings[0].Last != nil {
 			t.Errorf("another %s: %+v", name, r.Findings)
 		}
 	}
 }
 
-// TestWrongRecord: a ledger that signs a segment entry whose root is not that of the sorted entries could hide a key.
+// TestWrongRecord checks that a signed segment entry with a wrong root, which could hide a key, is
+// detected.
 func TestWrongRecord(t *testing.T) {
 	l := mergedLedger(t)
-	for _, wrong := range []uint64{3, 4} { // the last segment, and the merge
+	for _, wrong := range []uint64{3, 4} { // the last segment and the compaction
 		n := uint64(0)
 		var seq uint64
 		f := l.feed(func(e *sstable.Entry) {
@@ -207,18 +209,18 @@ func TestWrongRecord(t *testing.T) {
 				n++
 			}
 		})
-		r := f.follow(f.auditor(nil, Options{}))
+		r := f.runAudit(f.auditor(nil, Options{}))
 		if len(r.Findings) != 1 || r.Findings[0].Kind != KindSegment || *r.Findings[0].Seq != seq || r.Records != 5 {
 			t.Errorf("record %d: %+v", wrong, r.Findings)
 		}
-		f.gives = withoutValue
-		if r = f.follow(f.auditor(nil, Options{NoValues: true})); len(r.Findings) != 1 || *r.Findings[0].Seq != seq {
+		f.modify = withoutValue
+		if r = f.runAudit(f.auditor(nil, Options{NoValues: true})); len(r.Findings) != 1 || *r.Findings[0].Seq != seq {
 			t.Errorf("record %d, by its hash: %+v", wrong, r.Findings)
 		}
 	}
 }
 
-// TestExport: a copy that was made entry by entry is audited like the files of a node, and a byte that is changed in it is found.
+// TestExport checks that an exported copy passes an audit like a node's files.
 func TestExport(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
 	fs := vfs.NewMem()
@@ -227,11 +229,11 @@ func TestExport(t *testing.T) {
 		d, err := OpenDirectory(fs, "d")
 		must(t, err)
 		defer d.Close()
-		r, _ := step(t, nil, Options{Keys: d.Keys()}, d)
+		r, _ := auditCopy(t, nil, Options{Keys: d.Keys()}, d)
 		return r
 	}
 	r := audited()
-	clean(t, r)
+	requireClean(t, r)
 	if r.Records != 5 || r.Entries != uint64(len(f.entries)) {
 		t.Errorf("%+v", r)
 	}

@@ -11,27 +11,27 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Kind says what does not hold.
+// Kind classifies a Finding.
 type Kind string
 
 const (
-	KindCheckpoint Kind = "checkpoint" // it is not signed as it should be
-	KindHistory    Kind = "history"    // it does not continue the checkpoint that was seen before
-	KindEntry      Kind = "entry"      // an entry is not the one that the log has signed
-	KindSegment    Kind = "segment"    // the ledger records a segment with another root than its entries have
-	KindFile       Kind = "file"       // a file or an object is damaged
-	KindTree       Kind = "tree"       // hashes of the ledger tree are not those of its entries
+	KindCheckpoint Kind = "checkpoint" // the checkpoint is not properly signed
+	KindHistory    Kind = "history"    // the checkpoint is inconsistent with the previous one
+	KindEntry      Kind = "entry"      // an entry differs from the one that the log signed
+	KindSegment    Kind = "segment"    // a segment's recorded root does not match its entries
+	KindFile       Kind = "file"       // a file or object is corrupt
+	KindTree       Kind = "tree"       // stored ledger tree hashes do not match the entries
 )
 
-// Finding is one thing that does not hold, and its place as exactly as it is known.
+// Finding is a verification failure and its location, as far as it is known.
 type Finding struct {
 	Kind    Kind
-	Segment string  // id; empty where it is about none
+	Segment string  // segment ID, if applicable
 	File    string  // file, object or server
-	Offset  *uint64 // in the file: of the block that the entry is in, or of the damage
+	Offset  *uint64 // file offset of the entry's block or of the corruption
 	Seq     *uint64 // the entry
-	Last    *uint64 // one of the entries from Seq to this one; nil when it is known which
-	Key     []byte  // its key; nil when it is not known
+	Last    *uint64 // if set, the entry is somewhere in [Seq, Last]
+	Key     []byte  // the entry's key, if known
 	Problem string
 }
 
@@ -59,29 +59,31 @@ func (f *Finding) Error() string {
 	return strings.TrimSuffix(b.String(), ", ") + ": " + f.Problem
 }
 
-// Report is what one step of an audit came to.
+// Report is the result of one audit step.
 type Report struct {
-	Checkpoint tlog.Checkpoint // that was audited
-	Note       string          // with its signatures
-	Before     uint64          // entries that were audited before
-	Behind     bool            // it is older than one that was seen before: nothing was checked, not even its signature
-	NewKeys    []string        // that are trusted from now on, since those before have handed over to them
-	NoValues   bool            // the hashes of values were taken in their place
+	Checkpoint tlog.Checkpoint // the audited checkpoint
+	Note       string          // the checkpoint with its signatures
+	Before     uint64          // entries audited in earlier steps
+	// the checkpoint is older than the previous one; not even its signature was checked
+	Behind   bool
+	NewKeys  []string // newly trusted keys, which succeed the previous ones
+	NoValues bool     // value hashes were used instead of values
 
-	Entries    uint64 // read and hashed
-	ValueBytes uint64 // of their values
-	Records    uint64 // segment entries whose roots were computed again
-	Uncovered  uint64 // entries that are there and that no signed checkpoint covers yet
+	Entries    uint64 // entries read and hashed
+	ValueBytes uint64 // total size of their values
+	Records    uint64 // segment entries whose roots were recomputed
+	Uncovered  uint64 // entries not yet covered by a signed checkpoint
 
 	Findings []Finding
-	More     bool  // there may be more findings: not all was looked at
-	Stopped  error // why the step ended early, after it had findings
+	More     bool  // the audit was incomplete, so there may be more findings
+	Stopped  error // the error that ended the step after it had findings
 }
 
-// Clean says that everything holds.
+// Clean reports whether there are no findings.
 func (r *Report) Clean() bool { return len(r.Findings) == 0 }
 
-// Damaged is the report of a source that could not be opened for damage; nil for any other error.
+// CorruptionReport returns the report for a source that could not be opened because it is corrupt.
+// It returns nil for any other error.
 func Damaged(err error) *Report {
 	var damage *vfs.CorruptError
 	if !errors.As(err, &damage) {
@@ -91,10 +93,11 @@ func Damaged(err error) *Report {
 	return &Report{Findings: []Finding{{Kind: KindFile, File: damage.File, Offset: &at, Problem: damage.Reason}}, More: true}
 }
 
-// ended returns the outcome of a step that has ended with err. Damage is a finding, and no error hides the findings before it.
-func (r *Report) ended(err error) (*Report, error) {
+// finishWithError returns the result of a step that ended with err. Corruption becomes a finding,
+// and an error never hides earlier findings.
+func (r *Report) finishWithError(err error) (*Report, error) {
 	switch {
-	case isDamage(err):
+	case isCorruption(err):
 		r.Findings, r.More = append(r.Findings, Damaged(err).Findings...), true
 	case err != nil && !r.Clean():
 		r.Stopped, r.More = err, true
@@ -104,59 +107,61 @@ func (r *Report) ended(err error) (*Report, error) {
 	return r, nil
 }
 
-// unproven is the finding of a source that has given a proof which does not lead to the signed root.
-func unproven(s Source) Finding {
-	return Finding{Kind: KindTree, File: s.Name(), Problem: "its hashes of the ledger tree do not lead to the signed root: proofs from there fail"}
+// badProofFinding returns the finding for a source whose proof does not lead to the signed root.
+func badProofFinding(s Source) Finding {
+	return Finding{Kind: KindTree, File: s.Name(), Problem: "its ledger tree hashes do not lead to the signed root, so its proofs fail"}
 }
 
 func (r *Report) add(f Finding) { r.Findings = append(r.Findings, f) }
 
-// record is a segment entry: what the ledger says of one of its segments.
-type record struct {
+// segmentRecord is a parsed segment entry, in which the ledger describes one of its segments.
+type segmentRecord struct {
 	seq             uint64
-	tlog.Descriptor             // without its Root where the value was not given
-	sum             merkle.Hash // of the value
+	tlog.Descriptor             // Root is unset if the value was not available
+	sum             merkle.Hash // hash of the value
 }
 
-// has says whether it records this root.
-func (r *record) has(root merkle.Hash) bool {
+// hasRoot reports whether r records the given root.
+func (r *segmentRecord) hasRoot(root merkle.Hash) bool {
 	d := r.Descriptor
 	d.Root = root
 	return sha256.Sum256(d.Append(nil)) == r.sum
 }
 
-func (r *record) span() span { return span{r.FirstSeq, r.LastSeq} }
+func (r *segmentRecord) span() span { return span{r.FirstSeq, r.LastSeq} }
 
-// recordOf reads a segment entry.
-func recordOf(r *tlog.Record, value []byte) (record, error) {
+// parseRecord parses a segment entry.
+func parseRecord(r *tlog.Record, value []byte) (segmentRecord, error) {
 	d, err := tlog.ParseDescriptor(value)
 	switch {
 	case err != nil:
-		return record{}, err
+		return segmentRecord{}, err
 	case d.ID() != string(r.Key):
-		return record{}, fmt.Errorf("it describes segment %s", d.ID())
+		return segmentRecord{}, fmt.Errorf("it describes segment %s", d.ID())
 	case d.LastSeq >= r.Seq:
-		return record{}, fmt.Errorf("it describes a segment that goes beyond it")
+		return segmentRecord{}, fmt.Errorf("it describes a segment that does not precede it")
 	}
-	return record{r.Seq, d, sha256.Sum256(value)}, nil
+	return segmentRecord{r.Seq, d, sha256.Sum256(value)}, nil
 }
 
-// recordByKey reads a segment entry without its value. The key says all that the value does but the root, and the value's hash binds that.
-func recordByKey(r *tlog.Record) (record, error) {
+// recordByKey parses a segment entry without its value. The key contains every field except the
+// root, and the value's hash commits to the root.
+func recordByKey(r *tlog.Record) (segmentRecord, error) {
 	first, last, err := tlog.ParseSegmentID(string(r.Key))
 	if err != nil {
-		return record{}, err
+		return segmentRecord{}, err
 	}
 	d := tlog.Descriptor{FirstSeq: first, LastSeq: last, Entries: last - first + 1}
-	out, err := recordOf(r, d.Append(nil))
+	out, err := parseRecord(r, d.Append(nil))
 	out.sum = r.ValueHash
 	return out, err
 }
 
-// wrongRoot says that the sorted form of a segment's entries is not what the ledger records.
-func wrongRoot(r *record, got merkle.Hash, file string) Finding {
+// wrongRoot returns the finding for a segment whose sorted entries do not have the recorded root.
+func wrongRoot(r *segmentRecord, got merkle.Hash, file string) Finding {
 	seq := r.seq
 	return Finding{Kind: KindSegment, Segment: r.ID(), File: file, Seq: &seq, Problem: fmt.Sprintf(
-		"its entries, sorted, have root %s, and the ledger records another: what is proven to be absent or the newest by this segment may not be",
+		"its sorted entries have root %s, but the ledger records a different root: absence and "+
+			"latest-version proofs from this segment may be false",
 		got)}
 }

@@ -11,111 +11,118 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// leafRun has the leaves of consecutive entries, in order of their seqs.
+// leafRun yields the leaf hashes of consecutive entries in seq order.
 type leafRun interface {
-	// bucket returns some of them, the next ones each time; none behind the last. A zero hash is an entry that was not there to be
-	// hashed. They are valid until the call after the next. rewind begins anew.
-	bucket() ([]merkle.Hash, error)
+	// nextBucket returns the next group of leaves, or none at the end. A zero hash marks a missing
+	// entry. The result stays valid until the second following call. rewind restarts the run.
+	nextBucket() ([]merkle.Hash, error)
 	rewind()
 }
 
-// unlike are the entries of a run that are not those of the signed ledger.
-type unlike struct {
-	changed []span // of seqs: in each span at least one. It is one entry wherever proofs can tell
-	missing bool   // some were not there
-	more    bool   // there may be others: not all was looked at
+// mismatches describes how a run differs from the signed ledger.
+type mismatches struct {
+	changed []span // seq ranges with at least one modified entry; one entry each where proofs allow
+	missing bool   // some entries were missing
+	more    bool   // the search stopped early, so there may be others
 }
 
-func (u *unlike) none() bool { return len(u.changed) == 0 && !u.missing }
+func (u *mismatches) isEmpty() bool { return len(u.changed) == 0 && !u.missing }
 
-// maxChanged bounds how many changed entries are sought in one run: each takes some proofs.
+// maxChanged limits the number of modified entries located per run, since each costs several
+// proofs.
 const maxChanged = 100
 
-// extend follows the entries from first on, and finds those that are not the signed ones. What is behind the checkpoint is passed over.
-// Where no proof can be had, entries are believed until the next place that has one: at the checkpoint itself the signed root decides.
-func (p *prefix) extend(ctx context.Context, first uint64, run leafRun) (u unlike, err error) {
-	begin, good, whole := p.edge, p.good, p.edge.Size() == first
+// extendRun advances p over run, which starts at seq first, and locates the entries that differ
+// from the signed ledger. Entries past the checkpoint are ignored. Where no proof is available,
+// entries are provisionally accepted until the next provable position; at the checkpoint, the
+// signed root decides.
+func (p *treeCursor) extendRun(ctx context.Context, first uint64, run leafRun) (u mismatches, err error) {
+	begin, good, whole := p.frontier, p.provenSize, p.frontier.Size() == first
 	if p.tiles = p.tiles[:0]; whole {
 		if whole, err = p.appendRun(run); err != nil {
 			return u, err
 		}
 	}
 	if whole {
-		if ok, err := p.holds(ctx, &p.edge); ok || err != nil {
-			return u, p.believe(ok, err)
+		if ok, err := p.verifyFrontier(ctx, &p.frontier); ok || err != nil {
+			return u, p.recordVerdict(ok, err)
 		}
 	}
-	p.edge, p.good = begin, good
+	p.frontier, p.provenSize = begin, good
 	run.rewind()
 	for at := first; !u.more && !p.ended; {
-		leaves, err := run.bucket()
+		leaves, err := run.nextBucket()
 		if err != nil {
 			return u, err
 		}
 		if len(leaves) == 0 {
 			break
 		}
-		skip := min(uint64(len(leaves)), p.edge.Size()-at) // the edge may have come from a proof behind them
+		// a proof may have moved the frontier past these leaves
+		skip := min(uint64(len(leaves)), p.frontier.Size()-at)
 		at += uint64(len(leaves))
-		if err := p.search(ctx, leaves[skip:], &u); err != nil {
+		if err := p.searchBucket(ctx, leaves[skip:], &u); err != nil {
 			return u, err
 		}
 	}
 	return u, nil
 }
 
-// appendRun moves the edge over a run, and says whether all its entries were there. One bucket is hashed while the next is read.
-func (p *prefix) appendRun(run leafRun) (whole bool, err error) {
+// appendRun advances the frontier over run and reports whether no entries were missing. It hashes
+// one bucket while reading the next.
+func (p *treeCursor) appendRun(run leafRun) (whole bool, err error) {
 	var hashing sync.WaitGroup
 	for {
-		leaves, err := run.bucket()
+		leaves, err := run.nextBucket()
 		gap := slices.Index(leaves, merkle.Hash{})
 		hashing.Wait()
-		if leaves = p.within(leaves); err != nil || len(leaves) == 0 {
+		if leaves = p.trimToCheckpoint(leaves); err != nil || len(leaves) == 0 {
 			return err == nil, err
 		}
 		if gap >= 0 && gap < len(leaves) {
 			return false, nil
 		}
-		hashing.Go(func() { p.tiles = append(p.tiles, appendLeaves(&p.edge, leaves)...) })
+		hashing.Go(func() { p.tiles = append(p.tiles, appendLeaves(&p.frontier, leaves)...) })
 	}
 }
 
-// believe notes what is known of the edge: that it holds, or that nothing proves whether it does.
-func (p *prefix) believe(ok bool, err error) error {
+// recordVerdict records that the frontier was verified, or that no proof was available. It returns
+// any other error.
+func (p *treeCursor) recordVerdict(ok bool, err error) error {
 	if ok {
-		p.good = p.edge.Size()
+		p.provenSize = p.frontier.Size()
 	}
 	if isUnproven(err) {
-		p.blind, err = true, nil
+		p.proofMissing, err = true, nil
 	}
 	return err
 }
 
-// within cuts off the leaves behind the checkpoint.
-func (p *prefix) within(leaves []merkle.Hash) []merkle.Hash {
-	return leaves[:min(uint64(len(leaves)), p.to.Size-p.edge.Size())]
+// trimToCheckpoint drops the leaves past the checkpoint.
+func (p *treeCursor) trimToCheckpoint(leaves []merkle.Hash) []merkle.Hash {
+	return leaves[:min(uint64(len(leaves)), p.to.Size-p.frontier.Size())]
 }
 
-// search finds the entries of a bucket that are not the signed ones: all at once, if they are; else one tile after the other, as the
-// edges of tiles are proven by hashes that do not come from what is in them.
-func (p *prefix) search(ctx context.Context, leaves []merkle.Hash, u *unlike) error {
-	leaves = p.within(leaves)
+// searchBucket locates the modified entries in a bucket. It first verifies the bucket as a whole,
+// then tile by tile, because tile boundaries are proven by hashes that do not depend on the tile's
+// stored leaves.
+func (p *treeCursor) searchBucket(ctx context.Context, leaves []merkle.Hash, u *mismatches) error {
+	leaves = p.trimToCheckpoint(leaves)
 	if !slices.Contains(leaves, merkle.Hash{}) {
-		f := p.edge
+		f := p.frontier
 		appendLeaves(&f, leaves)
-		if ok, err := p.holds(ctx, &f); ok {
-			p.edge = f
-			return p.believe(ok, err)
+		if ok, err := p.verifyFrontier(ctx, &f); ok {
+			p.frontier = f
+			return p.recordVerdict(ok, err)
 		} else if err != nil && !isUnproven(err) {
 			return err
 		}
 	}
 	for len(leaves) > 0 && !u.more && !p.ended {
-		n := merkle.TileWidth - int(p.edge.Size()%merkle.TileWidth)
+		n := merkle.TileWidth - int(p.frontier.Size()%merkle.TileWidth)
 		n = min(n, len(leaves))
-		for begin := p.edge.Size(); ; {
-			done := int(p.edge.Size() - begin)
+		for begin := p.frontier.Size(); ; {
+			done := int(p.frontier.Size() - begin)
 			if done >= n || p.ended || u.more {
 				break
 			}
@@ -128,32 +135,32 @@ func (p *prefix) search(ctx context.Context, leaves []merkle.Hash, u *unlike) er
 	return nil
 }
 
-// searchTile follows some leaves of one tile: up to the end, or behind the first one that is not there or not signed.
-func (p *prefix) searchTile(ctx context.Context, leaves []merkle.Hash, u *unlike) error {
+// searchTile advances over leaves of one tile, stopping after the first missing or modified entry.
+func (p *treeCursor) searchTile(ctx context.Context, leaves []merkle.Hash, u *mismatches) error {
 	n := slices.Index(leaves, merkle.Hash{})
 	if n == 0 {
 		for n < len(leaves) && leaves[n] == (merkle.Hash{}) {
 			n++
 		}
 		u.missing = true
-		return p.pass(ctx, uint64(n))
+		return p.skipEntries(ctx, uint64(n))
 	}
 	if n < 0 {
 		n = len(leaves)
 	}
-	f := p.edge
+	f := p.frontier
 	f.AppendLeaves(leaves[:n])
-	ok, err := p.holds(ctx, &f)
+	ok, err := p.verifyFrontier(ctx, &f)
 	if ok || err != nil {
-		p.edge = f
-		return p.believe(ok, err)
+		p.frontier = f
+		return p.recordVerdict(ok, err)
 	}
-	// What was believed before is in doubt, too.
-	lo, hi, begin := 0, n, p.good
-	for begin == p.edge.Size() && hi-lo > 1 {
-		f, mid := p.edge, (lo+hi)/2
+	// Provisionally accepted entries are also suspect.
+	lo, hi, begin := 0, n, p.provenSize
+	for begin == p.frontier.Size() && hi-lo > 1 {
+		f, mid := p.frontier, (lo+hi)/2
 		f.AppendLeaves(leaves[:mid])
-		ok, err := p.holds(ctx, &f)
+		ok, err := p.verifyFrontier(ctx, &f)
 		if isUnproven(err) {
 			break
 		}
@@ -166,26 +173,26 @@ func (p *prefix) searchTile(ctx context.Context, leaves []merkle.Hash, u *unlike
 			hi = mid
 		}
 	}
-	at := p.edge.Size()
+	at := p.frontier.Size()
 	u.changed = append(u.changed, span{begin + uint64(lo), at + uint64(hi) - 1})
 	u.more = len(u.changed) == maxChanged
-	return p.pass(ctx, uint64(hi))
+	return p.skipEntries(ctx, uint64(hi))
 }
 
-// pass goes over entries that are not known, to the next place that is proven. Behind the last one there is nothing that a frontier could
-// be proven by, nor needed for.
-func (p *prefix) pass(ctx context.Context, n uint64) error {
-	for next := p.edge.Size() + n; next < p.to.Size; next += merkle.TileWidth - next%merkle.TileWidth {
-		if err := p.jump(ctx, next); !isUnproven(err) {
+// skipEntries skips n unknown entries and moves to the next provable position. At the end of the
+// checkpoint no frontier can be proven, and none is needed.
+func (p *treeCursor) skipEntries(ctx context.Context, n uint64) error {
+	for next := p.frontier.Size() + n; next < p.to.Size; next += merkle.TileWidth - next%merkle.TileWidth {
+		if err := p.jumpTo(ctx, next); !isUnproven(err) {
 			return err
 		}
-		p.blind = true
+		p.proofMissing = true
 	}
 	p.ended = true
 	return nil
 }
 
-// appendLeaves is tlog.Frontier.AppendLeaves with as many processors as there are.
+// appendLeaves is a parallel version of tlog.Frontier.AppendLeaves.
 func appendLeaves(f *tlog.Frontier, leaves []merkle.Hash) []merkle.Hash {
 	lead := min(uint64(len(leaves)), -f.Size()%merkle.TileWidth)
 	begun := f.AppendLeaves(leaves[:lead])

@@ -10,39 +10,42 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// span is the seqs of a segment.
+// span is an inclusive range of seqs, usually those of a segment.
 type span struct{ first, last uint64 }
 
 func (s span) String() string { return tlog.SegmentID(s.first, s.last) }
 
-func (s span) holds(o span) bool { return s.first <= o.first && o.last <= s.last }
+func (s span) contains(o span) bool { return s.first <= o.first && o.last <= s.last }
 
-// forest computes the roots of many segments in one walk through their entries. The entries of a merged segment are in order, and so are
-// those among them that one of its former parts had: the tree of each part takes its own as they come by. Parts do not overlap, but
-// for those of one merge and of the next, so there are a few levels, each with trees side by side.
+// forest computes the roots of many segments in one pass over their entries. A compacted segment's
+// entries are sorted, and so is the subset that came from each input segment, so each input's tree
+// can take its entries as they pass. Segments overlap only across generations of compaction, so the
+// trees form a few levels of disjoint trees.
 type forest struct {
 	levels []level
 }
 
-// level has trees that share no seq, in order.
+// level is a sorted list of disjoint trees.
 type level struct {
 	trees []tree
-	// guide finds the tree of a seq: by seq >> shift, from the first one's on, the first tree that reaches so far.
+	// guide maps (seq - the first seq) >> shift to the first tree that ends at or after that
+	// position.
 	guide []int32
 	shift int
 }
 
-// tree is that of one segment.
+// tree is the Merkle tree of one segment.
 type tree struct {
 	span
-	taken uint64        // entries that have a place in it
-	edge  tlog.Frontier // of those that were joined
+	taken    uint64        // leaves that have been assigned a position
+	frontier tlog.Frontier // frontier of the leaves appended so far
 }
 
-// maxLevels bounds how often a ledger can have recorded an entry in another segment. Merges make each some times as large as before.
+// maxLevels limits the number of recorded segments that can contain one entry. Each compaction
+// multiplies the segment size, so real ledgers need far fewer.
 const maxLevels = 64
 
-// newForest is for these segments; each counts once.
+// newForest returns a forest for the given segments, ignoring duplicates.
 func newForest(spans []span) (*forest, error) {
 	spans = slices.Clone(spans)
 	slices.SortFunc(spans, func(a, b span) int { return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(b.last, a.last)) })
@@ -58,13 +61,13 @@ func newForest(spans []span) (*forest, error) {
 		f.levels[at].trees = append(f.levels[at].trees, tree{span: s})
 	}
 	for i := range f.levels {
-		f.levels[i].index()
+		f.levels[i].buildGuide()
 	}
 	return f, nil
 }
 
-// index makes the guide, with some places for each tree.
-func (l *level) index() {
+// buildGuide builds the guide, with several slots per tree.
+func (l *level) buildGuide() {
 	width := l.trees[len(l.trees)-1].last - l.trees[0].first
 	l.shift = max(0, bits.Len64(width)-bits.Len(uint(len(l.trees)))-3)
 	l.guide = make([]int32, width>>l.shift+1)
@@ -77,9 +80,9 @@ func (l *level) index() {
 	}
 }
 
-// find returns the place of the tree that a seq belongs to; -1 when there is none.
-func (l *level) find(seq uint64) int32 {
-	at := (seq - l.trees[0].first) >> l.shift // a seq before the first one's is far beyond
+// findTree returns the index of the tree that contains seq, or -1.
+func (l *level) findTree(seq uint64) int32 {
+	at := (seq - l.trees[0].first) >> l.shift // a seq before the first tree wraps around
 	if at >= uint64(len(l.guide)) {
 		return -1
 	}
@@ -93,22 +96,23 @@ func (l *level) find(seq uint64) int32 {
 	return i
 }
 
-// roots are those of the trees that got all their entries.
-func (f *forest) roots() map[span]merkle.Hash {
+// completeRoots returns the roots of the trees that have received all their entries.
+func (f *forest) completeRoots() map[span]merkle.Hash {
 	out := make(map[span]merkle.Hash)
 	for _, l := range f.levels {
 		for i := range l.trees {
-			if t := &l.trees[i]; t.edge.Size() == t.last-t.first+1 {
-				out[t.span] = t.edge.Root()
+			if t := &l.trees[i]; t.frontier.Size() == t.last-t.first+1 {
+				out[t.span] = t.frontier.Root()
 			}
 		}
 	}
 	return out
 }
 
-// sheaf is neighbouring entries, in segment order, on their way into a forest. What takes long, sort and hash, can be done for several at
-// a time; take and join are done for one after the other.
-type sheaf struct {
+// leafBatch is a batch of consecutive entries, in segment order, to be added to a forest. The
+// expensive steps, groupByTree and hashGroups, can run concurrently for different batches;
+// assignPositions and appendToTrees must run in batch order.
+type leafBatch struct {
 	seqs   []uint64
 	leaves []merkle.Hash
 
@@ -119,12 +123,12 @@ type sheaf struct {
 	hasher merkle.Hasher
 }
 
-// group is the entries of a sheaf that belong to one tree.
+// group is the entries of a batch that belong to one tree.
 type group struct {
 	tree   *tree
 	leaves []merkle.Hash
 	nodes  []node
-	at     uint64 // its first leaf's place in the tree
+	at     uint64 // position of the first leaf in the tree
 }
 
 // node is the root of 2^level leaves.
@@ -133,14 +137,14 @@ type node struct {
 	root  merkle.Hash
 }
 
-func (s *sheaf) reset() { s.seqs, s.leaves = s.seqs[:0], s.leaves[:0] }
+func (s *leafBatch) reset() { s.seqs, s.leaves = s.seqs[:0], s.leaves[:0] }
 
-func (s *sheaf) add(seq uint64, leaf merkle.Hash) {
+func (s *leafBatch) add(seq uint64, leaf merkle.Hash) {
 	s.seqs, s.leaves = append(s.seqs, seq), append(s.leaves, leaf)
 }
 
-// sort finds out which trees the entries belong to.
-func (s *sheaf) sort(f *forest) {
+// groupByTree assigns the entries to their trees.
+func (s *leafBatch) groupByTree(f *forest) {
 	s.groups = s.groups[:0]
 	for len(s.sorted) < len(f.levels) {
 		s.sorted = append(s.sorted, nil)
@@ -150,38 +154,38 @@ func (s *sheaf) sort(f *forest) {
 	}
 }
 
-// sortLevel is a stable sort by tree, by counting.
-func (s *sheaf) sortLevel(l *level, room []merkle.Hash) []merkle.Hash {
-	if t := &l.trees[0]; len(s.seqs) > 0 && len(l.trees) == 1 && t.holds(span{slices.Min(s.seqs), slices.Max(s.seqs)}) {
-		s.groups = append(s.groups, group{tree: t, leaves: s.leaves}) // the tree of the file itself takes all
-		return room
+// sortLevel performs a stable counting sort by tree.
+func (s *leafBatch) sortLevel(l *level, buf []merkle.Hash) []merkle.Hash {
+	if t := &l.trees[0]; len(s.seqs) > 0 && len(l.trees) == 1 && t.contains(span{slices.Min(s.seqs), slices.Max(s.seqs)}) {
+		s.groups = append(s.groups, group{tree: t, leaves: s.leaves}) // the file's own tree takes every entry
+		return buf
 	}
 	s.trees = s.trees[:0]
 	s.counts = append(s.counts[:0], make([]int, len(l.trees)+1)...)
 	for _, seq := range s.seqs {
-		at := l.find(seq)
+		at := l.findTree(seq)
 		s.trees = append(s.trees, at)
 		s.counts[at+1]++
 	}
-	room = slices.Grow(room[:0], len(s.seqs))[:len(s.seqs)]
+	buf = slices.Grow(buf[:0], len(s.seqs))[:len(s.seqs)]
 	end := 0
 	for i, n := range s.counts {
 		begin := end
 		end += n
 		s.counts[i] = begin
 		if i > 0 && n > 0 {
-			s.groups = append(s.groups, group{tree: &l.trees[i-1], leaves: room[begin:end]})
+			s.groups = append(s.groups, group{tree: &l.trees[i-1], leaves: buf[begin:end]})
 		}
 	}
 	for i, at := range s.trees {
-		room[s.counts[at+1]] = s.leaves[i]
+		buf[s.counts[at+1]] = s.leaves[i]
 		s.counts[at+1]++
 	}
-	return room
+	return buf
 }
 
-// take gives the entries their places in the trees.
-func (s *sheaf) take() {
+// assignPositions reserves the entries' positions in their trees.
+func (s *leafBatch) assignPositions() {
 	for i := range s.groups {
 		g := &s.groups[i]
 		g.at = g.tree.taken
@@ -189,8 +193,8 @@ func (s *sheaf) take() {
 	}
 }
 
-// hash computes the nodes that lie wholly over the entries of a group.
-func (s *sheaf) hash() {
+// hashGroups computes the roots of the complete subtrees within each group.
+func (s *leafBatch) hashGroups() {
 	for i := range s.groups {
 		g := &s.groups[i]
 		for at, rest := g.at, g.leaves; len(rest) > 0; {
@@ -201,21 +205,21 @@ func (s *sheaf) hash() {
 	}
 }
 
-// join adds the nodes to the trees.
-func (s *sheaf) join() {
+// appendToTrees appends the computed subtrees to the trees.
+func (s *leafBatch) appendToTrees() {
 	for i := range s.groups {
 		g := &s.groups[i]
 		for _, n := range g.nodes {
-			g.tree.edge.AppendSubtree(n.level, n.root)
+			g.tree.frontier.AppendSubtree(n.level, n.root)
 		}
 	}
 }
 
-// gather is all of it, for one sheaf after the other.
-func (s *sheaf) gather(f *forest) {
-	s.sort(f)
-	s.take()
-	s.hash()
-	s.join()
+// flushTo runs all steps sequentially and resets the batch.
+func (s *leafBatch) flushTo(f *forest) {
+	s.groupByTree(f)
+	s.assignPositions()
+	s.hashGroups()
+	s.appendToTrees()
 	s.reset()
 }

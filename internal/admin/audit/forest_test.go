@@ -11,7 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// TestForest: one walk gives the root of each segment, whatever they are parts of, and however the entries come in sheaves.
+// TestForest checks that one pass yields every segment's root, for any nesting of segments and any
+// batching of entries.
 func TestForest(t *testing.T) {
 	leaves := testLeaves(3000)
 	rapid.Check(t, func(t *rapid.T) {
@@ -27,22 +28,22 @@ func TestForest(t *testing.T) {
 			t.Fatal(err)
 		}
 		order := rand.New(rand.NewPCG(uint64(n), 1)).Perm(n)
-		var sheaves []*sheaf
+		var sheaves []*leafBatch
 		for i, at := range order {
 			if i == 0 || rapid.IntRange(0, 400).Draw(t, "cut") == 0 {
-				sheaves = append(sheaves, &sheaf{})
+				sheaves = append(sheaves, &leafBatch{})
 			}
 			sheaves[len(sheaves)-1].add(first+uint64(at), leaves[at])
 		}
 		for _, s := range sheaves {
-			s.sort(f)
-			s.take()
+			s.groupByTree(f)
+			s.assignPositions()
 		}
 		for _, s := range sheaves {
-			s.hash()
-			s.join()
+			s.hashGroups()
+			s.appendToTrees()
 		}
-		roots := f.roots()
+		roots := f.completeRoots()
 		for _, s := range spans {
 			var own []merkle.Hash
 			for _, at := range order {
@@ -57,7 +58,7 @@ func TestForest(t *testing.T) {
 	})
 }
 
-// TestForestIsBounded: a ledger that claims all too many segments over one entry is refused.
+// TestForestIsBounded checks that too many segments over one entry are rejected.
 func TestForestIsBounded(t *testing.T) {
 	var spans []span
 	for i := range uint64(maxLevels + 1) {
@@ -71,27 +72,28 @@ func TestForestIsBounded(t *testing.T) {
 	}
 }
 
-// TestRuns: whatever was forgotten, written or kept, each entry of a span comes once, in segment order.
+// TestRuns checks that each entry of a span is yielded once, in segment order, whether its run is
+// in memory or spilled.
 func TestRuns(t *testing.T) {
-	r := &runs{make: scratchIn(t), memory: 3000, most: 12_000}
+	r := &runStore{newScratch: scratchIn(t), memory: 3000, maxFileBytes: 12_000}
 	keys := []string{"a", "b", "", "bb", "a"}
 	for seq := range uint64(500) {
 		must(t, r.add(2, seq, []byte(keys[seq%5]), merkle.LeafHash([]byte{byte(seq), byte(seq >> 8)})))
 	}
-	must(t, r.forget())
-	_, missing := r.streams(span{0, 499})
+	must(t, r.dropOldest())
+	_, missing := r.openStreams(span{0, 499})
 	if missing == nil || missing.first != 0 || missing.last < 50 || missing.last > 450 {
 		t.Fatalf("%v is missing", missing)
 	}
 	for _, want := range []span{{missing.last + 1, 499}, {400, 450}, {499, 499}} {
-		from, missing := r.streams(want)
+		from, missing := r.openStreams(want)
 		if missing != nil {
 			t.Fatalf("of %v %v is missing", want, missing)
 		}
 		var seqs []uint64
 		f, err := newForest([]span{want})
 		must(t, err)
-		must(t, gather(t.Context(), from, want, f, func(seq uint64, leaf *merkle.Hash) error {
+		must(t, mergeStreams(t.Context(), from, want, f, func(seq uint64, leaf *merkle.Hash) error {
 			seqs = append(seqs, seq)
 			if *leaf != merkle.LeafHash([]byte{byte(seq), byte(seq >> 8)}) {
 				t.Errorf("entry %d has another leaf", seq)

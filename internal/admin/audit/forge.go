@@ -9,25 +9,26 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Forgery is one byte of a segment's file that was changed, and with it one byte of a value.
+// Forgery describes a one-byte change to a segment file that alters one byte of a value.
 type Forgery struct {
 	Segment  string
 	Block    uint64 // offset of the entry's block
 	Seq      uint64
 	Key      []byte
-	Was, Now []byte // the value
+	Was, Now []byte // the value before and after
 	Offset   uint64 // of the byte in the file
 	From, To byte
 }
 
-// ErrNothingToForge says that a file has no value that can be changed by one byte.
+// ErrNothingToForge indicates that no value in the file can be altered by changing one byte.
 var ErrNothingToForge = errors.New("no value here can be changed by one byte")
 
-// maxForged bounds the values that are considered: a short one shows what has changed.
+// maxForged is the longest value that Forge considers, so that the change is easy to see.
 const maxForged = 256
 
-// Forge changes one byte of a segment's file so that one value is another, and makes the checksums right, as somebody would who knows
-// the format. It is for demonstrations and tests. The value is that of a key, or of the first entry that will do when key is nil.
+// Forge changes one byte of a segment file to alter one value, and recomputes the checksums as an
+// attacker who knows the format would. It alters a value of key, or the first suitable value if key
+// is nil. It is meant for demonstrations and tests.
 func Forge(file, key []byte) (*Forgery, error) {
 	t, err := sstable.Open(segfile.NewBytesSource("", file), sstable.Options{})
 	if err != nil {
@@ -43,7 +44,8 @@ func Forge(file, key []byte) (*Forgery, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, highest := range []byte{'9', 'z'} { // another amount shows more than a typo
+		// prefer digits: a changed amount is more striking than a typo
+		for _, highest := range []byte{'9', 'z'} {
 			if f := forgeIn(t, file, block, ordinal, e, highest); f != nil {
 				return f, nil
 			}
@@ -56,20 +58,21 @@ func isText(b []byte) bool {
 	return !bytes.ContainsFunc(b, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
-// forgeIn tries the bytes of a block, up to a highest one. Compression may repeat a byte in several places: such a byte will not do.
+// forgeIn tries each byte of block whose value is at most highest. It skips bytes that
+// decompression copies to several places.
 func forgeIn(t *sstable.Table, file []byte, block *sstable.BlockInfo, ordinal uint64, e *sstable.Entry, highest byte) *Forgery {
 	was, _ := entriesOf(t, block)
 	at := ordinal - block.FirstOrdinal
 	for i := block.Offset + segfile.BlockOverhead; i < block.Offset+block.StoredBytes; i++ {
 		from := file[i]
-		to := neighbour(from)
+		to := nextChar(from)
 		if to == from || from > highest || !bytes.Contains(e.Value, []byte{from}) {
 			continue
 		}
 		file[i] = to
 		segfile.ResealBlock(file, block.Offset)
 		now, err := entriesOf(t, block)
-		if err == nil && onlyOne(was, now, at) {
+		if err == nil && differsInOneByte(was, now, at) {
 			return &Forgery{Segment: t.Info().ID, Block: block.Offset, Seq: e.Seq, Key: e.Key, Was: was[at].Value, Now: now[at].Value, Offset: i,
 				From: from, To: to}
 		}
@@ -79,8 +82,8 @@ func forgeIn(t *sstable.Table, file []byte, block *sstable.BlockInfo, ordinal ui
 	return nil
 }
 
-// neighbour turns a digit or a letter into the next one, and the last one into the first.
-func neighbour(c byte) byte {
+// nextChar returns the next digit or letter, wrapping around at the end of its range.
+func nextChar(c byte) byte {
 	for _, r := range []string{"09", "az", "AZ"} {
 		switch {
 		case c == r[1]:
@@ -103,8 +106,8 @@ func entriesOf(t *sstable.Table, b *sstable.BlockInfo) (out []sstable.Entry, err
 	return out, nil
 }
 
-// onlyOne says that one value differs in one byte, and nothing else.
-func onlyOne(was, now []sstable.Entry, at uint64) bool {
+// differsInOneByte reports whether the only difference is one byte in the value at index at.
+func differsInOneByte(was, now []sstable.Entry, at uint64) bool {
 	if len(was) != len(now) {
 		return false
 	}

@@ -78,17 +78,17 @@ func (l *testLedger) directory(size uint64) vfs.FS {
 	return fs
 }
 
-// audit audits the archive, and holds the state against its text.
+// audit audits the archive and checks that the state round-trips through its encoding.
 func (l *testLedger) audit(was *State, o Options) (*Report, *State) {
 	l.t.Helper()
 	b, err := OpenBucket(l.t.Context(), l.Store)
 	must(l.t, err)
 	defer b.Close()
 	o.Keys = []string{l.key.Verifier()}
-	return step(l.t, was, o, b)
+	return auditCopy(l.t, was, o, b)
 }
 
-func step(t testing.TB, was *State, o Options, c Copy) (*Report, *State) {
+func auditCopy(t testing.TB, was *State, o Options, c Copy) (*Report, *State) {
 	t.Helper()
 	if o.Scratch == nil {
 		o.Scratch = scratchIn(t)
@@ -111,7 +111,7 @@ func step(t testing.TB, was *State, o Options, c Copy) (*Report, *State) {
 	return r, saved
 }
 
-// scratchIn makes temporary files, and fails when one is left open.
+// scratchIn returns a function that creates temporary files.
 func scratchIn(t testing.TB) func() (Scratch, error) {
 	return func() (Scratch, error) {
 		f, err := os.CreateTemp(t.TempDir(), "")
@@ -119,7 +119,7 @@ func scratchIn(t testing.TB) func() (Scratch, error) {
 	}
 }
 
-// put makes a store hold an object, whatever stood there.
+// put stores an object, replacing any existing one.
 func put(t testing.TB, store objstore.Store, key string, data []byte) {
 	t.Helper()
 	must(t, store.Delete(context.Background(), key))
@@ -144,7 +144,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-func clean(t testing.TB, r *Report) {
+func requireClean(t testing.TB, r *Report) {
 	t.Helper()
 	for i := range r.Findings {
 		t.Errorf("%s: %v", r.Findings[i].Kind, &r.Findings[i])

@@ -16,20 +16,22 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// signersOf returns the keys to trust from a checkpoint on: those that the trusted ones have handed over to, or else these, as long as one
-// has signed it. Otherwise problem says what is known of the checkpoint. An error is the source's.
+// signersOf returns the keys to trust from the checkpoint in note on: the successors of the trusted
+// keys if they signed it, otherwise the trusted keys if one of them did. If neither did, problem
+// describes the checkpoint. An error comes from the source.
 func signersOf(ctx context.Context, s Source, note string, trusted []string) (keys []string, problem string, err error) {
 	_, err = sign.Open(note, trusted...)
 	signed := err == nil
-	if signed && len(trusted) == 1 || !signed && !errors.Is(err, sign.ErrUnsigned) { // of several keys, one may have been retired
+	// with several keys, one may have been retired
+	if signed && len(trusted) == 1 || !signed && !errors.Is(err, sign.ErrUnsigned) {
 		return trusted, "", err
 	}
-	c, signatures, _ := tlog.ParseCheckpoint(note) // Open has read it
+	c, signatures, _ := tlog.ParseCheckpoint(note) // Open has already parsed it
 	if signatures == "" {
 		return nil, fmt.Sprintf("the checkpoint of %d entries is not signed at all", c.Size), nil
 	}
 	changes, err := s.KeyChanges(ctx)
-	keys, claim := successors(changes, note, trusted)
+	keys, claim := followKeyChanges(changes, note, trusted)
 	switch {
 	case keys != nil:
 		return keys, "", nil
@@ -39,28 +41,29 @@ func signersOf(ctx context.Context, s Source, note string, trusted []string) (ke
 		return nil, "", fmt.Errorf("no trusted key has signed the checkpoint, and it is not known whether the keys have changed: %w", err)
 	}
 	if sign.Precedes(c.Origin, trusted) {
-		return nil, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; its origin is from before a fail-over or restore: "+
-			"ask a member of the new cluster", c.Origin), nil
+		return nil, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; its origin is from before a "+
+			"failover or restore: query a member of the new cluster", c.Origin), nil
 	}
 	return nil, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s: ask the ledger's operator for its key", c.Origin, claim), nil
 }
 
-// successors follows changes from the trusted keys to the first ones that have signed a checkpoint. When there are none, claim is the
-// reason that the changes give, which nobody vouches for.
-func successors(changes []string, note string, trusted []string) (keys []string, claim string) {
+// followKeyChanges follows changes from the trusted keys to the first keys that signed note. If
+// there are none, claim is the unverified explanation that the changes offer.
+func followKeyChanges(changes []string, note string, trusted []string) (keys []string, claim string) {
 	var signers []sign.Public
 	for _, k := range trusted {
 		signers = append(signers, sign.Public{Verifier: k})
 	}
-	claim = "nothing there leads from a trusted key to its signer"
+	claim = "no chain of key changes leads from a trusted key to its signer"
 	origin, _, _ := strings.Cut(note, "\n")
 	if known, _, _ := strings.Cut(trusted[0], "+"); origin != known {
 		claim = "the trusted origin is " + known + ", and a restore or recovery gives a ledger a new one"
 	}
-	for _, text := range sign.InOrder(changes) { // an archive lists successions behind the changes that are entries
+	// an archive lists successions after the changes that are entries
+	for _, text := range sign.InOrder(changes) {
 		change, signed, err := sign.ParseChange(text, sign.VerifiersOf(signers)...)
 		if err != nil {
-			continue // clients of an open ledger can write anything there
+			continue // clients of an unprotected ledger can write anything under this key
 		}
 		next, ok := sign.HandOver(signers, &change, signed)
 		end, failedOver := change.End()
@@ -69,35 +72,36 @@ func successors(changes []string, note string, trusted []string) (keys []string,
 		}
 		switch {
 		case ok:
-			// A key that was given an end is dropped at once: its successor signs beside it, and so no clock is needed.
+			// Drop a key as soon as it has an expiry. Its successor also signs, so no clock is
+			// needed.
 			signers = slices.DeleteFunc(next, func(k sign.Public) bool { return k.Until != 0 })
 			keys = sign.VerifiersOf(signers)
 			if _, err := sign.Open(note, keys...); err == nil {
 				return keys, ""
 			}
 		case change.Former.Origin != "" && !slices.ContainsFunc(trusted, func(k string) bool { return strings.HasPrefix(k, change.Origin+"+") }):
-			claim = fmt.Sprintf("it says that it was restored from the first %d entries of %s", change.Former.Size, change.Former.Origin)
+			claim = fmt.Sprintf("it claims to have been restored from the first %d entries of %s", change.Former.Size, change.Former.Origin)
 			if failedOver {
-				claim = fmt.Sprintf("it says that it has failed over with the first %d entries of %s, and no trusted key has signed that", end.Size, end.Origin)
+				claim = fmt.Sprintf("it claims that it has failed over with the first %d entries of %s, and no trusted key has signed that", end.Size, end.Origin)
 			}
 		case change.Reason == sign.Lost:
-			claim = "it says that a key was lost"
+			claim = "it claims that a key was lost"
 		}
 	}
 	return nil, claim
 }
 
-// maxKeyChanges bounds the versions that are looked at for changes of the keys. The oldest ones are left out.
+// maxKeyChanges limits the number of key changes read. The oldest are omitted.
 const maxKeyChanges = 4096
 
-// keyChangesIn is Source.KeyChanges of a copy with this manifest. The entries are not audited yet; their own signatures say what they are
-// worth.
+// keyChangesIn implements Source.KeyChanges for a copy with the given manifest. The entries have
+// not been audited yet, so they are trusted only through their own signatures.
 func keyChangesIn(ctx context.Context, c Copy, state *manifest.State) ([]string, error) {
 	table, err := access.Decode(state.Access)
 	if err != nil {
-		return nil, damagef(c.Name(), "the keys of clients in its manifest: %v", err)
+		return nil, corruptionf(c.Name(), "the access keys in its manifest: %v", err)
 	}
-	// Changes from before the ledger was protected stand below the default prefix.
+	// Changes made before the ledger was protected are stored under the default prefix.
 	keys := slices.CompactFunc([][]byte{command.SignersKey(table.Prefix()), command.SignersKey("")}, bytes.Equal)
 	var changes []string
 	for _, g := range slices.Backward(c.Segments()) {
@@ -118,7 +122,7 @@ func keyChangesIn(ctx context.Context, c Copy, state *manifest.State) ([]string,
 	return changes, nil
 }
 
-// appendVersions appends the values of a key that are short enough to be a change, the newest first.
+// appendVersions appends the values of key that are small enough to be a key change, newest first.
 func appendVersions(to []string, t *sstable.Table, key []byte) ([]string, error) {
 	it := t.Versions(key, ^uint64(0), true)
 	for len(to) < maxKeyChanges && it.Next() {

@@ -13,7 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// rotate returns a new key, and the change by which an old one hands over to it.
+// rotate returns a new key and the signed change from old to it.
 func rotate(t *testing.T, old *sign.Key) (*sign.Key, string) {
 	next, err := sign.NewKey(old.Origin(), rand.NewChaCha8(sha256.Sum256([]byte(old.Verifier()))))
 	must(t, err)
@@ -24,14 +24,15 @@ func rotate(t *testing.T, old *sign.Key) (*sign.Key, string) {
 	return next, change
 }
 
-// TestKeysOfState: a key that is given replaces the state's, and a retired one does not come back by being given again.
+// TestKeysOfState checks that a supplied key replaces the state's keys, and that supplying a
+// retired key again does not restore it.
 func TestKeysOfState(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
 	old := f.key
 	next, change := rotate(t, old)
 	audit := func(was *State, keys ...string) (*Report, *State) {
 		a := New(was, Options{Keys: keys})
-		return f.follow(a), a.State()
+		return f.runAudit(a), a.State()
 	}
 	_, first := audit(nil, old.Verifier(), old.Verifier())
 	r, _ := audit(first, next.Verifier())
@@ -40,7 +41,7 @@ func TestKeysOfState(t *testing.T) {
 	for _, given := range [][]string{{old.Verifier()}, {old.Verifier(), next.Verifier()}} {
 		f.key, f.changes = next, []string{"rubbish", change}
 		r, second := audit(first, given...)
-		if clean(t, r); !slices.Equal(r.NewKeys, []string{next.Verifier()}) {
+		if requireClean(t, r); !slices.Equal(r.NewKeys, []string{next.Verifier()}) {
 			t.Errorf("new keys: %v", r.NewKeys)
 		}
 		second, err := DecodeState(second.Encode())
@@ -51,7 +52,7 @@ func TestKeysOfState(t *testing.T) {
 	}
 }
 
-// TestNewKeysInArchive: the entries of an archive lead from its first key to its third.
+// TestNewKeysInArchive checks that an archive's entries lead from its first key to its third.
 func TestNewKeysInArchive(t *testing.T) {
 	l := newLedger(t)
 	l.Fill(10)
@@ -65,11 +66,11 @@ func TestNewKeysInArchive(t *testing.T) {
 	}
 	r, err := New(nil, Options{Keys: []string{first}}).Archive(t.Context(), l.Store)
 	must(t, err)
-	clean(t, r)
+	requireClean(t, r)
 }
 
-// TestDamagedKeyInState is the state's fault, and not the ledger's.
-func TestDamagedKeyInState(t *testing.T) {
+// TestCorruptKeyInState checks that an invalid key is reported as a state error, not as a finding.
+func TestCorruptKeyInState(t *testing.T) {
 	l := newLedger(t)
 	l.Fill(10)
 	l.publish()
@@ -100,17 +101,17 @@ func TestAuditAcrossFailover(t *testing.T) {
 	} {
 		f.key, f.size, f.changes = old, c.seen, nil
 		a := New(nil, Options{Keys: []string{old.Verifier()}})
-		clean(t, f.follow(a))
+		requireClean(t, f.runAudit(a))
 		change := sign.Change{Origin: next.Origin(), Cluster: "d", Reason: sign.Restored,
 			Former: sign.Former{Origin: "test", Size: 10, Root: c.root}, Keys: []sign.Public{{Verifier: next.Verifier()}}}
 		text, err := change.Sign(c.by...)
 		must(t, err)
 		f.key, f.size, f.changes = last, 15, []string{rotation, text}
-		if r := f.follow(a); c.finding == "" {
-			clean(t, r)
+		if r := f.runAudit(a); c.finding == "" {
+			requireClean(t, r)
 			f.key, f.size, f.changes = old, 20, nil
-			r = f.follow(a)
-			if wantKind(t, r, KindCheckpoint); !strings.Contains(r.Findings[0].Problem, "or restore: ask a member of the new cluster") {
+			r = f.runAudit(a)
+			if wantKind(t, r, KindCheckpoint); !strings.Contains(r.Findings[0].Problem, "or restore: query a member of the new cluster") {
 				t.Error(r.Findings[0].Problem)
 			}
 		} else if len(r.Findings) != 1 || !strings.Contains(r.Findings[0].Problem, c.finding) {

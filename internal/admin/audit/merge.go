@@ -9,33 +9,34 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// item is an entry as far as the order of a segment and its tree need it.
+// item is an entry reduced to its sort key and leaf hash.
 type item struct {
-	place
+	sortKey
 	leaf merkle.Hash
 }
 
-// stream gives items in segment order.
+// stream yields items in segment order.
 type stream interface {
-	// next returns nil behind the last one. An item is valid until the next call.
+	// next returns the next item, or nil at the end. The item is valid until the next call.
 	next() (*item, error)
 	close() error
 }
 
-// gather merges streams, and takes the leaves of the entries of a span to the forest and, one by one, to put.
-func gather(ctx context.Context, from []stream, within span, f *forest, put func(seq uint64, leaf *merkle.Hash) error) error {
-	h := make(streams, 0, len(from))
+// mergeStreams merges the streams and passes the leaf of each entry within the span to both f and
+// put.
+func mergeStreams(ctx context.Context, from []stream, within span, f *forest, put func(seq uint64, leaf *merkle.Hash) error) error {
+	h := make(streamHeap, 0, len(from))
 	for _, s := range from {
-		if err := h.add(s); err != nil {
+		if err := h.addStream(s); err != nil {
 			return err
 		}
 	}
-	var s sheaf
+	var s leafBatch
 	var order orderCheck
 	for len(h) > 0 {
 		x := h[0].head
 		if within.first <= x.seq && x.seq <= within.last {
-			if err := order.next(&x.place); err != nil {
+			if err := order.checkNext(&x.sortKey); err != nil {
 				return err
 			}
 			if err := put(x.seq, &x.leaf); err != nil {
@@ -45,35 +46,35 @@ func gather(ctx context.Context, from []stream, within span, f *forest, put func
 				if err := ctx.Err(); err != nil {
 					return err
 				}
-				s.gather(f)
+				s.flushTo(f)
 			}
 		}
-		if err := h.step(); err != nil {
+		if err := h.advanceMin(); err != nil {
 			return err
 		}
 	}
-	s.gather(f)
+	s.flushTo(f)
 	return nil
 }
 
-// streams is a heap of those that have something left, by their next item.
-type streams []headed
+// streamHeap is a min-heap of non-empty streams, ordered by their next item.
+type streamHeap []peekedStream
 
-type headed struct {
+type peekedStream struct {
 	stream
 	head *item
 }
 
-func (h *streams) add(s stream) error {
+func (h *streamHeap) addStream(s stream) error {
 	x, err := s.next()
 	if x != nil {
-		heap.Push(h, headed{s, x})
+		heap.Push(h, peekedStream{s, x})
 	}
 	return err
 }
 
-// step moves on the stream whose item was the first.
-func (h *streams) step() error {
+// advanceMin advances the stream with the smallest item.
+func (h *streamHeap) advanceMin() error {
 	x, err := (*h)[0].next()
 	if err != nil {
 		return err
@@ -87,29 +88,29 @@ func (h *streams) step() error {
 	return nil
 }
 
-// Len implements heap.Interface, as do the next four.
-func (h streams) Len() int { return len(h) }
+// Len implements heap.Interface.
+func (h streamHeap) Len() int { return len(h) }
 
-// Less orders them by their next items.
-func (h streams) Less(i, j int) bool {
-	return h[i].head.before(&h[j].head.place)
+// Less implements heap.Interface.
+func (h streamHeap) Less(i, j int) bool {
+	return h[i].head.sortsBefore(&h[j].head.sortKey)
 }
 
-// Swap swaps.
-func (h streams) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+// Swap implements heap.Interface.
+func (h streamHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
 
-// Push adds.
-func (h *streams) Push(x any) { *h = append(*h, x.(headed)) }
+// Push implements heap.Interface.
+func (h *streamHeap) Push(x any) { *h = append(*h, x.(peekedStream)) }
 
-// Pop removes the last one.
-func (h *streams) Pop() any {
+// Pop implements heap.Interface.
+func (h *streamHeap) Pop() any {
 	n := len(*h) - 1
 	x := (*h)[n]
 	*h = (*h)[:n]
 	return x
 }
 
-// tableStream is a segment's file as a stream.
+// tableStream is a stream over a segment file.
 type tableStream struct {
 	it   *sstable.ScanIter
 	file io.Closer
@@ -122,9 +123,9 @@ func (s *tableStream) next() (*item, error) {
 	}
 	e := s.it.Entry()
 	own := *e
-	own.ValueHash = merkle.Hash{} // what the file says of a large value's hash is not taken for granted
+	own.ValueHash = merkle.Hash{} // do not trust the stored hash of a large value
 	own.Sum()
-	s.item = item{place{e.Op, e.Seq, e.Key}, own.LeafHash()}
+	s.item = item{sortKey{e.Op, e.Seq, e.Key}, own.LeafHash()}
 	return &s.item, nil
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// Scratch is a temporary file, empty at first. It is for one goroutine.
+// Scratch is an initially empty temporary file. It is used by one goroutine.
 type Scratch interface {
 	io.ReaderAt
 	io.WriterAt
@@ -17,61 +17,62 @@ type Scratch interface {
 
 const (
 	bucketEntries = 1 << 16
-	spillBytes    = 2 + merkle.HashSize // place in the bucket, leaf
-	// memoryEntries is how many leaves are put in order in memory, at 34 bytes each. More go through a file, which costs no more time:
-	// it takes memory that the system has at hand.
+	spillBytes    = 2 + merkle.HashSize // index within the bucket, leaf hash
+	// memoryEntries is the number of leaves sorted in memory, at 34 bytes each. Larger segments use
+	// a file, which is no slower as long as the page cache can hold it.
 	memoryEntries = 1 << 20
-	// spillMemory is what the buckets of a file share for entries that wait to be written, as far as each gets 4 to 64 KiB.
+	// spillMemory is the total size of the buckets' write buffers. Each buffer is clamped to
+	// between 4 and 64 KiB.
 	spillMemory = 16 << 20
 )
 
-// seqOrder puts the leaves of a segment, which come in the order of keys, into that of seqs. It is a leafRun then. They are gathered in
-// buckets of neighbouring seqs, and each bucket is put in order when its turn comes: so no step touches much memory at a time. Those of a
-// large segment are in a scratch file.
-type seqOrder struct {
-	make   func() (Scratch, error)
-	memory uint64 // entries; default memoryEntries
+// seqSorter reorders a segment's leaves from key order to seq order, and then serves as a leafRun.
+// It distributes the leaves into buckets of consecutive seqs and sorts each bucket when it is read,
+// so no step touches much memory. The buckets of a large segment are spilled to a scratch file.
+type seqSorter struct {
+	newScratch func() (Scratch, error)
+	memory     uint64 // maximum entries in memory; the default is memoryEntries
 
-	first, count uint64
-	next         uint64        // bucket
-	leaves       []merkle.Hash // of the last one
-	former       []merkle.Hash // of the one before
-	read         []byte        // memory for a bucket of the file
-	waiting      [][]byte      // entries of each bucket that are in memory
-	room         [][]byte      // memory for waiting
-	file         Scratch       // nil: all are in memory
-	filled       []uint32      // entries of each bucket that are in the file
-	atOnce       int           // bytes of a bucket that are written together
+	first, count   uint64
+	next           uint64        // next bucket to return
+	leaves         []merkle.Hash // the last bucket returned
+	former         []merkle.Hash // the bucket returned before that
+	read           []byte        // read buffer for one bucket
+	waiting        [][]byte      // buffered entries of each bucket
+	buffers        [][]byte      // reusable backing store for waiting
+	file           Scratch       // nil if all entries are in memory
+	filled         []uint32      // number of spilled entries per bucket
+	spillThreshold int           // buffer size at which a bucket is spilled
 }
 
-// begin makes it that of another segment.
-func (o *seqOrder) begin(first, count uint64) error {
+// startSegment resets the sorter for a new segment.
+func (o *seqSorter) startSegment(first, count uint64) error {
 	if err := o.close(); err != nil {
 		return err
 	}
 	o.first, o.count, o.next = first, count, 0
 	buckets := int((count + bucketEntries - 1) / bucketEntries)
-	for len(o.room) < buckets {
-		o.room = append(o.room, nil)
+	for len(o.buffers) < buckets {
+		o.buffers = append(o.buffers, nil)
 	}
-	o.waiting = o.room[:buckets]
+	o.waiting = o.buffers[:buckets]
 	for i := range o.waiting {
 		o.waiting[i] = o.waiting[i][:0]
 	}
 	if count <= cmp.Or(o.memory, memoryEntries) {
-		o.atOnce = bucketEntries * spillBytes
+		o.spillThreshold = bucketEntries * spillBytes
 		return nil
 	}
-	o.atOnce = min(max(spillMemory/buckets, 4<<10), 64<<10)
+	o.spillThreshold = min(max(spillMemory/buckets, 4<<10), 64<<10)
 	o.filled = make([]uint32, buckets)
-	o.room = nil // what a segment in memory takes is not kept beside a file
+	o.buffers = nil // release the in-memory buffers while using a file
 	o.waiting = make([][]byte, buckets)
 	var err error
-	o.file, err = o.make()
+	o.file, err = o.newScratch()
 	return err
 }
 
-func (o *seqOrder) close() error {
+func (o *seqSorter) close() error {
 	if o.file == nil {
 		return nil
 	}
@@ -80,36 +81,37 @@ func (o *seqOrder) close() error {
 	return err
 }
 
-// put takes the leaf of an entry. Each may come once: else the error is damage. Any other error is the scratch file's.
-func (o *seqOrder) put(seq uint64, leaf *merkle.Hash) error {
+// addLeaf adds the leaf of entry seq. A duplicate or out-of-range seq is reported as corruption;
+// any other error comes from the scratch file.
+func (o *seqSorter) addLeaf(seq uint64, leaf *merkle.Hash) error {
 	at := seq - o.first
 	if at >= o.count {
-		return damagef("", "entry %d is not one of the %d from %d on", seq, o.count, o.first)
+		return corruptionf("", "entry %d is not among the %d entries starting at %d", seq, o.count, o.first)
 	}
 	b := at / bucketEntries
 	if o.waiting[b] == nil {
-		o.waiting[b] = make([]byte, 0, o.atOnce+spillBytes)
+		o.waiting[b] = make([]byte, 0, o.spillThreshold+spillBytes)
 	}
 	w := append(append(o.waiting[b], byte(at>>8), byte(at)), leaf[:]...)
 	o.waiting[b] = w
 	if len(w) > bucketEntries*spillBytes {
-		return o.twice(b)
+		return o.duplicateError(b)
 	}
-	if o.file == nil || len(w) < o.atOnce {
+	if o.file == nil || len(w) < o.spillThreshold {
 		return nil
 	}
-	return o.write(b)
+	return o.spillBucket(b)
 }
 
-func (o *seqOrder) twice(bucket uint64) error {
-	return damagef("", "an entry from %d on is there twice", o.first+bucket*bucketEntries)
+func (o *seqSorter) duplicateError(bucket uint64) error {
+	return corruptionf("", "duplicate entry at or after %d", o.first+bucket*bucketEntries)
 }
 
-func (o *seqOrder) write(b uint64) error {
+func (o *seqSorter) spillBucket(b uint64) error {
 	w := o.waiting[b]
 	n := uint32(len(w) / spillBytes)
 	if o.filled[b]+n > bucketEntries {
-		return o.twice(b)
+		return o.duplicateError(b)
 	}
 	_, err := o.file.WriteAt(w, int64(b*bucketEntries+uint64(o.filled[b]))*spillBytes)
 	o.filled[b] += n
@@ -117,10 +119,10 @@ func (o *seqOrder) write(b uint64) error {
 	return err
 }
 
-func (o *seqOrder) rewind() { o.next = 0 }
+func (o *seqSorter) rewind() { o.next = 0 }
 
-// bucket implements leafRun.
-func (o *seqOrder) bucket() ([]merkle.Hash, error) {
+// nextBucket implements leafRun.
+func (o *seqSorter) nextBucket() ([]merkle.Hash, error) {
 	b, at := o.next, o.next*bucketEntries
 	if at >= o.count {
 		return nil, nil
@@ -141,7 +143,7 @@ func (o *seqOrder) bucket() ([]merkle.Hash, error) {
 	for ; len(gathered) > 0; gathered = gathered[spillBytes:] {
 		place := uint64(gathered[0])<<8 | uint64(gathered[1])
 		if o.leaves[place] != (merkle.Hash{}) {
-			return nil, damagef("", "entry %d is there twice", o.first+at+place)
+			return nil, corruptionf("", "duplicate entry %d", o.first+at+place)
 		}
 		o.leaves[place] = merkle.Hash(gathered[2:spillBytes])
 	}

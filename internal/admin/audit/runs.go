@@ -11,19 +11,19 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// runs keep the keys and leaves of entries that came in the order of seqs, sorted as segments are: the newest ones in memory, others in
-// temporary files. So the root of any segment can be computed, by a merge of the runs that have its entries.
-type runs struct {
-	make   func() (Scratch, error)
-	memory int   // bytes that a run takes before it is written; default 32 MiB
-	most   int64 // bytes in files, beyond which the oldest entries are forgotten; default 4 GiB
+// runStore holds the keys and leaves of entries received in seq order as sorted runs: the newest in
+// memory and the others in temporary files. Merging the runs that cover a segment yields its root.
+type runStore struct {
+	newScratch   func() (Scratch, error)
+	memory       int   // size at which a run is spilled; the default is 32 MiB
+	maxFileBytes int64 // total file size above which the oldest runs are dropped; the default is 4 GiB
 
-	batch []item // in order of seqs
-	keys  int    // bytes of their keys
+	batch []item // in seq order
+	keys  int    // total size of the keys in batch
 	files []runFile
 }
 
-// runFile is a run in a file.
+// runFile is a spilled run.
 type runFile struct {
 	span
 	file  Scratch
@@ -31,43 +31,43 @@ type runFile struct {
 }
 
 const (
-	runBytes  = 32 << 20
-	mostBytes = 4 << 30
-	itemBytes = 1 + 8 + 2 + merkle.HashSize // without the key
+	runBytes            = 32 << 20
+	defaultMaxFileBytes = 4 << 30
+	itemBytes           = 1 + 8 + 2 + merkle.HashSize // without the key
 )
 
-// add takes the next entry. One that does not follow the one before begins another run.
-func (r *runs) add(op tlog.Op, seq uint64, key []byte, leaf merkle.Hash) error {
+// add appends an entry. A gap in the seqs starts a new run.
+func (r *runStore) add(op tlog.Op, seq uint64, key []byte, leaf merkle.Hash) error {
 	n := len(r.batch)
 	if n > 0 && r.batch[n-1].seq+1 != seq || r.keys+n*2*itemBytes > cmp.Or(r.memory, runBytes) {
 		if err := r.flush(); err != nil {
 			return err
 		}
 	}
-	r.batch = append(r.batch, item{place{op, seq, slices.Clone(key)}, leaf})
+	r.batch = append(r.batch, item{sortKey{op, seq, slices.Clone(key)}, leaf})
 	r.keys += len(key)
 	return nil
 }
 
-// flush writes the run in memory to a file.
-func (r *runs) flush() error {
+// flush spills the in-memory run to a file.
+func (r *runStore) flush() error {
 	if len(r.batch) == 0 {
 		return nil
 	}
 	f := runFile{span: r.inMemory()}
 	var err error
-	if f.file, err = r.make(); err != nil {
+	if f.file, err = r.newScratch(); err != nil {
 		return err
 	}
-	w := bufio.NewWriterSize(&sequential{to: f.file}, 256<<10)
-	for _, x := range sorted(r.batch) {
+	w := bufio.NewWriterSize(&sequentialWriter{to: f.file}, 256<<10)
+	for _, x := range sortedItems(r.batch) {
 		var head [itemBytes]byte
 		head[0] = byte(x.op)
 		binary.BigEndian.PutUint64(head[1:], x.seq)
 		binary.BigEndian.PutUint16(head[9:], uint16(len(x.key)))
 		copy(head[11:], x.leaf[:])
 		f.bytes += int64(len(head) + len(x.key))
-		_, _ = w.Write(head[:]) // the last call returns the first error
+		_, _ = w.Write(head[:]) // Flush returns the first error
 		_, _ = w.Write(x.key)
 	}
 	if err := w.Flush(); err != nil {
@@ -79,17 +79,17 @@ func (r *runs) flush() error {
 	return nil
 }
 
-func (r *runs) inMemory() span { return span{r.batch[0].seq, r.batch[len(r.batch)-1].seq} }
+func (r *runStore) inMemory() span { return span{r.batch[0].seq, r.batch[len(r.batch)-1].seq} }
 
-// forget closes the files of the oldest entries when there are too many. It is not called while the entries of a segment are gathered,
-// which may be more.
-func (r *runs) forget() error {
+// dropOldest closes the oldest run files while their total size exceeds the limit. It is not called
+// while a segment's entries are being collected, since those may exceed the limit.
+func (r *runStore) dropOldest() error {
 	slices.SortFunc(r.files, func(a, b runFile) int { return cmp.Compare(a.first, b.first) })
 	total := int64(0)
 	for _, f := range r.files {
 		total += f.bytes
 	}
-	for len(r.files) > 1 && total > cmp.Or(r.most, mostBytes) {
+	for len(r.files) > 1 && total > cmp.Or(r.maxFileBytes, defaultMaxFileBytes) {
 		if err := r.files[0].file.Close(); err != nil {
 			return err
 		}
@@ -99,7 +99,7 @@ func (r *runs) forget() error {
 	return nil
 }
 
-func (r *runs) close() (err error) {
+func (r *runStore) close() (err error) {
 	for _, f := range r.files {
 		if cerr := f.file.Close(); err == nil {
 			err = cerr
@@ -109,10 +109,11 @@ func (r *runs) close() (err error) {
 	return err
 }
 
-// streams gives the entries of a span, each once, as far as there are any: of the others it returns the first run that is missing.
-func (r *runs) streams(want span) (out []stream, missing *span) {
+// openStreams returns streams that yield each entry of want exactly once. If some entries are
+// unavailable, it returns the first missing range instead.
+func (r *runStore) openStreams(want span) (out []stream, missing *span) {
 	for at := want.first; at <= want.last; {
-		s, end := r.from(at, want.last)
+		s, end := r.findRun(at, want.last)
 		if s == nil {
 			next := want.last
 			for _, f := range r.files {
@@ -125,17 +126,18 @@ func (r *runs) streams(want span) (out []stream, missing *span) {
 			}
 			return nil, &span{at, next}
 		}
-		out = append(out, &part{s, span{at, min(end, want.last)}})
+		out = append(out, &spanStream{s, span{at, min(end, want.last)}})
 		at = end + 1
 	}
 	return out, nil
 }
 
-// from finds a run that has an entry, and says which one is its last. Entries behind last are not needed.
-func (r *runs) from(seq, last uint64) (stream, uint64) {
+// findRun returns a stream over the run that contains seq, and the run's last seq. It may omit
+// entries after last.
+func (r *runStore) findRun(seq, last uint64) (stream, uint64) {
 	if len(r.batch) > 0 {
 		if at := r.inMemory(); at.first <= seq && seq <= at.last {
-			return &memoryStream{items: sorted(r.batch[seq-at.first : min(last, at.last)-at.first+1])}, at.last
+			return &memoryStream{items: sortedItems(r.batch[seq-at.first : min(last, at.last)-at.first+1])}, at.last
 		}
 	}
 	for _, f := range r.files {
@@ -146,10 +148,10 @@ func (r *runs) from(seq, last uint64) (stream, uint64) {
 	return nil, 0
 }
 
-func sorted(items []item) []item {
+func sortedItems(items []item) []item {
 	out := slices.Clone(items)
 	slices.SortFunc(out, func(a, b item) int {
-		if a.before(&b.place) {
+		if a.sortsBefore(&b.sortKey) {
 			return -1
 		}
 		return 1
@@ -157,13 +159,13 @@ func sorted(items []item) []item {
 	return out
 }
 
-// part is the entries of a stream that are of a span.
-type part struct {
+// spanStream filters a stream to the entries within a span.
+type spanStream struct {
 	stream
 	of span
 }
 
-func (p *part) next() (*item, error) {
+func (p *spanStream) next() (*item, error) {
 	for {
 		x, err := p.stream.next()
 		if x == nil || p.of.first <= x.seq && x.seq <= p.of.last {
@@ -208,13 +210,13 @@ func (s *fileStream) next() (*item, error) {
 
 func (s *fileStream) close() error { return nil }
 
-// sequential writes to a file from its beginning on.
-type sequential struct {
+// sequentialWriter adapts an io.WriterAt to an io.Writer that starts at offset 0.
+type sequentialWriter struct {
 	to io.WriterAt
 	at int64
 }
 
-func (s *sequential) Write(b []byte) (int, error) {
+func (s *sequentialWriter) Write(b []byte) (int, error) {
 	n, err := s.to.WriteAt(b, s.at)
 	s.at += int64(n)
 	return n, err

@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// segment reads one segment, follows the ledger tree through it, and computes roots.
-func (s *copyAudit) segment(ctx context.Context, g Segment, spans []span) error {
+// auditSegment reads one segment, advances the ledger tree over it and computes the roots of spans.
+func (s *copyAudit) auditSegment(ctx context.Context, g Segment, spans []span) error {
 	src, file, err := s.copy.Open(ctx, g)
 	var t *sstable.Table
 	if err == nil {
@@ -17,7 +17,7 @@ func (s *copyAudit) segment(ctx context.Context, g Segment, spans []span) error 
 		t, err = sstable.Open(src, sstable.Options{ResidentBytes: -1, Cache: sstable.NewBlockCache(cacheBytes)})
 	}
 	if err == nil {
-		err = isSegment(t, g)
+		err = checkSegmentRange(t, g)
 	}
 	if err != nil {
 		return err
@@ -26,51 +26,51 @@ func (s *copyAudit) segment(ctx context.Context, g Segment, spans []span) error 
 	if err != nil {
 		return err
 	}
-	if err := s.leaves.begin(g.First, g.Last-g.First+1); err != nil {
+	if err := s.leaves.startSegment(g.First, g.Last-g.First+1); err != nil {
 		return err
 	}
-	found, err := walk(ctx, t, f, &s.leaves, func(entries int) {
+	found, err := walkSegment(ctx, t, f, &s.leaves, func(entries int) {
 		s.done += uint64(entries)
-		s.a.progress(s.done, s.total)
+		s.a.reportProgress(s.done, s.total)
 	})
 	if err != nil {
 		return err
 	}
-	x := &examination{s: s, g: g, t: t, src: src}
-	if len(found.damage) > 0 {
-		damage := found.damage
+	x := &diagnosis{s: s, g: g, t: t, src: src}
+	if len(found.corruption) > 0 {
+		damage := found.corruption
 		if f, err = newForest(spans); err != nil {
 			return err
 		}
-		if found, err = x.read(ctx, f); err != nil {
+		if found, err = x.readSalvageable(ctx, f); err != nil {
 			return err
 		}
-		found.damage = damage
+		found.corruption = damage
 	}
 	s.r.Entries += found.entries
 	s.r.ValueBytes += found.valueBytes
-	return s.judge(ctx, x, f, found)
+	return s.verifySegment(ctx, x, f, found)
 }
 
 const cacheBytes = 16 << 20
 
-// judge holds what was read of a segment against the signed ledger.
-func (s *copyAudit) judge(ctx context.Context, x *examination, f *forest, found walked) error {
-	if ok, err := s.reach(ctx, x.g.First); !ok {
+// verifySegment verifies the entries read from a segment against the signed ledger.
+func (s *copyAudit) verifySegment(ctx context.Context, x *diagnosis, f *forest, found walkResult) error {
+	if ok, err := s.seekTo(ctx, x.g.First); !ok {
 		s.broken = append(s.broken, x.g.span())
 		return err
 	}
-	u, err := s.p.extend(ctx, x.g.First, &s.leaves)
+	u, err := s.p.extendRun(ctx, x.g.First, &s.leaves)
 	if err != nil {
 		return err
 	}
-	roots := f.roots()
-	if u.none() && len(found.damage) == 0 {
-		if found.damage, err = x.compareTail(s.p.tiles, roots[x.g.span()]); err != nil {
+	roots := f.completeRoots()
+	if u.isEmpty() && len(found.corruption) == 0 {
+		if found.corruption, err = x.compareTail(s.p.tiles, roots[x.g.span()]); err != nil {
 			return err
 		}
 	}
-	if err := x.report(ctx, &u, found.damage); err != nil {
+	if err := x.reportFindings(ctx, &u, found.corruption); err != nil {
 		return err
 	}
 	if err := s.compareTiles(ctx, x.g, &u); err != nil {
@@ -86,54 +86,54 @@ func (s *copyAudit) judge(ctx context.Context, x *examination, f *forest, found 
 		}
 	}
 	for _, r := range found.records {
-		if r.seq >= s.r.Before && r.seq < s.p.to.Size && !(span{r.seq, r.seq}).meets(s.broken) {
+		if r.seq >= s.r.Before && r.seq < s.p.to.Size && !(span{r.seq, r.seq}).overlapsAny(s.broken) {
 			s.records = append(s.records, r)
 		}
 	}
-	s.settle(x.g.File)
+	s.checkRecords(x.g.File)
 	return nil
 }
 
-// compareTiles compares what an archive has published of the ledger tree.
-func (s *copyAudit) compareTiles(ctx context.Context, g Segment, u *unlike) error {
-	if s.tiles.bucket == nil || !u.none() || g.Last < s.r.Before {
+// compareTiles checks an archive's published tiles for segment g.
+func (s *copyAudit) compareTiles(ctx context.Context, g Segment, u *mismatches) error {
+	if s.tiles.bucket == nil || !u.isEmpty() || g.Last < s.r.Before {
 		return nil
 	}
-	err := s.tiles.follow(ctx, g.First, s.p.to.Size, &s.leaves)
+	err := s.tiles.compareLeafTiles(ctx, g.First, s.p.to.Size, &s.leaves)
 	if err == nil && g.Last+1 >= s.p.to.Size {
-		err = s.tiles.finish(ctx, s.r.Before, s.p.to.Size, s.p.to.Root)
+		err = s.tiles.verifyUpperTiles(ctx, s.r.Before, s.p.to.Size, s.p.to.Root)
 	}
-	if isDamage(err) {
-		s.r.add(published(s.tiles.bucket, err))
+	if isCorruption(err) {
+		s.r.add(tileFinding(s.tiles.bucket, err))
 		return nil
 	}
 	return err
 }
 
-// meets says that it has a seq of one of the others.
-func (s span) meets(others []span) bool {
+// overlapsAny reports whether s overlaps any of others.
+func (s span) overlapsAny(others []span) bool {
 	return slices.ContainsFunc(others, func(o span) bool { return s.first <= o.last && o.first <= s.last })
 }
 
-// reach has the ledger tree followed from an entry on, or from the next one that there is a proof for. False when there is none: then
-// no entry can be judged any more.
-func (s *copyAudit) reach(ctx context.Context, first uint64) (bool, error) {
-	if first == s.p.edge.Size() {
+// seekTo moves the cursor to seq first, or to the next provable position. It returns false if there
+// is none, in which case no further entries can be verified.
+func (s *copyAudit) seekTo(ctx context.Context, first uint64) (bool, error) {
+	if first == s.p.frontier.Size() {
 		return true, nil
 	}
-	err := s.p.jump(ctx, first)
+	err := s.p.jumpTo(ctx, first)
 	if isUnproven(err) {
-		s.p.edge, s.p.blind = tlog.Frontier{}, true
-		err = s.p.pass(ctx, first)
+		s.p.frontier, s.p.proofMissing = tlog.Frontier{}, true
+		err = s.p.skipEntries(ctx, first)
 	}
 	s.r.More = s.r.More || s.p.ended
 	return err == nil && !s.p.ended, err
 }
 
-// isSegment says whether a file is that of the segment which it is to be.
-func isSegment(t *sstable.Table, g Segment) error {
+// checkSegmentRange returns an error if t does not have the seq range of g.
+func checkSegmentRange(t *sstable.Table, g Segment) error {
 	if i := t.Info(); i.FirstSeq != g.First || i.LastSeq != g.Last {
-		return damagef(g.File, "this is segment %s, not %s", i.ID, tlog.SegmentID(g.First, g.Last))
+		return corruptionf(g.File, "this is segment %s, not %s", i.ID, tlog.SegmentID(g.First, g.Last))
 	}
 	return nil
 }

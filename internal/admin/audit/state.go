@@ -14,29 +14,30 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// State is what an auditor remembers of a ledger between two runs: a few kilobytes. The zero State is that of a ledger that it has
-// never seen.
+// State is the few kilobytes that an auditor keeps between runs. The zero State represents a ledger
+// that has never been audited.
 type State struct {
-	Keys       []string       // the log's public keys that it trusts, as sign.Key.Verifier returns them
-	Given      []string       // the keys that it was given, which have led to these
-	Checkpoint sign.Signed    // the newest one that it has accepted
-	Source     string         // that has shown the checkpoint
+	Keys       []string       // trusted public keys, in the format of sign.Key.Verifier
+	Given      []string       // the originally supplied keys, from which Keys descend
+	Checkpoint sign.Signed    // the newest accepted checkpoint
+	Source     string         // name of the source of Checkpoint
 	NoValues   bool           // some entries were audited without their values
-	Edge       *tlog.Frontier // of the entries that were audited: a beginning of the checkpoint's
-	// Sorted has the roots of segments whose entries were audited, and which the ledger has yet to record.
+	Edge       *tlog.Frontier // frontier of the audited entries, a prefix of the checkpoint
+	// Sorted holds the roots of audited segments that the ledger has not recorded yet.
 	Sorted []tlog.Descriptor
 }
 
 const (
 	stateFormat = 1
-	// MaxStateBytes bounds what is read as a state.
+	// MaxStateBytes is the maximum size of an encoded state.
 	MaxStateBytes = 256 << 10
-	// maxSorted bounds the roots that are kept. One that is not is computed again when the ledger records it.
+	// maxSorted limits the number of saved roots. An omitted root is recomputed when the ledger
+	// records it.
 	maxSorted = 32
 )
 
-// ErrState says that a text is no state.
-var ErrState = errors.New("it is no state of an audit")
+// ErrState indicates that an encoded state is invalid.
+var ErrState = errors.New("invalid audit state")
 
 type stateText struct {
 	Format     int          `json:"format"`
@@ -54,7 +55,7 @@ type sortedText struct {
 	Root string `json:"root"`
 }
 
-// Audited is how many entries were.
+// Audited returns the number of audited entries.
 func (s *State) Audited() uint64 {
 	if s.Edge == nil {
 		return 0
@@ -62,16 +63,16 @@ func (s *State) Audited() uint64 {
 	return s.Edge.Size()
 }
 
-func (s *State) edge() tlog.Frontier {
+func (s *State) currentFrontier() tlog.Frontier {
 	if s.Edge == nil {
 		return tlog.Frontier{}
 	}
 	return *s.Edge
 }
 
-// Encode returns the state as text.
+// Encode returns the state as JSON.
 func (s *State) Encode() []byte {
-	edge := s.edge()
+	edge := s.currentFrontier()
 	t := stateText{Format: stateFormat, Keys: s.Keys, Given: s.Given, Checkpoint: s.Checkpoint.Note, Source: s.Source, NoValues: s.NoValues,
 		Edge: base64.StdEncoding.EncodeToString(edge.Marshal())}
 	for i := range s.Sorted {
@@ -87,7 +88,7 @@ func (s *State) Encode() []byte {
 	return b.Bytes()
 }
 
-// DecodeState reads what Encode returns, and checks that its parts fit together. Every error is ErrState.
+// DecodeState parses the output of Encode and checks its consistency. Every error wraps ErrState.
 func DecodeState(b []byte) (*State, error) {
 	wrong := func(what string, err error) (*State, error) {
 		return nil, fmt.Errorf("%w: %s: %w", ErrState, what, err)
@@ -102,10 +103,10 @@ func DecodeState(b []byte) (*State, error) {
 		return wrong("JSON", err)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return wrong("JSON", errors.New("there is more behind its end"))
+		return wrong("JSON", errors.New("unexpected trailing data"))
 	}
 	if t.Format != stateFormat {
-		return wrong("format", fmt.Errorf("%d, this program knows %d", t.Format, stateFormat))
+		return wrong("format", fmt.Errorf("got %d, this version supports %d", t.Format, stateFormat))
 	}
 	s := &State{Keys: t.Keys, Given: t.Given, Source: t.Source, NoValues: t.NoValues}
 	c, err := sign.Open(t.Checkpoint, t.Keys...)
@@ -121,7 +122,7 @@ func DecodeState(b []byte) (*State, error) {
 		return wrong("frontier", err)
 	}
 	if n := s.Edge.Size(); n > c.Size || n == c.Size && s.Edge.Root() != c.Root {
-		return wrong("frontier", errors.New("it is not that of the checkpoint"))
+		return wrong("frontier", errors.New("does not match the checkpoint"))
 	}
 	if len(t.Sorted) > maxSorted {
 		return wrong("sorted", fmt.Errorf("%d segments", len(t.Sorted)))

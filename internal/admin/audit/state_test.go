@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// FuzzState: what is read is written the same again, and its parts fit together.
+// FuzzState checks that a decoded state round-trips and is consistent.
 func FuzzState(f *testing.F) {
 	l := newLedger(f)
 	l.Fill(300)

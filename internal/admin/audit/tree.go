@@ -12,34 +12,38 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Tree gives proofs about the ledger tree. What it says is checked against a signed root, so it need not be trusted.
+// Tree provides proofs about the ledger tree. They are verified against a signed root, so a Tree
+// need not be trusted.
 type Tree interface {
 	// Consistency returns the root of the first from entries and the proof that they are a prefix of the first to entries
 	// (RFC 6962 §2.1.2), for 0 < from <= to.
 	Consistency(ctx context.Context, from, to uint64) (merkle.Hash, []merkle.Hash, error)
 }
 
-// errProof says that there is no proof that leads to the signed root: the tree that gave one is damaged, or lies.
-var errProof = errors.New("the proof that it gives does not lead to the signed root")
+// errProof indicates that no proof leads to the signed root, because the source's tree is corrupt
+// or forged.
+var errProof = errors.New("its proof does not lead to the signed root")
 
 func isUnproven(err error) bool { return errors.Is(err, errProof) }
 
-// prefix follows the ledger tree from one entry to the next, up to a checkpoint.
-type prefix struct {
-	tree Tree
-	to   tlog.Checkpoint
-	edge tlog.Frontier // of the entries that were followed
-	good uint64        // entries up to which that is proven
-	// blind: the tree had no proof of some place.
-	blind bool
-	// ended: all entries were looked at, the last one was not the signed one, and so the edge is of no use.
+// treeCursor advances through the ledger tree entry by entry, up to a checkpoint.
+type treeCursor struct {
+	tree       Tree
+	to         tlog.Checkpoint
+	frontier   tlog.Frontier // frontier of the entries passed so far
+	provenSize uint64        // size up to which the frontier is proven
+	// proofMissing indicates that the tree had no valid proof for some position.
+	proofMissing bool
+	// ended indicates that the cursor reached the end on a mismatched entry, so its frontier is
+	// invalid.
 	ended bool
-	// tiles are the hashes of the tiles that the last run has completed, if all of it holds.
+	// tiles holds the roots of the tiles that the last run completed, if the whole run verified.
 	tiles []merkle.Hash
 }
 
-// prove returns the proven root of the first size entries, and the proof that it is one. errProof when there is none.
-func (p *prefix) prove(ctx context.Context, size uint64) (merkle.Hash, []merkle.Hash, error) {
+// proveRoot returns the proven root of the first size entries and its consistency proof. It returns
+// errProof if there is no valid proof.
+func (p *treeCursor) proveRoot(ctx context.Context, size uint64) (merkle.Hash, []merkle.Hash, error) {
 	if size == p.to.Size {
 		return p.to.Root, nil, nil
 	}
@@ -47,46 +51,48 @@ func (p *prefix) prove(ctx context.Context, size uint64) (merkle.Hash, []merkle.
 	if err == nil {
 		err = merkle.VerifyConsistency(size, p.to.Size, root, p.to.Root, proof)
 	}
-	if isDamage(err) || errors.Is(err, merkle.ErrVerify) {
+	if isCorruption(err) || errors.Is(err, merkle.ErrVerify) {
 		err = fmt.Errorf("%w: %w", errProof, err)
 	}
 	return root, proof, err
 }
 
-// holds says whether a frontier is that of the signed ledger. errProof when there is no telling.
-func (p *prefix) holds(ctx context.Context, f *tlog.Frontier) (bool, error) {
+// verifyFrontier reports whether f is a prefix of the signed ledger. It returns errProof if that
+// cannot be determined.
+func (p *treeCursor) verifyFrontier(ctx context.Context, f *tlog.Frontier) (bool, error) {
 	if f.Size() == 0 {
 		return true, nil
 	}
-	root, _, err := p.prove(ctx, f.Size())
+	root, _, err := p.proveRoot(ctx, f.Size())
 	return err == nil && root == f.Root(), err
 }
 
-// jump makes the edge that of the first size entries, fewer than the checkpoint has, which were followed before or cannot be.
-func (p *prefix) jump(ctx context.Context, size uint64) error {
+// jumpTo sets the frontier to that of the first size entries, using a proof instead of the entries.
+// size must be less than the checkpoint's size.
+func (p *treeCursor) jumpTo(ctx context.Context, size uint64) error {
 	if size == 0 {
-		p.edge, p.good = tlog.Frontier{}, 0
+		p.frontier, p.provenSize = tlog.Frontier{}, 0
 		return nil
 	}
-	root, proof, err := p.prove(ctx, size)
+	root, proof, err := p.proveRoot(ctx, size)
 	if err != nil {
 		return err
 	}
 	f, err := frontierOf(size, p.to.Size, root, proof)
 	if err == nil {
-		p.edge, p.good = *f, size
+		p.frontier, p.provenSize = *f, size
 	}
 	return err
 }
 
-// has says whether a leaf is the signed one of an entry. Without a proof it is not.
-func (p *prefix) has(ctx context.Context, seq uint64, leaf *merkle.Hash) (bool, error) {
-	q := prefix{tree: p.tree, to: p.to}
-	err := q.jump(ctx, seq)
+// isSignedLeaf reports whether leaf is provably the signed leaf of entry seq.
+func (p *treeCursor) isSignedLeaf(ctx context.Context, seq uint64, leaf *merkle.Hash) (bool, error) {
+	q := treeCursor{tree: p.tree, to: p.to}
+	err := q.jumpTo(ctx, seq)
 	ok := false
 	if err == nil {
-		q.edge.Append(*leaf)
-		ok, err = q.holds(ctx, &q.edge)
+		q.frontier.Append(*leaf)
+		ok, err = q.verifyFrontier(ctx, &q.frontier)
 	}
 	if isUnproven(err) {
 		err = nil
@@ -94,8 +100,9 @@ func (p *prefix) has(ctx context.Context, seq uint64, leaf *merkle.Hash) (bool, 
 	return ok, err
 }
 
-// frontierOf takes the frontier of the first from entries out of a consistency proof that was verified. Those of its hashes that stand
-// on the left are that frontier's nodes, from the lowest on; a tree of a power of two has its root alone.
+// frontierOf extracts the frontier of the first from entries from a verified consistency proof. The
+// proof's left siblings are the frontier's nodes, lowest first. If from is a power of two, the
+// frontier is just the root.
 func frontierOf(from, to uint64, root merkle.Hash, proof []merkle.Hash) (*tlog.Frontier, error) {
 	nodes := []merkle.Hash{root}
 	if from&(from-1) != 0 {

@@ -30,15 +30,16 @@ func testLeaves(n int) leafTree {
 	return out
 }
 
-// The frontier that a proof holds is the one that appending gives, between all sizes.
+// The frontier extracted from a proof must equal the one built by appending, for all pairs of
+// sizes.
 func TestFrontierOfProof(t *testing.T) {
 	leaves := testLeaves(70)
 	for to := 2; to <= len(leaves); to++ {
-		p := prefix{tree: leaves, to: tlog.Checkpoint{Size: uint64(to), Root: merkle.RootOf(leaves[:to])}}
+		p := treeCursor{tree: leaves, to: tlog.Checkpoint{Size: uint64(to), Root: merkle.RootOf(leaves[:to])}}
 		var f tlog.Frontier
 		for from := 1; from < to; from++ {
 			f.Append(leaves[from-1])
-			if err := p.jump(t.Context(), uint64(from)); err != nil || !bytes.Equal(p.edge.Marshal(), f.Marshal()) {
+			if err := p.jumpTo(t.Context(), uint64(from)); err != nil || !bytes.Equal(p.frontier.Marshal(), f.Marshal()) {
 				t.Fatalf("from %d to %d: %v", from, to, err)
 			}
 		}

@@ -37,7 +37,8 @@ func editing(seq uint64) func(sstable.Entry) sstable.Entry {
 	}
 }
 
-// oneProof is a copy that proves only what an auditor asks first: that its checkpoint continues the one before.
+// oneProof is a copy that provides only the first proof an auditor requests: consistency with the
+// previous checkpoint.
 type oneProof struct {
 	Copy
 	size uint64
@@ -45,7 +46,7 @@ type oneProof struct {
 
 func (c oneProof) Consistency(ctx context.Context, from, to uint64) (merkle.Hash, []merkle.Hash, error) {
 	if from != c.size {
-		return merkle.Hash{}, nil, damagef("tile", "edited")
+		return merkle.Hash{}, nil, corruptionf("tile", "edited")
 	}
 	return c.Copy.Consistency(ctx, from, to)
 }
@@ -57,23 +58,24 @@ func (l *testLedger) open(fs vfs.FS) *Directory {
 	return d
 }
 
-// TestNoProofIsNoPass: entries that an audit passes over, for lack of a proof to begin with, do not count as audited.
-func TestNoProofIsNoPass(t *testing.T) {
+// TestUnprovenEntriesAreNotAudited checks that entries skipped for lack of a proof are not marked
+// as audited.
+func TestUnprovenEntriesAreNotAudited(t *testing.T) {
 	l := newLedger(t)
 	for range 2 {
 		l.Fill(300)
 		l.Seal()
 	}
 	d := l.open(l.directory(400))
-	_, state := step(t, nil, Options{Keys: d.Keys()}, d)
-	r, state := step(t, state, Options{}, oneProof{l.open(l.directory(601)), 400})
+	_, state := auditCopy(t, nil, Options{Keys: d.Keys()}, d)
+	r, state := auditCopy(t, state, Options{}, oneProof{l.open(l.directory(601)), 400})
 	wantKind(t, r, KindTree)
 	if state.Audited() != 400 {
 		t.Errorf("%d entries are audited", state.Audited())
 	}
 }
 
-// splitCopy has the files from before a merge in place of the merged one.
+// splitCopy has a compaction's input files in place of its output.
 type splitCopy struct {
 	Copy
 	before Copy
@@ -90,7 +92,8 @@ func (c splitCopy) Open(ctx context.Context, g Segment) (segfile.Source, io.Clos
 	return c.Copy.Open(ctx, g)
 }
 
-// TestMergeOfEditedFiles: a file that was edited after its audit does not get the record of a merge past the next one.
+// TestMergeOfEditedFiles checks that a file edited after its audit is detected when a compaction
+// record is checked.
 func TestMergeOfEditedFiles(t *testing.T) {
 	l := newLedger(t)
 	l.Put("a", []byte("pay 100 to bob"))
@@ -100,94 +103,98 @@ func TestMergeOfEditedFiles(t *testing.T) {
 	}
 	fs := l.directory(602)
 	before := l.open(fs)
-	_, state := step(t, nil, Options{Keys: before.Keys()}, before)
+	_, state := auditCopy(t, nil, Options{Keys: before.Keys()}, before)
 	l.Merge()
 	l.Fill(10)
 	c := splitCopy{l.open(l.directory(l.Seal().TreeSize)), before}
-	r, _ := step(t, state, Options{}, c)
-	clean(t, r)
+	r, _ := auditCopy(t, state, Options{}, c)
+	requireClean(t, r)
 
-	p := &planted{t: t, fs: fs, file: before.Segments()[0].File}
+	p := &faultyCopy{t: t, fs: fs, file: before.Segments()[0].File}
 	var err error
 	p.data, err = vfs.ReadFile(fs, p.file, 1<<30)
 	must(t, err)
 	p.replace("pay 100", "pay 900")
-	p.sealed()
-	r, _ = step(t, state, Options{}, c)
+	p.writeResealed()
+	r, _ = auditCopy(t, state, Options{}, c)
 	wantKind(t, r, KindEntry)
 }
 
-// TestReadAgainNeedsProof: entries that a server gives a second time, for a merge, are not taken on its word.
+// TestReadAgainNeedsProof checks that entries re-read from a server to check a compaction are
+// verified again.
 func TestReadAgainNeedsProof(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
 	n := uint64(len(f.entries))
-	f.size = n - 1 // all but the record of the merge
+	f.size = n - 1 // all but the compaction's record
 	a := f.auditor(nil, Options{})
-	clean(t, f.follow(a))
+	requireClean(t, f.runAudit(a))
 	f.size, f.unproven = n, n-2
-	wantKind(t, f.follow(f.auditor(a.State(), Options{})), KindTree)
+	wantKind(t, f.runAudit(f.auditor(a.State(), Options{})), KindTree)
 }
 
-// TestFindingOutlastsError: a server does not take a finding back by hanging up, and is not blamed for it once it gives what is signed.
+// TestFindingOutlastsError checks that a disconnect does not discard a finding, and that a later
+// audit of the correct entries is clean.
 func TestFindingOutlastsError(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
-	a := f.auditor(nil, Options{LegEntries: 256})
+	a := f.auditor(nil, Options{BatchEntries: 256})
 	a.runs.memory = 4 << 10
-	f.gives, f.breaks = editing(7), 1000
-	r := f.follow(a)
+	f.modify, f.failAt = editing(7), 1000
+	r := f.runAudit(a)
 	if wantKind(t, r, KindEntry); !errors.Is(r.Stopped, errBroken) {
 		t.Errorf("%+v", r)
 	}
-	f.gives, f.breaks = nil, 0
-	clean(t, f.follow(a))
+	f.modify, f.failAt = nil, 0
+	requireClean(t, f.runAudit(a))
 }
 
-// TestMergeBeyondScratch: a segment with more entries than are kept is read again once, and not for ever.
+// TestMergeBeyondScratch checks that a segment larger than the scratch limit is re-read only once.
 func TestMergeBeyondScratch(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
-	a := f.auditor(nil, Options{LegEntries: 256})
-	a.runs.memory, a.runs.most = 4<<10, 8<<10
-	f.gives = func(e sstable.Entry) sstable.Entry {
+	a := f.auditor(nil, Options{BatchEntries: 256})
+	a.runs.memory, a.runs.maxFileBytes = 4<<10, 8<<10
+	f.modify = func(e sstable.Entry) sstable.Entry {
 		if f.read > 3*len(f.entries) {
 			t.Fatalf("%d entries were read", f.read)
 		}
 		return e
 	}
-	clean(t, f.follow(a))
+	requireClean(t, f.runAudit(a))
 }
 
-// TestOlderValues are read when all is asked for, or when the audit before had none.
+// TestOlderValues checks that audited values are re-read if All is set or the previous audit had no
+// values.
 func TestOlderValues(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
 	whole, records := f.auditor(nil, Options{}), f.auditor(nil, Options{NoValues: true})
-	clean(t, f.follow(whole))
-	f.gives = withoutValue
-	clean(t, f.follow(records))
+	requireClean(t, f.runAudit(whole))
+	f.modify = withoutValue
+	requireClean(t, f.runAudit(records))
 	state, err := DecodeState(records.State().Encode())
 	must(t, err)
-	f.gives = editing(7)
-	wantKind(t, f.follow(f.auditor(whole.State(), Options{All: true})), KindEntry)
-	wantKind(t, f.follow(f.auditor(state, Options{})), KindEntry)
+	f.modify = editing(7)
+	wantKind(t, f.runAudit(f.auditor(whole.State(), Options{All: true})), KindEntry)
+	wantKind(t, f.runAudit(f.auditor(state, Options{})), KindEntry)
 }
 
 type fullScratch struct{ Scratch }
 
 func (fullScratch) WriteAt([]byte, int64) (int, error) { return 0, syscall.ENOSPC }
 
-// TestFullDiskIsNoFinding: the auditor's own disk says nothing about the ledger.
+// TestFullDiskIsNoFinding checks that a full scratch disk is an error, not a finding.
 func TestFullDiskIsNoFinding(t *testing.T) {
-	leaves := &seqOrder{memory: 1, make: func() (Scratch, error) { return fullScratch{}, nil }}
-	must(t, leaves.begin(0, 5000))
-	var w pieceWalk
+	leaves := &seqSorter{memory: 1, newScratch: func() (Scratch, error) { return fullScratch{}, nil }}
+	must(t, leaves.startSegment(0, 5000))
+	var w chunkWalker
 	for seq := range uint64(5000) {
 		w.add(seq, merkle.Hash{1})
 	}
-	if err := w.place(leaves, &orderCheck{}, ""); !errors.Is(err, syscall.ENOSPC) || isDamage(err) {
+	if err := w.commitLeaves(leaves, &orderCheck{}, ""); !errors.Is(err, syscall.ENOSPC) || isCorruption(err) {
 		t.Error(err)
 	}
 }
 
-// TestArchiveSweptMeanwhile: segments that are merged and deleted while an audit runs are not missing.
+// TestArchiveSweptMeanwhile checks that segments compacted and deleted during an audit are not
+// reported as missing.
 func TestArchiveSweptMeanwhile(t *testing.T) {
 	l := newLedger(t)
 	for range 2 {
@@ -205,5 +212,5 @@ func TestArchiveSweptMeanwhile(t *testing.T) {
 	a := New(nil, Options{Keys: []string{l.key.Verifier()}, Save: func(*State) error { sweep(); return nil }})
 	r, err := a.Archive(t.Context(), l.Store)
 	must(t, err)
-	clean(t, r)
+	requireClean(t, r)
 }

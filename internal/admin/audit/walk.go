@@ -14,44 +14,48 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// walked is what a walk through a segment has found, beside the roots in the forest and the leaves in order.
-type walked struct {
+// walkResult is the result of a pass over a segment, apart from the roots in the forest and the
+// sorted leaves.
+type walkResult struct {
 	entries, valueBytes uint64
-	records             []record
-	damage              []pieceDamage
+	records             []segmentRecord
+	corruption          []chunkCorruption
 }
 
-// pieceDamage is why a piece of a segment's file did not verify.
-type pieceDamage struct {
+// chunkCorruption records why a chunk of a segment file failed verification.
+type chunkCorruption struct {
 	first, end uint64 // ordinals
 	err        error
 }
 
-// pieceWalk is the walk through one piece. Those of all pieces go on at the same time, and take turns where order counts.
-type pieceWalk struct {
-	sheaf
+// chunkWalker processes one chunk of a segment. Chunks are processed concurrently, except for the
+// steps that depend on their order.
+type chunkWalker struct {
+	leafBatch
 	leaf  leafHasher
-	found walked
+	found walkResult
 	order orderCheck
 }
 
-// walk verifies a segment's file with all processors, and takes its leaves to the forest and into the order of seqs. Damage is in what
-// it returns; an error is one of the source, or the context's. progress is told how many entries more were read.
-func walk(ctx context.Context, t *sstable.Table, f *forest, leaves *seqOrder, progress func(entries int)) (found walked, err error) {
+// walkSegment verifies a segment file in parallel and adds its leaves to f and leaves. Corruption
+// is reported in the result; an error comes from the source or the context. progress receives the
+// number of additional entries read.
+func walkSegment(ctx context.Context, t *sstable.Table, f *forest, leaves *seqSorter, progress func(entries int)) (found walkResult, err error) {
 	v, err := t.Verification()
 	if err != nil {
 		return found, err
 	}
-	v.OwnTree = true // the forest has it
+	v.OwnTree = true // the forest computes the tree
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var wg sync.WaitGroup
-	idle := make(chan *pieceWalk, 2*runtime.GOMAXPROCS(0)) // more than processors: some wait for their turn
+	// more than the processors, since some wait for their turn
+	idle := make(chan *chunkWalker, 2*runtime.GOMAXPROCS(0))
 	for range cap(idle) {
-		idle <- &pieceWalk{}
+		idle <- &chunkWalker{}
 	}
 	var last orderCheck
-	taken, joined := closed(), closed()
+	taken, joined := closedChan(), closedChan()
 	for n := range v.Pieces() {
 		w := <-idle
 		if ctx.Err() != nil {
@@ -63,27 +67,27 @@ func walk(ctx context.Context, t *sstable.Table, f *forest, leaves *seqOrder, pr
 		wg.Go(func() {
 			defer func() { idle <- w }()
 			first, end := v.Ordinals(n)
-			err := w.read(ctx, v, n)
+			err := w.readChunk(ctx, v, n)
 			if err == nil {
-				w.sort(f)
+				w.groupByTree(f)
 			}
 			<-takeTurn
 			if err == nil {
-				err = w.place(leaves, &last, t.Info().ID)
+				err = w.commitLeaves(leaves, &last, t.Info().ID)
 			}
 			progress(int(end - first))
 			close(took)
 			if err == nil {
-				w.hash()
+				w.hashGroups()
 			}
 			<-joinTurn
 			defer close(didJoin)
 			switch {
 			case err == nil:
-				w.join()
+				w.appendToTrees()
 				found.add(&w.found)
-			case isDamage(err):
-				found.damage = append(found.damage, pieceDamage{first, end, err})
+			case isCorruption(err):
+				found.corruption = append(found.corruption, chunkCorruption{first, end, err})
 			default:
 				stop(err)
 			}
@@ -93,25 +97,26 @@ func walk(ctx context.Context, t *sstable.Table, f *forest, leaves *seqOrder, pr
 	if err := context.Cause(ctx); err != nil {
 		return found, err
 	}
-	if len(found.damage) > 0 {
+	if len(found.corruption) > 0 {
 		return found, nil
 	}
-	if err := v.Finish(ctx); isDamage(err) {
-		found.damage = append(found.damage, pieceDamage{err: err})
+	if err := v.Finish(ctx); isCorruption(err) {
+		found.corruption = append(found.corruption, chunkCorruption{err: err})
 	} else if err != nil {
 		return found, err
 	}
 	return found, nil
 }
 
-// leafHasher computes the leaves of records, one after the other.
+// leafHasher computes leaf hashes, reusing its buffer.
 type leafHasher struct {
 	hasher merkle.Hasher
 	record []byte
 }
 
-// of is the leaf of a record. An impossible record gets a leaf that no tree has: the zero hash stands for an entry that is not there.
-func (h *leafHasher) of(r *tlog.Record) merkle.Hash {
+// hashRecord returns the leaf hash of r. An invalid record gets a hash that is never a leaf, but
+// not the zero hash, which marks a missing entry.
+func (h *leafHasher) hashRecord(r *tlog.Record) merkle.Hash {
 	var err error
 	if h.record, err = tlog.AppendRecord(h.record[:0], r); err != nil {
 		return merkle.EmptyRoot()
@@ -119,34 +124,34 @@ func (h *leafHasher) of(r *tlog.Record) merkle.Hash {
 	return h.hasher.Leaf(h.record)
 }
 
-func closed() chan struct{} {
+func closedChan() chan struct{} {
 	c := make(chan struct{})
 	close(c)
 	return c
 }
 
-func isDamage(err error) bool { return errors.As(err, new(*vfs.CorruptError)) }
+func isCorruption(err error) bool { return errors.As(err, new(*vfs.CorruptError)) }
 
-func (w *walked) add(o *walked) {
+func (w *walkResult) add(o *walkResult) {
 	w.entries, w.valueBytes = w.entries+o.entries, w.valueBytes+o.valueBytes
 	w.records = append(w.records, o.records...)
 }
 
-// read verifies a piece, and keeps the leaves.
-func (w *pieceWalk) read(ctx context.Context, v *sstable.Verification, n int) error {
+// readChunk verifies chunk n and collects its leaves.
+func (w *chunkWalker) readChunk(ctx context.Context, v *sstable.Verification, n int) error {
 	w.reset()
-	w.found, w.order = walked{}, orderCheck{}
+	w.found, w.order = walkResult{}, orderCheck{}
 	var wrong error
 	err := v.Piece(ctx, n, func(e *sstable.Entry) merkle.Hash {
-		leaf := w.leaf.of(&e.Record)
+		leaf := w.leaf.hashRecord(&e.Record)
 		w.add(e.Seq, leaf)
 		w.found.entries++
 		w.found.valueBytes += e.ValueSize
-		if err := w.order.next(&place{e.Op, e.Seq, e.Key}); err != nil && wrong == nil {
+		if err := w.order.checkNext(&sortKey{e.Op, e.Seq, e.Key}); err != nil && wrong == nil {
 			wrong = err
 		}
 		if e.Op == tlog.OpSegment {
-			r, err := recordOf(&e.Record, e.Value)
+			r, err := parseRecord(&e.Record, e.Value)
 			if err != nil && wrong == nil {
 				wrong = fmt.Errorf("segment entry %d: %w", e.Seq, err)
 			}
@@ -160,37 +165,39 @@ func (w *pieceWalk) read(ctx context.Context, v *sstable.Verification, n int) er
 	return err
 }
 
-// place is done for one piece after the other.
-func (w *pieceWalk) place(leaves *seqOrder, last *orderCheck, segment string) error {
-	if err := last.join(&w.order); err != nil {
-		return damagef(segment, "%v", err)
+// commitLeaves checks the chunk's order against its predecessor and assigns its leaves their
+// positions. It must be called in chunk order.
+func (w *chunkWalker) commitLeaves(leaves *seqSorter, last *orderCheck, segment string) error {
+	if err := last.appendChecked(&w.order); err != nil {
+		return corruptionf(segment, "%v", err)
 	}
 	for i, seq := range w.seqs {
-		if err := leaves.put(seq, &w.leaves[i]); err != nil {
+		if err := leaves.addLeaf(seq, &w.leaves[i]); err != nil {
 			return err
 		}
 	}
-	w.take()
+	w.assignPositions()
 	return nil
 }
 
-// orderCheck holds entries to segment order: first segment entries by seq, then all others by key, within a key the newest first.
+// orderCheck verifies segment order: segment entries by seq, then all other entries by key, newest
+// first within a key.
 type orderCheck struct {
 	any         bool
-	first, last place
+	first, last sortKey
 }
 
-type place struct {
+type sortKey struct {
 	op  tlog.Op
 	seq uint64
 	key []byte
 }
 
-// set makes it a copy.
-func (p *place) set(o *place) { p.op, p.seq, p.key = o.op, o.seq, append(p.key[:0], o.key...) }
+// copyFrom makes p a deep copy of o.
+func (p *sortKey) copyFrom(o *sortKey) { p.op, p.seq, p.key = o.op, o.seq, append(p.key[:0], o.key...) }
 
-// before says whether it stands before another one.
-func (p *place) before(o *place) bool {
+// sortsBefore reports whether p precedes o in segment order.
+func (p *sortKey) sortsBefore(o *sortKey) bool {
 	if p.op == tlog.OpSegment || o.op == tlog.OpSegment {
 		return p.op == tlog.OpSegment && (o.op != tlog.OpSegment || p.seq < o.seq)
 	}
@@ -198,36 +205,36 @@ func (p *place) before(o *place) bool {
 	return c < 0 || c == 0 && p.seq > o.seq
 }
 
-// then says what is wrong with another one that stands behind it.
-func (p *place) then(o *place) error {
-	if !p.before(o) {
-		return fmt.Errorf("entry %d stands behind entry %d, and belongs before it", o.seq, p.seq)
+// checkPrecedes returns an error if o is out of order after p.
+func (p *sortKey) checkPrecedes(o *sortKey) error {
+	if !p.sortsBefore(o) {
+		return fmt.Errorf("entry %d is stored after entry %d, but belongs before it", o.seq, p.seq)
 	}
 	return nil
 }
 
-func (o *orderCheck) next(x *place) error {
+func (o *orderCheck) checkNext(x *sortKey) error {
 	if !o.any {
 		o.any = true
-		o.first.set(x)
-	} else if err := o.last.then(x); err != nil {
+		o.first.copyFrom(x)
+	} else if err := o.last.checkPrecedes(x); err != nil {
 		return err
 	}
-	o.last.set(x)
+	o.last.copyFrom(x)
 	return nil
 }
 
-// join goes on with the entries that another check has seen.
-func (o *orderCheck) join(next *orderCheck) error {
+// appendChecked extends o with the entries that next has checked.
+func (o *orderCheck) appendChecked(next *orderCheck) error {
 	if !next.any {
 		return nil
 	}
 	if o.any {
-		if err := o.last.then(&next.first); err != nil {
+		if err := o.last.checkPrecedes(&next.first); err != nil {
 			return err
 		}
 	}
 	o.any = true
-	o.last.set(&next.last)
+	o.last.copyFrom(&next.last)
 	return nil
 }
