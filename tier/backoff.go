@@ -8,18 +8,18 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// backoff is the pause after work that has failed. The pause grows with each failure in a row.
+// backoff tracks the delay before retrying a failed task. It grows with each consecutive failure.
 type backoff struct {
-	failures int // in a row
+	failures int // consecutive failures
 	until    time.Time
 }
 
-// backoffPolicy gives the length of these pauses. Each piece of work has already retried its requests a few times when it
-// fails.
+// backoffPolicy returns the delay policy. A task has already retried its requests a few times when
+// it fails.
 func backoffPolicy() objstore.Backoff { return objstore.Backoff{Base: time.Second, Max: time.Minute} }
 
-// failed counts a failure and returns the length of the pause that follows.
-func (p *backoff) failed(now time.Time, err error, random float64) time.Duration {
+// recordFailure counts a failure and returns the retry delay.
+func (p *backoff) recordFailure(now time.Time, err error, random float64) time.Duration {
 	p.failures++
 	after, _ := objstore.Temporary(err)
 	d := backoffPolicy().Delay(p.failures, min(after, time.Hour), random)
@@ -27,27 +27,29 @@ func (p *backoff) failed(now time.Time, err error, random float64) time.Duration
 	return d
 }
 
-// A segment that cannot be uploaded, evicted or fetched delays no other segment: it is tried again after a pause of its own.
-// Only objstore.StoreFails segments that fail in a row count as a failure of the store, and make all of them wait.
+// Each segment has its own backoff, so one that cannot be uploaded, evicted or fetched does not
+// delay the others. When objstore.StoreFails different segments fail consecutively, the store is
+// assumed to be failing and all of them wait.
 
-// failure is the last failure of one segment's upload or eviction, and the pause before the next try.
+// failure holds the last upload or eviction error of one segment, and its backoff.
 type failure struct {
 	backoff
 	problem string
 	code    condition.Code // the code of problem
 }
 
-// failed counts a failure and returns the length of the pause that follows.
-func (s *failure) failed(now time.Time, err error, random float64) time.Duration {
+// recordFailure counts a failure and returns the retry delay.
+func (s *failure) recordFailure(now time.Time, err error, random float64) time.Duration {
 	s.code, s.problem = condition.Of(err, condition.StoreUnavailable), nodeapi.Line(err.Error())
-	return s.backoff.failed(now, err, random)
+	return s.backoff.recordFailure(now, err, random)
 }
 
-// failureStreak is the set of segments that have failed since one succeeded.
+// failureStreak is the set of segments that have failed since the last success.
 type failureStreak map[string]bool
 
-// failed adds a segment. It says whether the store is to be left alone: it asks for that, or too many segments fail in a row.
-func (r *failureStreak) failed(id string, err error) (store bool) {
+// recordFailure adds a segment. It reports whether to back off from the whole store, because the
+// store requested that or too many segments have failed.
+func (r *failureStreak) recordFailure(id string, err error) (store bool) {
 	if *r == nil {
 		*r = make(failureStreak)
 	}

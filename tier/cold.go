@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Cold is the object store as a ledger reads it (ledger.Options.Cold).
+// Cold adapts an object store for ledger.Options.Cold.
 type Cold struct {
 	store  objstore.Store
 	ranges *objstore.Ranges
@@ -19,7 +19,7 @@ type Cold struct {
 
 var _ ledger.Cold = (*Cold)(nil)
 
-// NewCold returns a ledger's view of a store. The caller closes the store and the Ranges after the ledger.
+// NewCold returns a Cold for store. The caller must close the store and ranges after the ledger.
 func NewCold(store objstore.Store, ranges *objstore.Ranges) *Cold { return &Cold{store, ranges} }
 
 // Open implements ledger.Cold.
@@ -31,8 +31,8 @@ func (c *Cold) Open(o manifest.Object, meta io.ReaderAt) (segfile.Source, error)
 	return src, nil
 }
 
-// Fetch implements ledger.Cold, by one request. An object that is missing, or is not the recorded one, is a
-// *vfs.CorruptError; any other failure is a *objstore.UnavailableError.
+// Fetch implements ledger.Cold with one request. It returns a *vfs.CorruptError if the object is
+// missing or differs from its record, and an *objstore.UnavailableError for any other failure.
 func (c *Cold) Fetch(ctx context.Context, o manifest.Object, off, n uint64) (io.ReadCloser, error) {
 	sealed := sealedObject(o)
 	r, err := objstore.GetSealed(ctx, c.store, &sealed, int64(off), int64(n))
@@ -45,7 +45,7 @@ func (c *Cold) Fetch(ctx context.Context, o manifest.Object, off, n uint64) (io.
 	return &coldBody{r, o.Name}, nil
 }
 
-// coldBody is the body of an answer. An error in it is the store's, and says nothing about the object.
+// coldBody is a response body. Read errors are store failures and imply nothing about the object.
 type coldBody struct {
 	*objstore.Reader
 	object string
@@ -53,18 +53,18 @@ type coldBody struct {
 
 func (b *coldBody) Read(p []byte) (int, error) {
 	n, err := b.Reader.Read(p)
-	if err != nil && err != io.EOF { // io.EOF is the end of the whole body
+	if err != nil && err != io.EOF { // io.EOF means that the body is complete
 		err = objstore.Unavailable(b.object, err)
 	}
 	return n, err
 }
 
-// sealedObject converts a recorded object for package objstore.
+// sealedObject converts a manifest.Object to an objstore.SealedObject.
 func sealedObject(o manifest.Object) objstore.SealedObject {
 	return objstore.SealedObject{Name: o.Name, Bytes: int64(o.Bytes), SHA256: o.SHA256, MetaOffset: int64(o.MetaOffset)}
 }
 
-// recordedObject converts an object of package objstore into a recorded one.
+// recordedObject is the inverse of sealedObject.
 func recordedObject(o objstore.SealedObject) manifest.Object {
 	return manifest.Object{Name: o.Name, Bytes: uint64(o.Bytes), SHA256: o.SHA256, MetaOffset: uint64(o.MetaOffset)}
 }

@@ -16,78 +16,85 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// Daemon moves sealed segments into the object store. The leader uploads them, has the log record their objects, publishes the
-// archive and sweeps the store. Every member evicts and fetches its own files by its own policy.
+// Daemon moves sealed segments to the object store. The leader uploads them, records their objects
+// in the log, publishes the archive and sweeps the store. Every member evicts and fetches its own
+// files according to its own policy.
 //
-// Step chooses the next piece of work. The raft loop reads Wants and PublishedMessage, which take no lock.
+// Step schedules the next task. The raft loop calls Wants and PublishedMessage, which are
+// lock-free.
 type Daemon struct {
 	host     *Host
-	scrubber *Scrubber // of the same node
+	scrubber *Scrubber // the same node's scrubber
 	opts     Options
 	cold     *Cold
 	uploader *objstore.Uploader
-	retry    objstore.Retry // of requests to the store
+	retry    objstore.Retry // for store requests
 	metrics  *metrics
 	wake     chan struct{}   // capacity 1
-	ctx      context.Context // of all work; ends with the node
+	ctx      context.Context // parent of all tasks; canceled when the node stops
 	cancel   context.CancelFunc
 
-	// verified are the uploads that the log is to record, and announced the state that this node has published as a leader. What
-	// these pointers point to never changes, nor does that of checkedLatest.
+	// verified holds the uploads waiting to be recorded in the log. announced is the state that
+	// this node published as leader. Their values, and that of checkedLatest, are immutable.
 	verified  atomic.Pointer[[]*upload]
 	announced atomic.Pointer[published]
-	// fenced says that the archive is not to be changed, because it is another cluster's or a backup. Readers need not hold mu.
+	// fenced is set if the archive must not be modified, because it belongs to another cluster or
+	// is a backup. Reading it does not require mu.
 	fenced atomic.Bool
-	// checkedLatest is the newest publication that this ledger was found to begin with.
+	// checkedLatest is the newest publication verified to be a prefix of this ledger.
 	checkedLatest atomic.Pointer[archive.Latest]
-	// backupChanged says that the backup was found to have a newer publication, which is logged once. Only checkBackup uses it.
+	// backupChanged is set once a newer publication in the backup has been logged. Only checkBackup
+	// uses it.
 	backupChanged bool
 
-	mu          sync.Mutex // guards everything below; never held while the store or the disk is asked
+	mu          sync.Mutex // guards the fields below; never held during store or disk I/O
 	rand        *rand.Rand
-	running     [jobs]int // pieces of work under way
-	nextRound   time.Time // when the next round begins
+	running     [numJobs]int // tasks in progress, by job
+	nextRound   time.Time    // start of the next round
 	access      storeAccess
-	fencedOwner string                 // of the archive, while that is another cluster's; else empty
-	problems    [jobs]condition.Report // the last error of each kind of work; empty after success, and for errors of one segment
-	streaks     [jobs]failureStreak
+	fencedOwner string // the archive's owner if that is another cluster, or empty
+	// last error per job; empty after a success; excludes per-segment errors
+	problems [numJobs]condition.Report
+	streaks  [numJobs]failureStreak
 
-	uploads        map[string]*upload   // by object name
-	uploadsDue     bool                 // there may be something to upload
-	mergingSince   map[string]time.Time // when a segment without an object was first seen waiting for its merge, by id
-	uploadBackoff  backoff              // of all uploads, while the store fails
-	uploadFailures uint64               // in all
+	uploads         map[string]*upload   // by object name
+	uploadsDue      bool                 // an upload may be needed
+	compactingSince map[string]time.Time // by segment ID, when its upload first waited for a compaction
+	uploadBackoff   backoff              // applies to all uploads while the store is failing
+	uploadFailures  uint64               // total count
 
 	heat             heat
-	evictions        []placement         // candidates for eviction, the first to go first
-	excessBytes      uint64              // bytes of files beyond Options.MaxLocalBytes
-	evictionFailures map[string]*failure // files whose last eviction failed, by segment id
-	fetches          []placement         // objects to fetch, the first to come first
-	// verdicts are those of Options.Region, as far as they are decided. A survey replaces the map, and nothing changes it.
+	evictions        []placement         // eviction candidates, in order
+	excessBytes      uint64              // local bytes in excess of Options.MaxLocalBytes
+	evictionFailures map[string]*failure // by segment ID, if the last eviction failed
+	fetches          []placement         // objects to fetch, in order
+	// verdicts holds the decisions of Options.Region so far. classifySegments replaces the map,
+	// which is otherwise immutable.
 	verdicts map[manifest.Range]verdict
 
 	archive archiveState
 	sweep   sweepState
 
-	requests    []*request // from callers here and from other nodes
-	lastRequest uint64     // the number of the newest request made here
+	requests    []*request // local and forwarded requests
+	lastRequest uint64     // number of the most recent local request
 }
 
-// retryBudget is how many retries may be spent at once after a quiet time, and retryRefund how much of one each success
-// earns.
+// retryBudget is the maximum burst of retries, and retryRefund is the fraction of a retry that each
+// success earns.
 const (
 	retryBudget = 20
 	retryRefund = 0.2
 )
 
-// New returns the daemon of a node, which has not asked anything of the store yet. The seeds are those of its random numbers.
+// New returns a node's daemon without accessing the store. The seeds initialize its random number
+// generator.
 func New(host *Host, opts Options, seed1, seed2 uint64) *Daemon {
 	t := &Daemon{host: host, opts: opts.withDefaults(), cold: NewCold(opts.Store, opts.Ranges), wake: make(chan struct{}, 1),
 		rand: rand.New(rand.NewPCG(seed1, seed2)), uploads: make(map[string]*upload),
 		evictionFailures: make(map[string]*failure)}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	t.retry = objstore.Retry{Tries: 6, Budget: objstore.NewBudget(retryBudget, retryRefund), Random: t.random}
-	if host.Manual { // the owner's clock stands still
+	t.retry = objstore.Retry{Tries: 6, Budget: objstore.NewBudget(retryBudget, retryRefund), Random: t.randomFloat}
+	if host.Manual { // the clock does not advance during a step
 		t.retry.Sleep = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 	}
 	up := objstore.UploaderOptions{Retry: t.retry, CheckOther: t.checkOther, OtherNames: host.NumberedNames}
@@ -103,39 +110,40 @@ func New(host *Host, opts Options, seed1, seed2 uint64) *Daemon {
 	return t
 }
 
-// random returns a number from [0, 1).
-func (t *Daemon) random() float64 {
+// randomFloat returns a random number in [0, 1).
+func (t *Daemon) randomFloat() float64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.rand.Float64()
 }
 
-// Cold returns the store as the ledger reads it.
+// Cold returns the ledger's view of the store.
 func (t *Daemon) Cold() *Cold { return t.cold }
 
-// Register registers the metrics. Their values come from the ledger, which must be open. The daemon may be nil.
+// Register registers the metrics. The ledger, which supplies their values, must be open. t may be
+// nil.
 func (t *Daemon) Register() {
 	if t != nil {
 		t.metrics.set.MustRegister(t.host.Registerer)
 	}
 }
 
-// Cancel cancels all work under way. The daemon may be nil.
+// Cancel cancels all tasks in progress. t may be nil.
 func (t *Daemon) Cancel() {
 	if t != nil {
 		t.cancel()
 	}
 }
 
-// Close unregisters the metrics. No step may run any more. The daemon may be nil.
+// Close unregisters the metrics. Step must not run during or after it. t may be nil.
 func (t *Daemon) Close() {
 	if t != nil {
 		t.metrics.set.Unregister()
 	}
 }
 
-// Leads says whether this node leads and has applied an entry of its own term. Only then does it know every segment and every
-// object that is recorded.
+// IsLeader reports whether this node is the leader and has applied an entry from its own term. Only
+// then does it know all recorded segments and objects.
 func (t *Daemon) Leads() bool {
 	st := t.host.Status()
 	return st.Role == raft.Leader && t.host.AppliedTerm() == st.Term

@@ -14,13 +14,13 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// planEvictions orders the files that may be evicted to free this many bytes: the least read ones first, of equals the
-// oldest. A file whose eviction failed is left out until its pause is over, and then comes last.
+// planEvictions orders the evictable files in order to free over bytes, least read first and then
+// oldest first. A file whose eviction failed is skipped during its backoff and then ordered last.
 func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, now time.Time) {
 	t.excessBytes = over
-	failures := make(map[string]*failure) // without the files that may not be evicted any more
-	for _, p := range t.evictable(placed) {
-		e := t.placement(p, now)
+	failures := make(map[string]*failure) // drops files that are no longer evictable
+	for _, p := range t.evictableSegments(placed) {
+		e := t.newPlacement(p, now)
 		s := t.evictionFailures[e.id]
 		if s != nil {
 			failures[e.id], e.failures = s, s.failures
@@ -35,11 +35,11 @@ func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, now time.Tim
 	})
 }
 
-// planRequestedEvictions checks who owns the archive, then lists every file that a request is to evict.
+// planRequestedEvictions checks archive ownership and then lists all files that r should evict.
 func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 	_, err := t.checkOwnerRetrying(ctx)
 	if err == nil {
-		t.survey(ctx)
+		t.classifySegments(ctx)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -49,11 +49,11 @@ func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 	case err != nil:
 		r.err = errors.Join(r.err, &nodeapi.TierError{Problem: t.problems[jobCheckOwner].Message, Err: err})
 	default:
-		for _, p := range t.evictable(t.host.Ledger().Placed()) {
+		for _, p := range t.evictableSegments(t.host.Ledger().Placed()) {
 			if t.opts.Region != nil && t.verdictOn(p) != released {
 				continue
 			}
-			e := t.placement(p, t.host.Now())
+			e := t.newPlacement(p, t.host.Now())
 			if s := t.evictionFailures[e.id]; s != nil {
 				e.failures = s.failures
 			}
@@ -63,42 +63,42 @@ func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 	}
 }
 
-// evictable returns the segments whose files may be evicted: each has an object that is not known to be damaged, and is not
-// pinned.
-func (t *Daemon) evictable(placed []ledger.Placed) (out []*ledger.Placed) {
+// evictableSegments returns the unpinned local segments that have an object not known to be
+// corrupt.
+func (t *Daemon) evictableSegments(placed []ledger.Placed) (out []*ledger.Placed) {
 	for i := range placed {
-		if p := &placed[i]; t.mayEvict(p) {
+		if p := &placed[i]; t.canEvict(p) {
 			out = append(out, p)
 		}
 	}
 	return out
 }
 
-func (t *Daemon) mayEvict(p *ledger.Placed) bool {
-	return !p.Cold && p.Object.Exists() && !t.pinned(p) && !t.scrubber.HasDamagedObject(tlog.SegmentID(p.FirstSeq, p.LastSeq))
+func (t *Daemon) canEvict(p *ledger.Placed) bool {
+	return !p.Cold && p.Object.Exists() && !t.isPinned(p) && !t.scrubber.HasDamagedObject(tlog.SegmentID(p.FirstSeq, p.LastSeq))
 }
 
-// pinned says whether a segment may contain keys with one of the pinned prefixes.
-func (t *Daemon) pinned(p *ledger.Placed) bool {
+// isPinned reports whether a segment may contain keys with a pinned prefix.
+func (t *Daemon) isPinned(p *ledger.Placed) bool {
 	return p.MaxKey != nil && slices.ContainsFunc(t.opts.Pins, func(pin []byte) bool {
 		return bytes.Compare(p.MaxKey, pin) >= 0 && (bytes.Compare(p.MinKey, pin) <= 0 || bytes.HasPrefix(p.MinKey, pin))
 	})
 }
 
-// nextEviction returns the next eviction: one that a request is waiting for, or else one of the policy's.
-func (t *Daemon) nextEviction(time.Time) *work {
+// nextEviction returns the next eviction, preferring those that a request is waiting for.
+func (t *Daemon) nextEviction(time.Time) *task {
 	if t.running[jobEvict]+t.running[jobCheckOwner] > 0 {
 		return nil
 	}
 	for _, r := range t.requests {
 		if r.stage == stageEvict && r.evictionsUnplanned && !r.planningEvictions {
 			r.planningEvictions = true
-			return &work{jobCheckOwner, func(ctx context.Context) { t.planRequestedEvictions(ctx, r) }}
+			return &task{jobCheckOwner, func(ctx context.Context) { t.planRequestedEvictions(ctx, r) }}
 		}
 		if r.stage == stageEvict && len(r.evictions) > 0 {
 			p := r.evictions[0]
 			r.evictions = r.evictions[1:]
-			return &work{jobEvict, func(ctx context.Context) { t.evict(ctx, p, r) }}
+			return &task{jobEvict, func(ctx context.Context) { t.evictFile(ctx, p, r) }}
 		}
 	}
 	if len(t.evictions) == 0 || t.excessBytes == 0 {
@@ -106,12 +106,12 @@ func (t *Daemon) nextEviction(time.Time) *work {
 	}
 	p := t.evictions[0]
 	t.evictions = t.evictions[1:]
-	return &work{jobEvict, func(ctx context.Context) { t.evict(ctx, p, nil) }}
+	return &task{jobEvict, func(ctx context.Context) { t.evictFile(ctx, p, nil) }}
 }
 
-// evict removes a segment's file, on behalf of a request unless that is nil. A failure delays only this file, unless it is
-// the store that fails: every eviction asks the store first.
-func (t *Daemon) evict(ctx context.Context, p placement, r *request) {
+// evictFile removes a segment's file, on behalf of r if that is not nil. A failure delays only this
+// file, unless the store is failing, since every eviction checks the store first.
+func (t *Daemon) evictFile(ctx context.Context, p placement, r *request) {
 	done, ok := t.scrubber.lockEviction(p.id)
 	if !ok {
 		return
@@ -120,11 +120,11 @@ func (t *Daemon) evict(ctx context.Context, p placement, r *request) {
 	err := t.host.Ledger().Evict(ctx, p.id)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if errors.Is(err, ledger.ErrNoSegment) || errors.Is(err, ledger.ErrNoObject) { // merged meanwhile
+	if errors.Is(err, ledger.ErrNoSegment) || errors.Is(err, ledger.ErrNoObject) { // compacted concurrently
 		return
 	}
 	if ctx.Err() != nil && err != nil {
-		return // the node is being closed
+		return // the node is closing
 	}
 	if err == nil {
 		t.streaks[jobEvict], t.excessBytes = nil, t.excessBytes-min(t.excessBytes, p.bytes)
@@ -141,9 +141,9 @@ func (t *Daemon) evict(ctx context.Context, p placement, r *request) {
 		s = &failure{}
 		t.evictionFailures[p.id] = s
 	}
-	d := s.failed(t.host.Now(), err, t.rand.Float64())
+	d := s.recordFailure(t.host.Now(), err, t.rand.Float64())
 	t.metrics.errors[jobEvict].Inc()
-	t.host.Logger.Warn("a segment's file cannot be given up; it is tried again", "segment", p.id, "error", err, "retry_in", d)
+	t.host.Logger.Warn("failed to evict segment file; will retry", "segment", p.id, "error", err, "retry_in", d)
 	if vfs.IsCorrupt(err) {
 		t.scrubber.ObjectDamaged(err)
 	}
@@ -151,7 +151,7 @@ func (t *Daemon) evict(ctx context.Context, p placement, r *request) {
 	if waited && r.err == nil {
 		r.err = &nodeapi.TierError{Problem: s.problem, Err: err}
 	}
-	if t.streaks[jobEvict].failed(p.id, err) {
+	if t.streaks[jobEvict].recordFailure(p.id, err) {
 		t.streaks[jobEvict], t.evictions = nil, nil
 		if waited {
 			r.evictions = nil

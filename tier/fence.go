@@ -9,11 +9,12 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// startRound checks who owns the archive, then plans a round. When the check fails nothing is evicted in this round.
+// startRound checks archive ownership and plans a round. If the check fails, the round evicts
+// nothing.
 func (t *Daemon) startRound(ctx context.Context) {
 	_, err := t.checkOwnerRetrying(ctx)
 	if err == nil {
-		t.survey(ctx)
+		t.classifySegments(ctx)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -26,8 +27,8 @@ func (t *Daemon) startRound(ctx context.Context) {
 	}
 }
 
-// recordOwnerCheck records the outcome of an owner check, and fences this node if the archive is not its cluster's. It says
-// whether the caller may go on. The caller holds mu.
+// recordOwnerCheck records the result of an ownership check, and fences this node if its cluster
+// does not own the archive. It reports whether the caller may proceed. The caller must hold mu.
 func (t *Daemon) recordOwnerCheck(ctx context.Context, err error) bool {
 	if ctx.Err() != nil || !t.access.usable {
 		return false
@@ -40,19 +41,20 @@ func (t *Daemon) recordOwnerCheck(ctx context.Context, err error) bool {
 	return true
 }
 
-// fence stops all work on an archive that is not this cluster's, until a later check finds that it is. Verified uploads that
-// are not recorded yet are forgotten, since the archive's owner deletes their objects. The caller holds mu.
+// fence stops all work on an archive that this cluster does not own, until a later check succeeds.
+// It discards verified uploads that are not yet recorded, since the owner will delete their
+// objects. The caller must hold mu.
 func (t *Daemon) fence(job job, err error) {
 	t.metrics.errors[job].Inc()
-	owner := "another history" // the error names its newest publication, which changes
+	owner := "another history" // not the error text, which varies with the newest publication
 	if owned := (*archive.OwnerError)(nil); errors.As(err, &owned) {
 		owner = owned.Owner.Cluster
 	}
 	o := storeAccess{report: t.access.report, problem: nodeapi.Line(objstore.Trouble(err)), backoff: t.access.backoff}
-	o.failed(t.host.Now(), err, t.rand.Float64())
+	o.recordFailure(t.host.Now(), err, t.rand.Float64())
 	t.access = o
 	if t.fencedOwner != owner {
-		t.host.Logger.Error("the archive is not this cluster's; writes go on, and every segment stays here", "store",
+		t.host.Logger.Error("archive is not owned by this cluster; writes continue and all segments stay local", "store",
 			t.opts.Store.Name(), "problem", o.problem)
 	}
 	t.fencedOwner = owner
@@ -73,7 +75,7 @@ func (t *Daemon) fence(job job, err error) {
 	}
 }
 
-// unfence ends a fence. The caller holds mu.
+// unfence lifts the fence. The caller must hold mu.
 func (t *Daemon) unfence() {
 	t.fencedOwner, t.archive.backoff = "", backoff{}
 	t.fenced.Store(false)

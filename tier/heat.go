@@ -6,30 +6,30 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// heatWindow is about how long a read counts.
+// heatWindow is the approximate period over which reads are counted.
 const heatWindow = 10 * time.Minute
 
-// heat counts how often each segment was read lately. Each round of the daemon updates it.
+// heat tracks recent reads per segment. It is updated every round.
 type heat struct {
 	windowStart time.Time
 	segments    map[uint64]*segmentHeat // by first seq
 }
 
-// segmentHeat counts the reads of one segment. A merged segment begins at 0.
+// segmentHeat counts the reads of one segment. A compaction's output starts at 0.
 type segmentHeat struct {
-	lastSeq uint64 // with the first seq it identifies the segment
-	counted uint64 // the ledger's count of reads at the last update
-	cold    bool   // the segment had no file here at the last update
-	// Reads in the current window and in the one before: all of them, and those while the segment was cold.
+	lastSeq uint64 // identifies the segment, with the first seq
+	counted uint64 // the ledger's read count at the last update
+	cold    bool   // the segment had no local file at the last update
+	// Reads in the current and previous windows, in total and while the segment was cold.
 	current, previous         uint64
 	coldCurrent, coldPrevious uint64
-	present                   bool // used within update
+	present                   bool // scratch flag for addReads
 }
 
 func newHeat() heat { return heat{segments: make(map[uint64]*segmentHeat)} }
 
-// update adds the reads that the ledger has counted since the last update.
-func (h *heat) update(placed []ledger.Placed, now time.Time) {
+// addReads adds the reads that the ledger has counted since the last call.
+func (h *heat) addReads(placed []ledger.Placed, now time.Time) {
 	windows := 0
 	switch passed := now.Sub(h.windowStart); {
 	case h.windowStart.IsZero() || passed < 0 || passed >= 2*heatWindow:
@@ -49,7 +49,7 @@ func (h *heat) update(placed []ledger.Placed, now time.Time) {
 			s.previous, s.current, s.coldPrevious, s.coldCurrent = s.current, 0, s.coldCurrent, 0
 		}
 		read := p.Reads - min(s.counted, p.Reads)
-		if p.Reads < s.counted { // the segment was opened again, and its count began at 0
+		if p.Reads < s.counted { // the segment was reopened, which reset its count
 			read = p.Reads
 		}
 		s.counted = p.Reads
@@ -69,15 +69,15 @@ func (h *heat) update(placed []ledger.Placed, now time.Time) {
 	}
 }
 
-// resetCold forgets the cold reads of a segment that was evicted or fetched.
+// resetCold clears the cold read counts of a segment that was evicted or fetched.
 func (h *heat) resetCold(first uint64) {
 	if s := h.segments[first]; s != nil {
 		s.coldCurrent, s.coldPrevious = 0, 0
 	}
 }
 
-// reads returns about how many reads a segment had within the last heatWindow, and how many of these while it was cold.
-func (h *heat) reads(first uint64, now time.Time) (reads, cold uint64) {
+// recentReads estimates a segment's reads in the last heatWindow, in total and while it was cold.
+func (h *heat) recentReads(first uint64, now time.Time) (reads, cold uint64) {
 	s := h.segments[first]
 	if s == nil {
 		return 0, 0

@@ -12,24 +12,25 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// placement is a segment whose file is to be evicted, or whose object is to be fetched.
+// placement describes a segment to evict or fetch.
 type placement struct {
 	id       string
-	bytes    uint64 // of the file, or of the object
+	bytes    uint64 // file or object size
 	reads    uint64 // within heatWindow
 	firstSeq uint64
-	failures int // evictions that have failed in a row
+	failures int // consecutive failed evictions
 }
 
-func (t *Daemon) placement(p *ledger.Placed, now time.Time) placement {
-	reads, _ := t.heat.reads(p.FirstSeq, now)
+func (t *Daemon) newPlacement(p *ledger.Placed, now time.Time) placement {
+	reads, _ := t.heat.recentReads(p.FirstSeq, now)
 	return placement{id: tlog.SegmentID(p.FirstSeq, p.LastSeq), bytes: p.Bytes, reads: reads, firstSeq: p.FirstSeq}
 }
 
-// planMoves decides which files are evicted and which objects are fetched in this round. The caller holds mu.
+// planMoves chooses the files to evict and the objects to fetch in this round. The caller must hold
+// mu.
 func (t *Daemon) planMoves(now time.Time) {
 	placed := t.host.Ledger().Placed()
-	t.heat.update(placed, now)
+	t.heat.addReads(placed, now)
 	t.evictions, t.excessBytes, t.fetches = nil, 0, nil
 	var local uint64
 	for i := range placed {
@@ -44,11 +45,11 @@ func (t *Daemon) planMoves(now time.Time) {
 	case limit > 0 && local > limit:
 		t.planEvictions(placed, local-limit, now)
 	default:
-		room := ^uint64(0)
+		available := ^uint64(0)
 		if limit > 0 {
-			room = limit - local
+			available = limit - local
 		}
-		t.planFetches(placed, min(room, t.host.FreeBytes()), now)
+		t.planFetches(placed, min(available, t.host.FreeBytes()), now)
 	}
 	if t.excessBytes == 0 {
 		clear(t.evictionFailures)
@@ -58,15 +59,15 @@ func (t *Daemon) planMoves(now time.Time) {
 	}
 }
 
-// LocalPolicy returns which segments of a snapshot this node would keep in files, by its own policy: localBytes of them, 0
-// for all, and each segment for which keep is true, which are the pinned ones. While the archive is another cluster's that is
-// every segment.
+// LocalPolicy returns this node's policy for which segments of a snapshot to keep locally: up to
+// localBytes of them, or all if that is 0, plus the pinned ones, for which keep returns true. While
+// the node is fenced, it keeps every segment.
 func (t *Daemon) LocalPolicy() (localBytes uint64, keep func(*manifest.Segment) bool) {
 	if t == nil {
 		return 0, nil
 	}
 	keep = func(g *manifest.Segment) bool {
-		return t.fenced.Load() || t.pinned(&ledger.Placed{Segment: *g})
+		return t.fenced.Load() || t.isPinned(&ledger.Placed{Segment: *g})
 	}
 	if t.opts.Region != nil {
 		return t.regionPolicy(keep)
@@ -74,19 +75,19 @@ func (t *Daemon) LocalPolicy() (localBytes uint64, keep func(*manifest.Segment) 
 	return uint64(max(0, t.opts.MaxLocalBytes)), keep
 }
 
-// fetchWait bounds the fetch of one object. The part that has arrived by then is kept for the next try.
-const fetchWait = 10 * time.Minute
+// fetchTimeout limits the fetch of one object. A partial download is kept for the next attempt.
+const fetchTimeout = 10 * time.Minute
 
-// planFetches chooses the cold segments that were read often enough to be fetched, the most read ones first, as far as there
-// is room.
-func (t *Daemon) planFetches(placed []ledger.Placed, room uint64, now time.Time) {
+// planFetches chooses the cold segments that are read often enough to fetch, most read first, up to
+// available bytes.
+func (t *Daemon) planFetches(placed []ledger.Placed, available uint64, now time.Time) {
 	if t.opts.FetchReads < 0 {
 		return
 	}
 	for i := range placed {
 		if p := &placed[i]; p.Cold {
-			f := t.placement(p, now)
-			_, f.reads = t.heat.reads(p.FirstSeq, now)
+			f := t.newPlacement(p, now)
+			_, f.reads = t.heat.recentReads(p.FirstSeq, now)
 			if f.reads >= uint64(t.opts.FetchReads) {
 				t.fetches = append(t.fetches, f)
 			}
@@ -96,26 +97,26 @@ func (t *Daemon) planFetches(placed []ledger.Placed, room uint64, now time.Time)
 		return cmp.Or(cmp.Compare(b.reads, a.reads), cmp.Compare(a.firstSeq, b.firstSeq))
 	})
 	t.fetches = slices.DeleteFunc(t.fetches, func(p placement) bool {
-		if p.bytes > room {
+		if p.bytes > available {
 			return true
 		}
-		room -= p.bytes
+		available -= p.bytes
 		return false
 	})
 }
 
-func (t *Daemon) nextFetch(time.Time) *work {
+func (t *Daemon) nextFetch(time.Time) *task {
 	if t.running[jobFetch] > 0 || len(t.fetches) == 0 {
 		return nil
 	}
 	p := t.fetches[0]
 	t.fetches = t.fetches[1:]
-	return &work{jobFetch, func(ctx context.Context) { t.fetch(ctx, p) }}
+	return &task{jobFetch, func(ctx context.Context) { t.fetchFile(ctx, p) }}
 }
 
-// fetch brings a segment's file back from its object.
-func (t *Daemon) fetch(ctx context.Context, p placement) {
-	limited, cancel := context.WithTimeout(ctx, fetchWait)
+// fetchFile restores a segment's file from its object.
+func (t *Daemon) fetchFile(ctx context.Context, p placement) {
+	limited, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	err := t.host.Ledger().Fetch(limited, p.id)
 	t.mu.Lock()
@@ -129,9 +130,9 @@ func (t *Daemon) fetch(ctx context.Context, p placement) {
 		t.streaks[jobFetch] = nil
 		return
 	}
-	t.host.Logger.Warn("a segment's file cannot be fetched; it is tried again", "segment", p.id, "reads",
+	t.host.Logger.Warn("failed to fetch segment file; will retry", "segment", p.id, "reads",
 		p.reads, "error", err)
-	if t.streaks[jobFetch].failed(p.id, err) {
+	if t.streaks[jobFetch].recordFailure(p.id, err) {
 		t.streaks[jobFetch], t.fetches = nil, nil
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// The owner of a node in manual mode, a test or a simulation, calls the functions of this file. Each does at once what a
-// running daemon does in its time.
+// These functions are for tests and simulations that run a node in manual mode. Each does
+// immediately what a running daemon would do on its own schedule.
 
 // Tune changes the options.
 func (t *Daemon) Tune(edit func(*Options)) {
@@ -17,19 +17,19 @@ func (t *Daemon) Tune(edit func(*Options)) {
 	edit(&t.opts)
 }
 
-// ScheduleRound sets when the next round begins.
+// ScheduleRound sets the start time of the next round.
 func (t *Daemon) ScheduleRound(at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.nextRound = at
 }
 
-// Evict evicts a segment's file, if that may be evicted now.
+// Evict evicts a segment's file if it is currently evictable.
 func (t *Daemon) Evict(ctx context.Context, segment string) {
-	t.evict(ctx, placement{id: segment}, nil)
+	t.evictFile(ctx, placement{id: segment}, nil)
 }
 
-// UploadSegment uploads a segment, whether this node leads or not.
+// UploadSegment uploads a segment even if this node is not the leader.
 func (t *Daemon) UploadSegment(ctx context.Context, g *manifest.Segment) error {
 	_, _, err := t.uploadFile(ctx, g)
 	return err

@@ -10,18 +10,19 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// The first byte of a message is its kind. The numbers are of one range with the other requests between members.
+// The first byte of a message is its kind. The values share one range with the other messages
+// between members.
 const (
 	KindRequest   byte = 10 // a requestMessage, to the leader
-	KindAnswer    byte = 11 // an answerMessage, from the leader
+	KindAnswer    byte = 11 // a responseMessage, from the leader
 	KindPublished byte = 12 // the published state, from the leader
 )
 
 var errMessage = errors.New("tier: malformed message")
 
-// checkDecoded returns errMessage unless all of a message was read and its values are valid.
-func checkDecoded(r *wire.Decoder, fits bool) error {
-	if !fits || !r.Done() {
+// checkDecoded returns errMessage unless the whole message was consumed and its values are valid.
+func checkDecoded(r *wire.Decoder, valid bool) error {
+	if !valid || !r.Done() {
 		return errMessage
 	}
 	return nil
@@ -29,14 +30,14 @@ func checkDecoded(r *wire.Decoder, fits bool) error {
 
 // requestMessage asks the leader to upload all segments and publish the archive. Encoding:
 //
-//	kind u8 = 10 · life u64 and number u64 of the request · how long it waits u32, in milliseconds
+//	kind u8 = 10 · incarnation u64 · request number u64 · timeout u32, in milliseconds
 type requestMessage struct {
-	life, number uint64
-	wait         time.Duration
+	incarnation, number uint64
+	wait                time.Duration
 }
 
 func (a *requestMessage) encode() []byte {
-	b := binary.BigEndian.AppendUint64([]byte{KindRequest}, a.life)
+	b := binary.BigEndian.AppendUint64([]byte{KindRequest}, a.incarnation)
 	b = binary.BigEndian.AppendUint64(b, a.number)
 	return binary.BigEndian.AppendUint32(b, uint32(min(max(a.wait.Milliseconds(), 1), math.MaxUint32)))
 }
@@ -44,22 +45,22 @@ func (a *requestMessage) encode() []byte {
 func parseRequest(b []byte) (a requestMessage, err error) {
 	r := wire.NewDecoder(b)
 	kind := r.U8()
-	a = requestMessage{life: r.BE64(), number: r.BE64(), wait: time.Duration(r.BE32()) * time.Millisecond}
+	a = requestMessage{incarnation: r.BE64(), number: r.BE64(), wait: time.Duration(r.BE32()) * time.Millisecond}
 	return a, checkDecoded(&r, kind == KindRequest && a.wait > 0)
 }
 
-// answerMessage answers a requestMessage. Encoding:
+// responseMessage is the response to a requestMessage. Encoding:
 //
-//	kind u8 = 11 · life u64 and number u64 of the request · index that the leader has applied u64
-//	· size of the published tree u64 · why not all was done, as text
-type answerMessage struct {
-	life, number       uint64
-	applied, published uint64
-	problem            string
+//	kind u8 = 11 · incarnation u64 · request number u64 · leader's applied index u64
+//	· published tree size u64 · problem length u16 · problem text, empty on success
+type responseMessage struct {
+	incarnation, number uint64
+	applied, published  uint64
+	problem             string
 }
 
-func (a *answerMessage) encode() []byte {
-	b := binary.BigEndian.AppendUint64([]byte{KindAnswer}, a.life)
+func (a *responseMessage) encode() []byte {
+	b := binary.BigEndian.AppendUint64([]byte{KindAnswer}, a.incarnation)
 	b = binary.BigEndian.AppendUint64(b, a.number)
 	b = binary.BigEndian.AppendUint64(b, a.applied)
 	b = binary.BigEndian.AppendUint64(b, a.published)
@@ -68,17 +69,17 @@ func (a *answerMessage) encode() []byte {
 	return append(b, problem...)
 }
 
-func parseAnswer(b []byte) (a answerMessage, err error) {
+func parseResponse(b []byte) (a responseMessage, err error) {
 	r := wire.NewDecoder(b)
 	kind := r.U8()
-	a = answerMessage{life: r.BE64(), number: r.BE64(), applied: r.BE64(), published: r.BE64(),
+	a = responseMessage{incarnation: r.BE64(), number: r.BE64(), applied: r.BE64(), published: r.BE64(),
 		problem: string(r.Take(uint64(r.BE16())))}
 	return a, checkDecoded(&r, kind == KindAnswer && len(a.problem) <= nodeapi.MaxLineBytes)
 }
 
-// encodePublished encodes what is published. Encoding:
+// encodePublished encodes the published state. Encoding:
 //
-//	kind u8 = 12 · size of the published tree u64 · when it was published u64, in Unix microseconds
+//	kind u8 = 12 · published tree size u64 · publication time u64, in Unix microseconds
 func encodePublished(size uint64, at time.Time) []byte {
 	b := binary.BigEndian.AppendUint64([]byte{KindPublished}, size)
 	return binary.BigEndian.AppendUint64(b, uint64(max(0, at.UnixMicro())))

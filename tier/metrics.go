@@ -7,10 +7,10 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// metrics are those of the tier daemon. The gauges look at the node when they are scraped.
+// metrics holds the daemon's metrics. The gauges are computed when scraped.
 type metrics struct {
 	set           metricset.Set
-	errors        [jobs]prometheus.Counter
+	errors        [numJobs]prometheus.Counter
 	uploads       prometheus.Counter
 	uploadedBytes prometheus.Counter
 	swept         prometheus.Counter
@@ -23,38 +23,36 @@ func newMetrics(t *Daemon) *metrics {
 		m.set.Add(c)
 		return c
 	}
-	for job := range jobs {
+	for job := range numJobs {
 		m.errors[job] = counter("scribe_tier_errors_total",
-			"Operations of the tier daemon that failed and are tried again, by operation.",
+			"Tier daemon operations that failed and will be retried, by operation.",
 			prometheus.Labels{"operation": job.String()})
 	}
-	m.uploads = counter("scribe_tier_uploads_total", "Segments that this node has put into the object store, or found there, "+
-		"and read back.", nil)
-	m.uploadedBytes = counter("scribe_tier_uploaded_bytes_total", "Bytes of their objects.", nil)
-	m.swept = counter("scribe_tier_swept_total", "Left over objects and uploads that this node has deleted from the "+
-		"object store.", nil)
+	m.uploads = counter("scribe_tier_uploads_total", "Segments that this node uploaded to the object store, or found there, and read back.", nil)
+	m.uploadedBytes = counter("scribe_tier_uploaded_bytes_total", "Bytes of uploaded segment objects.", nil)
+	m.swept = counter("scribe_tier_swept_total", "Unreferenced objects and abandoned uploads that this node deleted from the object store.", nil)
 	gauge := func(name, help string, value func(*nodeapi.TierStatus) float64) {
 		m.set.GaugeFunc(name, help, func() float64 {
 			st := t.Status(t.host.Rebuilding())
 			return value(&st)
 		})
 	}
-	gauge("scribe_tier_usable", "1 when the object store was found to be usable.", func(st *nodeapi.TierStatus) float64 {
+	gauge("scribe_tier_usable", "1 if the object store is usable.", func(st *nodeapi.TierStatus) float64 {
 		if st.Usable {
 			return 1
 		}
 		return 0
 	})
-	gauge("scribe_tier_waiting_segments", "Segments that are to be uploaded.", func(st *nodeapi.TierStatus) float64 {
+	gauge("scribe_tier_waiting_segments", "Segments waiting for upload.", func(st *nodeapi.TierStatus) float64 {
 		return float64(st.Waiting)
 	})
-	gauge("scribe_tier_waiting_bytes", "Bytes of the segments that are to be uploaded.", func(st *nodeapi.TierStatus) float64 {
+	gauge("scribe_tier_waiting_bytes", "Bytes of segments waiting for upload.", func(st *nodeapi.TierStatus) float64 {
 		return float64(st.WaitingBytes)
 	})
-	gauge("scribe_tier_waiting_age_seconds", "How long the oldest of them has waited.", func(st *nodeapi.TierStatus) float64 {
+	gauge("scribe_tier_waiting_age_seconds", "How long the oldest segment has been waiting for upload.", func(st *nodeapi.TierStatus) float64 {
 		return st.WaitingAge.Seconds()
 	})
-	gauge("scribe_tier_published_entries", "Entries in the newest published state of the archive, as far as this node knows.",
+	gauge("scribe_tier_published_entries", "Entries in the newest published archive state known to this node.",
 		func(st *nodeapi.TierStatus) float64 { return float64(st.Published) })
 	if t.opts.Region != nil {
 		m.addRegionGauges(t)

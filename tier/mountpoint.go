@@ -10,24 +10,27 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// An empty mount point takes objects and gives them back, but they are out of reach once the volume is mounted again. Only the claim,
-// ledger.json, tells it from the store. So no object goes into a folder without a claim, and only a new folder gets one.
+// An unmounted mount point accepts and returns objects, but they are hidden once the volume is
+// mounted again. Only the claim, ledger.json, distinguishes the real store from it. So objects are
+// never written to a directory without a claim, and only a new directory is claimed.
 
-// Claim says what a node makes of a folder that has no claim.
+// Claim determines how a node treats a directory that has no claim.
 type Claim string
 
 const (
-	// ClaimMade is for a folder whose claim the node has seen. It is never claimed again.
+	// ClaimMade means that the node has seen the directory's claim. It is never claimed again.
 	ClaimMade Claim = ""
-	// ClaimNew is for the folder of a new ledger, and for one that was named in place of another store. It is claimed.
+	// ClaimNew is for the directory of a new ledger, or one configured to replace another store. It
+	// is claimed.
 	ClaimNew Claim = "new"
-	// ClaimJoined is for the folder that a node has joined with. It is claimed only by the leader of a ledger without objects.
+	// ClaimJoined is for the directory that a node joined with. Only the leader of a ledger with no
+	// objects claims it.
 	ClaimJoined Claim = "joined"
 )
 
 var errUnmounted = errors.New("mount the folder, or put it back")
 
-// checkMounted fails when the store is a folder without a claim.
+// checkMounted returns an error if the store is a directory without a claim.
 func (t *Daemon) checkMounted(ctx context.Context) error {
 	if !strings.HasPrefix(t.opts.Store.Name(), "dir:") {
 		return nil
@@ -37,12 +40,12 @@ func (t *Daemon) checkMounted(ctx context.Context) error {
 		return fmt.Errorf("%w: %s has no %s; %w", objstore.ErrNoBucket, t.opts.Store.Name(), objstore.LedgerName, errUnmounted)
 	}
 	if vfs.IsCorrupt(err) {
-		return nil // the claim is there, and publishing reports its damage
+		return nil // the claim exists, and publishing reports the corruption
 	}
 	return err
 }
 
-// checkClaimable fails for a folder that has no claim and must not get one.
+// checkClaimable returns an error if the directory has no claim and must not be claimed.
 func (t *Daemon) checkClaimable(ctx context.Context) error {
 	if t.opts.Claim == nil || t.opts.Private {
 		return nil
@@ -55,12 +58,13 @@ func (t *Daemon) checkClaimable(ctx context.Context) error {
 		return err
 	}
 	if _, missing := t.opts.Store.Head(ctx, objstore.LatestName); missing == nil {
-		return nil // the archive is there, and has lost its claim alone
+		return nil // the archive is present and only its claim is missing
 	}
 	return fmt.Errorf("%w (if it is lost: docs/operations/tiering.md#an-empty-folder)", err)
 }
 
-// checkMounted keeps repairs out of a mount point. The node's own folder is made anew.
+// checkMounted keeps repairs from writing to an unmounted mount point. The node's private directory
+// is exempt and is recreated.
 func (s *Scrubber) checkMounted(ctx context.Context) error {
 	if s.daemon == nil || s.daemon.opts.Private {
 		return nil

@@ -6,47 +6,52 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// Options say which segments are uploaded, evicted and fetched, and when. A zero field means the default named beside it.
+// Options configures when segments are uploaded, evicted and fetched. Zero values select the
+// defaults.
 type Options struct {
 	Store  objstore.Store   // required; the caller closes it
-	Ranges *objstore.Ranges // reads of cold segments; required; the caller closes it after Node.Close
-	// Private says that no other member reaches the store, such as a folder in this node's directory. It is written only
-	// while the ledger has one member. With more members it is read, and what is in it is given to members that fetch it.
-	// Default: all members have the same store.
+	Ranges *objstore.Ranges // for cold reads; required; the caller closes it after Node.Close
+	// Private means that no other member can reach the store, as with a directory inside this
+	// node's data directory. It is written only while the ledger has one member. With more members
+	// it is read-only, and its contents are served to members that fetch them. By default all
+	// members share the store.
 	Private bool
-	// Backup says that the ledger was restored from this store, which is then read and never written.
+	// Backup means that the ledger was restored from this store, which is then read-only.
 	Backup bool
-	// Moved says that the store may have been replaced since the last start. A node does not open with a store that lacks its
-	// evicted segments.
+	// Moved means that the store may have been replaced since the last start. A node fails to open
+	// if the store lacks its evicted segments.
 	Moved bool
-	// Claim says what to make of a folder without this ledger's claim; default ClaimNew. Claimed, if set, is called when the store has
-	// the claim, and before it is used. From then on Claim returns ClaimMade, also after a restart.
+	// Claim returns how to treat a directory without this ledger's claim. The default is ClaimNew.
+	// Claimed, if set, is called once the store has the claim and before it is used. From then on
+	// Claim must return ClaimMade, even after a restart.
 	Claim   func() Claim
 	Claimed func()
 
-	// MinAge is the least age of a segment's newest entry for the segment to be uploaded, or evicted. Default 0: none.
+	// MinAge is the minimum age of a segment's newest entry before the segment is uploaded or
+	// evicted. The default is 0.
 	MinAge time.Duration
-	// MaxLocalBytes is the size of the segment files that this node keeps. Beyond it files that have objects are evicted, the
-	// least read ones first. Default 0: no limit.
+	// MaxLocalBytes limits the size of local segment files. Above it, files that have objects are
+	// evicted, least read first. The default is no limit.
 	MaxLocalBytes int64
-	// Interval is the time between two rounds of the daemon. Default 10 s.
+	// Interval is the time between rounds. The default is 10 s.
 	Interval time.Duration
-	// DeleteAfter is the least age, by the store's clock, of what a sweep deletes. Default 1 h.
+	// DeleteAfter is the minimum age, by the store's clock, of anything a sweep deletes. The
+	// default is 1 h.
 	DeleteAfter time.Duration
-	// Pins are prefixes of keys. The files of segments that may contain such keys are not evicted.
+	// Pins are key prefixes. Segments that may contain such keys are not evicted.
 	Pins [][]byte
-	// Region decides which files are evicted and fetched, in place of MinAge and FetchReads. Pins and MaxLocalBytes still hold.
-	// Default: no rule.
+	// Region, if set, decides which files are evicted and fetched instead of MinAge and FetchReads.
+	// Pins and MaxLocalBytes still apply.
 	Region *RegionRule
-	// UploadBytesPerSecond bounds what is sent to the store and, by itself, what is read back. Default 0: no bound. In manual
-	// mode there is none.
+	// UploadBytesPerSecond limits uploads and, separately, read-backs. The default is no limit. It
+	// is ignored in manual mode.
 	UploadBytesPerSecond int64
-	// Uploads is how many uploads run at a time. Default 2.
+	// Uploads is the number of concurrent uploads. The default is 2.
 	Uploads int
-	// FetchReads is how many reads of a cold segment within ten minutes have its file fetched, if there is room. Default 1,000;
-	// negative: no file is fetched.
+	// FetchReads is the number of reads within ten minutes after which a cold segment is fetched,
+	// space permitting. The default is 1,000. A negative value disables fetching.
 	FetchReads int
-	// LockWanted says that the store must have Object Lock to be used.
+	// LockWanted requires the store to support Object Lock.
 	LockWanted bool
 }
 

@@ -12,31 +12,35 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// An archive belongs to one cluster, which `latest` names. Several clusters may have the same ledger: when one is restored
-// from the archive while the other lives on, the restored one takes the archive over.
+// An archive is owned by the cluster named in `latest`. Several clusters can share a ledger: if one
+// is restored from the archive while the original keeps running, the restored cluster takes the
+// archive over.
 //
-// So every node reads `latest` before each round, each publication, each page of a sweep and each requested eviction. A node
-// is fenced when another cluster owns the archive, or when the published entries are not the first entries of its own ledger.
-// A fenced node uploads, publishes, sweeps and evicts nothing, because the owner merges and deletes objects as it sees fit.
-// It serves reads and writes as before, and goes on checking, since the archive may be given back.
+// Every node therefore reads `latest` before each round, publication, sweep page and requested
+// eviction. A node is fenced if another cluster owns the archive or the published entries are not a
+// prefix of its ledger. A fenced node does not upload, publish, sweep or evict, because the owner
+// may compact and delete any object. It still serves reads and writes, and keeps checking in case
+// ownership is returned.
 
-// errNotTakenOver is the error of a restored cluster's members until their leader has taken the archive over.
-var errNotTakenOver = errors.New("this cluster goes on with what is published, and its leader has not taken the archive over yet")
+// errNotTakenOver is returned on a restored cluster's members until their leader has taken over the
+// archive.
+var errNotTakenOver = errors.New("this cluster continues from the published state, and its leader has not taken the archive over yet")
 
-// isForeign says whether an error means that the archive is another ledger's, another cluster's, or has another history.
+// isForeign reports whether err means that the archive belongs to another ledger or cluster, or has
+// a different history.
 func isForeign(err error) bool {
 	return errors.As(err, new(*archive.ForeignError)) || errors.As(err, new(*archive.OwnerError)) ||
 		errors.As(err, new(*archive.ConflictError))
 }
 
-// archiveIdentity is the ledger whose archive the store must be.
+// archiveIdentity returns the identity that the archive must have.
 func (t *Daemon) archiveIdentity() archive.Identity {
 	return archive.Identity{LedgerID: t.host.LedgerID, Origin: t.host.Ledger().Origin()}
 }
 
-// claim makes an empty store this ledger's archive. It fails when the store is the archive of another ledger, cluster or
-// history.
-func (t *Daemon) claim(ctx context.Context) error {
+// claimStore makes an empty store this ledger's archive. It fails if the store is the archive of
+// another ledger, cluster or history.
+func (t *Daemon) claimStore(ctx context.Context) error {
 	if err := archive.Claim(ctx, t.opts.Store, t.archiveIdentity()); err != nil {
 		return err
 	}
@@ -50,9 +54,10 @@ func (t *Daemon) claim(ctx context.Context) error {
 	return err
 }
 
-// checkOwner reads `latest` and checks that the archive belongs to this cluster, or to none, and that this ledger begins with
-// the published entries. Errors: *archive.ForeignError, *archive.OwnerError, *archive.ConflictError, errNotTakenOver. The
-// zero Latest means that nothing is published.
+// checkOwner reads `latest` and checks that the archive is unowned or owned by this cluster, and
+// that the published entries are a prefix of this ledger. Otherwise it returns an
+// *archive.ForeignError, *archive.OwnerError, *archive.ConflictError or errNotTakenOver. The zero
+// Latest means that nothing is published.
 func (t *Daemon) checkOwner(ctx context.Context) (archive.Latest, error) {
 	now, err := archive.ReadLatest(ctx, t.opts.Store)
 	if errors.Is(err, archive.ErrNothingPublished) {
@@ -70,22 +75,22 @@ func (t *Daemon) checkOwner(ctx context.Context) (archive.Latest, error) {
 	if seen := t.checkedLatest.Load(); seen != nil && *seen == now {
 		return now, nil
 	}
-	known, err := t.extends(now.Manifest, now.TreeSize, now.Root)
+	known, err := t.checkExtends(now.Manifest, now.TreeSize, now.Root)
 	if err == nil && known {
 		t.checkedLatest.Store(&now)
 	}
 	return now, err
 }
 
-// extends checks that this ledger begins with the published entries: *archive.ConflictError if not. A follower that has fewer
-// entries cannot tell, so known is false. A leader has every committed entry, so entries that are published beyond its own
-// belong to another history. A leader that was replaced, and has not heard of that yet, may wrongly report such a conflict
-// until it has.
-func (t *Daemon) extends(manifest string, size uint64, root merkle.Hash) (known bool, err error) {
-	leads := t.Leads() // read first: a follower may catch up while the root is computed
+// checkExtends returns an *archive.ConflictError unless the published entries are a prefix of this
+// ledger. known is false on a follower that has too few entries to decide. A leader has every
+// committed entry, so published entries beyond its own come from a different history. A deposed
+// leader may report a false conflict until it learns of the new term.
+func (t *Daemon) checkExtends(manifest string, size uint64, root merkle.Hash) (known bool, err error) {
+	isLeader := t.Leads() // read first, since a follower may catch up while the root is computed
 	own, err := t.host.Ledger().RootAt(size)
 	switch {
-	case errors.Is(err, merkle.ErrRange) && !leads:
+	case errors.Is(err, merkle.ErrRange) && !isLeader:
 		return false, nil
 	case err == nil && own == root:
 		return true, nil
@@ -95,17 +100,19 @@ func (t *Daemon) extends(manifest string, size uint64, root merkle.Hash) (known 
 	return true, &archive.ConflictError{Store: t.opts.Store.Name(), Object: manifest, Size: size, Published: root, Own: own}
 }
 
-// takeOver makes this cluster the owner of an archive that another one owns. Only the leader of a restored or recovered
-// cluster may do that, and only while `latest` is still the publication that the cluster came from (Host.MayTakeOver). That
-// holds at most once: taking over changes `latest`. Usually the restore itself has done it before (TakeArchive).
+// takeOver takes ownership of another cluster's archive. Only the leader of a restored or recovered
+// cluster may do so, and only while `latest` is the publication that the cluster started from
+// (Host.MayTakeOver). That can happen only once, because a takeover changes `latest`. Usually the
+// restore has already done it (TakeArchive).
 func (t *Daemon) takeOver(ctx context.Context, now archive.Latest) (archive.Latest, error) {
 	own := t.host.ClusterID
 	if t.host.MayTakeOver(&now) {
 		if !t.Leads() {
 			return now, errNotTakenOver
 		}
-		// A region that is cut off may have published more. It loses the archive all the same, or it would sweep what is read here.
-		known, err := t.extends(now.Manifest, now.TreeSize, now.Root)
+		// A partitioned region may have published more. It must still lose ownership, or it would
+		// sweep objects that this cluster reads.
+		known, err := t.checkExtends(now.Manifest, now.TreeSize, now.Root)
 		if !known || err != nil && !t.host.FailedOver {
 			return now, cmp.Or(err, errNotTakenOver)
 		}
@@ -126,12 +133,12 @@ func (t *Daemon) takeOver(ctx context.Context, now archive.Latest) (archive.Late
 	return now, nil
 }
 
-// ownerCheckTimeout bounds a failing checkOwnerRetrying.
+// ownerCheckTimeout limits checkOwnerRetrying.
 const ownerCheckTimeout = 15 * time.Second
 
-// checkOwnerRetrying is checkOwner with retries.
+// checkOwnerRetrying is like checkOwner but retries.
 func (t *Daemon) checkOwnerRetrying(ctx context.Context) (now archive.Latest, err error) {
-	if !t.host.Manual { // else time stands still
+	if !t.host.Manual { // in manual mode the clock does not advance
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, ownerCheckTimeout)
 		defer cancel()

@@ -14,27 +14,27 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// archiveState is what the leader knows of the published archive.
+// archiveState is the leader's view of the published archive.
 type archiveState struct {
-	due       bool            // there may be something to publish
-	attempts  uint64          // publications that were tried, with or without success
-	term      uint64          // the term that known is of
-	known     bool            // published was read from the store, or published by this leader
-	published published       // the newest published state that this node knows of
-	candidate *manifest.State // to be published once all its segments have objects; only the publishing job uses it
+	due       bool            // a publication may be needed
+	attempts  uint64          // publication attempts, successful or not
+	term      uint64          // term in which known applies
+	known     bool            // published was read from the store or written by this leader
+	published published       // newest published state known to this node
+	candidate *manifest.State // to publish once all its segments have objects; used only by the publish job
 	backoff
 }
 
-// published is a published state of the archive.
+// published describes a published state of the archive.
 type published struct {
-	size     uint64 // of its tree
+	size     uint64 // tree size
 	at       time.Time
-	term     uint64          // in which this leader published or read it
-	manifest string          // name of its manifest object; empty when nothing is published
-	objects  map[string]bool // names of its segments' objects
+	term     uint64          // term in which this leader published or read it
+	manifest string          // manifest object name; empty if nothing is published
+	objects  map[string]bool // segment object names
 }
 
-func (t *Daemon) nextPublication(now time.Time) *work {
+func (t *Daemon) nextPublication(now time.Time) *task {
 	a := &t.archive
 	if !t.Leads() {
 		a.known = false
@@ -48,11 +48,11 @@ func (t *Daemon) nextPublication(now time.Time) *work {
 	}
 	a.due = false
 	was, known, candidate, term := a.published, a.known, a.candidate, a.term
-	return &work{jobPublish, func(ctx context.Context) { t.publish(ctx, was, known, candidate, term) }}
+	return &task{jobPublish, func(ctx context.Context) { t.runPublication(ctx, was, known, candidate, term) }}
 }
 
-// publish publishes the newest state that is complete, and records what is published then.
-func (t *Daemon) publish(ctx context.Context, was published, known bool, candidate *manifest.State, term uint64) {
+// runPublication publishes the newest complete state and records the result.
+func (t *Daemon) runPublication(ctx context.Context, was published, known bool, candidate *manifest.State, term uint64) {
 	now, candidate, err := t.publishNewest(ctx, was, known, candidate)
 	if err == nil && now.size > 0 && t.host.SignedTime != nil {
 		t.publishTime(ctx, now.size)
@@ -60,7 +60,7 @@ func (t *Daemon) publish(ctx context.Context, was published, known bool, candida
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a := &t.archive
-	a.candidate = candidate // also after an error
+	a.candidate = candidate // even after an error
 	a.attempts++
 	if ctx.Err() != nil && err != nil {
 		return
@@ -68,12 +68,12 @@ func (t *Daemon) publish(ctx context.Context, was published, known bool, candida
 	t.recordResult(jobPublish, err)
 	if err != nil {
 		a.due = true
-		d := a.failed(t.host.Now(), err, t.rand.Float64())
+		d := a.recordFailure(t.host.Now(), err, t.rand.Float64())
 		if isForeign(err) {
 			t.fence(jobPublish, err)
 			return
 		}
-		t.host.Logger.Warn("the archive could not be published; it is tried again", "error", err, "retry_in", d)
+		t.host.Logger.Warn("failed to publish archive; will retry", "error", err, "retry_in", d)
 		return
 	}
 	a.backoff = backoff{}
@@ -90,19 +90,21 @@ func (t *Daemon) publish(ctx context.Context, was published, known bool, candida
 	}
 }
 
-// publishTime tells readers how old the published entries are. A failure holds up nothing else.
+// publishTime publishes a signed time so that readers can determine how stale the archive is. A
+// failure blocks nothing else.
 func (t *Daemon) publishTime(ctx context.Context, size uint64) {
 	note, err := t.host.SignedTime(size)
 	if note != "" {
 		err = archive.PublishTime(ctx, t.opts.Store, note)
 	}
 	if err != nil && ctx.Err() == nil {
-		t.host.Logger.Warn("the archive's signed time could not be published; it is tried again in the next round", "error", err)
+		t.host.Logger.Warn("failed to publish signed time; will retry next round", "error", err)
 	}
 }
 
-// publishNewest publishes at most one state, and returns what is published then and the candidate to go on with. was is the
-// published state that this leader knows of; with known false it is read from the store first.
+// publishNewest publishes at most one state, and returns the resulting published state and the next
+// candidate. was is the published state known to this leader. If known is false, it is first read
+// from the store.
 func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, candidate *manifest.State,
 ) (published, *manifest.State, error) {
 	latest, err := t.checkOwnerRetrying(ctx)
@@ -133,7 +135,7 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 		p.Parallel = 1
 	}
 	err = archive.Publish(ctx, t.opts.Store, p)
-	if errors.Is(err, archive.ErrBehind) { // another leader was faster
+	if errors.Is(err, archive.ErrBehind) { // another leader published first
 		var now published
 		if latest, err = t.checkOwnerRetrying(ctx); err == nil {
 			now, err = t.readPublished(ctx, latest)
@@ -149,17 +151,18 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 	return newPublished(state, objstore.ManifestName(state.TreeSize, sum)), candidate, nil
 }
 
-// withKeyChanges adds how the ledger's keys have changed. The segments that say so may be damaged, which holds up no publication.
+// withKeyChanges adds the ledger's key changes to state. If the segments that record them are
+// corrupt, it publishes without them.
 func (t *Daemon) withKeyChanges(state *manifest.State) (*manifest.State, error) {
 	out, err := WithKeyChanges(t.host.Ledger(), state)
 	if err != nil {
-		t.host.Logger.Warn("the archive is published without the changes of the ledger's keys, which cannot be read", "error", err)
+		t.host.Logger.Warn("failed to read key changes; publishing archive without them", "error", err)
 		return archive.WithKeyChanges(state, nil)
 	}
 	return out, nil
 }
 
-// WithKeyChanges returns a state to publish, with the changes of the ledger's keys if there were any.
+// WithKeyChanges returns the state to publish, including the ledger's key changes if there are any.
 func WithKeyChanges(l *ledger.Ledger, state *manifest.State) (*manifest.State, error) {
 	if s := l.Signing(); s == nil || s.Changes == 1 && s.Restored == "" {
 		return state, nil
@@ -171,8 +174,8 @@ func WithKeyChanges(l *ledger.Ledger, state *manifest.State) (*manifest.State, e
 	return archive.WithKeyChanges(state, notes)
 }
 
-// readPublished reads the state that `latest` names. A damaged one counts as nothing published: the next publication replaces
-// it.
+// readPublished reads the state that `latest` references. A corrupt state is treated as empty, so
+// the next publication replaces it.
 func (t *Daemon) readPublished(ctx context.Context, latest archive.Latest) (published, error) {
 	if latest.Version == 0 {
 		return published{}, nil
@@ -187,20 +190,20 @@ func (t *Daemon) readPublished(ctx context.Context, latest archive.Latest) (publ
 	return newPublished(p.State, p.Name), nil
 }
 
-// selectState returns the newest state that is complete and differs from the published one; nil when there is none. It also
-// returns the candidate to go on with. A candidate is kept until it is complete, because under load the newest state never
-// is.
+// selectState returns the newest complete state that differs from the published one, or nil, and
+// the next candidate. A candidate is kept until it is complete, because under load the newest state
+// never is.
 func (t *Daemon) selectState(was published, candidate *manifest.State) (state, next *manifest.State, err error) {
 	newest := t.host.Ledger().Candidate()
 	for _, c := range []*manifest.State{newest, candidate} {
 		if c == nil {
 			continue
 		}
-		state, swallowed, err := t.host.Ledger().Archive(c)
+		state, compacted, err := t.host.Ledger().Archive(c)
 		if err != nil {
 			return nil, candidate, err
 		}
-		if c == candidate && swallowed {
+		if c == candidate && compacted {
 			candidate = nil
 		}
 		if state == nil || state.TreeSize < was.size {
@@ -216,7 +219,7 @@ func (t *Daemon) selectState(was published, candidate *manifest.State) (state, n
 	return nil, candidate, nil
 }
 
-// newPublished describes a state whose manifest object has this name.
+// newPublished describes s, whose manifest object has the given name.
 func newPublished(s *manifest.State, name string) published {
 	out := published{size: s.TreeSize, manifest: name, objects: make(map[string]bool, len(s.Segments))}
 	for i := range s.Segments {

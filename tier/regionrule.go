@@ -6,25 +6,27 @@ import (
 	"slices"
 )
 
-// RegionRule says which segments the nodes of one region keep in files. They read all others from the store. This file is the rule
-// alone, without I/O or a clock; regionfiles.go applies it.
+// RegionRule selects the segments that a region's nodes keep locally. They read all others from the
+// store. This file has the pure logic, and regionfiles.go applies it.
 type RegionRule struct {
-	// Prefixes of keys: a segment with such a key is kept. With the empty prefix every segment is, without any prefix none.
+	// Prefixes selects the segments that contain a key with one of these prefixes. The empty prefix
+	// selects all segments, and an empty list selects none.
 	Prefixes [][]byte
 }
 
-// verdict is what a RegionRule says of a segment. Files are given up in this order.
+// verdict is a RegionRule's decision for a segment. Files are evicted in verdict order.
 type verdict uint8
 
 const (
 	released  verdict = iota + 1
-	undecided         // only its keys can tell
+	undecided         // the key range is not enough to decide
 	kept
 )
 
-// judge returns what the least and the greatest key of a segment tell. Segments are cut by seq, so that range often spans a prefix
-// of which the segment has no key: open lists those.
-func (r *RegionRule) judge(minKey, maxKey []byte) (v verdict, open [][]byte) {
+// classifyRange returns the verdict implied by a segment's smallest and largest keys. Segments are
+// split by seq, so the range often spans a prefix that none of its keys has. open lists the
+// prefixes that still need a lookup.
+func (r *RegionRule) classifyRange(minKey, maxKey []byte) (v verdict, open [][]byte) {
 	v = released
 	for _, prefix := range r.Prefixes {
 		switch {
@@ -37,45 +39,46 @@ func (r *RegionRule) judge(minKey, maxKey []byte) (v verdict, open [][]byte) {
 	return v, open
 }
 
-// spareBytes is the free space, beyond the node's reserve, below which kept files are given up. A fetch leaves twice as much, so that
-// no file goes back and forth.
+// spareBytes is the free space, above the node's reserve, below which even kept files are evicted.
+// A fetch must leave twice as much, to avoid thrashing.
 const spareBytes = 64 << 20
 
-// judged is a segment as planByRule sees it.
-type judged struct {
+// classifiedSegment is a segment as input to planByRule.
+type classifiedSegment struct {
 	placement
-	verdict verdict
-	cold    bool
-	mayGo   bool // its file may be evicted now
+	verdict   verdict
+	cold      bool
+	evictable bool // its file can be evicted now
 }
 
-// planByRule chooses the moves of one round. Released files go. Others go only for want of room, the least read first: limit bounds
-// all files unless it is 0, and free is what the disk has. Kept segments come back as far as there is room, the newest first.
-func planByRule(segments []judged, limit, free uint64) (evictions, fetches []placement) {
+// planByRule plans one round. Released files are always evicted. Others are evicted only when space
+// is short, least read first. limit caps the total file size unless it is 0, and free is the
+// available disk space. Kept segments are fetched newest first, space permitting.
+func planByRule(segments []classifiedSegment, limit, free uint64) (evictions, fetches []placement) {
 	var local uint64
 	for _, g := range segments {
 		if !g.cold {
 			local += g.bytes
 		}
 	}
-	over, room := beyond(spareBytes, free), beyond(free, 2*spareBytes)
+	over, available := subClamped(spareBytes, free), subClamped(free, 2*spareBytes)
 	if limit > 0 {
-		over, room = max(over, beyond(local, limit)), min(room, beyond(limit, local))
+		over, available = max(over, subClamped(local, limit)), min(available, subClamped(limit, local))
 	}
 	for _, g := range slices.Backward(segments) {
-		if g.cold && g.verdict == kept && g.bytes <= room {
-			fetches, room = append(fetches, g.placement), room-g.bytes
+		if g.cold && g.verdict == kept && g.bytes <= available {
+			fetches, available = append(fetches, g.placement), available-g.bytes
 		}
 	}
-	for _, g := range slices.SortedStableFunc(slices.Values(segments), func(a, b judged) int {
+	for _, g := range slices.SortedStableFunc(slices.Values(segments), func(a, b classifiedSegment) int {
 		return cmp.Or(cmp.Compare(a.failures, b.failures), cmp.Compare(a.verdict, b.verdict), cmp.Compare(a.reads, b.reads))
 	}) {
-		if g.mayGo && (g.verdict == released || over > 0) {
-			evictions, over = append(evictions, g.placement), beyond(over, g.bytes)
+		if g.evictable && (g.verdict == released || over > 0) {
+			evictions, over = append(evictions, g.placement), subClamped(over, g.bytes)
 		}
 	}
 	return evictions, fetches
 }
 
-// beyond is how much a is greater than b, or 0.
-func beyond(a, b uint64) uint64 { return a - min(a, b) }
+// subClamped returns a-b, or 0 if b is greater.
+func subClamped(a, b uint64) uint64 { return a - min(a, b) }

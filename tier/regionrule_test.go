@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestRegionRuleJudgesRanges(t *testing.T) {
+func TestRegionRuleClassifyRange(t *testing.T) {
 	for _, c := range []struct {
 		prefixes, min, max string
 		want               verdict
@@ -15,7 +15,7 @@ func TestRegionRuleJudgesRanges(t *testing.T) {
 		{"", "", "", kept},
 	} {
 		rule := RegionRule{Prefixes: bytes.Split([]byte(c.prefixes), []byte(","))}
-		if got, _ := rule.judge([]byte(c.min), []byte(c.max)); got != c.want {
+		if got, _ := rule.classifyRange([]byte(c.min), []byte(c.max)); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
 		}
 	}
@@ -23,10 +23,10 @@ func TestRegionRuleJudgesRanges(t *testing.T) {
 
 func TestPlanByRule(t *testing.T) {
 	const plenty = 1 << 40
-	segment := func(id string, v verdict, reads uint64, cold, mayGo bool) judged {
-		return judged{placement{id: id, bytes: 10, reads: reads}, v, cold, mayGo}
+	segment := func(id string, v verdict, reads uint64, cold, mayGo bool) classifiedSegment {
+		return classifiedSegment{placement{id: id, bytes: 10, reads: reads}, v, cold, mayGo}
 	}
-	segments := []judged{
+	segments := []classifiedSegment{
 		segment("a", kept, 5, false, true), segment("b", kept, 0, false, true), segment("c", undecided, 9, false, true),
 		segment("d", released, 9999, false, true), segment("e", released, 0, false, false),
 		segment("f", kept, 0, true, false), segment("g", kept, 0, true, false),

@@ -8,70 +8,72 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A request asks for work that the policy would do later, or not at all: upload all segments, publish the archive, and
-// perhaps evict files. Any node takes requests. The leader does the uploads and the publication. Another node asks the leader
-// for those, and waits until it has applied what the leader recorded. Then the node that was asked evicts its own files. A
-// request names a state to be reached, so it may be repeated, and a node repeats it until the leader has answered.
+// A request triggers work that the policy would do later or never: upload all segments, publish the
+// archive, and optionally evict files. Any node accepts requests. The leader uploads and publishes.
+// A follower forwards that part to the leader and waits until it has applied what the leader
+// recorded. The node that received the request then evicts its own files. Requests are idempotent,
+// and a follower resends one until the leader responds.
 
-// maxRequests bounds the requests under way.
+// maxRequests limits the requests in progress.
 const maxRequests = 16
 
-// requestStage is how far a request is.
+// requestStage is the progress of a request.
 type requestStage uint8
 
 const (
-	stageFindLeader requestStage = iota // no leader is known, or its answer is awaited
-	stageUpload                         // on the leader: until every segment has an object
-	stagePublish                        // on the leader: until the archive is published, or cannot be
-	stageApply                          // on another node: until it has applied what the leader had applied when it answered
-	stageEvict                          // until the files are evicted
+	stageFindLeader requestStage = iota // waiting for a leader or its response
+	stageUpload                         // leader: waiting until every segment has an object
+	stagePublish                        // leader: waiting for the publication to succeed or fail
+	stageApply                          // follower: waiting to reach the leader's applied index
+	stageEvict                          // waiting for the evictions
 	stageEnded
 )
 
-// request is a request for uploads, a publication and evictions. Daemon.mu guards it until done is closed; then it does not
-// change.
+// request is a request to upload, publish and evict. Daemon.mu guards it until done is closed,
+// after which it is immutable.
 type request struct {
 	evict             bool
-	deadline          time.Time // zero: none
-	origin            uint64    // the node that asked; 0 for a caller on this node
+	deadline          time.Time // zero for none
+	origin            uint64    // requesting node; 0 for a local caller
 	originIncarnation uint64
-	number            uint64          // given by the node that asked
-	recordedBefore    map[string]bool // names of the objects that were recorded when the request began
+	number            uint64          // assigned by the requesting node
+	recordedBefore    map[string]bool // object names recorded before the request started
 
 	stage              requestStage
-	throughSeq         uint64 // end of the segments that are to be uploaded
-	failuresBefore     uint64 // Daemon.uploadFailures when the upload stage began
-	attemptsBefore     uint64 // publications that had been tried, or begun, when the publish stage began
+	throughSeq         uint64 // end of the segments to upload
+	failuresBefore     uint64 // Daemon.uploadFailures at the start of the upload stage
+	attemptsBefore     uint64 // publications finished or running at the start of the publish stage
 	askLeaderAt        time.Time
 	leaderSeenAt       time.Time // when a leader was last known
-	leaderApplied      uint64    // index that the leader had applied when it answered
+	leaderApplied      uint64    // the leader's applied index when it responded
 	evictions          []placement
-	evictionsUnplanned bool // evictions is to be filled, once it is known who owns the archive
-	planningEvictions  bool // which has begun
+	evictionsUnplanned bool // evictions must be planned after an ownership check
+	planningEvictions  bool // that planning has started
 
 	result  nodeapi.TierResult
-	problem string // why not all of it was done; sent to the node that asked
+	problem string // why the request is incomplete; sent to the requesting node
 	err     error
 	done    chan struct{}
 }
 
-// Pending is a request whose outcome is read later.
+// Pending is a handle to a request in progress.
 type Pending struct {
 	t   *Daemon
 	r   *request
-	err error // it was not begun
+	err error // set if the request was never started
 }
 
-// Refused returns a request that was not begun, and ends with this error.
+// Rejected returns a Pending that has already failed with err.
 func Refused(err error) *Pending { return &Pending{err: err} }
 
-// Begin begins a request. The leader uploads every recorded segment that has no object, whatever its age, and publishes the
-// archive. With evict set this node then evicts every file that it may. A zero deadline is none.
+// Begin starts a request. The leader uploads every recorded segment that has no object, regardless
+// of age, and publishes the archive. If evict is set, this node then evicts every evictable file. A
+// zero deadline means none.
 func (t *Daemon) Begin(evict bool, deadline time.Time) *Pending {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.requests) >= maxRequests {
-		return &Pending{err: &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many rounds of tiering are under way"}}
+		return &Pending{err: &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many tiering requests are in progress"}}
 	}
 	r := t.newRequest(evict)
 	r.deadline = deadline
@@ -90,7 +92,7 @@ func (t *Daemon) newRequest(evict bool) *request {
 	return r
 }
 
-// Outcome returns the result and error of the request once it is done.
+// Outcome returns the request's result and error if it is done.
 func (p *Pending) Outcome() (result nodeapi.TierResult, err error, done bool) {
 	if p.r == nil {
 		return nodeapi.TierResult{}, p.err, true
@@ -103,7 +105,8 @@ func (p *Pending) Outcome() (result nodeapi.TierResult, err error, done bool) {
 	}
 }
 
-// Wait returns the outcome of the request. When the context or the node ends first, the request is abandoned.
+// Wait waits for the request's outcome. If ctx is done or the node stops first, it abandons the
+// request.
 func (p *Pending) Wait(ctx context.Context) (nodeapi.TierResult, error) {
 	if p.r == nil {
 		return nodeapi.TierResult{}, p.err
@@ -119,8 +122,8 @@ func (p *Pending) Wait(ctx context.Context) (nodeapi.TierResult, error) {
 	return p.r.result, p.r.err
 }
 
-// abandonRequest ends a request that is not done. If another node asked, its answer must name a problem: an answer without
-// one means that all was done. The caller holds mu.
+// abandonRequest ends an unfinished request. For a forwarded request it always sets a problem,
+// because a response without one means success. The caller must hold mu.
 func (t *Daemon) abandonRequest(r *request) {
 	switch {
 	case r.stage == stageEnded:
@@ -131,8 +134,8 @@ func (t *Daemon) abandonRequest(r *request) {
 		r.err = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "no leader was found in time to tier segments"}
 	default:
 		r.err = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
-			Detail: "not all segments were tiered in time; what was begun goes on"}
-		if p := t.problem().Message; p != "" {
+			Detail: "not all segments were tiered in time; work already started continues"}
+		if p := t.currentProblem().Message; p != "" {
 			r.err = &nodeapi.TierError{Problem: p}
 		}
 	}
@@ -146,7 +149,7 @@ func (t *Daemon) abandonRequest(r *request) {
 	t.endRequest(r)
 }
 
-// endRequest fills in the outcome of a request and closes done. The caller holds mu.
+// endRequest fills in a request's outcome and closes done. The caller must hold mu.
 func (t *Daemon) endRequest(r *request) {
 	r.stage = stageEnded
 	for _, o := range t.host.Ledger().Objects() {
@@ -165,7 +168,7 @@ func (t *Daemon) endRequest(r *request) {
 		r.err = &nodeapi.TierError{Problem: r.problem}
 	}
 	if r.origin != 0 {
-		t.sendAnswer(r)
+		t.sendResponse(r)
 		r.deadline = t.host.Now().Add(4 * t.host.AnswerTimeout)
 	}
 	close(r.done)

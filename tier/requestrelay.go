@@ -2,81 +2,83 @@ package tier
 
 import "time"
 
-// maxRequestWait bounds how long a leader works at a request of another node.
+// maxRequestWait limits how long a leader works on a forwarded request.
 const maxRequestWait = time.Hour
 
-// notLeading is the answer of a node that was asked as the leader and is not. The node that asked then finds the new leader.
+// notLeading is the response of a node that is no longer the leader. The requesting node compares
+// this text and then looks for the new leader.
 const notLeading = "the node asked does not lead any more"
 
-// askLeader sends a request to the leader.
-func (t *Daemon) askLeader(r *request, leader uint64, now time.Time) {
+// forwardToLeader sends a request to the leader.
+func (t *Daemon) forwardToLeader(r *request, leader uint64, now time.Time) {
 	wait := maxRequestWait
 	if !r.deadline.IsZero() {
 		wait = min(wait, r.deadline.Sub(now))
 	}
-	ask := requestMessage{life: t.host.Incarnation(), number: r.number, wait: wait}
-	if t.host.Send(leader, ask.encode()) {
+	msg := requestMessage{incarnation: t.host.Incarnation(), number: r.number, wait: wait}
+	if t.host.Send(leader, msg.encode()) {
 		r.askLeaderAt = now.Add(t.host.AnswerTimeout)
 	}
 }
 
-// sendAnswer sends the outcome of a request to the node that asked. The caller holds mu.
-func (t *Daemon) sendAnswer(r *request) {
-	a := answerMessage{life: r.originIncarnation, number: r.number, applied: t.host.AppliedIndex(),
+// sendResponse sends a request's outcome to the requesting node. The caller must hold mu.
+func (t *Daemon) sendResponse(r *request) {
+	a := responseMessage{incarnation: r.originIncarnation, number: r.number, applied: t.host.AppliedIndex(),
 		published: t.archive.published.size, problem: r.problem}
 	t.host.Send(r.origin, a.encode())
 }
 
-// ReceiveRequest takes a request of another node. leads says whether this node is the leader. A node without a store has a
-// nil daemon, and answers that.
-func (t *Daemon) ReceiveRequest(host *Host, from uint64, payload []byte, leads bool) error {
-	ask, err := parseRequest(payload)
+// ReceiveRequest handles a request from another node. isLeader is whether this node is the leader.
+// t is nil on a node without a store, which responds with an error.
+func (t *Daemon) ReceiveRequest(host *Host, from uint64, payload []byte, isLeader bool) error {
+	msg, err := parseRequest(payload)
 	if err != nil {
 		return err
 	}
 	problem := ""
 	switch {
-	case !leads:
+	case !isLeader:
 		problem = notLeading
 	case t == nil:
 		problem = "the leader has no object store configured"
 	default:
-		problem = t.acceptRequest(from, ask)
+		problem = t.acceptRequest(from, msg)
 	}
 	if problem != "" {
-		a := answerMessage{life: ask.life, number: ask.number, applied: host.AppliedIndex(), problem: problem}
+		a := responseMessage{incarnation: msg.incarnation, number: msg.number, applied: host.AppliedIndex(), problem: problem}
 		host.Send(from, a.encode())
 	}
 	return nil
 }
 
-// acceptRequest begins a request of another node. A repeated request is not begun again, but answered again if it has ended.
-func (t *Daemon) acceptRequest(from uint64, ask requestMessage) (problem string) {
+// acceptRequest starts a forwarded request. A duplicate is not restarted, but gets the response
+// again if the request has ended.
+func (t *Daemon) acceptRequest(from uint64, msg requestMessage) (problem string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range t.requests {
-		if r.origin == from && r.originIncarnation == ask.life && r.number == ask.number {
+		if r.origin == from && r.originIncarnation == msg.incarnation && r.number == msg.number {
 			if r.stage == stageEnded {
-				t.sendAnswer(r)
+				t.sendResponse(r)
 			}
 			return ""
 		}
 	}
 	if len(t.requests) >= maxRequests {
-		return "too many rounds of tiering are under way"
+		return "too many tiering requests are in progress"
 	}
 	r := t.newRequest(false)
-	r.origin, r.originIncarnation, r.number = from, ask.life, ask.number
-	r.deadline = t.host.Now().Add(min(ask.wait, maxRequestWait))
+	r.origin, r.originIncarnation, r.number = from, msg.incarnation, msg.number
+	r.deadline = t.host.Now().Add(min(msg.wait, maxRequestWait))
 	t.requests = append(t.requests, r)
 	t.Wake()
 	return ""
 }
 
-// ReceiveAnswer takes the leader's answer to a request of this node. The daemon may be nil.
+// ReceiveAnswer handles the leader's response to a request from this node. t may be nil.
 func (t *Daemon) ReceiveAnswer(payload []byte) error {
-	a, err := parseAnswer(payload)
-	if err != nil || t == nil || a.life != t.host.Incarnation() {
+	a, err := parseResponse(payload)
+	if err != nil || t == nil || a.incarnation != t.host.Incarnation() {
 		return err
 	}
 	t.mu.Lock()
@@ -88,7 +90,7 @@ func (t *Daemon) ReceiveAnswer(payload []byte) error {
 		if r.origin != 0 || r.number != a.number || r.stage != stageFindLeader {
 			continue
 		}
-		if a.problem == notLeading { // the next leader is asked
+		if a.problem == notLeading { // retry with the next leader
 			r.askLeaderAt = t.host.Now().Add(t.host.Heartbeat)
 			break
 		}
@@ -98,8 +100,8 @@ func (t *Daemon) ReceiveAnswer(payload []byte) error {
 	return nil
 }
 
-// PublishedMessage returns what the leader of a term tells the other members of the archive, for their status. It is nil
-// while the leader has not published or read anything. The daemon may be nil.
+// PublishedMessage returns the archive status that the leader of term sends to the other members.
+// It returns nil if the leader has not yet published or read a state. t may be nil.
 func (t *Daemon) PublishedMessage(term uint64) []byte {
 	if t == nil {
 		return nil
@@ -110,13 +112,13 @@ func (t *Daemon) PublishedMessage(term uint64) []byte {
 	return nil
 }
 
-// CheckPublished checks the message that ReceivePublished takes, for a node that has no use for it.
+// CheckPublished validates a ReceivePublished message on a node that does not use it.
 func CheckPublished(payload []byte) error {
 	_, _, err := parsePublished(payload)
 	return err
 }
 
-// ReceivePublished takes the leader's message about the archive.
+// ReceivePublished handles the leader's archive status message.
 func (t *Daemon) ReceivePublished(payload []byte) error {
 	size, at, err := parsePublished(payload)
 	if err != nil {

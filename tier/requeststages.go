@@ -7,7 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// advanceRequests moves each request as far as it can go now. The caller holds mu, as for all functions of this file.
+// advanceRequests advances each request as far as possible. All functions in this file require the
+// caller to hold mu.
 func (t *Daemon) advanceRequests(now time.Time) {
 	if len(t.requests) == 0 {
 		return
@@ -20,7 +21,7 @@ func (t *Daemon) advanceRequests(now time.Time) {
 		if late {
 			t.abandonRequest(r)
 		}
-		// An ended request of another node is kept for a while, to be answered again if the answer was lost.
+		// Keep a finished forwarded request for a while in case its response was lost.
 		if r.stage != stageEnded || r.origin != 0 && !late {
 			left = append(left, r)
 		}
@@ -29,7 +30,7 @@ func (t *Daemon) advanceRequests(now time.Time) {
 	t.requests = left
 }
 
-// advanceRequest moves a request to its next stage, if the present one is over.
+// advanceRequest moves a request to its next stage if the current one is complete.
 func (t *Daemon) advanceRequest(r *request, now time.Time) (moved bool) {
 	switch r.stage {
 	case stageFindLeader:
@@ -38,7 +39,7 @@ func (t *Daemon) advanceRequest(r *request, now time.Time) (moved bool) {
 		return t.awaitUploads(r, now)
 	case stagePublish:
 		if t.Leads() && t.access.usable && t.archive.attempts <= r.attemptsBefore {
-			if t.running[jobPublish] == 0 { // a failed publication is tried again at once
+			if t.running[jobPublish] == 0 { // retry a failed publication immediately
 				t.archive.due, t.archive.until = true, time.Time{}
 			}
 			return false
@@ -64,7 +65,8 @@ func (t *Daemon) advanceRequest(r *request, now time.Time) (moved bool) {
 	return false
 }
 
-// findLeader begins the upload stage if this node leads, and otherwise asks the leader.
+// findLeader starts the upload stage if this node is the leader, and otherwise forwards the
+// request.
 func (t *Daemon) findLeader(r *request, now time.Time) (moved bool) {
 	st := t.host.Status()
 	patience := t.host.LeaderPatience
@@ -89,16 +91,16 @@ func (t *Daemon) findLeader(r *request, now time.Time) (moved bool) {
 	if st.Leader == 0 || st.Role == raft.Leader || now.Before(r.askLeaderAt) {
 		return false
 	}
-	if r.origin != 0 { // the node that asked finds the new leader itself
+	if r.origin != 0 { // the requesting node will find the new leader
 		r.problem = notLeading
 		t.endRequest(r)
 		return true
 	}
-	t.askLeader(r, st.Leader, now)
+	t.forwardToLeader(r, st.Leader, now)
 	return false
 }
 
-// requestedThrough returns the seq below which segments are uploaded whatever their age.
+// requestedThrough returns the seq below which segments are uploaded regardless of age.
 func (t *Daemon) requestedThrough() (through uint64) {
 	for _, r := range t.requests {
 		if r.stage == stageUpload {
@@ -108,7 +110,8 @@ func (t *Daemon) requestedThrough() (through uint64) {
 	return through
 }
 
-// awaitUploads ends the upload stage once every segment of the request has an object, or one of them cannot get one now.
+// awaitUploads ends the upload stage once all of the request's segments have objects or an upload
+// has failed.
 func (t *Daemon) awaitUploads(r *request, now time.Time) (moved bool) {
 	if !t.Leads() {
 		r.stage, r.leaderSeenAt = stageFindLeader, now
@@ -127,7 +130,7 @@ func (t *Daemon) awaitUploads(r *request, now time.Time) (moved bool) {
 		lacking = lacking || !g.Object.Exists() && g.LastSeq < r.throughSeq
 	}
 	if lacking {
-		if t.uploadFailures == r.failuresBefore { // a segment may have stopped waiting for its merge
+		if t.uploadFailures == r.failuresBefore { // a segment may have stopped waiting for its compaction
 			t.uploadsDue = true
 			return false
 		}
@@ -136,12 +139,13 @@ func (t *Daemon) awaitUploads(r *request, now time.Time) (moved bool) {
 		}
 		r.problem = jobUpload.String() + ": " + cmp.Or(t.problemOf(jobUpload).Message, "not all segments have objects")
 	}
-	// A publication under way does not count: it may have begun before the last object was recorded.
+	// Ignore a running publication, which may have started before the last object was recorded.
 	r.stage, r.attemptsBefore = stagePublish, t.archive.attempts+uint64(t.running[jobPublish])
 	return true
 }
 
-// beginEvictions begins the last stage. It plans evictions only if the request wants them and the store is usable.
+// beginEvictions starts the last stage. It plans evictions only if they were requested and the
+// store is usable.
 func (t *Daemon) beginEvictions(r *request) {
 	r.stage = stageEvict
 	if !r.evict {

@@ -10,74 +10,78 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// The scrubber reads copies again that may not have been read for long, at a low rate, and has damaged ones repaired from
-// another copy:
+// The scrubber slowly rereads copies that might otherwise go unread for a long time, and repairs
+// corrupt ones from another copy:
 //
-//	copy               checked against                   repaired from
-//	a segment's file   its checksums and its root        a member, or the object store (package catchup)
-//	a meta tail        its checksums and the root        the object
-//	an object          the recorded SHA-256              a file of its segment, here or at another member
+//	copy           checked against      repaired from
+//	segment file   checksums and root   a member or the object store (package catchup)
+//	meta tail      checksums and root   the object
+//	object         recorded SHA-256     the segment's file, here or on another member
 //
-// Each member reads its own files. Only the leader reads objects, so that each is read once, and it reads them more seldom,
-// because reads may cost money. A pass is spread over its interval and begins at a random copy, so a node that restarts often
-// reads no more than others. Copies in which reads have met damage come first (scrubsuspect.go).
+// Each member reads its own files. Only the leader reads objects, so that each is read once, and it
+// does so less often because reads may cost money. A pass is spread over its interval and starts at
+// a random copy, so a node that restarts often reads no more than others. Copies in which a read
+// found corruption take priority (scrubsuspect.go).
 //
-// Damage must be found twice before a copy is replaced: a repair reads the file again, and the scrubber reads the object
-// again. The scrubber holds a reference to the table that it reads, and no lock. A segment that is merged, evicted or fetched
-// meanwhile is not damage.
+// Corruption must be seen twice before a copy is replaced: a repair rereads the file, and the
+// scrubber rereads the object. The scrubber holds a reference to the table it reads, but no lock. A
+// concurrent compaction, eviction or fetch is not reported as corruption.
 
-// Scrubber reads the copies of a node's segments again. One goroutine calls Step; any may call Pass.
+// Scrubber verifies the copies of a node's segments. Step must be called from one goroutine. Pass
+// may be called from any.
 type Scrubber struct {
 	host    *Host
 	daemon  *Daemon        // nil without a store
 	store   objstore.Store // nil without a store
 	log     *slog.Logger
-	seed    uint64 // decides where the first passes begin
+	seed    uint64 // selects where the first passes start
 	metrics *scrubMetrics
 
-	ctx      context.Context // of Step's work; ends with the node
+	ctx      context.Context // for Step's work; canceled when the node stops
 	cancel   context.CancelFunc
-	wake     chan struct{} // capacity 1, to the goroutine that calls Step
-	passSlot chan struct{} // capacity 1: one Pass at a time
-	repairMu sync.Mutex    // held while an object is repaired, or a file is evicted; taken before Daemon.mu and mu
+	wake     chan struct{} // capacity 1; wakes the goroutine that calls Step
+	passSlot chan struct{} // capacity 1; allows one Pass at a time
+	repairMu sync.Mutex    // held during object repair and file eviction; acquired before Daemon.mu and mu
 
-	mu      sync.Mutex      // guards everything below; never held while the store or the disk is asked
-	limit   quota.Bandwidth // of what Step reads
+	mu      sync.Mutex      // guards the fields below; never held during store or disk I/O
+	limit   quota.Bandwidth // rate limit for Step
 	files   schedule
 	objects schedule
-	// damagedObjects are the objects that were found damaged and are not repaired, by segment id.
-	damagedObjects map[string]*damagedObject
-	// retrying is the segment whose object Step tries to repair again; empty for none.
+	// corruptObjects holds the corrupt objects that are not yet repaired, by segment ID.
+	corruptObjects map[string]*corruptObject
+	// retrying is the segment whose object repair Step is retrying, or "".
 	retrying string
-	// uploading is the name of the object that a repair is putting; empty for none.
+	// uploading is the name of the object that a repair is uploading, or "".
 	uploading string
-	// suspects are the segments in whose objects or meta tails a read has met damage, and when each is to be checked.
+	// suspects maps the segments in whose object or meta tail a read found corruption to the time
+	// of their check.
 	suspects     map[string]time.Time
-	checkedUntil map[string]time.Time // until when a suspect that was checked is not checked again
-	// unreadable are the objects that could not be read, by segment id, and unreadableStreak those since one was read.
+	checkedUntil map[string]time.Time // earliest recheck of a checked suspect
+	// unreadable holds the objects that could not be read, by segment ID. unreadableStreak holds
+	// those since the last successful read.
 	unreadable       map[string]*backoff
 	unreadableStreak failureStreak
 	watched          findings
 	repairEnded      chan struct{} // closed and replaced when a repair ends
 }
 
-// ScrubOptions say what is read again, and how fast.
+// ScrubOptions configures what is scrubbed and how fast.
 type ScrubOptions struct {
 	Store          objstore.Store // may be nil
-	BytesPerSecond int64          // that Step reads; 0 or less: it reads only what is suspected of damage
-	// Interval is the least time that a pass over the files of this node takes, and ObjectsInterval that of one over the
-	// objects. A negative ObjectsInterval is never.
+	BytesPerSecond int64          // Step's read rate; if not positive, only suspects are read
+	// Interval is the minimum duration of a pass over this node's files, and ObjectsInterval of a
+	// pass over the objects. A negative ObjectsInterval disables object passes.
 	Interval, ObjectsInterval time.Duration
-	Seed                      uint64 // decides where the first passes begin
+	Seed                      uint64 // selects where the first passes start
 }
 
-// NewScrubber returns the scrubber of a node. The daemon is nil when the node has no store.
+// NewScrubber returns a node's scrubber. d is nil if the node has no store.
 func NewScrubber(host *Host, d *Daemon, o ScrubOptions) *Scrubber {
 	s := &Scrubber{host: host, daemon: d, store: o.Store, log: host.Logger, seed: o.Seed,
 		limit: quota.Bandwidth{BytesPerSecond: float64(o.BytesPerSecond)},
 		wake:  make(chan struct{}, 1), passSlot: make(chan struct{}, 1), repairEnded: make(chan struct{}),
 		files: schedule{interval: o.Interval}, objects: schedule{interval: o.ObjectsInterval},
-		damagedObjects: make(map[string]*damagedObject), suspects: make(map[string]time.Time),
+		corruptObjects: make(map[string]*corruptObject), suspects: make(map[string]time.Time),
 		checkedUntil: make(map[string]time.Time), unreadable: make(map[string]*backoff), watched: make(findings)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.metrics = newScrubMetrics(s)
@@ -87,19 +91,20 @@ func NewScrubber(host *Host, d *Daemon, o ScrubOptions) *Scrubber {
 	return s
 }
 
-// ReadsObjects says whether this node reads the objects again: it is the leader, and the archive is its cluster's.
+// ReadsObjects reports whether this node scrubs objects, which requires that it is the leader and
+// that its cluster owns the archive.
 func (s *Scrubber) ReadsObjects() bool {
 	return s.daemon != nil && !s.daemon.fenced.Load() && s.daemon.Leads()
 }
 
-// Cancel cancels all work under way. The scrubber may be nil.
+// Cancel cancels all work in progress. s may be nil.
 func (s *Scrubber) Cancel() {
 	if s != nil {
 		s.cancel()
 	}
 }
 
-// Close cancels all work and unregisters the metrics. No step may run any more.
+// Close cancels all work and unregisters the metrics. Step must not run during or after it.
 func (s *Scrubber) Close() {
 	s.Cancel()
 	s.metrics.set.Unregister()

@@ -10,23 +10,24 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// repairWait is how long Pass waits for the repairs that it has begun.
+// repairWait is how long Pass waits for the repairs it started.
 const repairWait = 30 * time.Second
 
-// findings are those whose repair a caller is waiting for. Scrubber.mu guards them and all their fields.
+// findings holds the findings whose repair a caller is waiting for. Scrubber.mu guards the map and
+// the findings' fields.
 type findings map[findingKey][]*nodeapi.ScrubFinding
 
 type findingKey struct{ what, segment string }
 
-// watch has a finding updated by every repair of its copy, until unwatch is called.
-func (s *Scrubber) watch(what string, f *nodeapi.ScrubFinding) {
+// watchFinding makes repairs of f's copy update f, until unwatchFinding is called.
+func (s *Scrubber) watchFinding(what string, f *nodeapi.ScrubFinding) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := findingKey{what, f.Segment}
 	s.watched[key] = append(s.watched[key], f)
 }
 
-func (s *Scrubber) unwatch(what string, f *nodeapi.ScrubFinding) {
+func (s *Scrubber) unwatchFinding(what string, f *nodeapi.ScrubFinding) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := findingKey{what, f.Segment}
@@ -36,42 +37,43 @@ func (s *Scrubber) unwatch(what string, f *nodeapi.ScrubFinding) {
 	}
 }
 
-// reportDamage counts and logs damage that was found.
-func (s *Scrubber) reportDamage(what string, f *nodeapi.ScrubFinding, damage error) {
+// reportCorruption counts and logs a finding.
+func (s *Scrubber) reportCorruption(what string, f *nodeapi.ScrubFinding, corruption error) {
 	s.metrics.findings.WithLabelValues(what).Inc()
-	s.log.Error("the scrubber found damage", "what", what, "segment", f.Segment, "error", damage)
+	s.log.Error("scrubber found corruption", "what", what, "segment", f.Segment, "error", corruption)
 }
 
-// describeDamage fills in what the damage is.
-func (s *Scrubber) describeDamage(f *nodeapi.ScrubFinding, err error) {
+// describeCorruption sets f's offset and reason from err.
+func (s *Scrubber) describeCorruption(f *nodeapi.ScrubFinding, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f.Offset, f.Reason = damageOf(err)
+	f.Offset, f.Reason = corruptionDetails(err)
 }
 
-// damageOf returns where damage is, and what it is.
-func damageOf(err error) (offset int64, reason string) {
+// corruptionDetails returns the offset and reason in err.
+func corruptionDetails(err error) (offset int64, reason string) {
 	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) {
 		return corrupt.Offset, corrupt.Reason
 	}
 	return 0, err.Error()
 }
 
-// addReason adds to the description of a finding.
+// addReason appends to a finding's reason.
 func (s *Scrubber) addReason(f *nodeapi.ScrubFinding, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f.Reason += "; " + reason
 }
 
-// recordRepair counts and logs that a damaged copy was replaced by a good one, and marks its findings as repaired.
+// recordRepair counts and logs the replacement of a corrupt copy, and marks its findings as
+// repaired.
 func (s *Scrubber) recordRepair(what string, f *nodeapi.ScrubFinding, from string) {
 	s.metrics.repairs.WithLabelValues(what, repairSource(from)).Inc()
-	s.log.Warn("damage repaired", "what", what, "segment", f.Segment, "from", from)
+	s.log.Warn("corruption repaired", "what", what, "segment", f.Segment, "from", from)
 	s.markRepaired(what, f, from)
 }
 
-// markRepaired marks a finding, and all watched ones of the same copy, as repaired.
+// markRepaired marks f and all watched findings for the same copy as repaired.
 func (s *Scrubber) markRepaired(what string, f *nodeapi.ScrubFinding, from string) {
 	s.mu.Lock()
 	f.Repaired, f.From = true, from
@@ -88,15 +90,15 @@ func (s *Scrubber) wakeWaiters() {
 	close(s.repairEnded)
 	s.repairEnded = make(chan struct{})
 	s.mu.Unlock()
-	wake(s.wake)
+	notify(s.wake)
 }
 
-// awaitRepair waits for the repair of a finding while that is under way, and returns the finding as it is then.
+// awaitRepair waits while a finding's repair is in progress, and returns a copy of the finding.
 func (s *Scrubber) awaitRepair(ctx context.Context, what string, f *nodeapi.ScrubFinding) nodeapi.ScrubFinding {
-	defer s.unwatch(what, f)
+	defer s.unwatchFinding(what, f)
 	for {
-		// The order matters: a repair that ends after this line closes changed, and it marks the finding before UnderRepair
-		// turns false.
+		// Order matters: a repair that ends after this line closes changed, and it marks the
+		// finding before UnderRepair becomes false.
 		s.mu.Lock()
 		changed := s.repairEnded
 		s.mu.Unlock()
@@ -119,13 +121,13 @@ func (s *Scrubber) awaitRepair(ctx context.Context, what string, f *nodeapi.Scru
 	}
 }
 
-// UnderRepair says whether the repair of a segment's file or object is under way or will be tried again. Any goroutine may
-// call it.
+// UnderRepair reports whether the repair of a segment's file or object is in progress or will be
+// retried. It is safe for concurrent use.
 func (s *Scrubber) UnderRepair(what, id string) bool {
 	if what == whatObject {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		b := s.damagedObjects[id]
+		b := s.corruptObjects[id]
 		return s.retrying == id || b != nil && (b.fileRequested || !b.retryAt.IsZero() && !s.host.Now().Before(b.retryAt))
 	}
 	return what == whatFile && s.host.Repairing(id)

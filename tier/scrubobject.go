@@ -18,18 +18,18 @@ import (
 )
 
 const (
-	// objectPieceBytes is the size of one request. At the scrubber's rate a request for a whole object would take so long that
-	// some stores cut it off.
-	objectPieceBytes = 8 << 20
-	scrubPieceBytes  = 64 << 10
-	// scrubPause is the pause after the store has failed.
+	// objectChunkBytes is the size of one request. At the scrubber's rate, reading a whole object
+	// in one request would take so long that some stores would abort it.
+	objectChunkBytes = 8 << 20
+	scrubBufferBytes = 64 << 10
+	// scrubPause is the delay after a store failure.
 	scrubPause = time.Minute
 )
 
-// objectID is the id of a recorded segment.
+// objectID returns the ID of a recorded segment.
 func objectID(r manifest.Recorded) string { return tlog.SegmentID(r.FirstSeq, r.LastSeq) }
 
-// objectStep reads the next object, if it is due and this node reads objects.
+// objectStep scrubs the next object if it is due and this node scrubs objects.
 func (s *Scrubber) objectStep(now time.Time) bool {
 	if s.store == nil || s.objects.interval < 0 || !s.ReadsObjects() {
 		return false
@@ -42,12 +42,13 @@ func (s *Scrubber) objectStep(now time.Time) bool {
 	}
 	s.mu.Lock()
 	first := !s.objects.started
-	i, ok := s.objects.next(now, s.seed, firsts)
+	i, ok := s.objects.nextDue(now, s.seed, firsts)
 	if ok {
-		s.objects.advance(now, firsts[i], objects[i].Object.Bytes, total)
+		s.objects.advancePast(now, firsts[i], objects[i].Object.Bytes, total)
 	}
 	if ok && first {
-		// The first object is not read at once, or nodes that restart, or lose the leadership, often would read more than others.
+		// Delay the first object. Otherwise nodes that often restart or lose leadership would read
+		// more than others.
 		s.objects.nextSeq, ok = firsts[i], false
 	}
 	s.mu.Unlock()
@@ -58,55 +59,56 @@ func (s *Scrubber) objectStep(now time.Time) bool {
 	return true
 }
 
-// scrubObject reads an object and, when it cannot be read, has it tried again later.
+// scrubObject verifies an object, and schedules a retry if it cannot be read.
 func (s *Scrubber) scrubObject(r manifest.Recorded) {
-	f, err := s.checkObject(s.ctx, r, s.pace)
+	f, err := s.checkObject(s.ctx, r, s.throttleRead)
 	if f != nil {
-		s.unwatch(whatObject, f)
+		s.unwatchFinding(whatObject, f)
 	}
 	switch {
 	case s.ctx.Err() != nil:
 	case err == nil:
 		s.clearUnreadable(objectID(r))
-	case errors.Is(err, objstore.ErrMismatch): // damaged on the way: the object is read again in the next pass
+	case errors.Is(err, objstore.ErrMismatch): // corrupted in transit; the next pass rereads it
 		s.clearUnreadable(objectID(r))
-		s.log.Warn("an object cannot be read for sure", "object", r.Object.Name, "error", err)
+		s.log.Warn("object could not be read reliably", "object", r.Object.Name, "error", err)
 	default:
 		s.recordUnreadable(r, err)
 	}
 }
 
-// checkObject reads an object whole, and repairs it when it is not what the log has recorded. The finding is watched until
-// the caller calls unwatch. An error means that the object may be good or damaged.
+// checkObject reads a whole object and repairs it if it differs from its record. The caller must
+// unwatch the finding. An error means that the object's state is unknown.
 func (s *Scrubber) checkObject(ctx context.Context, r manifest.Recorded, pace pacer) (*nodeapi.ScrubFinding, error) {
-	damage, err := s.confirmDamage(ctx, r.Object, pace)
+	corruption, err := s.confirmCorruption(ctx, r.Object, pace)
 	if err != nil {
 		return nil, err
 	}
 	s.metrics.copies.WithLabelValues(whatObject).Inc()
-	if damage == nil {
+	if corruption == nil {
 		s.MarkGood(objectID(r))
 		return nil, nil
 	}
 	if !s.isRecorded(r) {
-		return nil, nil // the segment was merged, so the object may be deleted at any time
+		return nil, nil // the segment was compacted, so the object may be deleted at any time
 	}
-	f := &nodeapi.ScrubFinding{Segment: objectID(r), File: damage.File}
-	s.watch(whatObject, f)
-	s.describeDamage(f, damage)
-	s.reportDamage(whatObject, f, damage)
-	s.repairObject(ctx, r, f, damage, pace)
+	f := &nodeapi.ScrubFinding{Segment: objectID(r), File: corruption.File}
+	s.watchFinding(whatObject, f)
+	s.describeCorruption(f, corruption)
+	s.reportCorruption(whatObject, f, corruption)
+	s.repairObject(ctx, r, f, corruption, pace)
 	return f, nil
 }
 
-// isRecorded says whether this is still the recorded object of its segment.
+// isRecorded reports whether r is still the recorded object of its segment.
 func (s *Scrubber) isRecorded(r manifest.Recorded) bool {
 	return slices.Contains(s.host.Ledger().Objects(), r)
 }
 
-// confirmDamage reads an object whole, and a damaged one twice: that tells damage in the store from damage on the way. damage
-// is nil for a good object. An error means that the object may be good or damaged.
-func (s *Scrubber) confirmDamage(ctx context.Context, o manifest.Object, pace pacer) (damage *vfs.CorruptError, err error) {
+// confirmCorruption reads a whole object, and rereads it if it is corrupt to distinguish corruption
+// at rest from corruption in transit. corruption is nil if the object is intact. An error means
+// that its state is unknown.
+func (s *Scrubber) confirmCorruption(ctx context.Context, o manifest.Object, pace pacer) (corruption *vfs.CorruptError, err error) {
 	first, err := s.readObject(ctx, o, pace)
 	if first == nil || err != nil {
 		return nil, err
@@ -114,21 +116,21 @@ func (s *Scrubber) confirmDamage(ctx context.Context, o manifest.Object, pace pa
 	if err := s.checkMounted(ctx); err != nil {
 		return nil, err
 	}
-	damage, err = s.readObject(ctx, o, pace)
-	if damage != nil && damage.Reason != first.Reason {
-		return nil, changingDamage(o, first, damage)
+	corruption, err = s.readObject(ctx, o, pace)
+	if corruption != nil && corruption.Reason != first.Reason {
+		return nil, varyingCorruptionError(o, first, corruption)
 	}
-	return damage, err
+	return corruption, err
 }
 
-// readObject reads an object and compares it with what is recorded. damage is nil for a good object; an error means that it
-// was not read.
-func (s *Scrubber) readObject(ctx context.Context, o manifest.Object, pace pacer) (damage *vfs.CorruptError, err error) {
+// readObject compares an object with its record. corruption is nil if the object is intact. An
+// error means that it could not be read.
+func (s *Scrubber) readObject(ctx context.Context, o manifest.Object, pace pacer) (corruption *vfs.CorruptError, err error) {
 	h, etag := sha256.New(), ""
-	for off := uint64(0); off < o.Bytes; off += objectPieceBytes {
-		tag, err := s.readPiece(ctx, h, o, off, pace)
-		if errors.As(err, &damage) {
-			return damage, nil
+	for off := uint64(0); off < o.Bytes; off += objectChunkBytes {
+		tag, err := s.readChunk(ctx, h, o, off, pace)
+		if errors.As(err, &corruption) {
+			return corruption, nil
 		}
 		if err != nil {
 			return nil, err
@@ -139,38 +141,38 @@ func (s *Scrubber) readObject(ctx context.Context, o manifest.Object, pace pacer
 		etag = tag
 	}
 	if sum := h.Sum(nil); !bytes.Equal(sum, o.SHA256[:]) {
-		return &vfs.CorruptError{File: s.store.Name() + "/" + o.Name, Reason: fmt.Sprintf("its %d bytes have SHA-256 %x, %s is recorded",
+		return &vfs.CorruptError{File: s.store.Name() + "/" + o.Name, Reason: fmt.Sprintf("its %d bytes have SHA-256 %x, expected %s",
 			o.Bytes, sum, o.SHA256)}, nil
 	}
 	return nil, nil
 }
 
-// readPiece hashes the piece of an object that begins at off, and returns the object's ETag. An answer that cannot be of the
-// recorded object is a *vfs.CorruptError; a failure of the store is not.
-func (s *Scrubber) readPiece(ctx context.Context, h io.Writer, o manifest.Object, off uint64, pace pacer) (etag string, err error) {
-	sealed, n := sealedObject(o), min(objectPieceBytes, o.Bytes-off)
+// readChunk hashes the chunk of an object at off and returns the object's ETag. It returns a
+// *vfs.CorruptError if the response does not match the record, but not for store failures.
+func (s *Scrubber) readChunk(ctx context.Context, h io.Writer, o manifest.Object, off uint64, pace pacer) (etag string, err error) {
+	sealed, n := sealedObject(o), min(objectChunkBytes, o.Bytes-off)
 	body, err := objstore.GetSealed(ctx, s.store, &sealed, int64(off), int64(n))
 	if err != nil {
 		return "", err
 	}
 	defer body.Close()
-	return body.Object.ETag, s.hash(ctx, h, body, n, whatObject, pace)
+	return body.Object.ETag, s.hashPaced(ctx, h, body, n, whatObject, pace)
 }
 
-// hash writes n bytes of a copy to h.
-func (s *Scrubber) hash(ctx context.Context, h io.Writer, r io.Reader, n uint64, what string, pace pacer) error {
-	buf := make([]byte, min(n, scrubPieceBytes))
+// hashPaced copies n bytes from r to h at the pacer's rate.
+func (s *Scrubber) hashPaced(ctx context.Context, h io.Writer, r io.Reader, n uint64, what string, pace pacer) error {
+	buf := make([]byte, min(n, scrubBufferBytes))
 	for n > 0 {
-		piece := buf[:min(n, scrubPieceBytes)]
-		if _, err := io.ReadFull(r, piece); err != nil {
+		chunk := buf[:min(n, scrubBufferBytes)]
+		if _, err := io.ReadFull(r, chunk); err != nil {
 			return err
 		}
-		if _, err := h.Write(piece); err != nil {
+		if _, err := h.Write(chunk); err != nil {
 			return err
 		}
-		n -= uint64(len(piece))
-		s.metrics.bytes.WithLabelValues(what).Add(float64(len(piece)))
-		if err := pace(ctx, len(piece)); err != nil {
+		n -= uint64(len(chunk))
+		s.metrics.bytes.WithLabelValues(what).Add(float64(len(chunk)))
+		if err := pace(ctx, len(chunk)); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// scrubPass is one reading of all copies, for Pass.
+// scrubPass holds the state of one Pass call.
 type scrubPass struct {
 	*Scrubber
 	out   nodeapi.ScrubResult
@@ -21,12 +21,13 @@ type passFinding struct {
 	*nodeapi.ScrubFinding
 }
 
-// Pass reads all copies of this member again, without a bound on the rate: its files and, on the leader, the objects. It
-// begins repairs and waits a while for them, but not in manual mode. After an error the result has what was read and found
-// until then. An object that cannot be read is a finding as long as others can be read.
+// Pass verifies all of this member's files and, on the leader, all objects, without a rate limit.
+// It starts repairs and, except in manual mode, waits a limited time for them. On error the result
+// covers what was read so far. An unreadable object is a finding as long as other objects can be
+// read.
 //
-// Errors: the context's; *objstore.UnavailableError when the store cannot be read; ledger.ErrClosed; *nodeapi.Unavailable
-// while another pass is under way.
+// Pass returns the context's error, an *objstore.UnavailableError if the store cannot be read,
+// ledger.ErrClosed, or a *nodeapi.Unavailable if another pass is in progress.
 func (s *Scrubber) Pass(ctx context.Context) (nodeapi.ScrubResult, error) {
 	select {
 	case s.passSlot <- struct{}{}:
@@ -42,7 +43,7 @@ func (s *Scrubber) Pass(ctx context.Context) (nodeapi.ScrubResult, error) {
 	if err == nil {
 		err = p.readObjects(ctx)
 	}
-	if s.ctx.Err() != nil { // the node has ended, and not the call
+	if s.ctx.Err() != nil { // the node stopped, as opposed to the call being canceled
 		err = fmt.Errorf("scrub: %w", ledger.ErrClosed)
 	}
 	wait, cancel := context.WithTimeout(ctx, repairWait)
@@ -53,7 +54,7 @@ func (s *Scrubber) Pass(ctx context.Context) (nodeapi.ScrubResult, error) {
 	return p.out, err
 }
 
-// countBytes is the pacer of a pass. It never waits.
+// countBytes is a pass's pacer. It never waits.
 func (p *scrubPass) countBytes(ctx context.Context, n int) error {
 	p.out.Bytes += uint64(n)
 	return ctx.Err()
@@ -80,7 +81,7 @@ func (p *scrubPass) readObjects(ctx context.Context) error {
 	}
 	var unread []passFinding
 	var first error
-	var row failureStreak
+	var streak failureStreak
 	for _, r := range p.host.Ledger().Objects() {
 		f, err := p.checkObject(ctx, r, p.countBytes)
 		if err != nil && ctx.Err() != nil {
@@ -90,14 +91,14 @@ func (p *scrubPass) readObjects(ctx context.Context) error {
 			if first == nil {
 				first = fmt.Errorf("scrub: %w", objstore.Unavailable(r.Object.Name, err))
 			}
-			if _, again := objstore.Temporary(err); again && row.failed(objectID(r), err) {
+			if _, again := objstore.Temporary(err); again && streak.recordFailure(objectID(r), err) {
 				return first
 			}
 			unread = append(unread, passFinding{whatObject, &nodeapi.ScrubFinding{Segment: objectID(r),
 				File: p.store.Name() + "/" + r.Object.Name, Reason: "it cannot be read now: " + nodeapi.Line(err.Error())}})
 			continue
 		}
-		row = nil
+		streak = nil
 		p.out.Objects++
 		if f != nil {
 			p.found = append(p.found, passFinding{whatObject, f})

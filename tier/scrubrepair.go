@@ -16,29 +16,30 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A damaged object is replaced from a file of its segment with the same SHA-256, which is part of the replicated state.
-// Nothing overwrites an object, so the damaged one is deleted, and the new one is put under the same name and read back. In
-// between the object is missing. Readers report that as damage, and if this node ends there, the next leader that reads the
-// object repairs it.
+// A corrupt object is replaced from a file of its segment that has the recorded SHA-256. Objects
+// are never overwritten, so the corrupt one is deleted, and the new one is uploaded under the same
+// name and read back. In between, the object is missing and readers report it as corrupt. If this
+// node stops at that point, the next leader to read the object repairs it.
 //
-// The damage may happen on the way from the store, while the object is good. So three things are checked before it is
-// deleted: this member's file has the recorded SHA-256; the store has taken the same bytes under another name and returned
-// them (scrubtrial.go); and the object was read again with the same damage. Damage on the way would be another one each time.
+// The corruption may have happened in transit while the object is intact. Three things are
+// therefore checked before deleting it: the local file has the recorded SHA-256, the store has
+// accepted and returned the same bytes under another name (scrubtrial.go), and a reread shows the
+// same corruption. Corruption in transit would differ between reads.
 
 var (
-	errFileRequested = errors.New("its file is fetched from a member, and the object made anew from that")
+	errFileRequested = errors.New("its file is being fetched from a member to rebuild the object")
 	errFenced        = errors.New("the archive is not this cluster's")
 )
 
-// repairStep tries a repair again that had to wait, if one is due.
+// repairStep retries a deferred repair if one is due.
 func (s *Scrubber) repairStep(now time.Time) bool {
-	var due damagedObject
+	var due corruptObject
 	s.mu.Lock()
-	id := firstDue(s.damagedObjects, func(b *damagedObject) bool {
+	id := firstDue(s.corruptObjects, func(b *corruptObject) bool {
 		return !b.fileRequested && !b.retryAt.IsZero() && !now.Before(b.retryAt)
 	})
 	if id != "" {
-		b := s.damagedObjects[id]
+		b := s.corruptObjects[id]
 		b.retryAt = now.Add(scrubPause)
 		due, s.retrying = *b, id
 	}
@@ -51,11 +52,11 @@ func (s *Scrubber) repairStep(now time.Time) bool {
 		s.MarkGood(id)
 		return true
 	}
-	s.repairObject(s.ctx, due.recorded, &nodeapi.ScrubFinding{Segment: id, File: due.file}, due.damage, s.pace)
+	s.repairObject(s.ctx, due.recorded, &nodeapi.ScrubFinding{Segment: id, File: due.file}, due.corruption, s.throttleRead)
 	return true
 }
 
-// endRetry ends a try that repairStep began, and wakes the callers that wait for it.
+// endRetry finishes an attempt started by repairStep and wakes its waiters.
 func (s *Scrubber) endRetry() {
 	s.mu.Lock()
 	s.retrying = ""
@@ -63,14 +64,14 @@ func (s *Scrubber) endRetry() {
 	s.wakeWaiters()
 }
 
-// repairObject repairs an object that was found damaged twice, and writes the outcome into f.
-func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *nodeapi.ScrubFinding, damage *vfs.CorruptError,
+// repairObject repairs an object that was found corrupt twice, and records the outcome in f.
+func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *nodeapi.ScrubFinding, corruption *vfs.CorruptError,
 	pace pacer) {
 	id := objectID(r)
 	if !s.repairMu.TryLock() {
 		s.repairMu.Lock()
-		// The last holder of repairMu may have repaired this very object.
-		if damage, err := s.readObject(ctx, r.Object, pace); damage == nil && err == nil {
+		// The previous holder of repairMu may have repaired this object.
+		if corruption, err := s.readObject(ctx, r.Object, pace); corruption == nil && err == nil {
 			s.MarkGood(id)
 			s.recordRepair(whatObject, f, nodeapi.FromLocal)
 			s.repairMu.Unlock()
@@ -78,8 +79,8 @@ func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *nod
 		}
 	}
 	defer s.repairMu.Unlock()
-	s.updateDamaged(r, func(b *damagedObject) { b.file, b.damage, b.retryAt = f.File, damage, time.Time{} })
-	err := s.replaceObject(ctx, r, damage, pace)
+	s.updateCorrupt(r, func(b *corruptObject) { b.file, b.corruption, b.retryAt = f.File, corruption, time.Time{} })
+	err := s.replaceObject(ctx, r, corruption, pace)
 	if err == nil {
 		s.MarkGood(id)
 		s.recordRepair(whatObject, f, nodeapi.FromLocal)
@@ -88,28 +89,28 @@ func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *nod
 	s.addReason(f, "not repaired: "+err.Error())
 	switch _, again := objstore.Temporary(err); {
 	case errors.Is(err, errFileRequested):
-		s.updateDamaged(r, func(b *damagedObject) { b.fileRequested = true })
-		s.host.Repair(id, "its object is damaged, and the file is fetched to make it anew")
-		s.log.Warn("the object of an evicted segment is damaged", "segment", id, "repair", err)
+		s.updateCorrupt(r, func(b *corruptObject) { b.fileRequested = true })
+		s.host.Repair(id, "its object is corrupt, and the file is being fetched to rebuild it")
+		s.log.Warn("object of evicted segment is corrupt", "segment", id, "repair", err)
 	case errors.Is(err, objstore.ErrRefused): // the credentials lack a permission
-		s.updateDamaged(r, func(b *damagedObject) { b.retryAt = s.host.Now().Add(trialValidity) })
-		s.log.Error("the store refuses what it takes to repair a damaged object; it is tried again", "segment", id, "error", err,
+		s.updateCorrupt(r, func(b *corruptObject) { b.retryAt = s.host.Now().Add(trialValidity) })
+		s.log.Error("store denied access needed to repair corrupt object; will retry", "segment", id, "error", err,
 			"retry_in", trialValidity)
 	case again || errors.Is(err, errUnmounted) || ctx.Err() != nil:
-		s.updateDamaged(r, func(b *damagedObject) { b.retryAt = s.host.Now().Add(scrubPause) })
-		s.log.Warn("a damaged object cannot be repaired now; it is tried again", "segment", id, "error", err,
+		s.updateCorrupt(r, func(b *corruptObject) { b.retryAt = s.host.Now().Add(scrubPause) })
+		s.log.Warn("failed to repair corrupt object; will retry", "segment", id, "error", err,
 			"retry_in", scrubPause)
 	default:
-		s.updateDamaged(r, func(b *damagedObject) {
+		s.updateCorrupt(r, func(b *corruptObject) {
 			if b.deleted {
 				b.retryAt = s.host.Now().Add(scrubPause)
 			}
 		})
-		s.log.Error("a damaged object cannot be repaired", "segment", id, "object", f.File, "error", err)
+		s.log.Error("cannot repair corrupt object", "segment", id, "object", f.File, "error", err)
 	}
 }
 
-// replaceObject replaces a damaged object from this member's file, unless the object is good by now.
+// replaceObject replaces a corrupt object from the local file, unless the object is now intact.
 func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known *vfs.CorruptError, pace pacer) error {
 	if s.daemon.fenced.Load() {
 		return errFenced
@@ -134,7 +135,7 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 	}
 	_, err = s.store.Head(ctx, r.Object.Name)
 	gone := errors.Is(err, objstore.ErrNotFound)
-	if err != nil && !gone && !vfs.IsCorrupt(err) { // the damage may be in its metadata
+	if err != nil && !gone && !vfs.IsCorrupt(err) { // the corruption may be in its metadata
 		return err
 	}
 	if !gone && !s.hasTrialUpload(objectID(r)) {
@@ -142,21 +143,23 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 			return err
 		}
 	}
-	damage, err := s.readObject(ctx, r.Object, pace)
+	corruption, err := s.readObject(ctx, r.Object, pace)
 	switch {
-	case err != nil || damage == nil:
+	case err != nil || corruption == nil:
 		return err
 	case !s.isRecorded(r):
 		return fmt.Errorf("%w any more: %s", ledger.ErrNoSegment, objectID(r))
 	case s.daemon.fenced.Load():
 		return errFenced
-	case damage.Reason == objstore.ReasonMissing: // nothing to delete; another member may be putting it, too
+	case corruption.Reason == objstore.ReasonMissing:
+		// nothing to delete; another member may also be uploading it
 		return s.reuploadObject(ctx, file, g, r)
-	case known == nil || damage.Reason != known.Reason:
-		s.updateDamaged(r, func(b *damagedObject) { b.damage = damage })
-		return changingDamage(r.Object, known, damage)
+	case known == nil || corruption.Reason != known.Reason:
+		s.updateCorrupt(r, func(b *corruptObject) { b.corruption = corruption })
+		return varyingCorruptionError(r.Object, known, corruption)
 	}
-	// An eviction that began earlier may have removed the open file meanwhile. Then a crash would leave no copy here.
+	// An earlier eviction may have unlinked the open file, in which case a crash would leave no
+	// local copy.
 	listed, _, cold, err := s.host.Ledger().OpenOriginal(r)
 	if cold {
 		return errFileRequested
@@ -168,17 +171,16 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 		return err
 	}
 	if err := s.store.Delete(ctx, r.Object.Name); errors.Is(err, objstore.ErrLocked) {
-		s.updateDamaged(r, func(b *damagedObject) { b.locked = true })
-		return fmt.Errorf("%w, so the store keeps the damaged one until the retention ends: this member's file is good, and "+
-			"must not go; %s", err, "scrub again then")
+		s.updateCorrupt(r, func(b *corruptObject) { b.locked = true })
+		return fmt.Errorf("%w, so the corrupt object stays until its retention ends: this member's file is intact and must be kept; %s", err, "scrub again then")
 	} else if err != nil {
-		return fmt.Errorf("delete the damaged object: %w", err)
+		return fmt.Errorf("delete the corrupt object: %w", err)
 	}
-	s.updateDamaged(r, func(b *damagedObject) { b.deleted = true })
+	s.updateCorrupt(r, func(b *corruptObject) { b.deleted = true })
 	return s.reuploadObject(ctx, file, g, r)
 }
 
-// reuploadObject puts a segment's object again, from a file with the recorded SHA-256.
+// reuploadObject uploads a segment's object again from a file with the recorded SHA-256.
 func (s *Scrubber) reuploadObject(ctx context.Context, file io.ReaderAt, g manifest.Segment, r manifest.Recorded) error {
 	sum := [sha256.Size]byte(r.Object.SHA256)
 	s.setUploading(r.Object.Name)
@@ -186,23 +188,24 @@ func (s *Scrubber) reuploadObject(ctx context.Context, file io.ReaderAt, g manif
 	made, err := objstore.NewUploader(s.store, objstore.UploaderOptions{Retry: s.daemon.retry}).Remake(ctx,
 		SegmentFile(&g, file, r.Object.Bytes, sum, r.Object.MetaOffset), r.Object.Name)
 	if err != nil {
-		return fmt.Errorf("put the object again: %w", err)
+		return fmt.Errorf("re-upload the object: %w", err)
 	}
 	if made.SHA256 != sum {
-		return fmt.Errorf("put the object again: %w: %s stands there", objstore.ErrChanged, made.Name)
+		return fmt.Errorf("re-upload the object: %w: a different %s exists", objstore.ErrChanged, made.Name)
 	}
 	return s.checkMounted(ctx)
 }
 
-// checkOriginal checks that a file has the SHA-256 that is recorded of the object.
+// checkOriginal checks that a file has the object's recorded SHA-256.
 func (s *Scrubber) checkOriginal(ctx context.Context, file io.ReaderAt, o manifest.Object, pace pacer) error {
 	h := sha256.New()
-	if err := s.hash(ctx, h, io.NewSectionReader(file, 0, int64(o.Bytes)), o.Bytes, whatFile, pace); err != nil {
+	if err := s.hashPaced(ctx, h, io.NewSectionReader(file, 0, int64(o.Bytes)), o.Bytes, whatFile, pace); err != nil {
 		return fmt.Errorf("read this member's file: %w", err)
 	}
 	if sum := h.Sum(nil); !bytes.Equal(sum, o.SHA256[:]) {
-		return fmt.Errorf("this member's file has SHA-256 %x, the object was made of one with %s: if the file is not damaged, "+
-			"another member may have that one: transfer leadership to it, and scrub again", sum, o.SHA256)
+		return fmt.Errorf("this member's file has SHA-256 %x, but the object was made from one with %s: if the "+
+			"file is not corrupt, another member may have the original: transfer leadership to it, "+
+			"and scrub again", sum, o.SHA256)
 	}
 	return nil
 }

@@ -7,18 +7,18 @@ import (
 	"time"
 )
 
-// schedule says when the next copy is read, and which. The copies are in order of their first seqs, and one pass follows the
-// other.
+// schedule determines which copy to read next, and when. Copies are ordered by first seq, and
+// passes run back to back.
 type schedule struct {
-	interval time.Duration // the least time that a pass takes
+	interval time.Duration // minimum duration of a pass
 	started  bool
-	nextSeq  uint64    // the next copy is the first one from this seq on; when there is none, the first of all
-	due      time.Time // when the next copy is read
+	nextSeq  uint64    // the next copy is the first at or after this seq, wrapping around
+	due      time.Time // when the next copy is due
 }
 
-// next returns the index of the copy that is due; false while none is. The seed decides with which copy the first pass
-// begins.
-func (r *schedule) next(now time.Time, draw uint64, firsts []uint64) (i int, ok bool) {
+// nextDue returns the index of the copy that is due, or false if none is. draw selects the copy at
+// which the first pass starts.
+func (r *schedule) nextDue(now time.Time, draw uint64, firsts []uint64) (i int, ok bool) {
 	if len(firsts) == 0 || now.Before(r.due) {
 		return 0, false
 	}
@@ -29,14 +29,14 @@ func (r *schedule) next(now time.Time, draw uint64, firsts []uint64) (i int, ok 
 	return i % len(firsts), true
 }
 
-// advance moves on to the copy behind this one. The share of the pass's bytes that was read is the share of the interval
-// until then.
-func (r *schedule) advance(now time.Time, first, bytes, total uint64) {
+// advancePast moves to the copy after this one. The delay is this copy's share of the interval, by
+// bytes.
+func (r *schedule) advancePast(now time.Time, first, bytes, total uint64) {
 	r.nextSeq = first + 1
 	r.due = now.Add(time.Duration(float64(r.interval) * float64(bytes) / float64(max(total, 1))))
 }
 
-// firstDue returns the least id whose turn has come; empty for none.
+// firstDue returns the smallest ID that is due, or "".
 func firstDue[T any](ids map[string]T, due func(T) bool) string {
 	for _, id := range slices.Sorted(maps.Keys(ids)) {
 		if due(ids[id]) {
@@ -46,8 +46,8 @@ func firstDue[T any](ids map[string]T, due func(T) bool) string {
 	return ""
 }
 
-// Step reads one copy, if one is due and the rate allows it. It reads all of that copy, and the next one waits until the rate
-// allows more.
+// Step reads one copy if one is due and the rate limit allows. It reads the whole copy, and any
+// excess delays the next one.
 func (s *Scrubber) Step() (worked bool) {
 	now := s.host.Now()
 	s.mu.Lock()
@@ -60,16 +60,16 @@ func (s *Scrubber) Step() (worked bool) {
 		s.runsPasses() && (s.unreadableStep(now) || s.fileStep(now) || s.objectStep(now))
 }
 
-// Woken returns the channel that gets a value when there may be something to do.
+// Woken returns a channel that is signaled when there may be work.
 func (s *Scrubber) Woken() <-chan struct{} { return s.wake }
 
-// Wait returns how long Step has nothing to do unless it is woken; 0 is until it is woken.
+// Wait returns how long Step will be idle unless woken. 0 means indefinitely.
 func (s *Scrubber) Wait() time.Duration {
 	const most, least = time.Minute, 10 * time.Millisecond
 	now := s.host.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	next, some := now.Add(most), s.runsPasses() || len(s.damagedObjects)+len(s.suspects) > 0
+	next, some := now.Add(most), s.runsPasses() || len(s.corruptObjects)+len(s.suspects) > 0
 	earlier := func(t time.Time) {
 		if t.Before(next) {
 			next = t
@@ -84,7 +84,7 @@ func (s *Scrubber) Wait() time.Duration {
 			earlier(p.until)
 		}
 	}
-	for _, b := range s.damagedObjects {
+	for _, b := range s.corruptObjects {
 		if !b.fileRequested && !b.retryAt.IsZero() {
 			earlier(b.retryAt)
 		}
@@ -98,14 +98,14 @@ func (s *Scrubber) Wait() time.Duration {
 	return max(next.Sub(now), s.limit.Wait(now), least)
 }
 
-// runsPasses says whether Step reads all copies in turn, or only those that are suspected of damage.
+// runsPasses reports whether Step reads all copies in turn, and not only suspects.
 func (s *Scrubber) runsPasses() bool { return s.limit.BytesPerSecond > 0 }
 
-// pacer is called after each piece of n bytes that is read. It may wait, and an error ends the reading.
+// pacer is called after each chunk of n bytes is read. It may wait, and an error stops the read.
 type pacer func(ctx context.Context, n int) error
 
-// pace is the pacer of Step. It waits until the rate allows more.
-func (s *Scrubber) pace(ctx context.Context, n int) error {
+// throttleRead is Step's pacer. It waits for the rate limit.
+func (s *Scrubber) throttleRead(ctx context.Context, n int) error {
 	now := s.host.Now()
 	s.mu.Lock()
 	s.limit.Take(now, int64(n))
@@ -115,8 +115,8 @@ func (s *Scrubber) pace(ctx context.Context, n int) error {
 	return ctx.Err()
 }
 
-// sleep waits this long, or until the node ends. In manual mode it does not wait, since the owner's clock stands still during
-// a step; the next step then waits for its time.
+// sleep waits for d or until the node stops. In manual mode the clock does not advance during a
+// step, so it returns immediately and the next step is delayed instead.
 func (s *Scrubber) sleep(d time.Duration) {
 	if s.host.Manual || d <= 0 {
 		return

@@ -14,19 +14,20 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A read that meets damage in an object fails, and the scrubber of the same node checks that object next, and the meta tail
-// that is kept of it. Every node does this, not the leader alone: the leader may have the segment's file and never read the
-// object.
+// When a read finds corruption in an object, it fails and the node's scrubber checks that object
+// and its local meta tail next. Every node does this, because the leader may have the segment's
+// file and never read the object.
 
-// ObjectDamaged reports damage that a read has met in an object. Any goroutine may call it.
+// ReportCorruptObject reports corruption that a read found in an object. It is safe for concurrent
+// use.
 func (s *Scrubber) ObjectDamaged(err error) {
-	if id := damagedSegment(err, s.store); id != "" {
+	if id := corruptSegmentID(err, s.store); id != "" {
 		s.addSuspect(id)
 	}
 }
 
-// damagedSegment returns the segment whose object an error is about; empty when that is not known.
-func damagedSegment(err error, store objstore.Store) string {
+// corruptSegmentID returns the segment whose object err refers to, or "" if that is unknown.
+func corruptSegmentID(err error, store objstore.Store) string {
 	if cold := (*ledger.ColdError)(nil); errors.As(err, &cold) {
 		return cold.Segment
 	}
@@ -41,12 +42,13 @@ func damagedSegment(err error, store objstore.Store) string {
 	return tlog.SegmentID(p.FirstSeq, p.LastSeq)
 }
 
-// addSuspect has a segment checked next, or scrubPause after its last check. Any goroutine may call it.
+// addSuspect schedules a segment to be checked next, but no sooner than scrubPause after its last
+// check. It is safe for concurrent use.
 func (s *Scrubber) addSuspect(id string) {
 	now := s.host.Now()
 	s.mu.Lock()
 	_, known := s.suspects[id]
-	if known = known || s.damagedObjects[id] != nil; !known {
+	if known = known || s.corruptObjects[id] != nil; !known {
 		s.suspects[id] = now
 		if until := s.checkedUntil[id]; now.Before(until) {
 			s.suspects[id] = until
@@ -54,12 +56,12 @@ func (s *Scrubber) addSuspect(id string) {
 	}
 	s.mu.Unlock()
 	if !known {
-		s.log.Warn("a read met damage in an object, which is looked at", "segment", id)
-		wake(s.wake)
+		s.log.Warn("read found corruption in object; checking it", "segment", id)
+		notify(s.wake)
 	}
 }
 
-// suspectStep checks the object and the meta tail of a suspected segment, if one is due.
+// suspectStep checks a suspect's object and meta tail if one is due.
 func (s *Scrubber) suspectStep(now time.Time) bool {
 	s.mu.Lock()
 	id := firstDue(s.suspects, func(at time.Time) bool { return !now.Before(at) })
@@ -74,8 +76,8 @@ func (s *Scrubber) suspectStep(now time.Time) bool {
 	}
 	copies := s.host.Ledger().Copies()
 	if i := slices.IndexFunc(copies, func(c ledger.Copy) bool { return c.ID == id && c.Meta }); i >= 0 {
-		if f, _ := s.checkFile(s.ctx, copies[i], s.pace); f != nil {
-			s.unwatch(whatMeta, f)
+		if f, _ := s.checkFile(s.ctx, copies[i], s.throttleRead); f != nil {
+			s.unwatchFinding(whatMeta, f)
 		}
 	}
 	if o, outdated := s.host.Ledger().Outdated(id); outdated && s.store != nil {
@@ -84,38 +86,38 @@ func (s *Scrubber) suspectStep(now time.Time) bool {
 	}
 	objects := s.host.Ledger().Objects()
 	if i := slices.IndexFunc(objects, func(r manifest.Recorded) bool { return objectID(r) == id }); i >= 0 && s.store != nil {
-		f, err := s.checkObject(s.ctx, objects[i], s.pace)
+		f, err := s.checkObject(s.ctx, objects[i], s.throttleRead)
 		if f != nil {
-			s.unwatch(whatObject, f)
+			s.unwatchFinding(whatObject, f)
 		}
 		if err != nil && s.ctx.Err() == nil {
-			s.addSuspect(id) // it is checked again after a pause
+			s.addSuspect(id) // recheck after a delay
 		}
 	}
 	return true
 }
 
-// checkOutdated checks an object whose segment the other members have merged. Only members that lag behind the merge still
-// need the object, and this is one of them. No member can repair it, because none has the segment's file any more. If it is
-// damaged, this member takes over the merge's own object, once that is good. When that cannot be, the member fails, and takes
-// over the state of another one at its next start.
+// checkOutdated checks an object whose segment the other members have compacted. Only members that
+// lag behind the compaction, like this one, still need it, and no member has the file to repair it
+// from. If it is corrupt, this member adopts the compaction's output object once that is intact. If
+// that is impossible, the member fails, and copies another member's state at its next start.
 func (s *Scrubber) checkOutdated(id string, o manifest.Object) {
-	damage, err := s.confirmDamage(s.ctx, o, s.pace)
+	corruption, err := s.confirmCorruption(s.ctx, o, s.throttleRead)
 	switch _, outdated := s.host.Ledger().Outdated(id); {
 	case !outdated || s.ctx.Err() != nil:
-	case err != nil || damage != nil && s.hasGoodMerge(id):
-		s.addSuspect(id) // it is checked again after a pause
-	case damage != nil && len(s.host.OtherMembers()) > 0:
+	case err != nil || corruption != nil && s.hasIntactCompaction(id):
+		s.addSuspect(id) // recheck after a delay
+	case corruption != nil && len(s.host.OtherMembers()) > 0:
 		s.metrics.copies.WithLabelValues(whatObject).Inc()
-		damage.Reason = "the segment is merged elsewhere and was not here, which takes this object: " + damage.Reason
-		s.host.Fail(damage)
+		corruption.Reason = "other members have compacted the segment, and this member needs this object to do the same: " + corruption.Reason
+		s.host.Fail(corruption)
 	}
 }
 
-// hasGoodMerge says whether the merge that has taken in a segment has a good object, as far as this member knows. If another
-// member leads, that one repairs a damaged object. If this member leads, it has no file to repair it from, so the object must
-// prove good now.
-func (s *Scrubber) hasGoodMerge(id string) bool {
+// hasIntactCompaction reports whether the compaction that absorbed a segment has an intact object,
+// as far as this member knows. If another member is the leader, it repairs a corrupt object. If
+// this member is, it has no file to repair from, so the object must read back intact now.
+func (s *Scrubber) hasIntactCompaction(id string) bool {
 	first, last, err := tlog.ParseSegmentID(id)
 	if err != nil {
 		return false
@@ -127,9 +129,9 @@ func (s *Scrubber) hasGoodMerge(id string) bool {
 	if !s.ReadsObjects() || !s.HasDamagedObject(objectID(now)) {
 		return true
 	}
-	damage, err := s.readObject(s.ctx, now.Object, s.pace)
-	if damage == nil && err == nil { // another leader has repaired it
+	corruption, err := s.readObject(s.ctx, now.Object, s.throttleRead)
+	if corruption == nil && err == nil { // another leader repaired it
 		s.MarkGood(objectID(now))
 	}
-	return damage == nil
+	return corruption == nil
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// trialValidity is how long a trial upload counts. Failed repairs are tried again much sooner.
+// trialValidity is how long a trial upload remains valid. Failed repairs are retried much sooner.
 const trialValidity = time.Hour
 
-// trialUpload puts the bytes of a file under another name, reads them back, and deletes them. It does not test everything:
-// the store's retention and storage class may treat the real name differently.
+// trialUpload uploads a file under a scratch name, reads it back and deletes it. This is not a
+// complete test, because retention and storage class may differ for the real name.
 func (s *Scrubber) trialUpload(ctx context.Context, file io.ReaderAt, r manifest.Recorded, pace pacer) error {
 	now := s.host.Now()
 	o := r.Object
@@ -31,57 +31,58 @@ func (s *Scrubber) trialUpload(ctx context.Context, file io.ReaderAt, r manifest
 	})
 	locked := false
 	if err == nil {
-		var damage *vfs.CorruptError
-		if damage, err = s.readObject(ctx, o, pace); damage != nil {
-			err = fmt.Errorf("it does not come back as it went: %w", transferError(o.Name))
+		var corruption *vfs.CorruptError
+		if corruption, err = s.readObject(ctx, o, pace); corruption != nil {
+			err = fmt.Errorf("the data read back differs from what was uploaded: %w", transferError(o.Name))
 		}
-		derr := s.store.Delete(ctx, o.Name) // if that fails a sweep deletes it
+		derr := s.store.Delete(ctx, o.Name) // on failure a sweep deletes it
 		if locked = errors.Is(derr, objstore.ErrLocked); err == nil && !locked {
 			err = derr
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("put its bytes under another name before it is deleted: %w", err)
+		return fmt.Errorf("trial upload before deleting the object: %w", err)
 	}
-	s.updateDamaged(r, func(b *damagedObject) { b.trialAt, b.locked = now, b.locked || locked })
+	s.updateCorrupt(r, func(b *corruptObject) { b.trialAt, b.locked = now, b.locked || locked })
 	return nil
 }
 
-// hasTrialUpload says whether the store has taken an object's bytes lately. Where a retention lock keeps each trial upload,
-// one is enough.
+// hasTrialUpload reports whether a recent trial upload of the object succeeded. If retention keeps
+// trial uploads, one is enough.
 func (s *Scrubber) hasTrialUpload(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := s.damagedObjects[id]
+	b := s.corruptObjects[id]
 	return b != nil && (b.locked || !b.trialAt.IsZero() && s.host.Now().Sub(b.trialAt) < trialValidity)
 }
 
-// setUploading sets the name of the object that a repair is putting; empty for none. The caller holds repairMu.
+// setUploading sets the name of the object that a repair is uploading, or "". The caller must hold
+// repairMu.
 func (s *Scrubber) setUploading(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.uploading = name
 }
 
-// isUploading says whether a repair is putting this object, so that a sweep must leave its upload alone. Any goroutine may
-// call it.
+// isUploading reports whether a repair is uploading this object, in which case a sweep must not
+// abort the upload. It is safe for concurrent use.
 func (s *Scrubber) isUploading(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return name != "" && s.uploading == name
 }
 
-// changingDamage is the error of an object that was read twice with different damage. With a nil first the earlier damage is
-// not known.
-func changingDamage(o manifest.Object, one, other *vfs.CorruptError) error {
+// varyingCorruptionError returns the error for an object whose two reads showed different
+// corruption. one is nil if the earlier result is unknown.
+func varyingCorruptionError(o manifest.Object, one, other *vfs.CorruptError) error {
 	if one == nil {
-		return fmt.Errorf("it is read again before it is deleted (%s): %w", other.Reason, transferError(o.Name))
+		return fmt.Errorf("it will be reread before it is deleted (%s): %w", other.Reason, transferError(o.Name))
 	}
-	return fmt.Errorf("it was read twice and damaged in different ways, so that happens on the way here (%s; %s): %w", one.Reason,
+	return fmt.Errorf("two reads showed different corruption, so it is happening in transit (%s; %s): %w", one.Reason,
 		other.Reason, transferError(o.Name))
 }
 
-// transferError says that bytes are damaged on the way to or from the store.
+// transferError returns the error for corruption in transit.
 func transferError(name string) error {
 	return &objstore.Error{Op: "get", Key: name, Temporary: true, Err: objstore.ErrMismatch}
 }

@@ -8,16 +8,16 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// An object that cannot be read does not stop the pass: the others are read, and it is tried again after a pause of its own,
-// which grows. The pass pauses only when several objects in a row cannot be read, because then the store fails.
+// An unreadable object does not stop the pass. It is retried with its own backoff. The pass pauses
+// only if several consecutive objects are unreadable, which indicates a store failure.
 
-// maxUnreadable bounds the objects that are tried again before the next pass.
+// maxUnreadable limits the objects that are retried before the next pass.
 const maxUnreadable = 64
 
-// unreadablePolicy gives the pauses between tries to read one object.
+// unreadablePolicy returns the backoff for rereading one object.
 func unreadablePolicy() objstore.Backoff { return objstore.Backoff{Base: scrubPause, Max: time.Hour} }
 
-// recordUnreadable schedules another try to read an object.
+// recordUnreadable schedules a retry for an object.
 func (s *Scrubber) recordUnreadable(r manifest.Recorded, err error) {
 	id, now := objectID(r), s.host.Now()
 	s.mu.Lock()
@@ -32,14 +32,14 @@ func (s *Scrubber) recordUnreadable(r manifest.Recorded, err error) {
 	after, _ := objstore.Temporary(err)
 	wait := unreadablePolicy().Delay(p.failures, min(after, time.Hour), 1)
 	p.until = now.Add(wait)
-	if s.unreadableStreak.failed(id, err) {
+	if s.unreadableStreak.recordFailure(id, err) {
 		s.objects.due = now.Add(scrubPause)
 	}
 	s.mu.Unlock()
-	s.log.Warn("an object cannot be read again now; it is tried again", "object", r.Object.Name, "error", err, "retry_in", wait)
+	s.log.Warn("failed to read object for scrubbing; will retry", "object", r.Object.Name, "error", err, "retry_in", wait)
 }
 
-// clearUnreadable records that an object was read, or need not be.
+// clearUnreadable records that an object was read or no longer needs to be.
 func (s *Scrubber) clearUnreadable(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -47,7 +47,7 @@ func (s *Scrubber) clearUnreadable(id string) {
 	delete(s.unreadable, id)
 }
 
-// unreadableStep tries to read an object again that could not be read, if one is due.
+// unreadableStep retries an unreadable object if one is due.
 func (s *Scrubber) unreadableStep(now time.Time) bool {
 	s.mu.Lock()
 	id := firstDue(s.unreadable, func(p *backoff) bool { return !now.Before(p.until) })
@@ -57,7 +57,7 @@ func (s *Scrubber) unreadableStep(now time.Time) bool {
 	}
 	objects := s.host.Ledger().Objects()
 	i := slices.IndexFunc(objects, func(r manifest.Recorded) bool { return objectID(r) == id })
-	if i < 0 || !s.ReadsObjects() { // merged, or another member reads them now
+	if i < 0 || !s.ReadsObjects() { // compacted, or another member now scrubs objects
 		s.clearUnreadable(id)
 		return true
 	}

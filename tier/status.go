@@ -10,13 +10,13 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Status returns this node's view of its cold tier, without waiting. While the node is rebuilding there is no state to look
-// at.
+// Status returns this node's view of its cold tier without blocking. If rebuilding is set, there is
+// no ledger state and segment counts are omitted.
 func (t *Daemon) Status(rebuilding bool) nodeapi.TierStatus {
 	out := nodeapi.TierStatus{Store: t.opts.Store.Name()}
 	now := t.host.Now()
 	t.mu.Lock()
-	problem := t.problem()
+	problem := t.currentProblem()
 	out.Report, out.Usable = t.access.report, t.access.usable
 	out.Code, out.Problem = problem.Code, problem.Message
 	out.Published, out.PublishedAt = t.archive.published.size, t.archive.published.at
@@ -47,7 +47,8 @@ func (t *Daemon) Status(rebuilding bool) nodeapi.TierStatus {
 	return out
 }
 
-// recordResult keeps the outcome of a piece of work for the status; a nil error is success. The caller holds mu.
+// recordResult records a task's outcome for Status. A nil error means success. The caller must hold
+// mu.
 func (t *Daemon) recordResult(job job, err error) {
 	if err == nil {
 		t.problems[job] = condition.Report{}
@@ -58,8 +59,8 @@ func (t *Daemon) recordResult(job job, err error) {
 	t.metrics.errors[job].Inc()
 }
 
-// problem returns why the daemon does not do its work now; empty when all is well. The caller holds mu.
-func (t *Daemon) problem() condition.Report {
+// currentProblem returns why the daemon is not making progress, or "". The caller must hold mu.
+func (t *Daemon) currentProblem() condition.Report {
 	switch {
 	case t.access.readOnly && t.opts.Backup:
 		return condition.Report{Code: condition.StoreIsBackup, Message: t.access.problem}
@@ -79,41 +80,41 @@ func (t *Daemon) problem() condition.Report {
 	return condition.Report{}
 }
 
-// problemOf returns why a kind of work fails, or fails for some segments: the problem of the first of them, and how many
-// others there are. It is empty when the work succeeds. The caller holds mu.
+// problemOf returns why a job is failing, or "". For per-segment failures it returns the first
+// segment's problem and the number of others. The caller must hold mu.
 func (t *Daemon) problemOf(job job) condition.Report {
 	if t.problems[job].Code != "" {
 		return t.problems[job]
 	}
-	held := make(map[string]*failure)
+	failing := make(map[string]*failure)
 	switch job {
 	case jobUpload:
 		for name, u := range t.uploads {
 			if u.failures > 0 {
-				held[name] = &u.failure
+				failing[name] = &u.failure
 			}
 		}
 	case jobEvict:
-		held = t.evictionFailures
+		failing = t.evictionFailures
 	}
-	if len(held) == 0 {
+	if len(failing) == 0 {
 		return condition.Report{}
 	}
-	first := held[slices.Min(slices.Collect(maps.Keys(held)))]
+	first := failing[slices.Min(slices.Collect(maps.Keys(failing)))]
 	report := condition.Report{Code: first.code, Message: first.problem}
-	if len(held) > 1 {
-		report.Message += fmt.Sprintf(" (and %d segments more)", len(held)-1)
+	if len(failing) > 1 {
+		report.Message += fmt.Sprintf(" (and %d segments more)", len(failing)-1)
 	}
 	return report
 }
 
-// Damaged appends the damaged objects and the failed uploads that this node knows of. Only a leader knows any. The daemon may
-// be nil.
+// Damaged appends the corrupt objects and failed uploads known to this node. Only the leader
+// reports any. t may be nil.
 func (t *Daemon) Damaged(out []nodeapi.Damage) []nodeapi.Damage {
 	if t == nil || !t.Leads() {
 		return out
 	}
-	return t.appendFailedUploads(t.scrubber.appendDamagedObjects(out))
+	return t.appendFailedUploads(t.scrubber.appendCorruptObjects(out))
 }
 
 func (t *Daemon) appendFailedUploads(out []nodeapi.Damage) []nodeapi.Damage {

@@ -10,27 +10,27 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// storeAccess says whether the daemon may use the store: its preflight passed, and the archive in it is this cluster's. Until
-// then nothing is uploaded or evicted.
+// storeAccess records whether the daemon may use the store, which requires a passed preflight and
+// an archive that this cluster owns. Until then nothing is uploaded or evicted.
 type storeAccess struct {
 	usable   bool
-	report   string // of the preflight; empty before there is one
+	report   string // preflight report; empty before the first
 	problem  string // why the store is not usable
-	readOnly bool   // by configuration (readOnlyReason), whatever the store could do
+	readOnly bool   // by configuration; see readOnlyReason
 	backoff
 }
 
-func (t *Daemon) nextOpen(now time.Time) *work {
+func (t *Daemon) nextOpen(now time.Time) *task {
 	if t.running[jobOpen] > 0 || t.access.readOnly || now.Before(t.access.until) {
 		return nil
 	}
 	token := fmt.Sprintf("node-%d-%016x", t.host.NodeID, t.rand.Uint64())
-	return &work{jobOpen, func(ctx context.Context) { t.openStore(ctx, token) }}
+	return &task{jobOpen, func(ctx context.Context) { t.openStore(ctx, token) }}
 }
 
 // openStore runs the preflight and claims the store for this ledger.
 func (t *Daemon) openStore(ctx context.Context, token string) {
-	report, err := t.preflight(ctx, token)
+	report, err := t.runPreflight(ctx, token)
 	line, problem := "", ""
 	if err == nil {
 		line = nodeapi.Line(report.String())
@@ -41,7 +41,7 @@ func (t *Daemon) openStore(ctx context.Context, token string) {
 	case !report.Usable():
 		problem = line
 	default:
-		if err = t.claim(ctx); err != nil {
+		if err = t.claimStore(ctx); err != nil {
 			problem = objstore.Trouble(err)
 		}
 	}
@@ -58,22 +58,22 @@ func (t *Daemon) openStore(ctx context.Context, token string) {
 	if problem == "" {
 		*o = storeAccess{usable: true, report: line}
 		t.unfence()
-		t.host.Logger.Info("the object store is ready", "report", line)
+		t.host.Logger.Info("object store is ready", "report", line)
 		return
 	}
 	t.metrics.errors[jobOpen].Inc()
 	was := o.problem
 	o.report, o.problem = line, nodeapi.Line(problem)
-	d := o.failed(now, err, t.rand.Float64())
-	if o.problem != was { // each problem is logged once, however often it is tried
-		t.host.Logger.Warn("the object store cannot be used; writes go on, and every segment stays here", "store",
+	d := o.recordFailure(now, err, t.rand.Float64())
+	if o.problem != was { // log each distinct problem once
+		t.host.Logger.Warn("object store is unusable; writes continue and all segments stay local", "store",
 			t.opts.Store.Name(), "problem", o.problem, "retry_in", d)
 	}
 }
 
-// preflight tests what the store can do. A store that has another cluster's archive is not tested, since the test writes to
-// it.
-func (t *Daemon) preflight(ctx context.Context, token string) (objstore.Report, error) {
+// runPreflight tests the store's capabilities. It skips a store with another cluster's archive,
+// since the test writes to it.
+func (t *Daemon) runPreflight(ctx context.Context, token string) (objstore.Report, error) {
 	if _, err := t.checkOwner(ctx); isForeign(err) {
 		return objstore.Report{}, err
 	}
@@ -83,20 +83,20 @@ func (t *Daemon) preflight(ctx context.Context, token string) (objstore.Report, 
 	return objstore.PreflightIn(ctx, t.opts.Store, token, t.opts.LockWanted, t.retry.Sleep)
 }
 
-// storeWait is the longest time that CheckStore may delay the start of a node: a store that is away must not keep it from
-// starting.
-const storeWait = 750 * time.Millisecond
+// checkStoreTimeout limits how long CheckStore delays startup. An unreachable store must not keep a
+// node from starting.
+const checkStoreTimeout = 750 * time.Millisecond
 
-// CheckStore returns what is wrong with a store that lacks this node's evicted segments; empty when nothing is. Reads of
-// those segments would look like damage, and the archive would be published without them. Only a store that may have been
-// replaced since the last start is checked (Options.Moved). CheckStore is called before the first step. The daemon may be
-// nil.
+// CheckStore returns a problem if the store lacks this node's evicted segments, and otherwise "".
+// Reads of those segments would look like corruption, and the archive would be published without
+// them. It checks only a store that may have been replaced since the last start (Options.Moved).
+// Call it before the first Step. t may be nil.
 func (t *Daemon) CheckStore() (problem string) {
 	if t == nil || !t.opts.Moved {
 		return ""
 	}
 	store := t.opts.Store
-	ctx, cancel := context.WithTimeout(context.Background(), storeWait)
+	ctx, cancel := context.WithTimeout(context.Background(), checkStoreTimeout)
 	defer cancel()
 	for _, g := range t.host.Ledger().Placed() {
 		if !g.Cold {
@@ -112,10 +112,10 @@ func (t *Daemon) CheckStore() (problem string) {
 				"objects of a bucket; copy them there by scribe tier copy", store.Name(), g.Object.Name, o.Size, g.Object.Bytes)
 		}
 		if err != nil {
-			t.host.Logger.Warn("it is not known whether the object store is the one that has this ledger's segments", "store",
+			t.host.Logger.Warn("could not verify that the object store has this ledger's segments", "store",
 				store.Name(), "problem", objstore.Trouble(err))
 		}
-		return "" // one segment is enough to tell the store
+		return "" // one segment is enough to identify the store
 	}
 	return ""
 }

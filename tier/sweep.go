@@ -13,26 +13,26 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// sweepState is the progress of the sweep, which deletes objects that nobody needs.
+// sweepState is the progress of the sweep, which deletes unreferenced objects.
 type sweepState struct {
-	cursor        objstore.SweepCursor // only the sweeping job uses it
-	failedOnce    bool                 // an error was met since the sweep last began at its start
-	recordedSince map[string]time.Time // when this leader first knew that an object is recorded, by name
+	cursor        objstore.SweepCursor // used only by the sweep job
+	failedOnce    bool                 // an error occurred during the current sweep
+	recordedSince map[string]time.Time // by name, when this leader first saw the object recorded
 	backoff
 }
 
-// sweepShare is how many sweeps begin within Options.DeleteAfter.
-const sweepShare = 4
+// sweepsPerDeleteAfter is the number of sweeps per Options.DeleteAfter.
+const sweepsPerDeleteAfter = 4
 
-func (t *Daemon) nextSweep(now time.Time) *work {
-	if !t.Leads() { // the leader sweeps, and reports its problems
+func (t *Daemon) nextSweep(now time.Time) *task {
+	if !t.Leads() { // only the leader sweeps and reports sweep problems
 		t.problems[jobSweep], t.sweep.recordedSince = condition.Report{}, nil
 		return nil
 	}
 	if t.running[jobSweep] > 0 || !t.archive.known || now.Before(t.sweep.until) || t.host.TailsOutstanding() {
 		return nil
 	}
-	return &work{jobSweep, t.sweepPage}
+	return &task{jobSweep, t.sweepPage}
 }
 
 // sweepPage sweeps one page of the store's listing.
@@ -41,7 +41,7 @@ func (t *Daemon) sweepPage(ctx context.Context) {
 	nonce, cursor, size := t.rand.Uint64(), t.sweep.cursor, t.archive.published.size
 	store := &checkedStore{t.opts.Store, t, t.archive.published.manifest}
 	t.mu.Unlock()
-	found, err := objstore.Sweep(ctx, store, objstore.SweepOptions{Keep: t.isNeeded, Instead: t.mergedObject,
+	found, err := objstore.Sweep(ctx, store, objstore.SweepOptions{Keep: t.isNeeded, Instead: t.compactedObject,
 		Known: t.recordedFor, Uploading: t.Uploading, Published: size, Age: t.opts.DeleteAfter, Pages: 1, Now: t.host.Now,
 		Nonce: func() uint64 { return nonce }}, &cursor)
 	t.mu.Lock()
@@ -49,7 +49,7 @@ func (t *Daemon) sweepPage(ctx context.Context) {
 	t.sweep.cursor = cursor
 	t.metrics.swept.Add(float64(found.Deleted + found.Aborted))
 	if found.Deleted+found.Aborted > 0 {
-		t.host.Logger.Info("left over objects and uploads deleted", "objects", found.Deleted, "bytes", found.Bytes,
+		t.host.Logger.Info("deleted unreferenced objects and uploads", "objects", found.Deleted, "bytes", found.Bytes,
 			"uploads", found.Aborted)
 	}
 	now := t.host.Now()
@@ -65,20 +65,20 @@ func (t *Daemon) sweepPage(ctx context.Context) {
 		if err != nil || !t.sweep.failedOnce {
 			t.recordResult(jobSweep, err)
 		}
-		t.sweep.failedOnce, t.sweep.backoff = false, backoff{until: now.Add(t.opts.DeleteAfter / sweepShare)}
+		t.sweep.failedOnce, t.sweep.backoff = false, backoff{until: now.Add(t.opts.DeleteAfter / sweepsPerDeleteAfter)}
 		t.forgetUnrecorded()
 	case err != nil:
 		t.recordResult(jobSweep, err)
 		t.sweep.failedOnce = true
-		d := t.sweep.failed(now, err, t.rand.Float64())
-		t.host.Logger.Warn("what is left over could not be deleted, or not all; it is tried again", "objects", found.Failed,
+		d := t.sweep.recordFailure(now, err, t.rand.Float64())
+		t.host.Logger.Warn("failed to delete some unreferenced objects; will retry", "objects", found.Failed,
 			"error", err, "retry_in", d)
 	default:
 		t.sweep.backoff = backoff{}
 	}
 }
 
-// recordedFor returns how long this node has known that an object is recorded.
+// recordedFor returns how long this node has known an object to be recorded.
 func (t *Daemon) recordedFor(name string) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -87,7 +87,7 @@ func (t *Daemon) recordedFor(name string) time.Duration {
 	return now.Sub(t.sweep.recordedSince[name])
 }
 
-// noteRecorded remembers when it was first called for an object.
+// noteRecorded records the time of the first call for an object.
 func (s *sweepState) noteRecorded(name string, now time.Time) {
 	if s.recordedSince == nil {
 		s.recordedSince = make(map[string]time.Time)
@@ -97,7 +97,7 @@ func (s *sweepState) noteRecorded(name string, now time.Time) {
 	}
 }
 
-// forgetUnrecorded drops the times of objects that are no longer recorded. The caller holds mu.
+// forgetUnrecorded drops the times of objects that are no longer recorded. The caller must hold mu.
 func (t *Daemon) forgetUnrecorded() {
 	if len(t.sweep.recordedSince) == 0 {
 		return
@@ -109,9 +109,10 @@ func (t *Daemon) forgetUnrecorded() {
 	maps.DeleteFunc(t.sweep.recordedSince, func(name string, _ time.Time) bool { return !recorded[name] })
 }
 
-// isNeeded says whether an object must stay in the store. That holds for the object of every recorded segment, whether its
-// upload is recorded or not; for every object that the published state names; and for each input of a merge until the merge's
-// own object is published, since the archive consists of the inputs until then, and members may read them.
+// isNeeded reports whether an object must be kept. That is true for the object of any recorded
+// segment, even if its upload is not yet recorded, and for any object in the published state. It is
+// also true for a compaction's inputs until its output is published, since the archive consists of
+// the inputs until then and members may read them.
 func (t *Daemon) isNeeded(name string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -128,18 +129,19 @@ func (t *Daemon) isNeeded(name string) bool {
 	return now.Object.Name == name || !a.published.objects[now.Object.Name]
 }
 
-// crossesRecorded says whether a range of seqs begins or ends inside a recorded segment. No segment of this ledger ever has
-// such a range, because merges only remove boundaries. An object with one is of another cluster that was restored from an
-// earlier state.
+// crossesRecorded reports whether a range of seqs starts or ends inside a recorded segment. This
+// ledger's segments never do, because compaction only removes boundaries. Such an object belongs to
+// another cluster that was restored from an earlier state.
 func (t *Daemon) crossesRecorded(span manifest.Range) bool {
 	return slices.ContainsFunc(t.host.Ledger().Recorded(), func(r manifest.Recorded) bool {
 		return r.FirstSeq < span.FirstSeq && span.FirstSeq <= r.LastSeq || r.FirstSeq <= span.LastSeq && span.LastSeq < r.LastSeq
 	})
 }
 
-// mergedObject returns the name of the object of the merge that has taken in a segment; empty when there is none. Members
-// that lag behind the merge, and scans that began before it, read the input until they take over the merge's object.
-func (t *Daemon) mergedObject(name string) string {
+// compactedObject returns the object name of the compaction that absorbed a segment, or "". Lagging
+// members, and scans that started before the compaction, read the input until they adopt that
+// object.
+func (t *Daemon) compactedObject(name string) string {
 	p, err := objstore.ParseSegmentName(name)
 	if err != nil {
 		return ""
@@ -151,7 +153,7 @@ func (t *Daemon) mergedObject(name string) string {
 	return now.Object.Name
 }
 
-// Uploading says whether this node is uploading an object. Any goroutine may call it.
+// Uploading reports whether this node is uploading an object. It is safe for concurrent use.
 func (t *Daemon) Uploading(name string) bool {
 	if t.scrubber.isUploading(name) {
 		return true
@@ -166,16 +168,17 @@ func (t *Daemon) Uploading(name string) bool {
 	return u != nil && u.cancel != nil
 }
 
-// errOtherPublication is the error of a sweep when another leader of this cluster has published since.
-var errOtherPublication = errors.New("what is published is not what this leader knows")
+// errOtherPublication means that another leader of this cluster has published since this one last
+// checked.
+var errOtherPublication = errors.New("the published state differs from the one known to this leader")
 
-// checkedStore is the store that a sweep lists. Before each page it checks that this cluster owns the archive, and that the
-// publication that isNeeded goes by is still the newest one. So each listed object was put before the archive could change
-// hands, and none of them can be new work of a cluster that takes it over.
+// checkedStore wraps the store for a sweep. Before each page it checks that this cluster owns the
+// archive and that the publication used by isNeeded is still the newest. Every listed object
+// therefore predates any takeover and cannot be the new owner's work.
 type checkedStore struct {
 	objstore.Store
 	t        *Daemon
-	manifest string // of the publication that Keep goes by; empty: none
+	manifest string // publication used by Keep, or empty
 }
 
 func (p *checkedStore) checkPublication(ctx context.Context) error {

@@ -14,34 +14,35 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// An upload takes these steps, each only after the one before has succeeded:
+// An upload has these steps, each of which must succeed before the next:
 //
-//	1. the file is read whole, against its checksums and the root
-//	2. it is put, if absent, under its SHA-256
-//	3. the object is read back whole
-//	4. the log is asked to record it, until it has
-//	5. every member may evict its file (eviction.go)
+//  1. Verify the whole file against its checksums and the root.
+//  2. Upload it with its SHA-256, unless the object exists.
+//  3. Read the whole object back.
+//  4. Propose the object to the log until it is recorded.
+//  5. Any member may now evict its file (eviction.go).
 //
-// After a crash the next leader begins with the first step, and finds the object in its place.
+// After a crash, the next leader starts from step 1 and finds the existing object.
 
-// upload is the upload of one segment. Daemon.mu guards its fields, except segment and name, which never change, and object,
-// which does not change once it is verified.
+// upload is the state of one segment's upload. Daemon.mu guards its fields, except that segment and
+// name are immutable, as is object once it is verified.
 type upload struct {
 	segment  manifest.Segment
-	name     string // of the object, unless another file of the segment already has it
+	name     string // object name, unless a different file of the segment occupies it
 	object   manifest.Object
-	cancel   context.CancelFunc // nil unless it is under way
-	verified bool               // the object was read back, and is to be recorded
+	cancel   context.CancelFunc // non-nil while in progress
+	verified bool               // the object was read back and is waiting to be recorded
 	failure
 }
 
-// isDue says whether a segment is old enough to be uploaded, or a request is waiting for it.
+// isDue reports whether a segment is old enough to upload or a request is waiting for it.
 func (t *Daemon) isDue(g *manifest.Segment, now time.Time) bool {
 	return t.host.Overdue(now, g.LastSeq, g.LastTime, t.opts.MinAge) >= 0 || g.LastSeq < t.requestedThrough()
 }
 
-// nextUpload returns the upload that has failed the least, so that one that always fails delays no other.
-func (t *Daemon) nextUpload(now time.Time) *work {
+// nextUpload returns the upload with the fewest failures, so that one that always fails does not
+// delay the others.
+func (t *Daemon) nextUpload(now time.Time) *task {
 	if !t.Leads() {
 		t.cancelUploads()
 		return nil
@@ -49,8 +50,8 @@ func (t *Daemon) nextUpload(now time.Time) *work {
 	if !t.uploadsDue || t.running[jobUpload] >= t.opts.Uploads || now.Before(t.uploadBackoff.until) {
 		return nil
 	}
-	var next *upload // the first of those that have failed the least
-	for _, g := range append(t.host.Ledger().Untiered(), t.overdueMerges(now)...) {
+	var next *upload // first upload with the fewest failures
+	for _, g := range append(t.host.Ledger().Untiered(), t.overdueCompactions(now)...) {
 		if !t.isDue(&g, now) {
 			continue
 		}
@@ -73,34 +74,35 @@ func (t *Daemon) nextUpload(now time.Time) *work {
 	}
 	ctx, cancel := context.WithCancel(t.ctx)
 	next.cancel = cancel
-	return &work{jobUpload, func(context.Context) { t.upload(ctx, next) }}
+	return &task{jobUpload, func(context.Context) { t.runUpload(ctx, next) }}
 }
 
-// mergeWait is how long a segment that is about to be merged gets no object of its own. A merge may wait for long, because
-// one of its inputs cannot be read; the other inputs are uploaded then.
-const mergeWait = time.Hour
+// compactionWait is how long the upload of a segment that is about to be compacted is deferred. A
+// compaction can stall on an unreadable input, and the other inputs are then uploaded after this
+// time.
+const compactionWait = time.Hour
 
-// overdueMerges returns the segments that have waited for their merge for mergeWait or longer, since this node first saw them
-// waiting.
-func (t *Daemon) overdueMerges(now time.Time) (late []manifest.Segment) {
-	merging := make(map[string]time.Time)
+// overdueCompactions returns the segments that this node has seen waiting for a compaction for at
+// least compactionWait.
+func (t *Daemon) overdueCompactions(now time.Time) (late []manifest.Segment) {
+	compacting := make(map[string]time.Time)
 	for _, g := range t.host.Ledger().UntieredInMerges() {
 		id := tlog.SegmentID(g.FirstSeq, g.LastSeq)
-		since, known := t.mergingSince[id]
+		since, known := t.compactingSince[id]
 		if !known {
 			since = now
 		}
-		merging[id] = since
-		if now.Sub(since) >= mergeWait {
+		compacting[id] = since
+		if now.Sub(since) >= compactionWait {
 			late = append(late, g)
 		}
 	}
-	t.mergingSince = merging
+	t.compactingSince = compacting
 	return late
 }
 
-// cancelUploads cancels the uploads under way, because another node leads now. Verified uploads stay: their objects are those
-// of recorded segments, which no sweep deletes.
+// cancelUploads cancels the uploads in progress, as when leadership is lost. Verified uploads are
+// kept, because their objects belong to recorded segments and are never swept.
 func (t *Daemon) cancelUploads() {
 	for _, u := range t.uploads {
 		if u.cancel != nil {
@@ -109,18 +111,18 @@ func (t *Daemon) cancelUploads() {
 	}
 }
 
-// upload tries to upload a segment, and records the outcome.
-func (t *Daemon) upload(ctx context.Context, u *upload) {
+// runUpload makes one attempt to upload a segment and records the outcome.
+func (t *Daemon) runUpload(ctx context.Context, u *upload) {
 	o, made, err := t.uploadFile(ctx, &u.segment)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	ended := ctx.Err() != nil // this node no longer leads, or is being closed
+	ended := ctx.Err() != nil // this node lost leadership or is closing
 	u.cancel()
 	u.cancel = nil
 	id := tlog.SegmentID(u.segment.FirstSeq, u.segment.LastSeq)
 	var corrupt *vfs.CorruptError
 	switch {
-	case t.fencedOwner != "": // the archive is another cluster's now, which deletes the object
+	case t.fencedOwner != "": // another cluster now owns the archive and will delete the object
 		delete(t.uploads, u.name)
 	case err == nil:
 		u.object, u.verified = recordedObject(o), true
@@ -131,33 +133,33 @@ func (t *Daemon) upload(ctx context.Context, u *upload) {
 		t.host.Logger.Info("segment uploaded and read back", "segment", id, "object", o.Name, "bytes", o.Bytes,
 			"made", made)
 		t.host.WakeRaftLoop()
-	case errors.Is(err, ledger.ErrNoSegment): // merged meanwhile
+	case errors.Is(err, ledger.ErrNoSegment): // compacted concurrently
 		delete(t.uploads, u.name)
 	case ended:
 	default:
 		now := t.host.Now()
-		d := u.failed(now, err, t.rand.Float64())
+		d := u.recordFailure(now, err, t.rand.Float64())
 		t.uploadFailures++
 		t.metrics.errors[jobUpload].Inc()
-		if errors.As(err, &corrupt) { // the file or the object is damaged, so this is no failure of the store
-			if errors.Is(err, objstore.ErrMismatch) { // the object was put again and is wrong again: longer pauses
+		if errors.As(err, &corrupt) { // the file or object is corrupt, which is not a store failure
+			if errors.Is(err, objstore.ErrMismatch) { // still corrupt after a re-upload, so back off longer
 				d = objstore.Backoff{Base: time.Minute, Max: time.Hour}.Delay(u.failures, 0, t.rand.Float64())
 				u.until = now.Add(d)
 			}
-			t.host.Logger.Error("a segment cannot be uploaded", "segment", id, "error", err, "retry_in", d)
+			t.host.Logger.Error("cannot upload segment", "segment", id, "error", err, "retry_in", d)
 			break
 		}
-		if t.streaks[jobUpload].failed(id, err) {
-			d = max(d, t.uploadBackoff.failed(now, err, t.rand.Float64()))
+		if t.streaks[jobUpload].recordFailure(id, err) {
+			d = max(d, t.uploadBackoff.recordFailure(now, err, t.rand.Float64()))
 		}
-		t.host.Logger.Warn("an upload failed; the segment stays here, and it is tried again", "segment", id, "error", err,
+		t.host.Logger.Warn("upload failed; keeping segment locally and retrying", "segment", id, "error", err,
 			"retry_in", d)
 	}
 	t.uploadsDue = true
 }
 
-// dropRecordedUploads drops the uploads that the log has recorded, and those of segments that were merged. The caller holds
-// mu.
+// dropRecordedUploads drops uploads that the log has recorded or whose segments were compacted. The
+// caller must hold mu.
 func (t *Daemon) dropRecordedUploads() {
 	forgotten := false
 	for name, u := range t.uploads {
@@ -174,7 +176,7 @@ func (t *Daemon) dropRecordedUploads() {
 	}
 }
 
-// updateVerified renews the list of verified uploads that Wants reads. The caller holds mu.
+// updateVerified rebuilds the list of verified uploads for Wants. The caller must hold mu.
 func (t *Daemon) updateVerified() {
 	var list []*upload
 	for _, u := range t.uploads {
@@ -186,7 +188,7 @@ func (t *Daemon) updateVerified() {
 	t.verified.Store(&list)
 }
 
-// Wants returns the objects that the log is to record. The raft loop of a leader calls it. The daemon may be nil.
+// Wants returns the objects to record in the log. The leader's raft loop calls it. t may be nil.
 func (t *Daemon) Wants() (wants []ledger.Want) {
 	if t == nil {
 		return nil

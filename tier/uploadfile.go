@@ -15,7 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// uploadFile verifies this member's file of a segment and uploads it. made is false when the object was there already.
+// uploadFile verifies and uploads a segment's local file. made is false if the object already
+// existed.
 func (t *Daemon) uploadFile(ctx context.Context, g *manifest.Segment) (o objstore.SealedObject, made bool, err error) {
 	file, err := t.host.Ledger().OpenSegment(ledger.SegmentPart{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Root: g.Root,
 		Bytes: g.Bytes})
@@ -29,7 +30,7 @@ func (t *Daemon) uploadFile(ctx context.Context, g *manifest.Segment) (o objstor
 	}
 	sum, metaOffset, err := hashSegment(ctx, src, g)
 	if err != nil {
-		t.host.SegmentDamaged(err) // which repairs the file if the error is damage
+		t.host.SegmentDamaged(err) // repairs the file if the error is corruption
 		return o, false, fmt.Errorf("verify the file: %w", err)
 	}
 	if err := t.checkMounted(ctx); err != nil {
@@ -41,7 +42,8 @@ func (t *Daemon) uploadFile(ctx context.Context, g *manifest.Segment) (o objstor
 	return o, made, t.checkMounted(ctx)
 }
 
-// SegmentFile describes a segment's file, whose meta tail begins at metaOffset, for an upload.
+// SegmentFile returns the upload description of a segment's file, whose meta tail starts at
+// metaOffset.
 func SegmentFile(g *manifest.Segment, file io.ReaderAt, size uint64, sum [sha256.Size]byte, metaOffset uint64) objstore.SegmentFile {
 	return objstore.SegmentFile{
 		SegmentMetadata: objstore.SegmentMetadata{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Entries: g.Entries, Root: g.Root,
@@ -49,9 +51,10 @@ func SegmentFile(g *manifest.Segment, file io.ReaderAt, size uint64, sum [sha256
 		Bytes: file, Size: int64(size), SHA256: &sum}
 }
 
-// hashSegment returns the SHA-256 of a segment's file and where its meta tail begins. It checks every byte against its
-// checksum, and the leaf hashes against the root. It does not check the entries against their leaf hashes, which would take
-// longer than the upload: that was done when the file was built, and is done again by the scrubber.
+// hashSegment returns the SHA-256 of a segment's file and the offset of its meta tail. It verifies
+// all checksums, and the leaf hashes against the root. It does not verify entries against their
+// leaf hashes, which would take longer than the upload. That was done when the file was built, and
+// the scrubber repeats it.
 func hashSegment(ctx context.Context, src segfile.Source, g *manifest.Segment) (sum [sha256.Size]byte, metaOffset uint64,
 	err error) {
 	file, err := segfile.Open(src)
@@ -69,7 +72,7 @@ func hashSegment(ctx context.Context, src segfile.Source, g *manifest.Segment) (
 	return [sha256.Size]byte(h.Sum(nil)), table.MetaOffset(), table.VerifyMeta(ctx)
 }
 
-// contextWriter is a writer that fails once its context has ended.
+// contextWriter is a writer that fails once its context is done.
 type contextWriter struct {
 	ctx context.Context
 	w   io.Writer
@@ -82,14 +85,15 @@ func (w *contextWriter) Write(p []byte) (int, error) {
 	return w.w.Write(p)
 }
 
-// openSegment opens a segment and compares it with what the manifest says of it.
+// openSegment opens a segment and checks it against its manifest entry.
 func openSegment(src segfile.Source, g *manifest.Segment) (*sstable.Table, error) {
 	expect := sstable.Info{ID: tlog.SegmentID(g.FirstSeq, g.LastSeq), FirstSeq: g.FirstSeq, LastSeq: g.LastSeq,
 		Entries: g.Entries, Root: g.Root, MinKey: g.MinKey, MaxKey: g.MaxKey, FirstTime: g.FirstTime, LastTime: g.LastTime}
 	return sstable.Open(src, sstable.Options{Expect: &expect, ResidentBytes: -1})
 }
 
-// checkOther checks that an object which another member made from its own file is the same segment, by reading all of it.
+// checkOther reads an object that another member uploaded from its own file, and checks that it is
+// the same segment.
 func (t *Daemon) checkOther(ctx context.Context, o objstore.SealedObject, _ objstore.SegmentMetadata) error {
 	p, err := objstore.ParseSegmentName(o.Name)
 	if err != nil {
@@ -108,12 +112,13 @@ func (t *Daemon) checkOther(ctx context.Context, o objstore.SealedObject, _ objs
 	metaOffset, err := VerifySegment(ctx, src.Uncached(), &u.segment)
 	if err == nil && metaOffset != uint64(o.MetaOffset) {
 		err = &vfs.CorruptError{File: src.Name(), Offset: int64(metaOffset),
-			Reason: fmt.Sprintf("the object says of itself that its meta tail begins at %d", o.MetaOffset)}
+			Reason: fmt.Sprintf("the object's metadata puts the meta tail at %d", o.MetaOffset)}
 	}
 	return err
 }
 
-// VerifySegment reads all of a segment, checks it against the manifest, and returns where its meta tail begins.
+// VerifySegment reads a whole segment, checks it against its manifest entry, and returns the offset
+// of its meta tail.
 func VerifySegment(ctx context.Context, src segfile.Source, g *manifest.Segment) (metaOffset uint64, err error) {
 	table, err := openSegment(src, g)
 	if err != nil {

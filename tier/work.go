@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// job is a kind of work.
+// job is a kind of task.
 type job uint8
 
 const (
@@ -16,34 +16,34 @@ const (
 	jobPublish
 	jobSweep
 	jobCheckOwner
-	jobs
+	numJobs
 )
 
-// jobNames are the kinds of work in metrics and in the status. Read only.
-var jobNames = [jobs]string{"open", "upload", "evict", "fetch", "publish", "sweep", "look"}
+// jobNames holds the names used in metrics and status. It is read-only.
+var jobNames = [numJobs]string{"open", "upload", "evict", "fetch", "publish", "sweep", "look"}
 
 func (j job) String() string { return jobNames[j] }
 
-// work is a piece of work. Its run function is called without Daemon.mu.
-type work struct {
+// task is a unit of work. run is called without Daemon.mu held.
+type task struct {
 	job job
 	run func(context.Context)
 }
 
-// pollInterval is the longest sleep of the daemon: some of its work becomes due by time alone.
+// pollInterval is the daemon's longest sleep, since some work becomes due only with time.
 const pollInterval = time.Second
 
-// Wake has Step called soon. Any goroutine may call it. The daemon may be nil.
+// Wake causes Step to be called soon. It is safe for concurrent use. t may be nil.
 func (t *Daemon) Wake() {
 	if t != nil {
-		wake(t.wake)
+		notify(t.wake)
 	}
 }
 
-// Woken returns the channel that gets a value when there may be something to do.
+// Woken returns a channel that is signaled when there may be work.
 func (t *Daemon) Woken() <-chan struct{} { return t.wake }
 
-// Wait returns how long the daemon may sleep unless it is woken.
+// Wait returns how long the daemon may sleep unless woken.
 func (t *Daemon) Wait() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -53,10 +53,11 @@ func (t *Daemon) Wait() time.Duration {
 	return min(t.opts.Interval, pollInterval)
 }
 
-// Step begins the next piece of work and says whether there was one. In manual mode the work is done when Step returns.
+// Step starts the next task and reports whether there was one. In manual mode the task completes
+// before Step returns.
 func (t *Daemon) Step() (worked bool) {
 	t.mu.Lock()
-	w := t.nextWork(t.host.Now())
+	w := t.nextTask(t.host.Now())
 	if w != nil {
 		t.running[w.job]++
 	}
@@ -65,15 +66,15 @@ func (t *Daemon) Step() (worked bool) {
 	case w == nil:
 		return false
 	case t.host.Manual:
-		t.run(w)
+		t.runTask(w)
 	default:
-		t.host.Go(func() { t.run(w) })
+		t.host.Go(func() { t.runTask(w) })
 	}
 	return true
 }
 
-// run does a piece of work.
-func (t *Daemon) run(w *work) {
+// runTask runs a task and wakes the daemon.
+func (t *Daemon) runTask(w *task) {
 	w.run(t.ctx)
 	t.mu.Lock()
 	t.running[w.job]--
@@ -81,9 +82,9 @@ func (t *Daemon) run(w *work) {
 	t.Wake()
 }
 
-// nextWork returns the next piece of work, or nil while there is none. Its caller holds mu, and so do all functions that it
-// calls.
-func (t *Daemon) nextWork(now time.Time) *work {
+// nextTask returns the next task, or nil. The caller must hold mu, which stays held for all
+// functions that it calls.
+func (t *Daemon) nextTask(now time.Time) *task {
 	t.dropRecordedUploads()
 	t.updateReadOnly()
 	t.advanceRequests(now)
@@ -95,9 +96,9 @@ func (t *Daemon) nextWork(now time.Time) *work {
 	}
 	if !now.Before(t.nextRound) && t.running[jobCheckOwner] == 0 {
 		t.nextRound = now.Add(t.opts.Interval)
-		return &work{jobCheckOwner, t.startRound}
+		return &task{jobCheckOwner, t.startRound}
 	}
-	for _, find := range [...]func(time.Time) *work{t.nextUpload, t.nextEviction, t.nextFetch, t.nextPublication,
+	for _, find := range [...]func(time.Time) *task{t.nextUpload, t.nextEviction, t.nextFetch, t.nextPublication,
 		t.nextSweep} {
 		if w := find(now); w != nil {
 			return w
@@ -106,8 +107,8 @@ func (t *Daemon) nextWork(now time.Time) *work {
 	return nil
 }
 
-// planRound begins a round of the daemon: uploads, the publication, evictions and fetches are all considered anew. The caller
-// holds mu.
+// planRound starts a round, in which uploads, publication, evictions and fetches are all
+// reconsidered. The caller must hold mu.
 func (t *Daemon) planRound(now time.Time) {
 	t.uploadsDue, t.archive.due = true, true
 	t.planMoves(now)
