@@ -36,7 +36,7 @@ func newScrubMetrics(s *Scrubber) *scrubMetrics {
 	m.copies = counter("scribe_scrub_copies_total", "Files, meta tails and objects fully read by the scrubber.", "what")
 	m.findings = counter("scribe_scrub_findings_total", "Times the scrubber found a corrupt copy.", "what")
 	m.repairs = counter("scribe_scrub_repairs_total",
-		"Damaged copies that another one took the place of, whoever found the damage.", "what", "source")
+		"Corrupt copies replaced by an intact one, whether the scrubber or a read found them.", "what", "source")
 	for _, what := range [...]string{whatFile, whatMeta, whatObject} {
 		m.bytes.WithLabelValues(what)
 		m.copies.WithLabelValues(what)
