@@ -1,28 +1,32 @@
-// Package backup copies a running ledger into an archive over one HTTP answer, and makes a data directory of an archive.
-// docs/operations/backup.md is its manual.
+// Package backup copies a running ledger into an archive through a single HTTP response, and
+// restores an archive to a data directory. See docs/operations/backup.md for usage.
 //
-// A node opens a Snapshot and sends it as a tar file, with these files in this order:
+// A node opens a Snapshot and streams it as a tar file with these files, in order:
 //
 //	ledger.json   the archive's identity
-//	checkpoint    of just the snapshot's entries
-//	manifest      the state at a seal point, as on the node's disk
+//	checkpoint    covering exactly the snapshot's entries
+//	manifest      the state at a seal point, in the on-disk format
 //	nodes         the root of each full tile of 256 leaves
-//	leaves        the leaf hashes, from the tile on in which the backup ends so far
-//	segments/…    each segment that the backup lacks, under the name of its object
+//	leaves        the leaf hashes, starting at the tile where the existing backup ends
+//	segments/…    each segment that the backup lacks, under its object name
 //
-// A file "error" may stand in place of a segment that cannot be opened. It says why, and is the last.
+// If a segment cannot be opened, the stream ends with a file named "error" that contains the
+// reason.
 //
 // Invariants:
 //
-//   - A node keeps nothing of a backup beyond the request, and contacts nobody for it but members and its own store.
-//   - Take puts nothing into a store before the snapshot's tree is known to extend what is published there.
-//   - Take publishes last, so the backup before stays whole wherever Take is cut short. The archive gets no owner.
-//   - Restore only reads the archive, and the directory that it makes needs the archive no more.
+//   - A node keeps no backup state after the request, and contacts only other members and its own
+//     store to serve it.
+//   - Take writes nothing to the store until it has verified that the snapshot's tree extends the
+//     published one.
+//   - Take publishes last, so the previous backup remains intact if Take is interrupted. The
+//     archive has no owner.
+//   - Restore only reads the archive, and the resulting directory does not depend on it.
 //
-// Goroutines are those of archive.Publish, and are joined before Take returns.
+// The only goroutines are those of archive.Publish, which exit before Take returns.
 package backup
 
-// The files of a snapshot, beside its segments.
+// The files of a snapshot other than its segments.
 const (
 	identityFile   = "ledger.json"
 	checkpointFile = "checkpoint"

@@ -16,10 +16,11 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxSmallBytes bounds the files of a snapshot that hold text.
+// maxSmallBytes is the maximum size of a snapshot's text files.
 const maxSmallBytes = tlog.MaxCheckpointBytes
 
-// retryError ends the work on one snapshot, where another snapshot may do, perhaps from another member.
+// retryError aborts the current snapshot. Another snapshot, possibly from another member, may
+// succeed.
 type retryError struct{ error }
 
 func (e retryError) Unwrap() error { return e.error }
@@ -29,55 +30,55 @@ func retryf(format string, args ...any) error { return retryError{fmt.Errorf(for
 // receiver reads the files of a snapshot. Its errors are retryErrors.
 type receiver struct{ files *tar.Reader }
 
-func brokenOff(err error) error {
-	return retryf("the node's answer broke off (its log may say why): %w", err)
+func interruptedError(err error) error {
+	return retryf("the node's response was interrupted (its log may have the reason): %w", err)
 }
 
 // Read reads the current file.
 func (r receiver) Read(p []byte) (int, error) {
 	n, err := r.files.Read(p)
 	if err != nil && err != io.EOF {
-		err = brokenOff(err)
+		err = interruptedError(err)
 	}
 	return n, err
 }
 
-// next goes to the next file, which must have this name and a size within these bounds.
-func (r receiver) next(name string, least, most uint64) (size int64, err error) {
+// nextFile advances to the next file and checks its name and size.
+func (r receiver) nextFile(name string, minSize, maxSize uint64) (size int64, err error) {
 	h, err := r.files.Next()
 	switch {
 	case err != nil:
-		return 0, brokenOff(err)
+		return 0, interruptedError(err)
 	case h.Name == errorFile:
-		text, _ := io.ReadAll(io.LimitReader(r, maxSmallBytes)) // a part of the reason is better than none
+		text, _ := io.ReadAll(io.LimitReader(r, maxSmallBytes)) // a partial reason is still useful
 		return 0, retryf("the node cannot send %s: %q", name, text)
-	case h.Name != name || uint64(h.Size) < least || uint64(h.Size) > most:
-		return 0, retryf("the node sent %.100q with %d bytes, where %s with %d to %d is due", h.Name, h.Size, name, least, most)
+	case h.Name != name || uint64(h.Size) < minSize || uint64(h.Size) > maxSize:
+		return 0, retryf("the node sent %.100q with %d bytes; expected %s with %d to %d", h.Name, h.Size, name, minSize, maxSize)
 	}
 	return h.Size, nil
 }
 
-// file reads the next file into memory, which grows as the bytes come.
-func (r receiver) file(name string, least, most uint64) ([]byte, error) {
-	if _, err := r.next(name, least, most); err != nil {
+// readFile reads the next file into memory, allocating only as data arrives.
+func (r receiver) readFile(name string, least, most uint64) ([]byte, error) {
+	if _, err := r.nextFile(name, least, most); err != nil {
 		return nil, err
 	}
 	return io.ReadAll(r)
 }
 
-// publication reads the first three files.
-func (r receiver) publication() (p archive.Publication, err error) {
-	b, err := r.file(identityFile, 0, maxSmallBytes)
+// readPublication reads the identity, checkpoint and manifest.
+func (r receiver) readPublication() (p archive.Publication, err error) {
+	b, err := r.readFile(identityFile, 0, maxSmallBytes)
 	if err != nil {
 		return p, err
 	}
 	if err := json.Unmarshal(b, &p.Identity); err != nil {
 		return p, retryf("the node's %s: %w", identityFile, err)
 	}
-	if p.Checkpoint, err = r.file(checkpointFile, 0, maxSmallBytes); err != nil {
+	if p.Checkpoint, err = r.readFile(checkpointFile, 0, maxSmallBytes); err != nil {
 		return p, err
 	}
-	if b, err = r.file(manifestFile, 0, ledger.MaxSnapshotBytes); err != nil {
+	if b, err = r.readFile(manifestFile, 0, ledger.MaxSnapshotBytes); err != nil {
 		return p, err
 	}
 	if p.State, err = manifest.Decode(b); err != nil {
@@ -86,7 +87,7 @@ func (r receiver) publication() (p archive.Publication, err error) {
 	return p, nil
 }
 
-// source is a segment in a file.
+// source is a segfile.Source backed by a file.
 type source struct {
 	*io.SectionReader
 	name string
@@ -95,14 +96,15 @@ type source struct {
 // Name implements segfile.Source.
 func (s source) Name() string { return s.name }
 
-// file is written from its beginning, and then read.
-type file interface {
+// spoolFile is written sequentially and then read at arbitrary offsets.
+type spoolFile interface {
 	io.Writer
 	io.ReaderAt
 }
 
-// spool copies a segment into a file, and checks every entry against the root in the manifest. Errors call the segment by name.
-func spool(ctx context.Context, to file, from io.Reader, name string, g *manifest.Segment) (objstore.SegmentFile, error) {
+// spoolSegment copies a segment to a file and verifies every entry against the root in the
+// manifest. name identifies the segment in errors.
+func spoolSegment(ctx context.Context, to spoolFile, from io.Reader, name string, g *manifest.Segment) (objstore.SegmentFile, error) {
 	h := sha256.New()
 	size, err := io.Copy(io.MultiWriter(to, h), from)
 	if err != nil {

@@ -21,32 +21,35 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// RestoreOptions are the settings of Restore.
+// RestoreOptions configures Restore.
 type RestoreOptions struct {
 	FS  vfs.FS
-	Dir string // must be new, empty, or left by a restore that was cut short
-	// NodeID, RaftAddr and HTTPAddr are those of the only member. It may be started at other addresses.
+	Dir string // must be new, empty, or left by an interrupted restore
+	// NodeID, RaftAddr and HTTPAddr describe the single member. It can later be started with other
+	// addresses.
 	NodeID             uint64
 	RaftAddr, HTTPAddr string
-	// Progress is told how many bytes are restored. Default: nobody is.
+	// Progress, if set, receives the number of bytes restored.
 	Progress func(done, total int64)
 }
 
-// Restore makes the data directory of a one-node cluster of what an archive has published, and returns that. Each segment is verified
-// and becomes a file. No node starts on the directory before all are there, and another call keeps those that are.
+// Restore creates the data directory of a single-node cluster from an archive's latest publication,
+// which it returns. Each segment is verified and stored locally. A node cannot start on the
+// directory until all segments are present, and a repeated call reuses those already downloaded.
 func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (p *archive.Published, err error) {
 	err = new(objstore.Retry).Do(ctx, func(ctx context.Context) (err error) {
 		p, err = archive.Read(ctx, store)
 		return err
 	})
 	if err == nil {
-		err = opts.stage(ctx, store, p.State.Segments)
+		err = opts.stageSegments(ctx, store, p.State.Segments)
 	}
 	if err != nil {
 		return nil, err
 	}
-	place(p.State, nil)
-	// The node takes no step, so it signs nothing: its first real start decides under which key the ledger goes on.
+	assignObjects(p.State, nil)
+	// The node is never stepped, so it signs nothing. Its first real start determines the ledger's
+	// signing key.
 	n, err := node.Open(node.Options{FS: opts.FS, Dir: opts.Dir, NodeID: opts.NodeID, RaftAddr: opts.RaftAddr, HTTPAddr: opts.HTTPAddr,
 		Restore: p, Manual: true, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -55,13 +58,13 @@ func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (p 
 	return p, n.Close()
 }
 
-// stage puts the segments where the ledger installs them from.
-func (o *RestoreOptions) stage(ctx context.Context, store objstore.Store, segments []manifest.Segment) error {
+// stageSegments downloads the segments to the location from which the ledger installs them.
+func (o *RestoreOptions) stageSegments(ctx context.Context, store objstore.Store, segments []manifest.Segment) error {
 	if err := o.FS.MkdirAll(o.Dir); err != nil {
 		return err
 	}
 	if id, err := identity.Read(o.FS, o.Dir); err != nil || id != nil {
-		return cmp.Or(err, fmt.Errorf("%s holds a ledger already; restore into a new directory", o.Dir))
+		return cmp.Or(err, fmt.Errorf("%s already contains a ledger; restore into a new directory", o.Dir))
 	}
 	if err := identity.CheckNew(o.FS, o.Dir); err != nil {
 		return err
@@ -97,7 +100,7 @@ func (o *RestoreOptions) stageSegment(ctx context.Context, store objstore.Store,
 	if err := f.Truncate(0); err != nil {
 		return err
 	}
-	got, err := download(ctx, struct {
+	got, err := downloadSegment(ctx, struct {
 		io.Writer
 		io.ReaderAt
 	}{io.NewOffsetWriter(f, 0), f}, store, g.Object.Name, g)
@@ -106,6 +109,6 @@ func (o *RestoreOptions) stageSegment(ctx context.Context, store objstore.Store,
 	} else if err != nil {
 		return err
 	}
-	g.Bytes = got.Bytes // a repair may have put another member's file of the same entries
+	g.Bytes = got.Bytes // a repair may have uploaded another member's file with the same entries
 	return f.Sync()
 }

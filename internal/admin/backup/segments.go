@@ -14,14 +14,14 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// survey finds out what the store has published, and which segments it has.
-func (t *taker) survey(ctx context.Context) (err error) {
+// scanStore reads the store's latest publication and lists its segments.
+func (t *backupRun) scanStore(ctx context.Context) (err error) {
 	t.before, err = archive.Read(ctx, t.store)
 	if err != nil && !errors.Is(err, archive.ErrNothingPublished) {
 		return err
 	}
 	if t.before != nil && t.before.Owner.Cluster != "" {
-		return fmt.Errorf("%s is the cold tier of cluster %.64s, or a copy of it; give the backup a place of its own", t.store.Name(),
+		return fmt.Errorf("%s is the cold tier of cluster %.64s, or a copy of it; use a separate location for the backup", t.store.Name(),
 			t.before.Owner.Cluster)
 	}
 	for after := ""; ; {
@@ -30,7 +30,7 @@ func (t *taker) survey(ctx context.Context) (err error) {
 			return err
 		}
 		for _, o := range page.Objects {
-			if _, err := objstore.ParseSegmentName(o.Key); err == nil && successor(t.before, o.Key) == "" {
+			if _, err := objstore.ParseSegmentName(o.Key); err == nil && replacementOf(t.before, o.Key) == "" {
 				t.objects[o.Key] = manifest.Object{}
 			}
 		}
@@ -40,8 +40,9 @@ func (t *taker) survey(ctx context.Context) (err error) {
 	}
 }
 
-// trustPublished takes the objects of the last backup as verified, where the store describes them as the manifest does.
-func (t *taker) trustPublished(ctx context.Context) error {
+// trustPublished marks the previous backup's objects as verified if their size and hash in the
+// store match the manifest.
+func (t *backupRun) trustPublished(ctx context.Context) error {
 	if t.before == nil || t.Recheck {
 		return nil
 	}
@@ -58,13 +59,13 @@ func (t *taker) trustPublished(ctx context.Context) error {
 	return nil
 }
 
-// isLost says that an object is missing or damaged.
+// isLost reports whether err means that an object is missing or corrupt.
 func isLost(err error) bool {
 	return errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrMismatch) || vfs.IsCorrupt(err)
 }
 
 // copySegments receives and uploads the segments that the store lacks.
-func (t *taker) copySegments(ctx context.Context, in receiver, segments []manifest.Segment) error {
+func (t *backupRun) copySegments(ctx context.Context, in receiver, segments []manifest.Segment) error {
 	return eachSegment(segments, t.Progress, func(g *manifest.Segment) error {
 		if _, ok := t.objects[objectName(g)]; ok {
 			return nil
@@ -73,7 +74,7 @@ func (t *taker) copySegments(ctx context.Context, in receiver, segments []manife
 	})
 }
 
-// eachSegment works on one segment after the other, and tells progress, which may be nil.
+// eachSegment calls work for each segment in order and reports to progress, which may be nil.
 func eachSegment(segments []manifest.Segment, progress func(done, total int64), work func(*manifest.Segment) error) error {
 	var done, total int64
 	for i := range segments {
@@ -90,9 +91,9 @@ func eachSegment(segments []manifest.Segment, progress func(done, total int64), 
 	return nil
 }
 
-func (t *taker) copySegment(ctx context.Context, in receiver, g *manifest.Segment) error {
+func (t *backupRun) copySegment(ctx context.Context, in receiver, g *manifest.Segment) error {
 	name := objectName(g)
-	if _, err := in.next(name, 1, manifest.MaxObjectBytes); err != nil {
+	if _, err := in.nextFile(name, 1, manifest.MaxObjectBytes); err != nil {
 		return err
 	}
 	scratch, err := t.Scratch()
@@ -100,7 +101,7 @@ func (t *taker) copySegment(ctx context.Context, in receiver, g *manifest.Segmen
 		return err
 	}
 	defer scratch.Close()
-	f, err := spool(ctx, scratch, in, "the node's segment "+tlog.SegmentID(g.FirstSeq, g.LastSeq), g)
+	f, err := spoolSegment(ctx, scratch, in, "the node's segment "+tlog.SegmentID(g.FirstSeq, g.LastSeq), g)
 	if vfs.IsCorrupt(err) {
 		return retryError{err}
 	} else if err != nil {
@@ -119,9 +120,9 @@ func (t *taker) copySegment(ctx context.Context, in receiver, g *manifest.Segmen
 	return nil
 }
 
-// verifyFound reads the objects that were found in the store and that nothing vouches for, such as those of a backup that was cut short.
-// Damaged ones are asked for with the next snapshot.
-func (t *taker) verifyFound(ctx context.Context, segments []manifest.Segment) (lost error) {
+// verifyFound verifies the objects in the store that no publication lists, such as those of an
+// interrupted backup. Corrupt ones are requested again with the next snapshot.
+func (t *backupRun) verifyFound(ctx context.Context, segments []manifest.Segment) (lost error) {
 	for i := range segments {
 		g := &segments[i]
 		if o := t.objects[objectName(g)]; o.Exists() {
@@ -138,36 +139,38 @@ func (t *taker) verifyFound(ctx context.Context, segments []manifest.Segment) (l
 	return lost
 }
 
-// verifyObject reads all of a segment's object, and notes it as verified.
-func (t *taker) verifyObject(ctx context.Context, g *manifest.Segment) error {
+// verifyObject downloads and verifies a segment's object, and marks it as verified.
+func (t *backupRun) verifyObject(ctx context.Context, g *manifest.Segment) error {
 	scratch, err := t.Scratch()
 	if err != nil {
 		return err
 	}
 	defer scratch.Close()
-	o, err := download(ctx, scratch, t.store, objectName(g), g)
+	o, err := downloadSegment(ctx, scratch, t.store, objectName(g), g)
 	if err == nil {
 		t.objects[o.Name] = o
 	}
 	return err
 }
 
-// download copies a segment's object into a file, verifies it, and describes it by its bytes.
-func download(ctx context.Context, to file, store objstore.Store, name string, g *manifest.Segment) (manifest.Object, error) {
+// downloadSegment copies a segment's object to a file, verifies it, and returns a description
+// computed from its contents.
+func downloadSegment(ctx context.Context, to spoolFile, store objstore.Store, name string, g *manifest.Segment) (manifest.Object, error) {
 	r, err := store.Get(ctx, name, 0, objstore.Rest)
 	if err != nil {
 		return manifest.Object{}, err
 	}
 	defer r.Close()
-	f, err := spool(ctx, to, r, store.Name()+"/"+name, g)
+	f, err := spoolSegment(ctx, to, r, store.Name()+"/"+name, g)
 	if err != nil {
 		return manifest.Object{}, err
 	}
 	return manifest.Object{Name: name, Bytes: uint64(f.Size), SHA256: *f.SHA256, MetaOffset: uint64(f.MetaOffset)}, nil
 }
 
-// successor names the published object that a segment's object was merged into; empty for none. p may be nil.
-func successor(p *archive.Published, name string) string {
+// replacementOf returns the published object into which the named segment was compacted, or "". p
+// may be nil.
+func replacementOf(p *archive.Published, name string) string {
 	s, err := objstore.ParseSegmentName(name)
 	if p == nil || err != nil {
 		return ""
@@ -178,12 +181,12 @@ func successor(p *archive.Published, name string) string {
 	return ""
 }
 
-// Prune deletes the segments and manifests that the published ones have replaced at least age ago, and uploads that were abandoned as
-// long ago. It returns the bytes that were freed.
+// Prune deletes segments and manifests that were superseded, and uploads that were abandoned, at
+// least age ago. It returns the number of bytes freed.
 func Prune(ctx context.Context, store objstore.Store, p *archive.Published, age time.Duration) (freed int64, err error) {
 	opts := objstore.SweepOptions{Published: p.State.TreeSize, Age: age,
-		Keep:    func(name string) bool { return successor(p, name) == "" },
-		Instead: func(name string) string { return successor(p, name) }}
+		Keep:    func(name string) bool { return replacementOf(p, name) == "" },
+		Instead: func(name string) string { return replacementOf(p, name) }}
 	for at := new(objstore.SweepCursor); ; {
 		r, err := objstore.Sweep(ctx, store, opts, at)
 		if freed += r.Bytes; err != nil || r.Done {

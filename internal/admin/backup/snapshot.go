@@ -18,7 +18,8 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// Snapshot is what a node sends of its ledger. The files of its segments stay until Close, also when they are merged meanwhile.
+// Snapshot is a consistent view of a ledger for a node to send. It pins its segment files until
+// Close, even if they are compacted.
 type Snapshot struct {
 	ledger     *ledger.Ledger
 	held       *ledger.Held
@@ -26,8 +27,8 @@ type Snapshot struct {
 	checkpoint string
 }
 
-// Open seals what clients have written, and returns a snapshot with all that the node had applied. A ledger that was not written to since
-// its last seal gets no new segment.
+// Open seals pending client writes and returns a snapshot of everything the node had applied. It
+// creates no segment if there have been no writes since the last seal.
 func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	if err := n.Provable(ctx, nil, nil, 0); err != nil {
 		return nil, err
@@ -50,18 +51,19 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	return s, nil
 }
 
-// Close lets the files go.
+// Close releases the segment files.
 func (s *Snapshot) Close() { s.held.Release() }
 
-// Send writes the snapshot for a backup that has published so many entries, and has the objects of these names.
+// Send writes the snapshot to w, for a backup that has published the given number of entries and
+// already has the objects named in have.
 func (s *Snapshot) Send(ctx context.Context, w io.Writer, entries uint64, have []string) error {
 	id, err := json.Marshal(archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()})
 	if err != nil {
 		return err
 	}
 	out := sender{tar.NewWriter(w)}
-	// A tar.Writer keeps its first error, and writes nothing behind it.
-	err = cmp.Or(out.file(identityFile, id), out.file(checkpointFile, []byte(s.checkpoint)), out.file(manifestFile, s.state.Encode()))
+	// A tar.Writer keeps its first error and writes nothing after it.
+	err = cmp.Or(out.writeFile(identityFile, id), out.writeFile(checkpointFile, []byte(s.checkpoint)), out.writeFile(manifestFile, s.state.Encode()))
 	if err == nil {
 		err = s.sendHashes(out, nodesFile, 1, 0)
 	}
@@ -77,11 +79,11 @@ func (s *Snapshot) Send(ctx context.Context, w io.Writer, entries uint64, have [
 	return out.Close()
 }
 
-// sendHashes sends the tiles of one level from an index on, as one file.
+// sendHashes sends the tiles of one level, starting at index from, as one file.
 func (s *Snapshot) sendHashes(out sender, name string, level int, from uint64) error {
 	size := s.state.TreeSize
 	hashes := size >> (level * merkle.TileHeight)
-	if err := out.begin(name, (hashes-from*merkle.TileWidth)*merkle.HashSize); err != nil {
+	if err := out.beginFile(name, (hashes-from*merkle.TileWidth)*merkle.HashSize); err != nil {
 		return err
 	}
 	for i := from; i*merkle.TileWidth < hashes; i++ {
@@ -105,9 +107,9 @@ func (s *Snapshot) sendSegments(ctx context.Context, out sender, have []string) 
 		}
 		r, size, err := s.held.ReadSegment(ctx, i)
 		if err != nil {
-			return out.file(errorFile, []byte(err.Error()))
+			return out.writeFile(errorFile, []byte(err.Error()))
 		}
-		if err = out.begin(name, size); err == nil {
+		if err = out.beginFile(name, size); err == nil {
 			_, err = io.Copy(out, r)
 		}
 		if err = errors.Join(err, r.Close()); err != nil {
@@ -124,12 +126,12 @@ func objectName(g *manifest.Segment) string {
 // sender writes the files of a snapshot.
 type sender struct{ *tar.Writer }
 
-func (s sender) begin(name string, size uint64) error {
+func (s sender) beginFile(name string, size uint64) error {
 	return s.WriteHeader(&tar.Header{Name: name, Size: int64(size), Mode: 0o600})
 }
 
-func (s sender) file(name string, data []byte) error {
-	if err := s.begin(name, uint64(len(data))); err != nil {
+func (s sender) writeFile(name string, data []byte) error {
+	if err := s.beginFile(name, uint64(len(data))); err != nil {
 		return err
 	}
 	_, err := s.Write(data)

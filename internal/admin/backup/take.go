@@ -15,53 +15,56 @@ import (
 )
 
 const (
-	// maxIdleSnapshots is how many snapshots in a row may fail without one segment copied, and maxSnapshots how many may fail at all.
+	// maxIdleSnapshots limits consecutive failed snapshots that copy no segment. maxSnapshots
+	// limits the total number of attempts.
 	maxIdleSnapshots = 3
 	maxSnapshots     = 100
 )
 
-// ErrEmpty says that the ledger has no entries. An archive cannot be of none.
+// ErrEmpty indicates that the ledger has no entries. An archive cannot be empty.
 var ErrEmpty = errors.New("the ledger has no entries yet, so there is nothing to back up")
 
-// Options are the settings of Take.
+// Options configures Take.
 type Options struct {
-	// Snapshot asks a node for what Snapshot.Send writes. Required.
+	// Snapshot requests the output of Snapshot.Send from a node. It is required.
 	Snapshot func(ctx context.Context, entries uint64, have []string) (io.ReadCloser, error)
-	// Scratch makes a temporary file: one for the new leaf hashes, and one for each segment in turn. Required.
+	// Scratch creates a temporary file, for the new leaf hashes and for each segment in turn. It is
+	// required.
 	Scratch func() (archive.Scratch, error)
-	// Recheck reads the segments of earlier backups again, and replaces damaged ones. Default: the store's description of each is
-	// compared with the manifest.
+	// Recheck re-reads the segments of earlier backups and replaces corrupt ones. By default, only
+	// their metadata is compared with the manifest.
 	Recheck bool
-	// Progress is told how many of the ledger's bytes are in the backup. Default: nobody is.
+	// Progress, if set, receives the number of the ledger's bytes that are in the backup.
 	Progress func(done, total int64)
-	// Retrying is told why another snapshot is asked for. Default: nobody is.
+	// Retrying, if set, receives the error that caused another snapshot to be requested.
 	Retrying func(error)
 }
 
-// Result is what Take has done.
+// Result describes a completed backup.
 type Result struct {
-	*archive.Published       // as it was read back
-	Copied             int   // segments that came from the ledger
-	Bytes              int64 // of these
+	*archive.Published       // as read back from the store
+	Copied             int   // segments copied from the ledger
+	Bytes              int64 // their total size
 }
 
-// taker is one call of Take.
-type taker struct {
+// backupRun is the state of one call to Take.
+type backupRun struct {
 	Options
 	store objstore.Store
 	retry objstore.Retry
-	// before is what the store has published; nil for nothing.
+	// before is the store's previous publication, or nil.
 	before *archive.Published
-	// objects are the segments in the store, by name. The zero Object stands for one that is yet to be verified.
+	// objects holds the segments in the store, by name. A zero Object has not been verified yet.
 	objects map[string]manifest.Object
 	result  Result
 }
 
-// Take brings the backup in a store up to date: it has every write that was acknowledged before the call. After an error another call
-// goes on with the segments that are there. Errors: ErrEmpty, those of archive.Read and archive.Publish, and the node's.
+// Take updates the backup in store to include every write acknowledged before the call. After an
+// error, another call reuses the segments already copied. It returns ErrEmpty or an error from
+// archive.Read, archive.Publish or the node.
 func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, error) {
-	t := &taker{Options: opts, store: store, objects: make(map[string]manifest.Object)}
-	if err := t.retry.Do(ctx, t.survey); err != nil {
+	t := &backupRun{Options: opts, store: store, objects: make(map[string]manifest.Object)}
+	if err := t.retry.Do(ctx, t.scanStore); err != nil {
 		return nil, err
 	}
 	for n, idle := 1, 0; ; n++ {
@@ -82,8 +85,8 @@ func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, err
 	}
 }
 
-// known is how many entries the store has published.
-func (t *taker) known() uint64 {
+// publishedSize returns the number of entries in the store's previous publication.
+func (t *backupRun) publishedSize() uint64 {
 	if t.before == nil {
 		return 0
 	}
@@ -91,19 +94,19 @@ func (t *taker) known() uint64 {
 }
 
 // takeSnapshot copies and publishes one snapshot.
-func (t *taker) takeSnapshot(ctx context.Context) error {
+func (t *backupRun) takeSnapshot(ctx context.Context) error {
 	leaves, err := t.Scratch()
 	if err != nil {
 		return err
 	}
 	defer leaves.Close()
-	body, err := t.Snapshot(ctx, t.known(), slices.Collect(maps.Keys(t.objects)))
+	body, err := t.Snapshot(ctx, t.publishedSize(), slices.Collect(maps.Keys(t.objects)))
 	if err != nil {
 		return err
 	}
 	defer body.Close()
 	in := receiver{tar.NewReader(body)}
-	p, err := t.accept(in, leaves)
+	p, err := t.acceptSnapshot(in, leaves)
 	if err != nil {
 		return err
 	}
@@ -116,8 +119,9 @@ func (t *taker) takeSnapshot(ctx context.Context) error {
 	if err := t.verifyFound(ctx, p.State.Segments); err != nil {
 		return err
 	}
-	place(p.State, t.objects)
-	if err = archive.Publish(ctx, t.store, p); errors.Is(err, archive.ErrBehind) { // such as a member that has yet to merge
+	assignObjects(p.State, t.objects)
+	// for example, a member that has not compacted yet
+	if err = archive.Publish(ctx, t.store, p); errors.Is(err, archive.ErrBehind) {
 		return retryError{err}
 	} else if err != nil {
 		return err
@@ -128,9 +132,10 @@ func (t *taker) takeSnapshot(ctx context.Context) error {
 	})
 }
 
-// accept reads a snapshot up to its segments, and refuses one that does not extend the backup.
-func (t *taker) accept(in receiver, leaves file) (p archive.Publication, err error) {
-	p, err = in.publication()
+// acceptSnapshot reads the files that precede the segments, and rejects a snapshot that does not
+// extend the backup.
+func (t *backupRun) acceptSnapshot(in receiver, leaves spoolFile) (p archive.Publication, err error) {
+	p, err = in.readPublication()
 	switch {
 	case err != nil:
 		return p, err
@@ -138,26 +143,27 @@ func (t *taker) accept(in receiver, leaves file) (p archive.Publication, err err
 		return p, ErrEmpty
 	case t.before != nil && t.before.Identity.LedgerID != p.Identity.LedgerID:
 		return p, &archive.ForeignError{Store: t.store.Name(), Has: t.before.Identity, Want: p.Identity}
-	case p.State.TreeSize < t.known():
-		return p, retryf("%w: %s has %d entries, and the node has sealed %d", archive.ErrBehind, t.store.Name(), t.known(), p.State.TreeSize)
+	case p.State.TreeSize < t.publishedSize():
+		return p, retryf("%w: %s has %d entries, but the node has sealed %d", archive.ErrBehind, t.store.Name(), t.publishedSize(), p.State.TreeSize)
 	}
-	hashes, err := in.tree(leaves, t.known(), p.State.TreeSize)
+	hashes, err := in.readTree(leaves, t.publishedSize(), p.State.TreeSize)
 	if err == nil {
-		p.Tree, err = hashes, hashes.check(p.Checkpoint)
+		p.Tree, err = hashes, hashes.verifyCheckpoint(p.Checkpoint)
 	}
 	if err != nil || t.before == nil {
 		return p, err
 	}
-	root, err := hashes.RootAt(t.known())
+	root, err := hashes.RootAt(t.publishedSize())
 	if was := t.before.Checkpoint; err == nil && root != was.Root {
 		err = &archive.ConflictError{Store: t.store.Name(), Object: objstore.LatestName, Size: was.Size, Published: was.Root, Own: root}
 	}
 	return p, err
 }
 
-// place has a state name these objects and no others: a segment with one is cold, any other local. Merges that were pending are left
-// out, as in every archive, and are decided again.
-func place(s *manifest.State, objects map[string]manifest.Object) {
+// assignObjects makes s refer to exactly the given objects: a segment with an object becomes cold,
+// and any other becomes local. As in every archive, pending compactions are dropped and will be
+// planned again.
+func assignObjects(s *manifest.State, objects map[string]manifest.Object) {
 	named := make(map[string]manifest.Object, len(s.Segments))
 	for i := range s.Segments {
 		g := &s.Segments[i]

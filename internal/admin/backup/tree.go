@@ -8,11 +8,13 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxEntries bounds the ledgers that are backed up: the tree above their tiles takes 8 GiB of memory.
+// maxEntries is the size of the largest ledger that can be backed up. Its upper tiles take 8 GiB of
+// memory.
 const maxEntries = 1 << 36
 
-// tree is as much of the ledger tree as a publication needs: the new leaves in a file, and all higher tiles in memory. Each hash that it
-// gives has gone into its root. It implements archive.HashReader.
+// tree holds the parts of the ledger tree that a publication needs: the new leaves in a file and
+// all higher tiles in memory. Every hash it returns is covered by its root. It implements
+// archive.HashReader.
 type tree struct {
 	size   uint64
 	from   uint64 // index of the first tile in leaves
@@ -20,22 +22,23 @@ type tree struct {
 	levels [][]merkle.Hash // the hashes of the tiles of level 1, 2 and so on
 }
 
-// tree reads the files nodes and leaves, of a ledger of size entries for a backup that has known ones.
-func (r receiver) tree(to file, known, size uint64) (*tree, error) {
+// readTree reads the nodes and leaves files for a ledger of size entries, of which the backup
+// already has known.
+func (r receiver) readTree(to spoolFile, known, size uint64) (*tree, error) {
 	if size > maxEntries {
-		return nil, fmt.Errorf("the ledger has %d entries, and a backup takes at most %d", size, uint64(maxEntries))
+		return nil, fmt.Errorf("the ledger has %d entries, but a backup supports at most %d", size, uint64(maxEntries))
 	}
 	t := &tree{size: size, from: known / merkle.TileWidth, leaves: to}
 	n := size / merkle.TileWidth * merkle.HashSize
-	b, err := r.file(nodesFile, n, n)
+	b, err := r.readFile(nodesFile, n, n)
 	if err != nil {
 		return nil, err
 	}
-	for level := hashesOf(b); len(level) > 0; level = above(level) {
+	for level := hashesOf(b); len(level) > 0; level = tileRoots(level) {
 		t.levels = append(t.levels, level)
 	}
 	n = (size - t.from*merkle.TileWidth) * merkle.HashSize
-	if _, err = r.next(leavesFile, n, n); err == nil {
+	if _, err = r.nextFile(leavesFile, n, n); err == nil {
 		_, err = io.Copy(to, r)
 	}
 	return t, err
@@ -49,8 +52,8 @@ func hashesOf(b []byte) []merkle.Hash {
 	return out
 }
 
-// above returns the roots of a level's full tiles.
-func above(level []merkle.Hash) (out []merkle.Hash) {
+// tileRoots returns the roots of a level's full tiles.
+func tileRoots(level []merkle.Hash) (out []merkle.Hash) {
 	for ; len(level) >= merkle.TileWidth; level = level[merkle.TileWidth:] {
 		out = append(out, merkle.RootOf(level[:merkle.TileWidth]))
 	}
@@ -72,7 +75,7 @@ func (t *tree) TileHashes(tile merkle.Tile) ([]merkle.Hash, error) {
 	}
 	leaves := hashesOf(b)
 	if width == merkle.TileWidth && merkle.RootOf(leaves) != t.levels[0][tile.Index] {
-		return nil, retryf("the node's %s does not give the hash above it", tile.Path())
+		return nil, retryf("the node's %s does not match its parent hash", tile.Path())
 	}
 	return leaves[:tile.Width], nil
 }
@@ -94,15 +97,15 @@ func (t *tree) RootAt(size uint64) (merkle.Hash, error) {
 	})
 }
 
-// check compares the tree with the checkpoint that came with it.
-func (t *tree) check(note []byte) error {
+// verifyCheckpoint checks the tree against the checkpoint that was sent with it.
+func (t *tree) verifyCheckpoint(note []byte) error {
 	c, _, err := tlog.ParseCheckpoint(string(note))
 	if err != nil {
 		return retryf("the node's checkpoint: %w", err)
 	}
 	root, err := t.RootAt(t.size)
 	if err == nil && (c.Size != t.size || c.Root != root) {
-		return retryf("the node's hashes give root %s of %d entries, and its checkpoint has %s of %d", root, t.size, c.Root, c.Size)
+		return retryf("the node's hashes give root %s for %d entries, but its checkpoint has %s for %d", root, t.size, c.Root, c.Size)
 	}
 	return err
 }

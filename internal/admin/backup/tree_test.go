@@ -15,7 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// receiveTree sends the hashes of these leaves to a backup that has known ones. The leaf at flip, if any, is damaged on the way.
+// receiveTree sends the hashes of leaves to a backup that already has known of them. If flip is not
+// negative, that leaf is corrupted in transit.
 func receiveTree(t *testing.T, leaves []merkle.Hash, known, flip int) *tree {
 	var stream bytes.Buffer
 	out := sender{tar.NewWriter(&stream)}
@@ -24,11 +25,11 @@ func receiveTree(t *testing.T, leaves []merkle.Hash, known, flip int) *tree {
 		for _, h := range hashes {
 			b = append(b, h[:]...)
 		}
-		if err := out.file(name, b); err != nil {
+		if err := out.writeFile(name, b); err != nil {
 			t.Fatal(err)
 		}
 	}
-	send(nodesFile, above(leaves))
+	send(nodesFile, tileRoots(leaves))
 	if leaves = slices.Clone(leaves); flip >= 0 {
 		leaves[flip][0] ^= 1
 	}
@@ -38,7 +39,7 @@ func receiveTree(t *testing.T, leaves []merkle.Hash, known, flip int) *tree {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { f.Close() })
-	got, err := receiver{tar.NewReader(&stream)}.tree(f, uint64(known), uint64(len(leaves)))
+	got, err := receiver{tar.NewReader(&stream)}.readTree(f, uint64(known), uint64(len(leaves)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +68,7 @@ func TestTreeAtTheEdgesOfTiles(t *testing.T) {
 	}
 }
 
-func TestTreeRefusesDamagedLeaves(t *testing.T) {
+func TestTreeRejectsCorruptLeaves(t *testing.T) {
 	leaves := someLeaves(300)
 	note, err := (&tlog.Checkpoint{Origin: "test", Size: 300, Root: merkle.RootOf(leaves)}).Text()
 	if err != nil {
@@ -76,21 +77,21 @@ func TestTreeRefusesDamagedLeaves(t *testing.T) {
 	for _, flip := range []int{-1, 7, 299} {
 		got := receiveTree(t, leaves, 0, flip)
 		_, err := got.TileHashes(merkle.Tile{Width: merkle.TileWidth})
-		if err = cmp.Or(err, got.check([]byte(note))); (err == nil) != (flip < 0) {
-			t.Errorf("leaf %d damaged: %v", flip, err)
+		if err = cmp.Or(err, got.verifyCheckpoint([]byte(note))); (err == nil) != (flip < 0) {
+			t.Errorf("leaf %d corrupted: %v", flip, err)
 		}
 	}
 }
 
-// FuzzReceive: whatever a node sends is accepted or refused, without a panic.
+// FuzzReceive checks that no input from a node causes a panic.
 func FuzzReceive(f *testing.F) {
 	leaf := someLeaves(1)[0]
 	note, _ := (&tlog.Checkpoint{Origin: "test", Size: 1, Root: leaf}).Text()
 	state := manifest.State{TreeSize: 1, Segments: []manifest.Segment{{Entries: 1}}}
 	var seed bytes.Buffer
 	out := sender{tar.NewWriter(&seed)}
-	if err := cmp.Or(out.file(identityFile, []byte("{}")), out.file(checkpointFile, []byte(note)), out.file(manifestFile, state.Encode()),
-		out.file(nodesFile, nil), out.file(leavesFile, leaf[:])); err != nil {
+	if err := cmp.Or(out.writeFile(identityFile, []byte("{}")), out.writeFile(checkpointFile, []byte(note)), out.writeFile(manifestFile, state.Encode()),
+		out.writeFile(nodesFile, nil), out.writeFile(leavesFile, leaf[:])); err != nil {
 		f.Fatal(err)
 	}
 	f.Add(seed.Bytes())
@@ -100,7 +101,7 @@ func FuzzReceive(f *testing.F) {
 			t.Fatal(err)
 		}
 		defer leaves.Close()
-		if _, err := new(taker).accept(receiver{tar.NewReader(bytes.NewReader(b))}, leaves); err != nil && bytes.Equal(b, seed.Bytes()) {
+		if _, err := new(backupRun).acceptSnapshot(receiver{tar.NewReader(bytes.NewReader(b))}, leaves); err != nil && bytes.Equal(b, seed.Bytes()) {
 			t.Fatal(err)
 		}
 	})

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// maxColumns is the width of the widest spreadsheet.
+// maxColumns is the column limit of common spreadsheets.
 const maxColumns = 16384
 
 // lineReader reads bytes and counts lines, which end in LF, CRLF or CR.
 type lineReader struct {
 	in    *bufio.Reader
-	ended int // lines that have ended
+	ended int // number of complete lines
 	last  byte
 }
 
@@ -28,35 +28,36 @@ func (l *lineReader) readByte() (byte, error) {
 	return c, err
 }
 
-// row is a row of a table, with the line on which it begins.
+// row is a table row and the line on which it starts.
 type row struct {
 	cells []string
 	line  int
 }
 
-func blank(cell string) bool  { return strings.TrimSpace(cell) == "" }
-func filled(cell string) bool { return !blank(cell) }
+func isBlank(cell string) bool  { return strings.TrimSpace(cell) == "" }
+func isFilled(cell string) bool { return !isBlank(cell) }
 
-// rowScanner splits a table into cells, by RFC 4180. Unlike encoding/csv it keeps a CRLF within a cell, takes CR as the end of a line,
-// and bounds a row. A quote within a cell that does not begin with one is text.
+// rowScanner splits a table into cells according to RFC 4180. Unlike encoding/csv, it preserves
+// CRLF within a cell, accepts CR as a line ending, and limits the size of a row. A quote inside an
+// unquoted cell is literal text.
 type rowScanner struct {
 	lineReader
 	separator byte
-	spaced    bool // one space behind a separator belongs to it
+	spaced    bool // one space after a separator is part of the separator
 	noQuotes  bool
 	text      []byte // the cells of the row, joined
-	ends      []int  // of the cells in text
+	ends      []int  // end offset of each cell in text
 }
 
-// next returns the next row that is not empty, or io.EOF. With any other error the row has its line.
+// next returns the next non-empty row, or io.EOF. The row's line is set even on error.
 func (s *rowScanner) next() (row, error) {
 	for {
 		r := row{line: s.ended + 1}
-		err := s.scan()
+		err := s.scanRow()
 		if err != nil && !errors.Is(err, io.EOF) {
 			return r, fmt.Errorf("line %d: %w", r.line, err)
 		}
-		if text := string(s.text); filled(text) {
+		if text := string(s.text); isFilled(text) {
 			r.cells = make([]string, len(s.ends))
 			from := 0
 			for i, end := range s.ends {
@@ -70,13 +71,13 @@ func (s *rowScanner) next() (row, error) {
 	}
 }
 
-// scan reads a row into text and ends. The LF of a CRLF is an empty row of its own.
-func (s *rowScanner) scan() error {
+// scanRow reads a row into text and ends. The LF of a CRLF is read as a separate empty row.
+func (s *rowScanner) scanRow() error {
 	const (
 		beginning = iota
 		bare
 		quoted
-		closed // behind a quote that ends the cell, unless another follows
+		closed // after a quote that ends the cell, unless another quote follows
 	)
 	s.text, s.ends = s.text[:0], s.ends[:0]
 	for state := beginning; len(s.text) <= MaxRecordBytes; {
@@ -84,7 +85,7 @@ func (s *rowScanner) scan() error {
 		c, err := s.readByte()
 		switch {
 		case state == quoted && errors.Is(err, io.EOF):
-			return fmt.Errorf("the quote that opens cell %d is never closed; if quotes are plain text here, give --no-quotes", len(s.ends)+1)
+			return fmt.Errorf("the quote that opens cell %d is never closed; if quotes are literal text, use --no-quotes", len(s.ends)+1)
 		case err != nil, state != quoted && (c == '\n' || c == '\r'):
 			s.ends = append(s.ends, len(s.text))
 			return err
@@ -97,7 +98,7 @@ func (s *rowScanner) scan() error {
 				return fmt.Errorf("the row has more than %d cells", maxColumns)
 			}
 		case state == closed:
-			return fmt.Errorf("cell %d goes on behind its closing quote; double the quotes within a cell, or give --no-quotes", len(s.ends)+1)
+			return fmt.Errorf("cell %d continues after its closing quote; double the quotes within a cell, or use --no-quotes", len(s.ends)+1)
 		case state == beginning && c == '"' && !s.noQuotes:
 			state = quoted
 		case s.spaced && c == ' ' && before == s.separator:
@@ -108,7 +109,7 @@ func (s *rowScanner) scan() error {
 	return fmt.Errorf("the row has more than %d MiB; is a quote not closed?", MaxRecordBytes>>20)
 }
 
-// skipTo drops the lines above one, whatever quotes they have.
+// skipTo discards the lines before the given line, ignoring quotes.
 func (s *rowScanner) skipTo(line int) error {
 	for s.ended+1 < line {
 		if _, err := s.readByte(); err != nil {
@@ -118,8 +119,8 @@ func (s *rowScanner) skipTo(line int) error {
 	return nil
 }
 
-// has says whether a row has all of the names, in any letter case.
-func (r row) has(names []string) bool {
+// hasNames reports whether r contains all of names, ignoring case.
+func (r row) hasNames(names []string) bool {
 	for _, name := range names {
 		if !slices.ContainsFunc(r.cells, func(cell string) bool { return sameName(cell, name) }) {
 			return false

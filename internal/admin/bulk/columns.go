@@ -10,18 +10,19 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// columns are those of a table that is written: the fields of all rows, in the order in which they were met.
+// columns is the set of columns of an output table: the fields of all rows, in order of first
+// appearance.
 type columns struct {
 	names   []string
 	index   map[string]int
-	bytes   int   // of the names
-	rows    int   // that were surveyed
+	bytes   int   // total size of the names
+	rows    int   // rows seen so far
 	lastRow []int // for each column, the last row that had it
-	keyed   bool  // the first column is no field
-	lossy   bool  // a cell stands for something other than a string
+	keyed   bool  // the first column holds the key, not a field
+	lossy   bool  // some cell represents a non-string value
 }
 
-func (c *columns) add(name string) int {
+func (c *columns) addColumn(name string) int {
 	if c.index == nil {
 		c.index = make(map[string]int)
 	}
@@ -31,27 +32,27 @@ func (c *columns) add(name string) int {
 	return len(c.names) - 1
 }
 
-// survey adds the fields of a row. An error completes the sentence "the value …".
-func (c *columns) survey(object gjson.Result, keyColumn string) error {
+// addFields adds the fields of a row. An error completes the sentence "the value …".
+func (c *columns) addFields(object gjson.Result, keyColumn string) error {
 	c.rows++
 	c.keyed = keyColumn != ""
 	empty := !c.keyed
 	for name, value := range object.ForEach {
 		at, known := c.index[name.Str]
 		if !known {
-			at = c.add(name.Str)
+			at = c.addColumn(name.Str)
 		}
 		switch {
-		case blank(name.Str):
+		case isBlank(name.Str):
 			return errors.New("has a field without a name")
 		case name.Str == keyColumn:
 			return fmt.Errorf("has a field %q, like --key-column", keyColumn)
 		case c.lastRow[at] == c.rows:
-			return fmt.Errorf("has two fields named %s", excerpt(name.Str))
+			return fmt.Errorf("has two fields named %s", quoteExcerpt(name.Str))
 		case len(c.names) > maxColumns || c.bytes > headBytes/2:
-			return errors.New("brings more fields than a header can hold")
+			return errors.New("has more fields than a header can hold")
 		}
-		c.lastRow[at], empty = c.rows, empty && blank(value.String())
+		c.lastRow[at], empty = c.rows, empty && isBlank(value.String())
 	}
 	if empty {
 		return errors.New("would be an empty row")
@@ -59,8 +60,8 @@ func (c *columns) survey(object gjson.Result, keyColumn string) error {
 	return nil
 }
 
-// cells returns the row of an object. A field that is null or missing is an empty cell.
-func (c *columns) cells(object gjson.Result) []string {
+// cellsOf returns the row for an object. A null or missing field becomes an empty cell.
+func (c *columns) cellsOf(object gjson.Result) []string {
 	cells, texts := make([]string, len(c.names)), 0
 	if c.keyed {
 		texts++
@@ -77,11 +78,11 @@ func (c *columns) cells(object gjson.Result) []string {
 	return cells
 }
 
-// writeRow writes cells, in quotes only where they need them.
+// writeRow writes cells, quoting them only where necessary.
 func (w *Writer) writeRow(cells []string) error {
 	special := "\"\r\n" + string(rune(w.o.Separator))
 	if !w.o.Exact {
-		special += ",;\t" // a spreadsheet that also splits at one of these could find a formula behind it
+		special += ",;\t" // a spreadsheet that splits on one of these could see a formula after it
 	}
 	for i, cell := range cells {
 		if i > 0 {
@@ -105,7 +106,8 @@ var number = regexp.MustCompile(`^[-+]?[.,]?\d+([.,' \x{a0}\x{202f}]\d+)*\.?([eE
 
 func isNumber(cell string) bool { return number.MatchString(cell) }
 
-// isFormula says whether a spreadsheet could run a cell. Some skip spaces first, or take full-width signs. A sign alone is text.
+// isFormula reports whether a spreadsheet might evaluate cell. Some skip leading spaces or accept
+// full-width signs. A sign on its own is text.
 func isFormula(cell string) bool {
 	cell = strings.TrimSpace(cell)
 	first, size := utf8.DecodeRuneInString(cell)

@@ -1,31 +1,36 @@
-// Package bulk brings files and folders into a ledger, and out again. Package dataset has the formats.
+// Package bulk imports files and directories into a ledger and exports them from it.
 //
-// An import keeps no state: the ledger shows what is done. It has three stages.
+// # Import and export
 //
-//  1. Read. All input is checked and sorted by key, so a malformed file writes nothing.
-//  2. Compare. The records are merged with the ledger's list of keys. Leaf hashes tell which values are there already.
-//  3. Write. The others go out in the order of the input, each on the condition that its key is still as stage 2 saw it.
+// An import is stateless: the ledger's contents show what has been done. It has three stages.
 //
-// So a run after a kill, or after success, writes only what is missing. The conditions hold against writes of a killed run that are still
-// under way, and against a second import at the same time, however many idempotency keys the ledger has forgotten.
+//  1. Read. All input is validated and sorted by key, so a malformed file causes no writes.
+//  2. Compare. The records are merged with the ledger's key listing. Leaf hashes show which values
+//     are already present.
+//  3. Write. The remaining records are written in input order, each on the condition that its key
+//     is unchanged since stage 2.
 //
-// An export lists the keys as of one moment and sorts them by seq, which gives an imported file its order back.
+// Repeating an import, whether it succeeded or was killed, therefore writes only what is missing.
+// The conditions protect against in-flight writes of a killed run and against a concurrent import,
+// without relying on the ledger to remember idempotency keys.
 //
-// Sorting spills to a temporary file, so memory hardly grows with the input. The only goroutine copies standard input. After an
-// import that has failed, it ends once its read returns.
+// An export lists the keys at a single point in time and sorts them by seq, which restores the
+// order of an imported file.
+//
+// Sorting spills to a temporary file, so memory use is nearly independent of the input size. The
+// package's only goroutine copies standard input or a pipe; after a failed import, it exits when
+// its read returns.
 //
 // # File formats
 //
-// This part reads and writes the files that people keep records in: CSV and TSV, NDJSON and JSON arrays.
-//
-// A file holds either rows, which are values and get their keys from a Template, or entries, which name key and value themselves. A row
-// of a table is a JSON object of strings, in the order of the columns.
+// [ReadRecords] and [Writer] handle CSV, TSV, NDJSON and JSON arrays. A file holds either rows,
+// which are values whose keys come from a [Template], or entries, which have explicit key and value
+// fields. A table row becomes a JSON object of strings, in column order.
 //
 // Invariants:
-//   - A cell stays the text that was typed. No number, date or space in it is interpreted.
-//   - What can be read in two ways is an error that names the line, and the flag of scribe import that decides it. What is left out,
-//     other than empty rows and empty columns without a name, is told to Options.Note.
-//   - Memory is a small multiple of the largest record, which has at most MaxRecordBytes.
-//
-// The package opens no file and starts no goroutine.
+//   - Cell text is preserved exactly. Numbers, dates and spaces are not interpreted.
+//   - Ambiguous input is an error that names the line and the scribe import flag that resolves it.
+//     Anything skipped, other than empty rows and unnamed empty columns, is reported to
+//     ReadOptions.Note.
+//   - Memory use is a small multiple of the largest record, which is at most MaxRecordBytes.
 package bulk

@@ -21,7 +21,7 @@ const headBytes = 1 << 20
 
 const byteOrderMark = "\ufeff"
 
-func peek(in *bufio.Reader) ([]byte, error) {
+func peekHead(in *bufio.Reader) ([]byte, error) {
 	head, err := in.Peek(headBytes)
 	if errors.Is(err, io.EOF) {
 		err = nil
@@ -29,7 +29,7 @@ func peek(in *bufio.Reader) ([]byte, error) {
 	return head, err
 }
 
-// EncodingNamed finds an encoding by its name on the web or at IANA, or by the number of its code page.
+// EncodingNamed looks up an encoding by its WHATWG or IANA name or its code page number.
 func EncodingNamed(name string) (encoding.Encoding, error) {
 	page := strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(name), "cp"), "windows-")
 	alias := map[string]string{"932": "shift_jis", "936": "gbk", "950": "big5", "65001": "utf-8"}[page]
@@ -44,10 +44,11 @@ func EncodingNamed(name string) (encoding.Encoding, error) {
 	return nil, fmt.Errorf("the encoding %q is unknown; known ones include windows-1252, cp850, macintosh, shift_jis and utf-16le", name)
 }
 
-// decode sets r.in, and leaves in r.Encoding what is converted from: nothing for UTF-8.
-func (r *reader) decode(in io.Reader) error {
+// detectEncoding sets r.in to a UTF-8 reader and r.Encoding to the source encoding, or "" for
+// UTF-8.
+func (r *reader) detectEncoding(in io.Reader) error {
 	r.in = bufio.NewReaderSize(in, headBytes)
-	head, err := peek(r.in)
+	head, err := peekHead(r.in)
 	if err != nil {
 		return err
 	}
@@ -70,12 +71,12 @@ func (r *reader) decode(in io.Reader) error {
 		}
 		lines := head[:bytes.LastIndexAny(head, "\r\n")+1]
 		if e != unicode.UTF8 && utf8.Valid(lines) && utf8.RuneCount(lines) < len(lines) {
-			return fmt.Errorf("it reads as UTF-8, whose letters %s would garble; leave --encoding out", r.Encoding)
+			return fmt.Errorf("it is valid UTF-8, which decoding as %s would garble; omit --encoding", r.Encoding)
 		}
 	case len(head) >= 4 && head[1] == 0 && head[3] == 0:
-		return errors.New("it looks like UTF-16 without a byte-order mark; if it is, give --encoding utf-16le")
+		return errors.New("it looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16le")
 	case len(head) >= 4 && head[0] == 0 && head[2] == 0:
-		return errors.New("it looks like UTF-16 without a byte-order mark; if it is, give --encoding utf-16be")
+		return errors.New("it looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16be")
 	}
 	if e == unicode.UTF8 {
 		r.Encoding = ""
@@ -85,7 +86,8 @@ func (r *reader) decode(in io.Reader) error {
 	return nil
 }
 
-// checkText refuses text that was not in the file's encoding. A decoder puts U+FFFD in the place of such bytes.
+// checkText rejects text that was invalid in the file's encoding. Decoders replace such bytes with
+// U+FFFD.
 func (r *reader) checkText(text []byte) error {
 	if r.Encoding == "" && utf8.Valid(text) {
 		return nil
@@ -99,7 +101,7 @@ func (r *reader) checkText(text []byte) error {
 		near = near[:end]
 	}
 	if r.Encoding == "" {
-		return fmt.Errorf("%s is not UTF-8; name the file's encoding, such as --encoding windows-1252", excerpt(string(near)))
+		return fmt.Errorf("%s is not UTF-8; name the file's encoding, such as --encoding windows-1252", quoteExcerpt(string(near)))
 	}
-	return fmt.Errorf("%s has a character that is damaged, or not %s", excerpt(string(near)), r.Encoding)
+	return fmt.Errorf("%s has a character that is corrupt or not valid %s", quoteExcerpt(string(near)), r.Encoding)
 }

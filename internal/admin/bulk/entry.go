@@ -10,12 +10,14 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// maxTextBytes is the longest value that is written as text. Escapes could take a longer one beyond MaxRecordBytes.
+// maxTextBytes is the longest value that is written as text. Escaping a longer one could exceed
+// MaxRecordBytes.
 const maxTextBytes = MaxRecordBytes / 8
 
-const askForKey = "say what the keys of rows are made of, such as --key 'orders/{id}'"
+const keyHint = "specify how to build keys from rows, such as --key 'orders/{id}'"
 
-// parseEntry reads an entry as the API lists it, or as an export has it. The ledger's own records of segments are not wanted.
+// parseEntry parses an entry in the format of the API or of an export. wanted is false for the
+// ledger's own segment entries.
 func parseEntry(object []byte) (rec Record, wanted bool, err error) {
 	fields, err := entryFields(gjson.ParseBytes(object))
 	if err != nil {
@@ -27,7 +29,7 @@ func parseEntry(object []byte) (rec Record, wanted bool, err error) {
 	case "", "put", "delete":
 		rec.Delete = op == "delete"
 	default:
-		return rec, false, fmt.Errorf("the op is %s, not put or delete", excerpt(op))
+		return rec, false, fmt.Errorf("the op is %s, not put or delete", quoteExcerpt(op))
 	}
 	if fields["key"].IsObject() || fields["key"].IsArray() || fields["key"].Raw == "null" {
 		return rec, false, errors.New("the key is neither text nor a number")
@@ -43,8 +45,8 @@ func parseEntry(object []byte) (rec Record, wanted bool, err error) {
 	return rec, true, err
 }
 
-// entryFields returns the fields of an entry, and refuses any whose content would be lost. What a ledger has added to an entry with a
-// seq is not content: the next ledger gives it anew.
+// entryFields returns the fields of an entry and rejects any whose content would be lost. It
+// ignores the metadata of an entry that has a seq, since the destination ledger assigns its own.
 func entryFields(object gjson.Result) (map[string]gjson.Result, error) {
 	fields := make(map[string]gjson.Result)
 	for typed, value := range object.ForEach {
@@ -60,13 +62,14 @@ func entryFields(object gjson.Result) (map[string]gjson.Result, error) {
 			}
 			fallthrough
 		default:
-			return nil, fmt.Errorf("this is no entry of key and value, as it has the field %s; %s", excerpt(typed.Str), askForKey)
+			return nil, fmt.Errorf("not a key-value entry, because it has the field %s; %s", quoteExcerpt(typed.Str), keyHint)
 		}
 	}
 	return fields, nil
 }
 
-// bytesField reads a field or its twin in base64. A table may have both columns, with one cell empty.
+// bytesField reads a field or its base64 variant. A table may have both columns if one cell is
+// empty.
 func bytesField(fields map[string]gjson.Result, name string) (string, error) {
 	plain, coded := fields[name], fields[name+"_b64"]
 	switch {
@@ -84,7 +87,7 @@ func bytesField(fields map[string]gjson.Result, name string) (string, error) {
 	return string(b), nil
 }
 
-// textOf is the content of a string, and any other value as it is written.
+// textOf returns the content of a string, or the raw JSON of any other value.
 func textOf(v gjson.Result) string {
 	if v.Type == gjson.String {
 		return v.Str
@@ -92,7 +95,7 @@ func textOf(v gjson.Result) string {
 	return v.Raw
 }
 
-// fieldFor returns the name of the field that can hold some bytes: name, or its twin in base64.
+// fieldFor returns the field name to use for content: name or its base64 variant.
 func fieldFor(name string, content []byte) string {
 	if len(content) <= maxTextBytes && utf8.Valid(content) {
 		return name
@@ -100,7 +103,7 @@ func fieldFor(name string, content []byte) string {
 	return name + "_b64"
 }
 
-// appendEntry appends a record as parseEntry reads it.
+// appendEntry appends a record in the format that parseEntry reads.
 func appendEntry(b []byte, rec Record) []byte {
 	b = appendBytesField(append(b, '{'), "key", []byte(rec.Key))
 	b = appendBytesField(b, "value", rec.Value)

@@ -13,18 +13,18 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// ExportOptions say what an export holds.
+// ExportOptions configures an export.
 type ExportOptions struct {
 	Observer
 	Range client.RangeOptions
 	File  WriteOptions
-	ByKey bool // in the order of the keys, not that of their writes
+	ByKey bool // sort by key instead of by write order
 }
 
-// list calls each with the live versions, in key order. It leaves out the ledger's records of its access keys, which no other ledger can
-// take, unless the prefix asks for them.
-func (o *ExportOptions) list(ctx context.Context, c *client.Client, each func(*item) error) error {
-	step, own := o.stage("reading", -1), 0
+// listLive calls each for every live version, in key order. It skips the ledger's access key
+// records, which cannot be imported into another ledger, unless the prefix selects them explicitly.
+func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each func(*item) error) error {
+	step, own := o.beginStage("reading", -1), 0
 	for e, err := range c.Range(ctx, o.Range) {
 		switch {
 		case err != nil:
@@ -33,7 +33,7 @@ func (o *ExportOptions) list(ctx context.Context, c *client.Client, each func(*i
 			own++
 			continue
 		case !e.HasValue:
-			return errors.New("the ledger lists keys without their values; an export takes a role that reads values")
+			return errors.New("the ledger returned keys without values; an export requires a role that can read values")
 		}
 		step(len(e.Value))
 		if err := each(&item{Record: Record{Key: e.Key, Value: e.Value, ContentType: e.ContentType}, order: e.Seq}); err != nil {
@@ -41,12 +41,13 @@ func (o *ExportOptions) list(ctx context.Context, c *client.Client, each func(*i
 		}
 	}
 	if own > 0 {
-		o.notef("keys below %s, the ledger's own prefix, are left out (%d); name that prefix to export them", access.DefaultPrefix, own)
+		o.notef("keys under the ledger's reserved prefix %s were skipped (%d); specify that prefix to export them", access.DefaultPrefix, own)
 	}
 	return nil
 }
 
-// Export writes the live versions of a range as of one moment, and returns their number. Nothing is written before all are read.
+// Export writes the live versions in a range at a single point in time and returns their number. It
+// reads all of them before writing any.
 func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOptions) (int64, error) {
 	all := sorter{compare: byOrder}
 	if o.ByKey {
@@ -55,7 +56,7 @@ func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOption
 	defer all.close()
 	o.File.Note = o.Note
 	w := NewWriter(out, o.File)
-	err := o.list(ctx, c, func(it *item) error {
+	err := o.listLive(ctx, c, func(it *item) error {
 		if err := w.Survey(it.Record); err != nil {
 			return err
 		}
@@ -64,8 +65,8 @@ func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOption
 	if err != nil {
 		return 0, err
 	}
-	step := o.stage("writing", all.count)
-	err = all.drain(ctx, func(it *item) error {
+	step := o.beginStage("writing", all.count)
+	err = all.forEachSorted(ctx, func(it *item) error {
 		step(len(it.Value))
 		return w.Write(it.Record)
 	})
@@ -75,7 +76,7 @@ func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOption
 	return all.count, w.Close()
 }
 
-// ExportFile is Export to a file. A regular file appears, or is replaced, only once it is whole.
+// ExportFile runs Export into the named file. A regular file is created or replaced atomically.
 func ExportFile(ctx context.Context, c *client.Client, name string, o ExportOptions) (int64, error) {
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		name = target

@@ -11,20 +11,21 @@ import (
 	"strings"
 )
 
-// separators are those that are found without being named.
+// separators lists the separators that are detected automatically.
 const separators = ",;\t|"
 
 // sampleRows is how many rows are searched for the header.
 const sampleRows = 100
 
-// layout is one way to read the beginning of a table.
+// layout is one interpretation of the start of a table.
 type layout struct {
 	separator byte
-	first     row  // the header; the first row of a table without one
-	even      bool // the rows below have as many cells
+	first     row  // the header, or the first row if there is none
+	even      bool // the following rows have the same number of cells
 }
 
-// findLayout finds separator and header. The columns of the key tell the header from a title; without any it is the first row.
+// findLayout detects the separator and the header. The key's columns distinguish the header from a
+// title; if the key has none, the first row is the header.
 func (r *reader) findLayout(head []byte) (layout, error) {
 	from, candidates := max(r.HeaderLine, 1), separators
 	if len(head) > 5 && bytes.EqualFold(head[:4], []byte("sep=")) && (head[5] == '\r' || head[5] == '\n') { // Excel's hint
@@ -35,7 +36,7 @@ func (r *reader) findLayout(head []byte) (layout, error) {
 	}
 	var wanted []string
 	if r.Key != nil && r.Columns == nil {
-		wanted = r.Key.fields()
+		wanted = r.Key.requiredFields()
 	}
 	var found []layout
 	var malformed error
@@ -45,37 +46,38 @@ func (r *reader) findLayout(head []byte) (layout, error) {
 			found = append(found, l)
 		}
 	}
-	top := r.scanner(bufio.NewReader(bytes.NewReader(head)), '\n')
+	top := r.newScanner(bufio.NewReader(bytes.NewReader(head)), '\n')
 	top.noQuotes = true
-	_ = top.skipTo(from) // next meets the same end
+	_ = top.skipTo(from) // next reports the same EOF
 	title, err := top.next()
 	switch {
 	case err != nil:
-		return layout{}, fmt.Errorf("no header is found from line %d on", from)
+		return layout{}, fmt.Errorf("no header found at or after line %d", from)
 	case found == nil && wanted == nil:
-		return layout{}, cmp.Or(malformed, errors.New("no header is found, as all rows are empty"))
+		return layout{}, cmp.Or(malformed, errors.New("no header found: all rows are empty"))
 	case found == nil:
 		return layout{}, cmp.Or(r.checkText([]byte(title.cells[0])),
-			fmt.Errorf("no header has the columns of --key, %q; line %d is %s. A file without a header needs --columns, "+
-				"and one with an unusual separator --separator", wanted, title.line, excerpt(title.cells[0])))
+			fmt.Errorf("no header has the columns of --key, %q; line %d is %s. Use --columns for a file without "+
+				"a header, or --separator for an unusual separator", wanted, title.line, quoteExcerpt(title.cells[0])))
 	}
 	l, err := r.chooseLayout(found, wanted != nil)
 	if err == nil && l.first.line > title.line {
-		r.notef("line %d is the header; what stands above it is left out: %s", l.first.line, excerpt(title.cells[0]))
+		r.notef("line %d is the header; skipped the lines above it: %s", l.first.line, quoteExcerpt(title.cells[0]))
 	}
 	return l, err
 }
 
-func (r *reader) scanner(in *bufio.Reader, separator byte) *rowScanner {
+func (r *reader) newScanner(in *bufio.Reader, separator byte) *rowScanner {
 	return &rowScanner{lineReader: lineReader{in: in}, separator: separator, noQuotes: r.NoQuotes}
 }
 
-// tryLayout reads the first rows with one separator. The layout has no first row where none has the wanted columns.
+// tryLayout parses the first rows with one separator. The result has no first row if no row has the
+// wanted columns.
 func (r *reader) tryLayout(head []byte, separator byte, from int, wanted []string) (layout, error) {
 	l := layout{separator: separator, even: true}
-	s := r.scanner(bufio.NewReader(bytes.NewReader(head)), separator)
+	s := r.newScanner(bufio.NewReader(bytes.NewReader(head)), separator)
 	s.spaced = r.Separator == 0
-	_ = s.skipTo(from) // next meets the same end
+	_ = s.skipTo(from) // next reports the same EOF
 	for range sampleRows {
 		next, err := s.next()
 		switch {
@@ -83,18 +85,19 @@ func (r *reader) tryLayout(head []byte, separator byte, from int, wanted []strin
 			return l, nil
 		case l.first.cells != nil:
 			l.even = l.even && len(next.cells) == len(l.first.cells)
-		case err == nil && next.has(wanted):
+		case err == nil && next.hasNames(wanted):
 			l.first = next
 		case wanted == nil || r.HeaderLine > 0:
 			return l, err
 		case err != nil:
-			_ = s.skipTo(s.ended + 2) // a title need not mind its quotes
+			_ = s.skipTo(s.ended + 2) // a title may have unbalanced quotes
 		}
 	}
 	return l, nil
 }
 
-// chooseLayout takes the only layout that makes a table; named says that the headers were found by their names.
+// chooseLayout returns the only layout that yields a table. named indicates that the headers were
+// identified by column names.
 func (r *reader) chooseLayout(found []layout, named bool) (layout, error) {
 	prefer := func(good func(layout) bool) {
 		if slices.ContainsFunc(found, good) {
@@ -107,19 +110,19 @@ func (r *reader) chooseLayout(found []layout, named bool) (layout, error) {
 	prefer(func(l layout) bool { return r.Format == TSV && l.separator == '\t' })
 	if len(found) > 1 && len(found[0].first.cells) == 1 {
 		if !named && slices.ContainsFunc(found, func(l layout) bool { return !l.even }) {
-			return layout{}, fmt.Errorf("line %d has no separator, and rows below it have; if it is a title, give --header-line, else --separator", line)
+			return layout{}, fmt.Errorf("line %d has no separator, but later rows do; use --header-line if it is a title, otherwise --separator", line)
 		}
 		return found[0], nil
 	}
 	if prefer(func(l layout) bool { return l.even }); len(found) > 1 {
-		return layout{}, fmt.Errorf("line %d: both %q and %q could be the separator; give --separator", line, found[0].separator, found[1].separator)
+		return layout{}, fmt.Errorf("line %d: both %q and %q could be the separator; use --separator", line, found[0].separator, found[1].separator)
 	}
 	return found[0], nil
 }
 
-// spaced says whether a header has a space behind each of its separators.
-func (r *reader) spaced(head []byte, l layout) bool {
-	s := r.scanner(bufio.NewReader(bytes.NewReader(head)), l.separator)
+// hasSpacedHeader reports whether every separator in the header is followed by a space.
+func (r *reader) hasSpacedHeader(head []byte, l layout) bool {
+	s := r.newScanner(bufio.NewReader(bytes.NewReader(head)), l.separator)
 	s.noQuotes = true
 	_ = s.skipTo(l.first.line) // the line was read before
 	raw, err := s.next()
@@ -127,36 +130,36 @@ func (r *reader) spaced(head []byte, l layout) bool {
 	return err == nil && len(raw.cells) > 1 && !slices.ContainsFunc(raw.cells[1:], unspaced)
 }
 
-// columnNames returns the names of the columns; an empty one for a column that must be empty.
+// columnNames returns the column names. A column with an empty name must be empty.
 func (r *reader) columnNames(header row) ([]string, error) {
 	names := slices.Clone(header.cells)
 	if r.Columns != nil {
 		names = slices.Clone(r.Columns)
 	}
-	unconfirmed := r.Columns == nil && r.HeaderLine == 0 && r.Key != nil && r.Key.fields() == nil
+	unconfirmed := r.Columns == nil && r.HeaderLine == 0 && r.Key != nil && r.Key.requiredFields() == nil
 	seen := make(map[string]int)
 	for i, typed := range names {
 		name := strings.TrimSpace(typed)
 		if names[i] = name; name != typed {
-			r.notef("the spaces around column names such as %s are left out", excerpt(typed))
+			r.notef("removed the spaces around column names such as %s", quoteExcerpt(typed))
 		}
 		if err := r.checkText([]byte(name)); err != nil {
 			return nil, err
 		}
 		if unconfirmed && isNumber(name) {
-			return nil, fmt.Errorf("%s looks like data, not like a column's name; give --columns if there is no header, else --header-line", excerpt(name))
+			return nil, fmt.Errorf("%s looks like data, not a column name; use --columns if there is no header, otherwise --header-line", quoteExcerpt(name))
 		}
 		if other := seen[name]; other > 0 && name != "" {
-			return nil, fmt.Errorf("columns %d and %d are both named %s; rename one, or give --header-line %d with --columns",
-				other, i+1, excerpt(name), header.line)
+			return nil, fmt.Errorf("columns %d and %d are both named %s; rename one, or use --header-line %d with --columns",
+				other, i+1, quoteExcerpt(name), header.line)
 		}
 		seen[name] = i + 1
 	}
-	if r.Key == nil && !(row{cells: names}).has([]string{"key"}) && !slices.Contains(names, "key_b64") {
-		return nil, fmt.Errorf("%s has no column \"key\"; %s", excerpt(strings.Join(names, ",")), askForKey)
+	if r.Key == nil && !(row{cells: names}).hasNames([]string{"key"}) && !slices.Contains(names, "key_b64") {
+		return nil, fmt.Errorf("%s has no column \"key\"; %s", quoteExcerpt(strings.Join(names, ",")), keyHint)
 	}
 	if unconfirmed {
-		r.notef("line %d is taken as the header: %s", header.line, excerpt(strings.Join(names, ",")))
+		r.notef("line %d is taken as the header: %s", header.line, quoteExcerpt(strings.Join(names, ",")))
 	}
 	return names, nil
 }

@@ -8,10 +8,10 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// maxRefused is the number of refusals that are named, and after which an import gives up.
-const maxRefused = 100
+// maxRejected is the number of rejected records that are reported, and at which an import aborts.
+const maxRejected = 100
 
-// Duplicates says which of several different records with one key counts. The zero value makes them an error.
+// Duplicates selects among different records with the same key. The zero value makes them an error.
 type Duplicates string
 
 const (
@@ -19,10 +19,10 @@ const (
 	Last  Duplicates = "last"
 )
 
-// Observer follows an import or an export. Both functions may be nil.
+// Observer receives notes and progress from an import or export. Both functions may be nil.
 type Observer struct {
-	Note     func(string)                          // is told what was assumed, left out or refused
-	Progress func(stage string, done, total int64) // in records; total is -1 where it is not known
+	Note     func(string)                          // reports assumptions and skipped or rejected records
+	Progress func(stage string, done, total int64) // in records; total is -1 if unknown
 }
 
 func (o Observer) notef(format string, args ...any) {
@@ -31,8 +31,8 @@ func (o Observer) notef(format string, args ...any) {
 	}
 }
 
-// stage returns a function to call for each record of a stage.
-func (o Observer) stage(name string, total int64) (step func(size int)) {
+// beginStage returns a function to call for each record of a stage.
+func (o Observer) beginStage(name string, total int64) (step func(size int)) {
 	done, work := int64(0), 0
 	return func(size int) {
 		done, work = done+1, work+itemOverhead+size
@@ -43,18 +43,19 @@ func (o Observer) stage(name string, total int64) (step func(size int)) {
 	}
 }
 
-// ImportOptions say what Import reads and writes.
+// ImportOptions configures Import.
 type ImportOptions struct {
 	Observer
 	File         ReadOptions
-	Stdin        io.Reader // what the name "-" stands for
-	Prefix       string    // goes before every key
+	Stdin        io.Reader // read for the name "-"
+	Prefix       string    // prepended to every key
 	Duplicates   Duplicates
-	KeepExisting bool // a key that has another value keeps it
-	DryRun       bool // nothing is written; the result says what would be
+	KeepExisting bool // do not overwrite a key that has a different value
+	DryRun       bool // write nothing, but report what would be written
 }
 
-// Result counts what became of the records. After an import without an error the others add up to Records.
+// Result counts the records by outcome. After a successful import, the other fields add up to
+// Records.
 type Result struct {
 	Records    int64 `json:"records"`
 	Added      int64 `json:"added"`
@@ -62,7 +63,7 @@ type Result struct {
 	Deleted    int64 `json:"deleted"`
 	Unchanged  int64 `json:"unchanged"`
 	Kept       int64 `json:"kept"`       // by KeepExisting
-	Duplicates int64 `json:"duplicates"` // left out for another record with their key
+	Duplicates int64 `json:"duplicates"` // skipped in favor of another record with the same key
 	Refused    int64 `json:"refused"`
 }
 
@@ -82,36 +83,37 @@ type importer struct {
 	ImportOptions
 	c       *client.Client
 	names   []string
-	input   sorter // all records, by key
-	missing sorter // those to write, in the order of the input
-	shared  string // the longest prefix of all keys
+	input   sorter // all records, sorted by key
+	missing sorter // records to write, in input order
+	shared  string // longest common prefix of all keys
 	result  Result
 }
 
-// Import makes the keys in some files and folders hold the values that are given there.
+// Import writes the records in the named files and directories, skipping those that the ledger
+// already has.
 func Import(ctx context.Context, c *client.Client, names []string, o ImportOptions) (Result, error) {
 	m := &importer{ImportOptions: o, c: c, names: names, input: sorter{compare: byKey}, missing: sorter{compare: byOrder}}
 	defer m.input.close()
 	defer m.missing.close()
-	err := m.read(ctx)
+	err := m.readInput(ctx)
 	if err == nil {
-		err = m.compare(ctx)
+		err = m.compareWithLedger(ctx)
 	}
 	if err != nil {
 		return Result{}, fmt.Errorf("nothing was written: %w", err)
 	}
 	m.input.close()
-	if err := m.write(ctx); err != nil {
-		return m.result, fmt.Errorf("%d of %d writes are confirmed, and the same command tries the rest: %w",
+	if err := m.writeMissing(ctx); err != nil {
+		return m.result, fmt.Errorf("%d of %d writes are confirmed; repeat the command to retry the rest: %w",
 			m.result.Added+m.result.Updated+m.result.Deleted, m.missing.count, err)
 	}
 	return m.result, nil
 }
 
-// write is the last stage.
-func (m *importer) write(ctx context.Context) error {
-	step := m.stage("writing", m.missing.count)
-	var waiting []*item // for their outcomes
+// writeMissing is the last stage.
+func (m *importer) writeMissing(ctx context.Context) error {
+	step := m.beginStage("writing", m.missing.count)
+	var waiting []*item // writes awaiting their results
 	var failure, refusal error
 	w := m.c.NewWriter(func(out client.Written) error {
 		it := waiting[0]
@@ -121,37 +123,38 @@ func (m *importer) write(ctx context.Context) error {
 			m.result.countWrite(it)
 		} else if failure == nil {
 			before := m.result.Refused
-			if failure = m.refused(ctx, it, out.Err); m.result.Refused > before {
+			if failure = m.handleRejection(ctx, it, out.Err); m.result.Refused > before {
 				refusal = out.Err
 			}
 		}
 		return failure
 	})
-	err := m.missing.drain(ctx, func(it *item) error {
+	err := m.missing.forEachSorted(ctx, func(it *item) error {
 		waiting = append(waiting, it)
-		return w.Write(ctx, it.op())
+		return w.Write(ctx, it.batchOp())
 	})
 	if err == nil {
 		err = w.Flush(ctx)
 	}
 	if err == nil && refusal != nil {
-		err = fmt.Errorf("the ledger has refused %d, the last one thus: %w", m.result.Refused, refusal)
+		err = fmt.Errorf("the ledger rejected %d records; the last error was: %w", m.result.Refused, refusal)
 	}
 	return err
 }
 
-// refused counts a write that was not applied. That is no failure where another run has made the same write meanwhile.
-func (m *importer) refused(ctx context.Context, it *item, why error) error {
+// handleRejection counts a write that was not applied. It is not a failure if another run made the
+// same write concurrently.
+func (m *importer) handleRejection(ctx context.Context, it *item, why error) error {
 	if client.IsCode(why, client.CodePreconditionFailed, client.CodeKeyNotFound) {
-		now, err := (&cursor{c: m.c, prefix: it.Key}).seek(ctx, it.Key)
-		if err != nil || m.settled(it, now) {
+		now, err := (&cursor{c: m.c, prefix: it.Key}).seekKey(ctx, it.Key)
+		if err != nil || m.skipIfSettled(it, now) {
 			return err
 		}
 		why = fmt.Errorf("it was changed during the import: %w", why)
 	}
-	m.notef("%s: the key %q is not written: %v", m.place(it), it.Key, why)
-	if m.result.Refused++; m.result.Refused == maxRefused {
-		return fmt.Errorf("giving up after %d refusals: %w", maxRefused, why)
+	m.notef("%s: the key %q was not written: %v", m.describeOrigin(it), it.Key, why)
+	if m.result.Refused++; m.result.Refused == maxRejected {
+		return fmt.Errorf("giving up after %d rejections: %w", maxRejected, why)
 	}
 	return nil
 }

@@ -12,19 +12,20 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxValueBytes is the largest value that any ledger takes.
+// maxValueBytes is the largest value that any ledger accepts.
 const maxValueBytes = 64 << 20
 
-// item is a record on its way through a sorter.
+// item is a record in a sorter.
 type item struct {
 	Record
-	order    uint64 // its place in the input; its seq in an export
-	source   uint64 // index of its file or folder
+	order    uint64 // position in the input, or seq in an export
+	source   uint64 // index of its file or directory
 	replaces uint64 // 1 + the seq of its key's live version; 0 for none
 }
 
-// heldBy says whether a key needs no write, given its live version or nil. A record without a content type matches any type.
-func (it *item) heldBy(e *client.Entry) bool {
+// isSatisfiedBy reports whether the item needs no write, given its key's live version or nil. A
+// record without a content type matches any type.
+func (it *item) isSatisfiedBy(e *client.Entry) bool {
 	if e == nil || it.Delete {
 		return e == nil && it.Delete
 	}
@@ -33,8 +34,8 @@ func (it *item) heldBy(e *client.Entry) bool {
 	return r.LeafHash() == e.LeafHash
 }
 
-// op is the write of an item, which can be applied only once.
-func (it *item) op() client.BatchOp {
+// batchOp returns the item's conditional write, which can be applied at most once.
+func (it *item) batchOp() client.BatchOp {
 	op := client.BatchOp{Op: client.OpPut, Key: it.Key, Value: it.Value, ContentType: it.ContentType, If: client.IfAbsent()}
 	if it.Delete {
 		op.Op = client.OpDelete
@@ -45,7 +46,7 @@ func (it *item) op() client.BatchOp {
 	return op
 }
 
-// writeTo writes an item as runReader reads it, and returns its size. The writer keeps any error.
+// writeTo writes the item in runReader's format and returns its size. out retains any error.
 func (it *item) writeTo(out *bufio.Writer) int64 {
 	b, deletes := out.AvailableBuffer(), uint64(0)
 	if it.Delete {
@@ -63,31 +64,31 @@ func (it *item) writeTo(out *bufio.Writer) int64 {
 	return int64(len(b) + len(it.Value))
 }
 
-// runReader reads the items of a run, and keeps its first error.
+// runReader reads the items of a sorted run and keeps its first error.
 type runReader struct {
 	in   *bufio.Reader
-	head *item // without its value, which comes next: a merge holds one value, not one of each run
-	left int   // items behind head
+	head *item // its value is read later, so a merge holds one value instead of one per run
+	left int   // items after head
 	err  error
 }
 
 func (r *runReader) readHead() {
-	it := &item{order: r.number(), source: r.number(), replaces: r.number()}
-	it.Line, it.Delete = int(r.number()), r.number() == 1
-	it.Key, it.ContentType = string(r.bytes()), string(r.bytes())
+	it := &item{order: r.readUvarint(), source: r.readUvarint(), replaces: r.readUvarint()}
+	it.Line, it.Delete = int(r.readUvarint()), r.readUvarint() == 1
+	it.Key, it.ContentType = string(r.readBytes()), string(r.readBytes())
 	r.head, r.left = it, r.left-1
 }
 
-func (r *runReader) number() (n uint64) {
+func (r *runReader) readUvarint() (n uint64) {
 	if r.err == nil {
 		n, r.err = binary.ReadUvarint(r.in)
 	}
 	return n
 }
 
-func (r *runReader) bytes() (b []byte) {
-	if n := r.number(); n > maxValueBytes {
-		r.err = errors.New("the file is damaged")
+func (r *runReader) readBytes() (b []byte) {
+	if n := r.readUvarint(); n > maxValueBytes {
+		r.err = errors.New("the file is corrupt")
 	} else if r.err == nil {
 		b = make([]byte, n)
 		_, r.err = io.ReadFull(r.in, b)

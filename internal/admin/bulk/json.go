@@ -8,17 +8,18 @@ import (
 	"io"
 )
 
-// objectScanner cuts JSON into its outermost objects. Unlike json.Decoder it knows their lines, and bounds them.
+// objectScanner splits JSON into top-level objects. Unlike json.Decoder, it tracks line numbers and
+// limits object size.
 type objectScanner struct {
 	lineReader
 	text    []byte
 	compact bytes.Buffer
 }
 
-// readJSON reads objects, and arrays of them, one after another. That covers NDJSON, and what jq prints.
+// readJSON reads a sequence of objects and arrays of objects, which covers NDJSON and jq output.
 func (r *reader) readJSON() error {
 	s := &objectScanner{lineReader: lineReader{in: r.in}}
-	inArray, before := false, byte(0) // before is the last token; '{' stands for a whole object
+	inArray, before := false, byte(0) // before is the previous token; '{' represents a whole object
 	for {
 		c, err := s.readByte()
 		line := s.ended + 1
@@ -34,11 +35,11 @@ func (r *reader) readJSON() error {
 		case c == '{' && inArray && before == '{':
 			return fmt.Errorf("line %d: a comma is missing between two objects", line)
 		case c == '{':
-			object, err := s.object(inArray)
+			object, err := s.scanObject(inArray)
 			if err != nil {
 				return fmt.Errorf("line %d: %w", line, err)
 			}
-			if err := r.object(object, line); err != nil {
+			if err := r.emitObject(object, line); err != nil {
 				return err
 			}
 		case c == ']' && before == ',':
@@ -47,20 +48,21 @@ func (r *reader) readJSON() error {
 			inArray = !inArray
 		case c != ',' || !inArray || before != '{':
 			rest, _, _ := r.in.ReadLine() // for the message only
-			return fmt.Errorf("line %d: %s stands where a JSON object should", line, excerpt(string(append([]byte{c}, rest...))))
+			return fmt.Errorf("line %d: found %s, expected a JSON object", line, quoteExcerpt(string(append([]byte{c}, rest...))))
 		}
 		before = c
 	}
 }
 
-// object reads the object whose brace was just read. A line of NDJSON stays as it is; any other loses the space between its tokens.
-func (s *objectScanner) object(inArray bool) ([]byte, error) {
+// scanObject reads the rest of the object whose opening brace was just consumed. An NDJSON line is
+// returned unchanged; other objects are compacted.
+func (s *objectScanner) scanObject(inArray bool) ([]byte, error) {
 	s.text = append(s.text[:0], '{')
 	began := s.ended
 	for depth, quoted, escaped := 1, false, false; depth > 0; {
 		c, err := s.readByte()
 		if errors.Is(err, io.EOF) {
-			break // Compact says what is wrong
+			break // Compact reports the error
 		}
 		switch s.text = append(s.text, c); {
 		case err != nil:
@@ -81,7 +83,7 @@ func (s *objectScanner) object(inArray bool) ([]byte, error) {
 	}
 	s.compact.Reset()
 	if err := json.Compact(&s.compact, s.text); err != nil {
-		return nil, fmt.Errorf("%s is not JSON: %w", excerpt(string(s.text)), err)
+		return nil, fmt.Errorf("%s is not JSON: %w", quoteExcerpt(string(s.text)), err)
 	}
 	if inArray || s.ended > began {
 		return s.compact.Bytes(), nil
@@ -89,7 +91,7 @@ func (s *objectScanner) object(inArray bool) ([]byte, error) {
 	return s.text, nil
 }
 
-// appendField appends a field with a string to an open object.
+// appendField appends a string field to an unclosed object.
 func appendField(b []byte, name, text string) []byte {
 	if b[len(b)-1] != '{' {
 		b = append(b, ',')
@@ -97,7 +99,8 @@ func appendField(b []byte, name, text string) []byte {
 	return appendString(append(appendString(b, name), ':'), text)
 }
 
-// appendString appends a JSON string. Its escapes must never change, or a repeated import would find other values than it has written.
+// appendString appends a JSON string. Its escaping must never change, or a repeated import would
+// produce values that differ from those it wrote.
 func appendString(b []byte, text string) []byte {
 	b = append(b, '"')
 	for _, c := range []byte(text) {

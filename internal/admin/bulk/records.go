@@ -11,10 +11,11 @@ import (
 	"strings"
 )
 
-// MaxRecordBytes bounds a record in a file. The largest value of a ledger fits, in base64.
+// MaxRecordBytes is the maximum size of a record in a file. It fits the largest ledger value in
+// base64.
 const MaxRecordBytes = 96 << 20
 
-// Format is a kind of file.
+// Format is a file format.
 type Format string
 
 const (
@@ -24,7 +25,7 @@ const (
 	JSON   Format = "json" // one array
 )
 
-// FormatNamed returns the format of a name such as "csv"; empty for none.
+// FormatNamed returns the format with a name such as "csv", or "" if there is none.
 func FormatNamed(name string) Format {
 	switch f := Format(strings.ToLower(name)); f {
 	case CSV, TSV, NDJSON, JSON:
@@ -35,56 +36,57 @@ func FormatNamed(name string) Format {
 	return ""
 }
 
-// FormatOf returns the format that the extension of a file names; empty for none.
+// FormatOf returns the format that a file's extension indicates, or "".
 func FormatOf(file string) Format { return FormatNamed(strings.TrimPrefix(filepath.Ext(file), ".")) }
 
-// Table says whether the format has columns.
+// IsTable reports whether the format has columns.
 func (f Format) Table() bool { return f == CSV || f == TSV }
 
-// Record is what a key is to hold.
+// Record is the desired state of one key.
 type Record struct {
 	Key         string
 	Value       []byte
 	ContentType string
 	Delete      bool
-	Line        int // on which it begins, from 1; 0 where there are no lines
+	Line        int // first line of the record, from 1; 0 if the source has no lines
 }
 
-// ReadOptions say how a file is read.
+// ReadOptions configures how a file is read.
 type ReadOptions struct {
-	Format   Format       // empty: by the file's extension, else by its first character
-	Encoding string       // of a file without a byte-order mark; empty is UTF-8
-	Key      *Template    // nil: the file holds entries
-	Note     func(string) // is told what was assumed or left out; may be nil
+	Format   Format       // if empty, detected from the extension, then from the first character
+	Encoding string       // used if there is no byte-order mark; empty means UTF-8
+	Key      *Template    // nil if the file holds entries
+	Note     func(string) // reports assumptions and skipped input; may be nil
 
-	// The others are for tables.
-	Separator  byte     // 0: the one that the header has
-	HeaderLine int      // 0: the first row that has the columns of Key
-	LastLine   int      // rows that begin below it are left out; 0 for none
-	Columns    []string // names in place of the header's; without HeaderLine there is no header
-	Pad        bool     // a short row is filled with empty cells
-	NoQuotes   bool     // a quote is a character like any other
+	// The remaining fields apply to tables.
+	Separator  byte     // 0 detects it from the header
+	HeaderLine int      // 0 selects the first row with the columns of Key
+	LastLine   int      // rows that start after it are skipped; 0 means no limit
+	Columns    []string // replaces the header's names; without HeaderLine, there is no header
+	Pad        bool     // fill short rows with empty cells
+	NoQuotes   bool     // treat quotes as literal text
 }
 
-// reader turns the objects of one file into records.
+// reader converts the contents of one file to records.
 type reader struct {
 	ReadOptions
-	in    *bufio.Reader // UTF-8, unless the file is not what it is taken for
-	stem  string        // the file's name without folder and extension
+	in    *bufio.Reader // UTF-8, unless the encoding was misidentified
+	stem  string        // file name without directory and extension
 	rows  int
 	noted map[string]bool
 	each  func(Record) error
 }
 
-// ReadRecords calls each with the records of a file, in their order. A record's value is valid during the call. Only the end of a file may show
-// that it is malformed, so a caller acts on no record before Read has returned nil.
+// ReadRecords calls each for every record of a file, in order. A record's value is valid only
+// during the call. An error may not be detected until the end of the file, so the caller should not
+// act on any record until ReadRecords returns nil.
 func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) error) error {
 	r := &reader{ReadOptions: o, each: each, noted: make(map[string]bool)}
 	r.stem = strings.TrimSuffix(filepath.Base(name), filepath.Ext(name))
-	if err := r.decode(in); err != nil {
+	if err := r.detectEncoding(in); err != nil {
 		return err
 	}
-	head, err := peek(r.in)
+	head, err := peekHead(r.in)
 	if err != nil {
 		return err
 	}
@@ -108,8 +110,8 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 	return err
 }
 
-// object hands on the record of a JSON object.
-func (r *reader) object(object []byte, line int) error {
+// emitObject converts a JSON object to a record and passes it to r.each.
+func (r *reader) emitObject(object []byte, line int) error {
 	r.rows++
 	rec, wanted := Record{Value: object, ContentType: "application/json"}, true
 	err := r.checkText(object)
@@ -117,10 +119,10 @@ func (r *reader) object(object []byte, line int) error {
 	case err != nil:
 	case r.Key == nil:
 		if rec, wanted, err = parseEntry(object); err == nil && !wanted {
-			r.notef("line %d: the ledger's own segment entries are left out", line)
+			r.notef("line %d: skipped the ledger's own segment entries", line)
 		}
 	default:
-		rec.Key, err = r.key(object, line)
+		rec.Key, err = r.buildKey(object, line)
 	}
 	if rec.Line = line; err == nil && wanted {
 		err = r.each(rec)
@@ -131,7 +133,7 @@ func (r *reader) object(object []byte, line int) error {
 	return nil
 }
 
-// notef tells of the first case of a kind.
+// notef reports a note once per format string.
 func (r *reader) notef(format string, args ...any) {
 	if r.Note != nil && !r.noted[format] {
 		r.noted[format] = true
@@ -139,8 +141,8 @@ func (r *reader) notef(format string, args ...any) {
 	}
 }
 
-// excerpt is the beginning of a text, fit for a terminal.
-func excerpt(text string) string {
+// quoteExcerpt returns the start of text, quoted for a terminal.
+func quoteExcerpt(text string) string {
 	if short := fmt.Sprintf("%.80s", text); len(short) < len(text) {
 		text = short + "…"
 	}

@@ -22,16 +22,16 @@ const (
 	cleanResult = "1=" + zoe + " 2=" + bob
 )
 
-// form is a file, and how it is read.
-type form struct {
+// readCase is a file and the options for reading it.
+type readCase struct {
 	text string
-	key  string // empty is {id}, "-" is none
+	key  string // empty means {id}; "-" means no template
 	o    ReadOptions
-	want string // the records, where they are not the clean ones
-	says string // part of the note or the error
+	want string // expected records, if not cleanResult
+	says string // substring of the note or error
 }
 
-func (f form) read(t *testing.T) (records, notes string, err error) {
+func (f readCase) read(t *testing.T) (records, notes string, err error) {
 	if f.key == "" {
 		f.key = "{id}"
 	}
@@ -64,8 +64,8 @@ func encoded(t *testing.T, e encoding.Encoding, text string) string {
 
 func with(old, new string) string { return strings.ReplaceAll(clean, old, new) }
 
-func TestFormsThatAreRead(t *testing.T) {
-	for name, f := range map[string]form{
+func TestReadValidFiles(t *testing.T) {
+	for name, f := range map[string]readCase{
 		"clean":            {text: clean},
 		"mark":             {text: byteOrderMark + clean, o: ReadOptions{Encoding: "1252"}},
 		"UTF-16":           {text: encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), with(",", "\t"))},
@@ -87,7 +87,7 @@ func TestFormsThatAreRead(t *testing.T) {
 		"spaced":           {text: "id, name\n1, \"Zoë\"\n2, Bob", says: "part of the separator"},
 		"spaced names":     {text: with("id,name", "id ,name "), says: "spaces around column names"},
 		"title":            {text: "\"Q1\" report, final\r\n;\r\n" + with(",", ";"), says: "line 3 is the header"},
-		"two headers":      {text: "Who,\n" + clean, says: `left out: "Who,"`},
+		"two headers":      {text: "Who,\n" + clean, says: `skipped the lines above it: "Who,"`},
 		"header line":      {text: "\"open\n" + clean, key: "{#}", o: ReadOptions{HeaderLine: 2}},
 		"numbered":         {text: with(",", ";"), key: "{#}", says: "line 1 is taken as the header"},
 		"no header":        {text: with("id,name\n", ""), o: ReadOptions{Columns: []string{"id", "name"}}},
@@ -118,19 +118,19 @@ func TestFormsThatAreRead(t *testing.T) {
 		}
 	}
 	for _, empty := range []string{"", byteOrderMark, "id,name\n", "[]"} {
-		if got, notes, err := (form{text: empty}).read(t); got != "" || notes != "it has no records\n" || err != nil {
+		if got, notes, err := (readCase{text: empty}).read(t); got != "" || notes != "it has no records\n" || err != nil {
 			t.Errorf("%q: %s, notes %q, error %v", empty, got, notes, err)
 		}
 	}
 }
 
-func TestFormsThatAreRefused(t *testing.T) {
-	for _, f := range []form{
+func TestReadRejectsInvalidFiles(t *testing.T) {
+	for _, f := range []readCase{
 		{text: encoded(t, charmap.Windows1252, clean), says: `line 2: "Zo\xeb" is not UTF-8`},
 		{text: "N\xba\n1", key: "{Nº}", says: "--encoding"},
-		{text: clean, o: ReadOptions{Encoding: "latin1"}, says: "it reads as UTF-8"},
+		{text: clean, o: ReadOptions{Encoding: "latin1"}, says: "it is valid UTF-8"},
 		{text: clean, o: ReadOptions{Encoding: "ansi"}, says: "is unknown"},
-		{text: "id\n\x81\n", o: ReadOptions{Encoding: "shift_jis"}, says: "damaged, or not shift_jis"},
+		{text: "id\n\x81\n", o: ReadOptions{Encoding: "shift_jis"}, says: "corrupt or not valid shift_jis"},
 		{text: "i\x00d\x00", says: "utf-16le"},
 		{text: "PK\x03\x04", says: "workbook"},
 		{text: "\x1f\x8b", says: "compressed"},
@@ -141,14 +141,14 @@ func TestFormsThatAreRefused(t *testing.T) {
 		{text: "Report\n" + with(",", ";"), key: "{#}", says: "--header-line"},
 		{text: "a,b;c\n1,2;3", key: "{#}", says: "could be the separator"},
 		{text: ",,\n", key: "{#}", o: ReadOptions{Separator: ','}, says: "no header"},
-		{text: clean, o: ReadOptions{HeaderLine: 9}, says: "from line 9 on"},
+		{text: clean, o: ReadOptions{HeaderLine: 9}, says: "at or after line 9"},
 		{text: "id,a\r\n1,\"x\r\ny\"\r\n2\r\n", says: "line 4: the table has 2 columns, and this row 1"},
 		{text: clean + "3,a,b", o: ReadOptions{Pad: true}, says: "and this row 3"},
-		{text: "id,\n1,x", says: `column 2 holds "x", and has no name`},
+		{text: "id,\n1,x", says: `column 2 holds "x" but has no name`},
 		{text: clean + "3,\"a\n4,b", says: "line 4: the quote that opens cell 2"},
-		{text: clean + "3,\"a\"b", says: "behind its closing quote"},
+		{text: clean + "3,\"a\"b", says: "after its closing quote"},
 		{text: clean + strings.Repeat(",", maxColumns), says: "more than 16384 cells"},
-		{text: clean + "Total,2\n", says: "--last-line 3 leaves it out"},
+		{text: clean + "Total,2\n", says: "--last-line 3 skips it"},
 		{text: clean + byteOrderMark + clean, says: "line 4 repeats the header"},
 		{text: "id,a\n,kg\n1,2", says: `line 2: the key needs the field "id", which is empty`},
 		{text: "```csv\n" + clean + "```", says: "code fence"},
@@ -159,7 +159,7 @@ func TestFormsThatAreRefused(t *testing.T) {
 		{text: "[" + zoe + ",\n]", says: "line 2: JSON allows no comma"},
 		{text: "[" + zoe + bob + "]", says: "comma is missing"},
 		{text: "[" + zoe, says: "ends within its array"},
-		{text: zoe + "\n// more", says: `line 2: "// more" stands where`},
+		{text: zoe + "\n// more", says: `line 2: found "// more", expected`},
 		{text: zoe + "\n" + `{"id":NaN}`, says: "is not JSON"},
 		{text: `{"id":"1`, says: "unexpected end"},
 		{text: zoe, o: ReadOptions{LastLine: 1}, says: "for tables"},
@@ -177,7 +177,7 @@ func TestFormsThatAreRefused(t *testing.T) {
 	}
 }
 
-func TestFailedReadIsNoEnd(t *testing.T) {
+func TestReadErrorIsNotEOF(t *testing.T) {
 	for _, text := range []string{"", "key,value\n" + strings.Repeat("a", headBytes), `{"key":"` + strings.Repeat("a", headBytes)} {
 		in := io.MultiReader(strings.NewReader(text), iotest.ErrReader(io.ErrClosedPipe))
 		if err := ReadRecords(in, "", ReadOptions{}, func(Record) error { return nil }); !errors.Is(err, io.ErrClosedPipe) {
@@ -191,6 +191,6 @@ func FuzzRead(f *testing.F) {
 	f.Add("sep=;\na; \"b\"\n1;2", "{#}", uint8(2))
 	f.Add(`[{"key":"a","value_b64":"AA=="}]`, "-", uint8(0))
 	f.Fuzz(func(t *testing.T, text, key string, line uint8) {
-		form{text: text, key: key, o: ReadOptions{HeaderLine: int(line % 4), Pad: line > 127}}.read(t)
+		readCase{text: text, key: key, o: ReadOptions{HeaderLine: int(line % 4), Pad: line > 127}}.read(t)
 	})
 }

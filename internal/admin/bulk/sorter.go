@@ -13,50 +13,50 @@ import (
 )
 
 const (
-	runBytes     = 16 << 20 // of items in memory
-	itemOverhead = 128      // bytes of an item beside its texts
-	runBuffer    = 16 << 10 // for each run of a merge
+	runBytes     = 16 << 20 // in-memory size of a run
+	itemOverhead = 128      // size of an item, excluding its strings
+	runBuffer    = 16 << 10 // read buffer per run during a merge
 )
 
 func byKey(a, b *item) int   { return cmp.Or(strings.Compare(a.Key, b.Key), byOrder(a, b)) }
 func byOrder(a, b *item) int { return cmp.Compare(a.order, b.order) }
 
-// sorter is an external merge sort. Its sorted runs lie one behind the other in a temporary file.
+// sorter is an external merge sort. Its sorted runs are stored consecutively in a temporary file.
 type sorter struct {
-	compare func(a, b *item) int // does not look at values
-	limit   int                  // bytes of a run; 0 is runBytes
+	compare func(a, b *item) int // must not use the values
+	limit   int                  // run size in bytes; 0 means runBytes
 	count   int64
 
-	items []*item // not in a run yet
+	items []*item // not yet spilled
 	bytes int
 
 	file    *os.File
-	removed bool // the file has no name any more
+	removed bool // the file has been unlinked
 	runs    []extent
 	size    int64
 }
 
-// extent is where a run lies in the file.
+// extent is the location of a run in the file.
 type extent struct {
 	offset, size int64
 	items        int
 }
 
-// add keeps an item, with its value.
+// add adds an item and retains its value.
 func (s *sorter) add(it *item) error {
 	s.items, s.count = append(s.items, it), s.count+1
 	if s.bytes += itemOverhead + len(it.Key) + len(it.ContentType) + len(it.Value); s.bytes < cmp.Or(s.limit, runBytes) {
 		return nil
 	}
-	return s.spill()
+	return s.spillRun()
 }
 
-func (s *sorter) spill() (err error) {
+func (s *sorter) spillRun() (err error) {
 	if s.file == nil {
 		if s.file, err = os.CreateTemp("", "scribe-sort-"); err != nil {
 			return tempError(err)
 		}
-		s.removed = os.Remove(s.file.Name()) == nil // so a kill leaves nothing behind, where the system allows it
+		s.removed = os.Remove(s.file.Name()) == nil // where supported, a killed process then leaves no file
 	}
 	slices.SortFunc(s.items, s.compare)
 	out, run := bufio.NewWriterSize(s.file, 256<<10), extent{offset: s.size, items: len(s.items)}
@@ -71,11 +71,11 @@ func tempError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("sorting in a temporary file, whose folder TMPDIR sets: %w", err)
+	return fmt.Errorf("sorting in a temporary file (set TMPDIR to change its directory): %w", err)
 }
 
-// drain calls each with all items in order. The caller may keep them.
-func (s *sorter) drain(ctx context.Context, each func(*item) error) error {
+// forEachSorted calls each for all items in order. The caller may retain them.
+func (s *sorter) forEachSorted(ctx context.Context, each func(*item) error) error {
 	visit := func(it *item) error {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -83,7 +83,7 @@ func (s *sorter) drain(ctx context.Context, each func(*item) error) error {
 		return each(it)
 	}
 	if s.file != nil {
-		return s.merge(visit)
+		return s.mergeRuns(visit)
 	}
 	slices.SortFunc(s.items, s.compare)
 	for _, it := range s.items {
@@ -94,9 +94,9 @@ func (s *sorter) drain(ctx context.Context, each func(*item) error) error {
 	return nil
 }
 
-func (s *sorter) merge(each func(*item) error) error {
+func (s *sorter) mergeRuns(each func(*item) error) error {
 	if len(s.items) > 0 {
-		if err := s.spill(); err != nil {
+		if err := s.spillRun(); err != nil {
 			return err
 		}
 	}
@@ -111,7 +111,7 @@ func (s *sorter) merge(each func(*item) error) error {
 	for h.Len() > 0 {
 		r := h.runs[0]
 		it := r.head
-		if it.Value = r.bytes(); r.left == 0 {
+		if it.Value = r.readBytes(); r.left == 0 {
 			heap.Pop(h)
 		} else {
 			r.readHead()
@@ -127,7 +127,7 @@ func (s *sorter) merge(each func(*item) error) error {
 	return nil
 }
 
-// close frees memory and file. Nothing in the file is needed any more, so errors do not matter.
+// close releases the memory and the file. Errors are ignored because the file is no longer needed.
 func (s *sorter) close() {
 	if s.file != nil {
 		_ = s.file.Close()
@@ -138,7 +138,7 @@ func (s *sorter) close() {
 	s.file, s.items = nil, nil
 }
 
-// runHeap has the run with the smallest head first.
+// runHeap is a min-heap of runs, ordered by their head items.
 type runHeap struct {
 	runs    []*runReader
 	compare func(a, b *item) int

@@ -28,7 +28,7 @@ func TestSorter(t *testing.T) {
 		if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
 			t.Fatalf("a kill would leave %v: %v", left, err)
 		}
-		err := s.drain(t.Context(), func(it *item) error { got = append(got, it); return nil })
+		err := s.forEachSorted(t.Context(), func(it *item) error { got = append(got, it); return nil })
 		if slices.SortFunc(want, byKey); err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%d of %d items, or other ones: %v", len(got), len(want), err)
 		}

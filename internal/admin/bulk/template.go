@@ -9,20 +9,21 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// These placeholders are no fields.
+// Placeholders that do not refer to fields.
 const (
 	rowNumber = "#"
 	fileName  = "#file"
 )
 
-// Template makes the key of a row. In its text {id} stands for a column or field, {user.id} also for a nested one, {#} for the row's
-// number in its file, {#file} for the file's name without folder and extension, and {{ and }} for braces.
+// Template builds the key of a row. In its text, {id} is a column or field, {user.id} can also be a
+// nested field, {#} is the row's number in its file, {#file} is the file name without directory and
+// extension, and {{ and }} are literal braces.
 type Template struct {
-	names []string // of the placeholders
-	texts []string // before each placeholder, and behind the last
+	names []string // placeholder names
+	texts []string // literal text before each placeholder and after the last
 }
 
-// ParseTemplate reads a template with at least one placeholder.
+// ParseTemplate parses a template, which must have at least one placeholder.
 func ParseTemplate(text string) (*Template, error) {
 	t := &Template{texts: []string{""}}
 	for rest := text; rest != ""; {
@@ -32,7 +33,7 @@ func ParseTemplate(text string) (*Template, error) {
 			*last, rest = *last+rest[:1], rest[2:]
 		case rest[0] == '{' || rest[0] == '}':
 			name, behind, closed := strings.Cut(rest[1:], "}")
-			if rest[0] == '}' || !closed || blank(name) || strings.Contains(name, "{") {
+			if rest[0] == '}' || !closed || isBlank(name) || strings.Contains(name, "{") {
 				return nil, fmt.Errorf("the braces of %q do not enclose a name, as in 'orders/{id}'", text)
 			}
 			t.names, t.texts, rest = append(t.names, strings.TrimSpace(name)), append(t.texts, ""), behind
@@ -46,8 +47,8 @@ func ParseTemplate(text string) (*Template, error) {
 	return t, nil
 }
 
-// fields returns the names that a row must have.
-func (t *Template) fields() (names []string) {
+// requiredFields returns the fields that a row must have.
+func (t *Template) requiredFields() (names []string) {
 	for _, name := range t.names {
 		if name != rowNumber && name != fileName {
 			names = append(names, name)
@@ -56,8 +57,8 @@ func (t *Template) fields() (names []string) {
 	return names
 }
 
-// key makes the key of the current row.
-func (r *reader) key(object []byte, line int) (string, error) {
+// buildKey returns the key of the current row.
+func (r *reader) buildKey(object []byte, line int) (string, error) {
 	parsed, key := gjson.ParseBytes(object), r.Key.texts[0]
 	for i, name := range r.Key.names {
 		switch name {
@@ -70,17 +71,17 @@ func (r *reader) key(object []byte, line int) (string, error) {
 			text := textOf(value)
 			switch {
 			case matches == 0:
-				return "", fmt.Errorf("the key needs the field %q, which %s does not have", name, excerpt(parsed.Raw))
+				return "", fmt.Errorf("the key needs the field %q, which %s does not have", name, quoteExcerpt(parsed.Raw))
 			case matches > 1:
 				return "", fmt.Errorf("the key needs the field %q, and %d have that name", name, matches)
-			case blank(text) || value.Type == gjson.Null:
-				return "", fmt.Errorf("the key needs the field %q, which is empty in %s", name, excerpt(parsed.Raw))
+			case isBlank(text) || value.Type == gjson.Null:
+				return "", fmt.Errorf("the key needs the field %q, which is empty in %s", name, quoteExcerpt(parsed.Raw))
 			case value.Type == gjson.JSON:
-				return "", fmt.Errorf("the key needs text or a number in the field %q, not %s", name, excerpt(text))
+				return "", fmt.Errorf("the key needs text or a number in the field %q, not %s", name, quoteExcerpt(text))
 			case text != strings.TrimSpace(text):
-				r.notef("line %d: the spaces around cells such as %s become part of their keys", line, excerpt(text))
+				r.notef("line %d: the spaces around cells such as %s become part of their keys", line, quoteExcerpt(text))
 			case (strings.HasSuffix(text, ".0") || strings.Contains(text, "E+")) && isNumber(text):
-				r.notef("line %d: numbers such as %s go into keys as they are written, not as whole numbers", line, excerpt(text))
+				r.notef("line %d: numbers such as %s go into keys as they are written, not as whole numbers", line, quoteExcerpt(text))
 			}
 			key += text
 		}
@@ -89,7 +90,7 @@ func (r *reader) key(object []byte, line int) (string, error) {
 	return key, nil
 }
 
-// findField looks for a field by its exact name, else by sameName, else by a path with dots.
+// findField looks up a field by exact name, then by sameName, then as a dotted path.
 func findField(object gjson.Result, name string) (found gjson.Result, matches int) {
 	if !object.IsObject() {
 		return found, 0
@@ -112,7 +113,7 @@ func findField(object gjson.Result, name string) (found gjson.Result, matches in
 	return found, matches
 }
 
-// sameName ignores letter case, how accents are composed, and the spaces around what was typed.
+// sameName compares names, ignoring case, Unicode normalization and spaces around typed.
 func sameName(typed, name string) bool {
 	return strings.EqualFold(norm.NFC.String(strings.TrimSpace(typed)), norm.NFC.String(name))
 }

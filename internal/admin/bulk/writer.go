@@ -14,30 +14,31 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// Shape says what a file holds.
+// Shape selects whether a file holds entries or rows.
 type Shape int
 
 const (
-	ShapeDefault Shape = iota // rows in a table if all values are JSON objects, else entries
+	ShapeDefault Shape = iota // rows for a table if all values are JSON objects, otherwise entries
 	ShapeEntries              // key, value and content type
-	ShapeRows                 // the values alone, which are JSON objects
+	ShapeRows                 // only the values, which must be JSON objects
 )
 
-// WriteOptions say how a file is written.
+// WriteOptions configures how a file is written.
 type WriteOptions struct {
-	Format Format // empty is NDJSON
+	Format Format // empty means NDJSON
 	Shape  Shape
-	CRLF   bool         // ends the lines, in place of LF
-	BOM    bool         // a byte-order mark comes first
-	Note   func(string) // is told where the file differs from the values; may be nil
+	CRLF   bool         // end lines with CRLF instead of LF
+	BOM    bool         // start with a byte-order mark
+	Note   func(string) // reports where the file differs from the values; may be nil
 
-	// The others are for tables.
-	Separator byte   // 0 is that of the format
-	Exact     bool   // cells that a spreadsheet would run as formulas stay as they are
-	KeyColumn string // names a first column of rows that has their keys; empty for none
+	// The remaining fields apply to tables.
+	Separator byte   // 0 selects the format's default
+	Exact     bool   // do not escape cells that a spreadsheet would evaluate as formulas
+	KeyColumn string // if set, the name of a first column that holds the rows' keys
 }
 
-// Writer writes a file in two passes, since a header depends on all rows: Survey each record, Write each, and Close.
+// Writer writes a file in two passes, because the header depends on all rows. Call Survey for each
+// record, then Write for each, then Close.
 type Writer struct {
 	o       WriteOptions
 	out     *bufio.Writer // keeps its first error
@@ -46,8 +47,8 @@ type Writer struct {
 	text    []byte
 
 	columns     columns
-	entryFields map[string]bool // those that an entry has needed
-	defused     int             // cells that have got an apostrophe
+	entryFields map[string]bool // fields used by at least one entry
+	defused     int             // cells escaped with an apostrophe
 }
 
 // NewWriter returns a Writer that writes nothing before its first Write or Close.
@@ -65,14 +66,14 @@ func NewWriter(out io.Writer, o WriteOptions) *Writer {
 	}
 	if o.KeyColumn != "" {
 		w.o.Shape = ShapeRows
-		w.columns.add(o.KeyColumn)
+		w.columns.addColumn(o.KeyColumn)
 	} else if o.Shape == ShapeDefault && !o.Format.Table() {
 		w.o.Shape = ShapeEntries
 	}
 	return w
 }
 
-// Survey looks at a record that is to be written, and refuses one that the file cannot hold.
+// Survey registers a record to be written, and rejects one that the file cannot represent.
 func (w *Writer) Survey(rec Record) (err error) {
 	w.entryFields[fieldFor("key", []byte(rec.Key))] = true
 	w.entryFields[fieldFor("value", rec.Value)] = true
@@ -84,26 +85,26 @@ func (w *Writer) Survey(rec Record) (err error) {
 	}
 	switch object := gjson.ParseBytes(rec.Value); {
 	case !object.IsObject() || !utf8.Valid(rec.Value) || !json.Valid(rec.Value):
-		err = errors.New("is no JSON object")
+		err = errors.New("is not a JSON object")
 	case w.o.KeyColumn != "" && !utf8.ValidString(rec.Key):
-		err = errors.New("has a key that is no text")
+		err = errors.New("has a key that is not UTF-8")
 	case w.o.Format.Table():
-		err = w.columns.survey(object, w.o.KeyColumn)
+		err = w.columns.addFields(object, w.o.KeyColumn)
 	}
 	if err != nil && w.o.Shape == ShapeRows {
-		return fmt.Errorf("the value of %s %w; --entries writes any key and value", excerpt(rec.Key), err)
+		return fmt.Errorf("the value of %s %w; --entries writes any key and value", quoteExcerpt(rec.Key), err)
 	}
 	if err != nil {
 		w.o.Shape = ShapeEntries
-		w.o.Note(fmt.Sprintf("the value of %s %v, so the columns are key and value", excerpt(rec.Key), err))
+		w.o.Note(fmt.Sprintf("the value of %s %v, so the columns are key and value", quoteExcerpt(rec.Key), err))
 	}
 	return nil
 }
 
-// Write writes a record that Survey has seen.
+// Write writes a record that was previously passed to Survey.
 func (w *Writer) Write(rec Record) error {
 	if w.written++; w.written == 1 {
-		w.begin()
+		w.writePreamble()
 	} else if w.o.Format == JSON {
 		w.out.WriteString("," + w.newline)
 	}
@@ -113,7 +114,7 @@ func (w *Writer) Write(rec Record) error {
 		object = w.text
 	}
 	if w.o.Format.Table() {
-		cells := w.columns.cells(gjson.ParseBytes(object))
+		cells := w.columns.cellsOf(gjson.ParseBytes(object))
 		if w.o.KeyColumn != "" {
 			cells[0] = rec.Key
 		}
@@ -133,8 +134,8 @@ func (w *Writer) Write(rec Record) error {
 	return err
 }
 
-// begin writes what stands before the first record.
-func (w *Writer) begin() {
+// writePreamble writes everything that precedes the first record.
+func (w *Writer) writePreamble() {
 	if w.o.BOM {
 		w.out.WriteString(byteOrderMark)
 	}
@@ -148,14 +149,14 @@ func (w *Writer) begin() {
 		w.columns = columns{}
 		for name := range strings.FieldsSeq("key key_b64 value value_b64 content_type") {
 			if w.entryFields[name] {
-				w.columns.add(name)
+				w.columns.addColumn(name)
 			}
 		}
 	}
 	_ = w.writeRow(w.columns.names) // the next write returns the error
 }
 
-// Close ends the file.
+// Close finishes and flushes the file.
 func (w *Writer) Close() error {
 	if w.o.Format == JSON && w.written == 0 {
 		w.out.WriteString("[]" + w.newline)
@@ -163,10 +164,12 @@ func (w *Writer) Close() error {
 		w.out.WriteString(w.newline + "]" + w.newline)
 	}
 	if w.defused > 0 {
-		w.o.Note(fmt.Sprintf("cells that a spreadsheet would run as formulas have got a ' in front (%d); --exact leaves them as they are", w.defused))
+		w.o.Note(fmt.Sprintf("cells that a spreadsheet would run as formulas were prefixed with ' (%d); use --exact "+
+			"to leave them unchanged", w.defused))
 	}
 	if w.o.Exact && w.columns.lossy {
-		w.o.Note("some fields are missing or no strings, and an import would make strings of them; --entries keeps values as they are")
+		w.o.Note("some fields are missing or not strings, and an import would convert them to strings; " +
+			"--entries preserves values exactly")
 	}
 	return w.out.Flush()
 }

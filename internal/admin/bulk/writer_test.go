@@ -32,7 +32,7 @@ func values(texts ...string) (out []Record) {
 	return out
 }
 
-func TestFormulasLeaveAsText(t *testing.T) {
+func TestFormulasAreEscaped(t *testing.T) {
 	for cell, want := range map[string]string{
 		"=1+1": "'=1+1", "@A1": "'@A1", "-2+3": "'-2+3", "+A1": "'+A1", " =A1": "' =A1", "\t=A1": "\"'\t=A1\"", "＝A1": "'＝A1",
 		"x;=A1": `"x;=A1"`, "-5": "-5", "+1.5e-3": "+1.5e-3", "-1.234,5": `"-1.234,5"`, "-.5%": "-.5%", "-": "-", "'a": "'a",
@@ -51,11 +51,11 @@ func TestShapes(t *testing.T) {
 		records    []Record
 		want, says string
 	}{
-		{WriteOptions{Format: CSV, Exact: true}, mixed, "a,b,c\n1.0,,\n=x,,[1]\n", "no strings"},
+		{WriteOptions{Format: CSV, Exact: true}, mixed, "a,b,c\n1.0,,\n=x,,[1]\n", "not strings"},
 		{WriteOptions{Format: TSV, KeyColumn: "k"}, mixed, "k\ta\tb\tc\n0\t1.0\t\t\n1\t'=x\t\t[1]\n", "formulas"},
 		{WriteOptions{Format: CSV, KeyColumn: "a"}, mixed, "", "like --key-column"},
 		{WriteOptions{Shape: ShapeRows}, mixed[1:], `{"c":[1],"a":"=x"}` + "\n", ""},
-		{WriteOptions{Shape: ShapeRows}, values("{"), "", "no JSON object"},
+		{WriteOptions{Shape: ShapeRows}, values("{"), "", "not a JSON object"},
 		{WriteOptions{Format: CSV}, values("{}", "\xff"), "key,value,value_b64\n0,{},\n1,,/w==\n", "empty row"},
 		{WriteOptions{Format: CSV, Shape: ShapeRows}, values(`{"a":1,"a":2}`), "", "two fields"},
 		{WriteOptions{Format: JSON}, nil, "[]\n", ""},
@@ -70,7 +70,7 @@ func TestShapes(t *testing.T) {
 	}
 }
 
-func TestReadUndoesWrite(t *testing.T) {
+func TestWriteReadRoundTrip(t *testing.T) {
 	text := rapid.StringOf(rapid.RuneFrom([]rune("a1 ,;|\t\r\n\"'\\=-{}\x00é\ufeff\ufffd")))
 	content := rapid.OneOf(text, rapid.Map(rapid.SliceOf(rapid.Byte()), func(b []byte) string { return string(b) }))
 	rapid.Check(t, func(t *rapid.T) {

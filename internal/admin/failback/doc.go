@@ -1,12 +1,21 @@
-// Package failback brings the members of a lost region back into the cluster that has gone on, and gives them their votes again. It is
-// a client of both sides, and keeps no state: each run looks at what holds, and does the rest.
+// Package failback returns the members of a lost region to the surviving cluster and restores their
+// votes. It is a client of both sides and keeps no state: each run inspects the current situation
+// and performs the remaining steps.
 //
-//	Look → Survey.Plan ─→ the operator agrees ─→ Do: each fenced member joins as a learner, saves its tail and begins anew (package rejoin)
-//	                                                 → all catch up → promote → transfer → demote the stand-ins
+// [Inspect] surveys the cluster and [Survey.Plan] computes the steps. Once the operator confirms,
+// [Survey.Do] runs them:
+//
+//  1. Each fenced member joins as a learner, saves its unreplicated writes (its tail) and resets
+//     its state (see package rejoin).
+//  2. All returning members catch up.
+//  3. The former voters are promoted and leadership is transferred to one of them.
+//  4. The temporary voters are demoted.
 //
 // # Invariants
 //
-//   - Roles change by ordinary changes of the membership, so the cluster stays the same one, and no write is lost.
-//   - No vote moves before every member that returns has caught up.
-//   - A member gives its state up only for an order that names a root which both histories have. It saves all behind that.
+//   - Roles change through ordinary membership changes, so the cluster keeps its identity and no
+//     write is lost.
+//   - No vote moves until every returning member has caught up.
+//   - A member discards its state only on an order that names a root common to both histories, and
+//     it first saves everything after that root.
 package failback

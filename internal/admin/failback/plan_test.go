@@ -12,8 +12,9 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// spread is a cluster whose voters were 1, 2 and 3. Nodes 1 and 2 were lost, and 3 and 4 have gone on with votes.
-func spread() (*Survey, []*Lost) {
+// failedOverCluster returns a cluster whose voters were 1, 2 and 3. Nodes 1 and 2 were lost, and 3
+// and 4 survive as voters.
+func failedOverCluster() (*Survey, []*Lost) {
 	var former []raft.Member
 	var lost []*Lost
 	header := new(recovery.TailHeader)
@@ -46,7 +47,7 @@ func TestPlan(t *testing.T) {
 		"removed since": func(_ *Survey, lost []*Lost) { lost[0].Contact.ClusterID = "new" },
 		"no voter":      func(_ *Survey, lost []*Lost) { lost[0].Voter, lost[1].Voter = false, false },
 	} {
-		s, lost := spread()
+		s, lost := failedOverCluster()
 		edit(s, lost)
 		p, err := s.Plan(lost)
 		got := fmt.Sprint(err)

@@ -10,55 +10,57 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// lookups is how many keys are looked up at a time.
-const lookups = 16
+// lookupConcurrency is the number of concurrent key lookups.
+const lookupConcurrency = 16
 
-// State is how an entry of the tail stands to the ledger.
+// State describes how an entry of the tail relates to the ledger.
 type State string
 
 // The states.
 const (
-	Missing    State = "missing"    // the ledger lacks it, and nobody has written its key since
-	Conflict   State = "conflict"   // the ledger lacks it, and has a newer version of its key
-	Appended   State = "appended"   // by this run
-	Reconciled State = "reconciled" // by an earlier run
-	Void       State = "void"       // a delete of a key that is not live; this run has appended its companion alone
-	KeyChange  State = "key_change" // a change of an access key or of the signing key, which is never appended
-	Reserved   State = "reserved"   // another entry below the reserved prefix, which is never appended
+	Missing    State = "missing"    // not in the ledger, and its key has not been written since
+	Conflict   State = "conflict"   // not in the ledger, which has a newer version of its key
+	Appended   State = "appended"   // appended by this run
+	Reconciled State = "reconciled" // appended by an earlier run
+	// a delete of a key that is not live; this run appended only its companion
+	Void      State = "void"
+	KeyChange State = "key_change" // an access key or signing key change; never appended
+	Reserved  State = "reserved"   // any other entry under the reserved prefix; never appended
 )
 
-// Row is an entry of the tail beside what was written since.
+// Row is an entry of the tail and its state relative to the ledger.
 type Row struct {
 	Origin
-	Value []byte        `json:"-"`
-	State State         `json:"state"`
-	Since *client.Entry `json:"since,omitempty"` // in a conflict the key's newest version, without its value
+	Value []byte `json:"-"`
+	State State  `json:"state"`
+	// for a conflict, the key's newest version, without its value
+	Since *client.Entry `json:"since,omitempty"`
 }
 
-func (r *Row) open() bool { return r.State == Missing || r.State == Conflict }
+func (r *Row) isPending() bool { return r.State == Missing || r.State == Conflict }
 
-// Counts are the numbers of rows by state.
+// Counts holds the number of rows in each state.
 type Counts map[State]uint64
 
-// keyState is what the ledger has of a key.
+// keyState is the state of a key in the ledger.
 type keyState struct {
 	live  bool
-	next  uint64        // no version has this seq or a higher one
-	since *client.Entry // the newest version, if a client has written the key since the histories parted
+	next  uint64        // all versions have a lower seq
+	since *client.Entry // the newest version, if a client wrote the key after the histories diverged
 }
 
-// Show visits every row, and changes nothing.
+// Show visits every row without modifying the ledger.
 func (t *Tail) Show(ctx context.Context, visit func(*Row) error) (Counts, error) {
-	return t.walk(visit, func(rows []*Row) error {
-		_, err := t.compare(ctx, rows)
+	return t.walkRows(visit, func(rows []*Row) error {
+		_, err := t.refreshStates(ctx, rows)
 		return err
 	})
 }
 
-// walk has work settle the states of each window, and then visits and counts its rows.
-func (t *Tail) walk(visit func(*Row) error, work func([]*Row) error) (Counts, error) {
+// walkRows calls work to determine the states of each window's rows, then visits and counts them.
+func (t *Tail) walkRows(visit func(*Row) error, work func([]*Row) error) (Counts, error) {
 	counts := Counts{}
-	return counts, t.windows(func(rows []*Row) error {
+	return counts, t.forEachWindow(func(rows []*Row) error {
 		err := work(rows)
 		for i := 0; err == nil && i < len(rows); i++ {
 			counts[rows[i].State]++
@@ -68,23 +70,23 @@ func (t *Tail) walk(visit func(*Row) error, work func([]*Row) error) (Counts, er
 	})
 }
 
-// compare brings the states of the open rows up to date, and returns those of their keys.
-func (t *Tail) compare(ctx context.Context, rows []*Row) (map[string]*keyState, error) {
+// refreshStates updates the states of the pending rows and returns the states of their keys.
+func (t *Tail) refreshStates(ctx context.Context, rows []*Row) (map[string]*keyState, error) {
 	done := map[string]bool{}
-	span := client.RangeOptions{Start: t.names.from(rows[0].Seq), End: t.names.from(rows[len(rows)-1].Seq + 1), KeysOnly: true}
+	span := client.RangeOptions{Start: t.names.seqKey(rows[0].Seq), End: t.names.seqKey(rows[len(rows)-1].Seq + 1), KeysOnly: true}
 	for e, err := range t.client.Range(ctx, span) {
 		if err != nil {
 			return nil, err
 		}
 		done[e.Key] = true
 	}
-	keys, errs, turns := map[string]*keyState{}, make([]error, len(rows)), make(chan struct{}, lookups)
+	keys, errs, turns := map[string]*keyState{}, make([]error, len(rows)), make(chan struct{}, lookupConcurrency)
 	var asked sync.WaitGroup
 	for i, r := range rows {
-		if r.open() && done[t.names.companion(&r.Origin)] {
+		if r.isPending() && done[t.names.companionKey(&r.Origin)] {
 			r.State, r.Since = Reconciled, nil
 		}
-		if !r.open() || keys[r.Key()] != nil {
+		if !r.isPending() || keys[r.Key()] != nil {
 			continue
 		}
 		state := new(keyState)
@@ -97,7 +99,7 @@ func (t *Tail) compare(ctx context.Context, rows []*Row) (map[string]*keyState, 
 	}
 	asked.Wait()
 	for _, r := range rows {
-		if r.open() && keys[r.Key()].since != nil {
+		if r.isPending() && keys[r.Key()].since != nil {
 			r.State, r.Since = Conflict, keys[r.Key()].since
 		}
 	}
@@ -105,7 +107,7 @@ func (t *Tail) compare(ctx context.Context, rows []*Row) (map[string]*keyState, 
 }
 
 func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
-	newest, err := first(t.client.History(ctx, key, client.HistoryOptions{Limit: 1}))
+	newest, err := firstEntry(t.client.History(ctx, key, client.HistoryOptions{Limit: 1}))
 	if newest == nil {
 		return keyState{}, err
 	}
@@ -120,27 +122,28 @@ func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
 	return state, err
 }
 
-// companionOf is nil for a version that a client has written.
+// companionOf returns the companion of an appended version, or nil if a client wrote the version.
 func (t *Tail) companionOf(ctx context.Context, version *client.Entry) (*companion, error) {
-	behind, err := first(t.client.Entries(ctx, client.EntriesOptions{From: version.Seq + 1, Limit: 1, KeysOnly: true}))
+	behind, err := firstEntry(t.client.Entries(ctx, client.EntriesOptions{From: version.Seq + 1, Limit: 1, KeysOnly: true}))
 	if err != nil {
 		return nil, err
 	}
-	if behind != nil && strings.HasPrefix(behind.Key, t.names.companions()) {
+	if behind != nil && strings.HasPrefix(behind.Key, t.names.companionPrefix()) {
 		c := new(companion)
-		if got, err := t.load(ctx, behind.Key, c); err != nil || got != nil && !c.Void && c.Version == nil && c.Key() == version.Key {
+		if got, err := t.loadJSON(ctx, behind.Key, c); err != nil || got != nil && !c.Void && c.Version == nil && c.Key() == version.Key {
 			return c, err
 		}
 	}
 	c := new(companion)
-	if got, err := t.load(ctx, t.names.version(version.Seq), c); got == nil {
+	if got, err := t.loadJSON(ctx, t.names.versionKey(version.Seq), c); got == nil {
 		return nil, err
 	}
 	return c, nil
 }
 
-// first is nil for an empty list, and for the history of a key that was never written.
-func first(list iter.Seq2[*client.Entry, error]) (*client.Entry, error) {
+// firstEntry returns the first entry of list, or nil if the list is empty or the key was never
+// written.
+func firstEntry(list iter.Seq2[*client.Entry, error]) (*client.Entry, error) {
 	for e, err := range list {
 		if !client.IsCode(err, client.CodeKeyNotFound) {
 			return e, err

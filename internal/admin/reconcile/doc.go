@@ -1,14 +1,19 @@
-// Package reconcile shows the writes that only a lost region had beside what was written since, and appends those that are chosen. It is
-// a client of the ledger, and keeps all that it knows there, below Prefix (docs/reference/format/tail.md).
+// Package reconcile compares a lost region's unreplicated writes (its tail) with what has been
+// written since, and appends the selected ones. It is a client of the ledger and stores all of its
+// state there, under Prefix (see docs/reference/format/tail.md).
 //
-//	Open: copy the tail and check it → compare leaf hashes until the histories part
-//	Show, Append: read a window of entries → look up their companions and keys → plan a batch, which is pure → write it
+// [Open] copies and verifies the tail, then compares leaf hashes to find where the histories
+// diverge. [Tail.Show] and [Tail.Append] process the rest in windows: they read the entries and
+// look up their keys, and Append then plans a batch and writes it.
 //
 // # Invariants
 //
-//   - Each version that is appended has a companion that names its origin, and is written only if it has none. So a run may be cut short,
-//     repeated, or run beside another. A value that fits into no batch takes several steps to the same end (large.go).
-//   - With Unchanged each version is written on the condition that its key has had no version since it was looked up.
-//   - The versions of a key are appended in their order. What the ledger itself wrote is never appended.
-//   - Memory holds one window, whatever the sizes of tail and ledger.
+//   - Each appended version has a companion entry that records its origin, and is written only if
+//     that companion does not exist. A run can therefore be interrupted, repeated or run
+//     concurrently with another. A value too large for a batch gets the same guarantee in several
+//     steps (large.go).
+//   - With Unchanged, each version is written on the condition that its key has not changed since
+//     it was looked up.
+//   - The versions of a key are appended in order. The ledger's own entries are never appended.
+//   - Only one window is in memory at a time, regardless of the sizes of the tail and the ledger.
 package reconcile

@@ -11,12 +11,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 )
 
-// Prefix begins the keys of companions and choices. The id of the former cluster follows.
+// Prefix is the key prefix of companions and decisions. It is followed by the former cluster's ID.
 const Prefix = "scribe-reconcile/"
 
 const mediaJSON = "application/json"
 
-// Origin names an entry of the lost history. It has all fields of the entry's record.
+// Origin identifies an entry of the lost history. It has all fields of the entry's record.
 type Origin struct {
 	Origin      string    `json:"origin"`
 	Seq         uint64    `json:"seq"`
@@ -29,11 +29,11 @@ type Origin struct {
 	Size        uint64    `json:"size"`
 	ValueHash   string    `json:"value_sha256"`
 	LeafHash    string    `json:"leaf_hash"`
-	// Unconfirmed says that the member did not know the entry to be committed.
+	// Unconfirmed indicates that the member did not know the entry to be committed.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 }
 
-// Key is the entry's key.
+// Key returns the entry's key.
 func (o *Origin) Key() string { return o.KeyText + string(o.KeyB64) }
 
 func originOf(h *recovery.TailHeader, e *recovery.TailEntry) Origin {
@@ -46,36 +46,39 @@ func originOf(h *recovery.TailHeader, e *recovery.TailEntry) Origin {
 	return o
 }
 
-// companion is the value of the entry that stands behind an appended version.
+// companion is the value of the entry that follows an appended version.
 type companion struct {
 	Origin
-	Conflict bool    `json:"conflict,omitempty"` // the key had been written since the histories parted
+	Conflict bool    `json:"conflict,omitempty"` // the key had been written after the histories diverged
 	Void     bool    `json:"void,omitempty"`     // a delete of a key that was not live: no version was appended
-	Version  *uint64 `json:"version,omitempty"`  // the seq of a version that is not the entry before this one
+	Version  *uint64 `json:"version,omitempty"`  // seq of the version, if it is not the preceding entry
 }
 
-// names are the keys of one former cluster.
-type names string
+// keyspace builds the keys for one former cluster.
+type keyspace string
 
-func namesOf(cluster string) names { return names(Prefix + cluster + "/") }
+func keyspaceOf(cluster string) keyspace { return keyspace(Prefix + cluster + "/") }
 
-func (n names) choice() string            { return string(n) + "choice" }
-func (n names) large() string             { return string(n) + "large" }
-func (n names) companions() string        { return string(n) + "entry/" }
-func (n names) from(seq uint64) string    { return fmt.Sprintf("%s%020d", n.companions(), seq) }
-func (n names) version(seq uint64) string { return fmt.Sprintf("%sversion/%020d", n, seq) }
+func (n keyspace) choiceKey() string            { return string(n) + "choice" }
+func (n keyspace) intentKey() string            { return string(n) + "large" }
+func (n keyspace) companionPrefix() string      { return string(n) + "entry/" }
+func (n keyspace) seqKey(seq uint64) string     { return fmt.Sprintf("%s%020d", n.companionPrefix(), seq) }
+func (n keyspace) versionKey(seq uint64) string { return fmt.Sprintf("%sversion/%020d", n, seq) }
 
-// companion has the leaf hash, since two members may have different entries at a seq that was never committed.
-func (n names) companion(o *Origin) string { return fmt.Sprintf("%s-%.16s", n.from(o.Seq), o.LeafHash) }
+// companionKey includes the leaf hash, because two members may have different entries at an
+// uncommitted seq.
+func (n keyspace) companionKey(o *Origin) string {
+	return fmt.Sprintf("%s-%.16s", n.seqKey(o.Seq), o.LeafHash)
+}
 
-// encode is for the types of this package, which always have a JSON form.
+// encode marshals one of this package's types, which cannot fail.
 func encode(v any) []byte {
 	b, _ := json.Marshal(v)
 	return b
 }
 
-// load reads a key of this package into v; nil if the key is not live.
-func (t *Tail) load(ctx context.Context, key string, v any) (*client.Value, error) {
+// loadJSON decodes the value of key into v. It returns nil if the key is not live.
+func (t *Tail) loadJSON(ctx context.Context, key string, v any) (*client.Value, error) {
 	got, err := t.client.Get(ctx, key, client.GetOptions{})
 	if client.IsCode(err, client.CodeKeyNotFound) {
 		return nil, nil
@@ -84,12 +87,12 @@ func (t *Tail) load(ctx context.Context, key string, v any) (*client.Value, erro
 		return nil, err
 	}
 	if err := json.Unmarshal(got.Data, v); err != nil {
-		return nil, fmt.Errorf("%s is not as scribe reconcile writes it: %w", key, err)
+		return nil, fmt.Errorf("%s was not written by scribe reconcile: %w", key, err)
 	}
 	return got, nil
 }
 
-func (t *Tail) store(ctx context.Context, key string, v any, cond client.Condition) error {
+func (t *Tail) storeJSON(ctx context.Context, key string, v any, cond client.Condition) error {
 	_, err := t.client.Put(ctx, key, encode(v), client.PutOptions{ContentType: mediaJSON, If: cond})
 	return err
 }

@@ -39,8 +39,8 @@ type fork struct {
 	*testing.T
 	user   *client.Client
 	tail   *Tail
-	before func() error // is called before each write of tail
-	older  atomic.Bool  // the cluster speaks level 3
+	before func() error // called before each write by tail
+	older  atomic.Bool  // the cluster is at feature level 3
 }
 
 func (f *fork) must(err error) {
@@ -90,7 +90,7 @@ func newFork(t *testing.T, common, lost, since string) *fork {
 	return f
 }
 
-// tailOf has all of the ledger so far, and then other writes.
+// tailOf returns a tail with the ledger's current entries followed by the given writes.
 func (f *fork) tailOf(lost string) recovery.FoundTail {
 	var tree tlog.Frontier
 	var entries, file bytes.Buffer
@@ -138,14 +138,14 @@ func (f *fork) append(choice Choice) error {
 	return err
 }
 
-// want compares all versions behind the common ones, and the number of companions.
+// want checks all versions after the common prefix and the number of companions.
 func (f *fork) want(history string, companions int) {
 	f.Helper()
 	var words []string
 	for e, err := range f.user.Entries(f.Context(), client.EntriesOptions{From: f.tail.Common}) {
 		f.must(err)
 		switch short := strings.TrimRight(string(e.Value), "\x00"); {
-		case strings.HasPrefix(e.Key, f.tail.names.companions()):
+		case strings.HasPrefix(e.Key, f.tail.names.companionPrefix()):
 			companions--
 		case strings.HasPrefix(e.Key, Prefix):
 		case e.Op == client.OpDelete:
@@ -167,8 +167,9 @@ const (
 	unchanged = " a=1 a=2 old \xff= q=1 q q=2 big=L1 big=L2 big=3"
 )
 
-// TestCutShortAnywhere: each choice leads to the same history, whichever of its writes fails first.
-func TestCutShortAnywhere(t *testing.T) {
+// TestInterruptedAtEachWrite checks that each choice leads to the same history whichever write
+// fails first.
+func TestInterruptedAtEachWrite(t *testing.T) {
 	for choice, want := range map[Choice]struct {
 		history    string
 		companions int
@@ -203,13 +204,13 @@ func TestAWiderChoiceAddsTheRest(t *testing.T) {
 	for _, choice := range []Choice{None, Unchanged, All, Unchanged} {
 		f.must(f.append(choice))
 	}
-	f.write("gone=again") // the delete of it is dealt with
+	f.write("gone=again") // its delete has already been handled
 	f.must(f.append(All))
 	f.want(since+unchanged+" both=1 both=2 gone=again", 13)
 }
 
-// race has something happen before the nth write of the tail.
-func (f *fork) race(nth int, do func()) {
+// beforeWrite runs do before the nth write by the tail.
+func (f *fork) beforeWrite(nth int, do func()) {
 	f.before = func() error {
 		if nth--; nth == 0 {
 			do()
@@ -218,21 +219,21 @@ func (f *fork) race(nth int, do func()) {
 	}
 }
 
-func TestUnchangedBuriesNoConcurrentWrite(t *testing.T) {
+func TestUnchangedPreservesConcurrentWrites(t *testing.T) {
 	for _, c := range []struct{ lost, racing string }{
 		{"old=1", "old=new"}, {"old=1", "old"}, {"old", "old=new"}, {"k=1", "k=new"}, {"k=1", "k=new k"}, {"k=L", "k=new k"},
 	} {
 		f := newFork(t, common, c.lost+" other=1", "")
-		f.race(2, func() { f.write(c.racing) })
+		f.beforeWrite(2, func() { f.write(c.racing) })
 		f.must(f.append(Unchanged))
 		f.want(c.racing+" other=1", 1)
 	}
 }
 
-func TestTwoRunsAtOnce(t *testing.T) {
+func TestConcurrentRuns(t *testing.T) {
 	for _, lost := range []string{"k=1", "k=L"} {
 		f := newFork(t, "", lost, "")
-		f.race(2, func() { f.must(f.append(All)) })
+		f.beforeWrite(2, func() { f.must(f.append(All)) })
 		f.must(f.append(All))
 		f.want(lost, 1)
 	}
@@ -248,7 +249,7 @@ func TestVersionsOfAKeyInSeveralWindows(t *testing.T) {
 	f.want(strings.Join(words, " "), len(words))
 }
 
-// unconfirmed is a node whose cluster may still have members of the version before.
+// unconfirmed is a node whose cluster may still have members that run the previous version.
 type unconfirmed struct{ httpapi.Backend }
 
 func (unconfirmed) Status() nodeapi.Status { return nodeapi.Status{Level: 3} }

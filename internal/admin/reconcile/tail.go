@@ -16,36 +16,37 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A window ends with the entry that reaches one of these.
+// A window ends with the entry that reaches either limit.
 const (
 	windowEntries = 256
 	windowBytes   = 4 << 20
 )
 
-// Tail is a tail that was checked, beside the ledger that has gone on. It is for one goroutine.
+// Tail is a verified tail paired with the surviving ledger. It is not safe for concurrent use.
 type Tail struct {
 	*recovery.TailHeader
-	// Common is how many entries both histories have in common.
+	// Common is the length of the common prefix of the two histories.
 	Common uint64
 
 	client   *client.Client
-	names    names
-	reserved string // of the ledger that has gone on
+	names    keyspace
+	reserved string // reserved prefix of the surviving ledger
 	file     *os.File
 }
 
-// Open copies a tail into a temporary file. reserved is the ledger's reserved prefix. The caller closes what it returns.
+// Open copies a tail to a temporary file and verifies it. reserved is the ledger's reserved prefix.
+// The caller must close the result.
 func Open(ctx context.Context, c *client.Client, found recovery.FoundTail, reserved string) (*Tail, error) {
 	r, err := found.Source(ctx, found.From)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	t := &Tail{client: c, names: namesOf(found.ClusterID), reserved: reserved}
+	t := &Tail{client: c, names: keyspaceOf(found.ClusterID), reserved: reserved}
 	if t.file, err = os.CreateTemp("", "scribe-tail-"); err != nil {
 		return nil, err
 	}
-	_ = os.Remove(t.file.Name()) // where an open file can be removed, no end of the process leaves values behind
+	_ = os.Remove(t.file.Name()) // where supported, unlinking now means that no exit leaves values on disk
 	if t.TailHeader, err = recovery.CheckTail(io.TeeReader(r, t.file)); err == nil && (t.FromRoot != found.FromRoot || t.Root != found.Root) {
 		err = errors.New("the tail has changed while it was read; repeat the command")
 	}
@@ -59,19 +60,19 @@ func Open(ctx context.Context, c *client.Client, found recovery.FoundTail, reser
 	return t, nil
 }
 
-// Close removes the copy.
+// Close removes the temporary file.
 func (t *Tail) Close() {
 	_ = t.file.Close()
 	_ = os.Remove(t.file.Name())
 }
 
-func (t *Tail) read() (*recovery.TailReader, error) {
+func (t *Tail) newReader() (*recovery.TailReader, error) {
 	return recovery.NewTailReader(io.NewSectionReader(t.file, 0, math.MaxInt64))
 }
 
 func (t *Tail) findCommon(ctx context.Context) error {
 	t.Common = t.From
-	r, err := t.read()
+	r, err := t.newReader()
 	if err != nil || t.From == t.Size {
 		return err
 	}
@@ -88,9 +89,9 @@ func (t *Tail) findCommon(ctx context.Context) error {
 	return nil
 }
 
-// windows shows all entries behind the common ones but the records of segments, some at a time.
-func (t *Tail) windows(visit func([]*Row) error) error {
-	r, err := t.read()
+// forEachWindow visits the entries after the common prefix in windows, skipping segment entries.
+func (t *Tail) forEachWindow(visit func([]*Row) error) error {
+	r, err := t.newReader()
 	if err != nil {
 		return err
 	}
@@ -107,7 +108,7 @@ func (t *Tail) windows(visit func([]*Row) error) error {
 		case e.Seq < t.Common || e.Op == tlog.OpSegment:
 			continue
 		}
-		rows = append(rows, &Row{Origin: originOf(t.TailHeader, e), Value: e.Value, State: t.kind(e)})
+		rows = append(rows, &Row{Origin: originOf(t.TailHeader, e), Value: e.Value, State: t.initialState(e)})
 		if size += len(e.Value); size >= windowBytes || len(rows) == windowEntries {
 			if err := visit(rows); err != nil {
 				return err
@@ -117,8 +118,9 @@ func (t *Tail) windows(visit func([]*Row) error) error {
 	}
 }
 
-// kind tells the ledger's own entries from those of clients, which count as Missing until they are looked up.
-func (t *Tail) kind(e *recovery.TailEntry) State {
+// initialState distinguishes the ledger's own entries from client entries, which are Missing until
+// they are looked up.
+func (t *Tail) initialState(e *recovery.TailEntry) State {
 	below := func(prefix string) bool { return prefix != "" && strings.HasPrefix(string(e.Key), prefix) }
 	switch {
 	case below(t.Reserved) && access.Concerns(t.Reserved, e.Key), t.changesSigners(e):
@@ -129,7 +131,8 @@ func (t *Tail) kind(e *recovery.TailEntry) State {
 	return Missing
 }
 
-// changesSigners also knows the entry from the time when the ledger was open.
+// changesSigners reports whether e is a signing key change, including one from before the ledger
+// was protected.
 func (t *Tail) changesSigners(e *recovery.TailEntry) bool {
 	return bytes.Equal(e.Key, command.SignersKey(t.Reserved)) || e.Principal == "" && bytes.Equal(e.Key, command.SignersKey(""))
 }

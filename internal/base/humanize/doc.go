@@ -1,2 +1,3 @@
-// Package humanize writes keys, sizes and counts for people. Users' bytes stay text: nothing that it returns can steer a terminal.
+// Package humanize formats keys, sizes and counts for display. It escapes user-supplied bytes, so
+// its output cannot contain terminal control sequences.
 package humanize

@@ -14,8 +14,9 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// readFolder makes a record of each regular file below dir, with its path as the key. Links below dir are not followed.
-func readFolder(dir string, note func(string), each func(Record) error) error {
+// readDirectory produces a record for each regular file under dir, keyed by its relative path. It
+// does not follow links under dir.
+func readDirectory(dir string, note func(string), each func(Record) error) error {
 	dir, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		return err
@@ -29,7 +30,7 @@ func readFolder(dir string, note func(string), each func(Record) error) error {
 			return err
 		}
 		if !d.Type().IsRegular() {
-			note(fmt.Sprintf("%q is left out, as it is no regular file", name))
+			note(fmt.Sprintf("skipped %q: not a regular file", name))
 			return nil
 		}
 		f, err := os.Open(path)
@@ -37,7 +38,8 @@ func readFolder(dir string, note func(string), each func(Record) error) error {
 			return err
 		}
 		defer f.Close()
-		value, err := io.ReadAll(io.LimitReader(f, client.MaxWriterValueBytes+1)) // each refuses what is cut off here
+		// each rejects a value that is truncated here
+		value, err := io.ReadAll(io.LimitReader(f, client.MaxWriterValueBytes+1))
 		if err == nil {
 			err = each(Record{Key: filepath.ToSlash(name), Value: value})
 		}
@@ -48,8 +50,9 @@ func readFolder(dir string, note func(string), each func(Record) error) error {
 	})
 }
 
-// ExportFolder writes each value to a file below dir, which is new or empty, and returns their number. A file's path is its key without
-// the folders of the range's prefix. Keys that can be no such path are named and left out, which is an error in the end.
+// ExportDirectory writes each value to a file under dir, which must be new or empty, and returns
+// their number. A file's path is its key without the directory part of the range's prefix. Keys
+// that are not valid paths are reported and skipped, and cause an error at the end.
 func ExportFolder(ctx context.Context, c *client.Client, dir string, o ExportOptions) (written int64, err error) {
 	root, err := openEmpty(dir)
 	if err != nil {
@@ -57,11 +60,11 @@ func ExportFolder(ctx context.Context, c *client.Client, dir string, o ExportOpt
 	}
 	defer root.Close()
 	skip, unfit := strings.LastIndexByte(o.Range.Prefix, '/')+1, 0
-	err = o.list(ctx, c, func(it *item) error {
-		err := writeBelow(root, it.Key[skip:], it.Value)
-		if why := whyUnfit(err); why != "" {
-			if unfit++; unfit <= maxRefused {
-				o.notef("the key %q is left out: %s", it.Key, why)
+	err = o.listLive(ctx, c, func(it *item) error {
+		err := createFile(root, it.Key[skip:], it.Value)
+		if why := invalidPathReason(err); why != "" {
+			if unfit++; unfit <= maxRejected {
+				o.notef("skipped the key %q: %s", it.Key, why)
 			}
 			return nil
 		}
@@ -71,7 +74,7 @@ func ExportFolder(ctx context.Context, c *client.Client, dir string, o ExportOpt
 		return err
 	})
 	if err == nil && unfit > 0 {
-		err = fmt.Errorf("%d of %d keys are left out; an export to a file holds any key", unfit, written+int64(unfit))
+		err = fmt.Errorf("%d of %d keys were skipped; export to a file to include all keys", unfit, written+int64(unfit))
 	}
 	if err != nil {
 		return written, fmt.Errorf("%s is incomplete: %w", dir, err)
@@ -89,17 +92,18 @@ func openEmpty(dir string) (*os.Root, error) {
 	}
 	defer f.Close()
 	if _, err := f.ReadDir(1); err == nil {
-		return nil, fmt.Errorf("%s is not empty; name a new folder", dir)
+		return nil, fmt.Errorf("%s is not empty; use a new directory", dir)
 	} else if !errors.Is(err, io.EOF) {
 		return nil, err
 	}
 	return os.OpenRoot(dir)
 }
 
-var errNoPath = errors.New("it is no plain path within a folder")
+var errNoPath = errors.New("it is not a plain relative path")
 
-// writeBelow creates a file. It replaces none, even where the file system takes two keys for one name.
-func writeBelow(root *os.Root, path string, value []byte) error {
+// createFile creates a file under root. It never overwrites one, even if the file system maps two
+// keys to the same name.
+func createFile(root *os.Root, path string, value []byte) error {
 	name, err := filepath.Localize(path)
 	if err != nil || name == "." {
 		return errNoPath
@@ -118,15 +122,16 @@ func writeBelow(root *os.Root, path string, value []byte) error {
 	return nil
 }
 
-// whyUnfit explains an error of writeBelow that is due to the key; it is empty for any other.
-func whyUnfit(err error) string {
+// invalidPathReason explains an error from createFile that was caused by the key. It returns "" for
+// other errors.
+func invalidPathReason(err error) string {
 	switch {
 	case errors.Is(err, errNoPath):
 		return err.Error()
 	case errors.Is(err, fs.ErrExist), errors.Is(err, syscall.ENOTDIR):
-		return "the file of another key is in its way"
+		return "it conflicts with the file of another key"
 	case errors.Is(err, syscall.ENAMETOOLONG):
-		return "it is too long for a file's name"
+		return "it is too long for a file name"
 	}
 	return ""
 }

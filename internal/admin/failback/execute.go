@@ -15,29 +15,30 @@ import (
 )
 
 const (
-	poll = 200 * time.Millisecond
-	// tellEvery is how often a step that waits says why.
-	tellEvery = 5 * time.Second
+	pollInterval = 200 * time.Millisecond
+	// reportInterval is how often a waiting step reports why it is waiting.
+	reportInterval = 5 * time.Second
 )
 
-// run is a plan that is being carried out.
-type run struct {
+// execution is a plan in progress.
+type execution struct {
 	*Survey
-	plan *Plan
-	tell func(line string)
+	plan   *Plan
+	report func(line string)
 }
 
-// Do carries a plan out, and tells of each step. It waits for members to catch up as long as ctx lasts.
-func (s *Survey) Do(ctx context.Context, p *Plan, tell func(line string)) error {
-	r := &run{s, p, tell}
+// Do executes a plan and reports each step to report. It waits for members to catch up until ctx is
+// done.
+func (s *Survey) Do(ctx context.Context, p *Plan, report func(line string)) error {
+	r := &execution{s, p, report}
 	for _, l := range p.lost {
 		if !slices.Contains(p.Return, l.NodeID) {
 			continue
 		}
-		if err := r.bringBack(ctx, l); err != nil {
+		if err := r.rejoinMember(ctx, l); err != nil {
 			return fmt.Errorf("node %d: %w", l.NodeID, err)
 		}
-		tell(fmt.Sprintf("node %d has saved its tail, and joins as a learner", l.NodeID))
+		report(fmt.Sprintf("node %d has saved its tail, and joins as a learner", l.NodeID))
 	}
 	for _, l := range p.lost {
 		if err := r.awaitCaughtUp(ctx, l); err != nil {
@@ -45,19 +46,19 @@ func (s *Survey) Do(ctx context.Context, p *Plan, tell func(line string)) error 
 		}
 	}
 	for _, id := range p.Promote {
-		if err := r.until(ctx, fmt.Sprintf("node %d has a vote", id), func() error {
+		if err := r.retryUntil(ctx, fmt.Sprintf("node %d has a vote", id), func() error {
 			_, err := s.client.Promote(ctx, id)
 			return err
 		}); err != nil {
 			return err
 		}
 	}
-	if err := r.until(ctx, "a member that has returned leads", func() error { return r.handOver(ctx) }); err != nil {
+	if err := r.retryUntil(ctx, "a member that has returned leads", func() error { return r.transferLeadership(ctx) }); err != nil {
 		return err
 	}
 	for _, id := range p.Demote {
-		if err := r.until(ctx, fmt.Sprintf("node %d is a learner", id), func() error {
-			err := r.handOver(ctx) // there may have been an election
+		if err := r.retryUntil(ctx, fmt.Sprintf("node %d is a learner", id), func() error {
+			err := r.transferLeadership(ctx) // there may have been an election
 			if err == nil {
 				_, err = s.client.Demote(ctx, id)
 			}
@@ -69,8 +70,9 @@ func (s *Survey) Do(ctx context.Context, p *Plan, tell func(line string)) error 
 	return nil
 }
 
-// bringBack makes the member's place first, so that no member gives its state up for a cluster that refuses it.
-func (r *run) bringBack(ctx context.Context, l *Lost) error {
+// rejoinMember adds the member to the cluster before ordering it to rejoin, so that it never
+// discards its state for a cluster that rejects it.
+func (r *execution) rejoinMember(ctx context.Context, l *Lost) error {
 	instance := l.Contact.Instance
 	joined, err := r.client.Join(ctx, client.NewMember{NodeID: l.NodeID, RaftAddr: l.RaftAddr, HTTPAddr: l.HTTPAddr, Learner: true,
 		Region: l.Region, Instance: fmt.Sprintf("%016x", uint64(instance))})
@@ -88,8 +90,8 @@ func (r *run) bringBack(ctx context.Context, l *Lost) error {
 	return l.Contact.client.Failback(ctx, body)
 }
 
-// awaitCaughtUp waits until a member has applied all that the cluster has now.
-func (r *run) awaitCaughtUp(ctx context.Context, l *Lost) error {
+// awaitCaughtUp waits until a member has applied everything that the cluster has committed so far.
+func (r *execution) awaitCaughtUp(ctx context.Context, l *Lost) error {
 	goal, err := r.client.Status(ctx)
 	if err != nil {
 		return err
@@ -99,14 +101,15 @@ func (r *run) awaitCaughtUp(ctx context.Context, l *Lost) error {
 		return err
 	}
 	defer to.CloseIdleConnections()
-	return r.until(ctx, fmt.Sprintf("node %d has caught up", l.NodeID), func() error {
-		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	return r.retryUntil(ctx, fmt.Sprintf("node %d has caught up", l.NodeID), func() error {
+		ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 		defer cancel()
 		switch has, err := to.Status(ctx); {
 		case err != nil:
-			return errors.New(err.Error()) // no refusal is final: the member may have yet to learn of the key
+			// always retry: the member may not have learned of the access key yet
+			return errors.New(err.Error())
 		case has.ClusterID != r.Ledger.ClusterID:
-			return errors.New("it has not begun anew yet")
+			return errors.New("it has not reset its state yet")
 		case has.AppliedIndex < goal.CommitIndex:
 			return fmt.Errorf("it has %d of %d entries", has.TreeSize, goal.TreeSize)
 		}
@@ -114,7 +117,7 @@ func (r *run) awaitCaughtUp(ctx context.Context, l *Lost) error {
 	})
 }
 
-func (r *run) handOver(ctx context.Context) error {
+func (r *execution) transferLeadership(ctx context.Context) error {
 	status, err := r.client.Status(ctx)
 	if err != nil || slices.Contains(r.plan.Leaders, status.Leader) {
 		return err
@@ -127,13 +130,14 @@ func (r *run) handOver(ctx context.Context) error {
 	return err
 }
 
-// until repeats a step until it succeeds, or is refused for a reason that does not pass. goal says what holds then.
-func (r *run) until(ctx context.Context, goal string, step func() error) error {
+// retryUntil repeats step until it succeeds or fails permanently. goal describes the state after
+// success.
+func (r *execution) retryUntil(ctx context.Context, goal string, step func() error) error {
 	var obstacle error
 	for told := time.Now(); ; {
 		err := step()
 		if err == nil {
-			r.tell(goal)
+			r.report(goal)
 			return nil
 		}
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status < http.StatusRequestTimeout {
@@ -145,11 +149,11 @@ func (r *run) until(ctx context.Context, goal string, step func() error) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w while waiting until %s: %v", context.Cause(ctx), goal, obstacle)
-		case <-time.After(poll):
+		case <-time.After(pollInterval):
 		}
-		if time.Since(told) >= tellEvery {
+		if time.Since(told) >= reportInterval {
 			told = time.Now()
-			r.tell(fmt.Sprintf("waiting until %s: %v", goal, obstacle))
+			r.report(fmt.Sprintf("waiting until %s: %v", goal, obstacle))
 		}
 	}
 }

@@ -10,11 +10,11 @@ import (
 	"unicode/utf8"
 )
 
-// TimeLayout is how the contract writes times.
+// TimeLayout is the API's time format.
 const TimeLayout = "2006-01-02T15:04:05.000000Z"
 
-// Key is a key as it may stand on a terminal: as it is when all of it prints, quoted otherwise. A key is somebody's
-// bytes, and could move the cursor or set the title.
+// Key returns key unchanged if it is printable, and quoted otherwise. Keys are arbitrary bytes that
+// could otherwise move the cursor or set the terminal's title.
 func Key(key string) string {
 	odd := func(r rune) bool { return !strconv.IsPrint(r) || r == '"' || r == utf8.RuneError }
 	if key == "" || strings.ContainsFunc(key, odd) {
@@ -23,13 +23,13 @@ func Key(key string) string {
 	return key
 }
 
-// JSONKey is a key in the contract's JSON.
+// JSONKey is the API's JSON representation of a key.
 type JSONKey struct {
 	Key    *string `json:"key,omitempty"`
 	KeyB64 *string `json:"key_b64,omitempty"`
 }
 
-// KeyJSON is the key as text, or in base64 where it is no UTF-8.
+// KeyJSON represents key as text, or as base64 if it is not valid UTF-8.
 func KeyJSON(key string) JSONKey {
 	if utf8.ValidString(key) {
 		return JSONKey{Key: &key}
@@ -38,7 +38,7 @@ func KeyJSON(key string) JSONKey {
 	return JSONKey{KeyB64: &encoded}
 }
 
-// Line is a line of text with what could move the cursor quoted.
+// Line returns text, quoted if it contains unprintable characters.
 func Line(text string) string {
 	if strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
 		return strconv.Quote(text)
@@ -46,7 +46,7 @@ func Line(text string) string {
 	return text
 }
 
-// Printer writes lines until one fails, and keeps that error.
+// Printer writes formatted text and keeps the first error.
 type Printer struct {
 	W   io.Writer
 	Err error
@@ -59,7 +59,7 @@ func (p *Printer) Printf(format string, args ...any) {
 	}
 }
 
-// OrDash fills an empty cell of a table.
+// OrDash returns text, or "-" if it is empty.
 func OrDash(text string) string {
 	if text == "" {
 		return "-"
@@ -67,7 +67,7 @@ func OrDash(text string) string {
 	return text
 }
 
-// Count is a number with its noun.
+// Count returns n followed by the singular or plural noun.
 func Count(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one
@@ -75,7 +75,7 @@ func Count(n int, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// Indexes is a range of log entries.
+// Indexes describes a range of log entries.
 func Indexes(first, last uint64) string {
 	if first > last {
 		return "no entries"
@@ -83,7 +83,7 @@ func Indexes(first, last uint64) string {
 	return fmt.Sprintf("entries %d to %d", first, last)
 }
 
-// Size is a number of bytes for people.
+// Size formats a number of bytes with a binary unit.
 func Size(n uint64) string {
 	const units = "KMGT"
 	if n < 1<<10 {
@@ -96,7 +96,7 @@ func Size(n uint64) string {
 	return fmt.Sprintf("%.1f %ciB", v, units[unit])
 }
 
-// Address is a member's address as it may stand in a table; empty until the member has told it.
+// Address formats a member's address for a table, or "-" if the member has not announced one yet.
 func Address(text string) string {
 	if text == "" {
 		return "-"
@@ -104,7 +104,7 @@ func Address(text string) string {
 	return Key(text)
 }
 
-// Seconds is a duration with as many digits as a reader wants: 400µs, 82ms, 2.5s, 1m30s.
+// Seconds formats a duration with a precision that suits its magnitude: 400µs, 82ms, 2.5s, 1m30s.
 func Seconds(s float64) string {
 	d, unit := time.Duration(s*float64(time.Second)), time.Second
 	switch {

@@ -13,16 +13,16 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// read is the first stage.
-func (m *importer) read(ctx context.Context) error {
-	step := m.stage("reading", -1)
+// readInput is the first stage.
+func (m *importer) readInput(ctx context.Context) error {
+	step := m.beginStage("reading", -1)
 	for i, name := range m.names {
 		err := m.readSource(ctx, name, func(rec Record) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
 			step(len(rec.Value))
-			return m.add(rec, i)
+			return m.addRecord(rec, i)
 		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", sourceName(name), err)
@@ -36,7 +36,7 @@ func (m *importer) readSource(ctx context.Context, name string, each func(Record
 	o := m.File
 	o.Note = func(text string) { m.notef("%s: %s", sourceName(name), text) }
 	if name == "-" {
-		in := interruptible(ctx, m.Stdin)
+		in := cancelableReader(ctx, m.Stdin)
 		defer in.Close()
 		return ReadRecords(in, "stdin", o, each)
 	}
@@ -51,18 +51,19 @@ func (m *importer) readSource(ctx context.Context, name string, each func(Record
 	case info.Mode().IsRegular():
 		return ReadRecords(f, name, o, each)
 	case !info.IsDir():
-		in := interruptible(ctx, f)
+		in := cancelableReader(ctx, f)
 		defer in.Close()
 		return ReadRecords(in, name, o, each)
 	case o.Key != nil || o.Format != "":
-		return errors.New("the files of a folder are taken whole, with --prefix and their paths as keys; " +
-			"to read their rows with --key or --format, name the files")
+		return errors.New("files in a directory are imported whole, with --prefix and their paths as keys; to read " +
+			"their rows with --key or --format, name the files")
 	}
-	return readFolder(name, o.Note, each)
+	return readDirectory(name, o.Note, each)
 }
 
-// interruptible returns a reader that ends with the context, even while a terminal or a pipe gives nothing.
-func interruptible(ctx context.Context, in io.Reader) io.ReadCloser {
+// cancelableReader returns a reader that fails when ctx is done, even while it is blocked on a
+// terminal or pipe.
+func cancelableReader(ctx context.Context, in io.Reader) io.ReadCloser {
 	r, w := io.Pipe()
 	stop := context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })
 	go func() {
@@ -73,19 +74,19 @@ func interruptible(ctx context.Context, in io.Reader) io.ReadCloser {
 	return r
 }
 
-// add takes a record in, unless no ledger would take it.
-func (m *importer) add(rec Record, source int) error {
+// addRecord adds a record to the input, or fails if no ledger could accept it.
+func (m *importer) addRecord(rec Record, source int) error {
 	switch rec.Key = m.Prefix + rec.Key; {
 	case rec.Key == m.Prefix:
 		return errors.New("the key is empty")
 	case len(rec.Key) > tlog.MaxKeyBytes:
-		return fmt.Errorf("the key has %d bytes, and may have %d", len(rec.Key), tlog.MaxKeyBytes)
+		return fmt.Errorf("the key has %d bytes; the limit is %d", len(rec.Key), tlog.MaxKeyBytes)
 	case len(rec.ContentType) > tlog.MaxContentTypeBytes:
-		return fmt.Errorf("the content type has %d bytes, and may have %d", len(rec.ContentType), tlog.MaxContentTypeBytes)
+		return fmt.Errorf("the content type has %d bytes; the limit is %d", len(rec.ContentType), tlog.MaxContentTypeBytes)
 	case len(rec.Value) > client.MaxWriterValueBytes:
-		return fmt.Errorf("the value has more than the %d MiB that an import takes", client.MaxWriterValueBytes>>20)
+		return fmt.Errorf("the value exceeds the import limit of %d MiB", client.MaxWriterValueBytes>>20)
 	}
-	// The texts may be parts of the whole line, which the sorter does not count.
+	// Clone the strings: they may alias the whole line, which the sorter does not account for.
 	rec.Key, rec.ContentType, rec.Value = strings.Clone(rec.Key), strings.Clone(rec.ContentType), bytes.Clone(rec.Value)
 	if m.input.count == 0 {
 		m.shared = rec.Key
@@ -103,8 +104,8 @@ func sourceName(name string) string {
 	return name
 }
 
-// place says where a record comes from.
-func (m *importer) place(it *item) string {
+// describeOrigin returns the file and line that a record came from.
+func (m *importer) describeOrigin(it *item) string {
 	name := sourceName(m.names[it.source])
 	if it.Line == 0 {
 		return name
