@@ -14,38 +14,40 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// BucketOptions of CheckBucket. Zero fields mean the default named beside them.
+// BucketOptions configures CheckBucket.
 type BucketOptions struct {
-	Store objstore.Store // what the archive is in; the caller's
+	Store objstore.Store // holds the archive; owned by the caller
 
-	// Progress is told how many of how many bytes were looked at, by one goroutine at a time. Default nobody.
+	// Progress, if set, receives the number of bytes checked and the total. Calls are never
+	// concurrent.
 	Progress func(done, total int64)
 	// WindowEntries and CacheBytes are as in Options.
 	WindowEntries uint64
 	CacheBytes    int64
-	// Retry is how a request is repeated that failed for a reason that may pass. Default: objstore.Retry's.
+	// Retry is the policy for transient request failures. The zero value uses objstore.Retry's
+	// defaults.
 	Retry objstore.Retry
 }
 
-// ErrNoArchive says that a bucket holds nothing of a ledger under its prefix.
-var ErrNoArchive = errors.New("fsck: there is no ledger's archive")
+// ErrNoArchive indicates that a bucket has no archive under its prefix.
+var ErrNoArchive = errors.New("fsck: no ledger archive found")
 
-// What to do about damage in a bucket.
+// Remedies for corruption in a bucket.
 const (
-	doObject = "run scribe scrub while a member of the cluster has the segment: it puts the object right; else " +
-		"restore the object of the same name from a copy of the bucket, or an earlier version of it: segments never change"
-	doManifest = "have a cluster publish anew (scribe tier); without one, restore the object from a copy of the " +
-		"bucket, or read what an older manifest names"
-	doPointer  = "have a cluster publish anew (scribe tier), which writes it again"
-	doIdentity = "put back the object that was there; a cluster refuses to publish into an archive that is not known " +
-		"to be its own"
-	doMissing = doPointer + "; where a copy was cut short, run scribe tier copy again"
-	doTile    = "restore it from a copy of the bucket, or delete it and have a cluster publish anew (scribe tier)"
-	doForeign = "find out who put it there; delete it if it is nobody's, but not between a fail-over and its fail-back"
-	doAll     = "compare with another copy of the archive: what is here was not written by one ledger"
+	remedyObject = "run scribe scrub to repair the object while a member still has the segment; otherwise " +
+		"restore the object of the same name from a copy of the bucket or from an earlier object " +
+		"version (segments are immutable)"
+	remedyArchiveManifest = "publish again from a cluster (scribe tier); without a cluster, restore the object from " +
+		"a copy of the bucket or use an older manifest"
+	remedyPointer  = "publish again from a cluster (scribe tier) to rewrite it"
+	remedyIdentity = "restore the original object; a cluster does not publish to an archive that it cannot identify as its own"
+	remedyMissing  = remedyPointer + "; if a copy was interrupted, run scribe tier copy again"
+	remedyTile     = "restore it from a copy of the bucket, or delete it and publish again from a cluster (scribe tier)"
+	remedyForeign  = "find out where it came from and delete it if it is not needed, but not between a failover and its failback"
+	remedyArchive  = "compare with another copy of the archive: these objects were not all written by the same ledger"
 )
 
-// bucketChecker is one run over a bucket.
+// bucketChecker is the state of one call to CheckBucket.
 type bucketChecker struct {
 	*checker
 	store objstore.Store
@@ -55,45 +57,45 @@ type bucketChecker struct {
 	seen     listing
 	identity archive.Identity
 	hasID    bool
-	latest   archive.Latest // the zero one when it says nothing
+	latest   archive.Latest // zero if missing or unreadable
 	streams  *tileReader
 	walk     *tileWalk
 }
 
-// listing is what the store says that there is. Tiles are counted only, but for partial ones: those that there must be
-// are asked for by name.
+// listing summarizes the objects in the store. Full tiles are only counted; the required ones are
+// requested by name.
 type listing struct {
 	objects     int
-	names       map[string]int64 // of segments by their names, and of single objects
-	manifests   []string         // names, by size
+	names       map[string]int64 // sizes of segments and singleton objects, by name
+	manifests   []string         // names, ordered by tree size
 	checkpoints []uint64         // sizes, ascending
 	partial     []merkle.Tile
-	tiles       [8]uint64 // full ones, by level
+	tiles       [8]uint64 // number of full tiles, by level
 	bundles     int
-	newest      [8]uint64 // greatest index of a full one
-	bytes       int64     // of manifests and checkpoints
+	newest      [8]uint64 // highest index of a full tile, by level
+	bytes       int64     // total size of manifests and checkpoints
 }
 
-// CheckBucket reads the archive in a bucket, all of it. Its error says that it could not be looked at at all, or is the
-// context's; everything else is in the report.
+// CheckBucket reads and checks the whole archive in a bucket. It returns an error only if the check
+// could not start or ctx is done; all other problems are in the report.
 func CheckBucket(ctx context.Context, opts BucketOptions) (*Report, error) {
 	b := &bucketChecker{store: opts.Store, retry: opts.Retry}
 	b.checker = newChecker(ctx, Options{Dir: opts.Store.Name(), Progress: opts.Progress,
 		WindowEntries: opts.WindowEntries, CacheBytes: opts.CacheBytes})
 	b.guard = &b.mu
-	b.advice = advice{segment: doObject, manifest: doManifest, all: doAll}
+	b.advice = advice{segment: remedyObject, manifest: remedyArchiveManifest, all: remedyArchive}
 	b.places = places{manifest: objstore.LatestName, segments: objstore.SegmentPrefix, log: objstore.SegmentPrefix}
 	b.report.Archive = &ArchiveState{}
 	b.streams = newTileReader(b)
 	defer b.streams.wait()
-	if err := b.list(); err != nil {
+	if err := b.listObjects(); err != nil {
 		return nil, fmt.Errorf("fsck: list %s: %w", opts.Store.Name(), err)
 	}
 	if !b.holdsArchive() {
 		return nil, fmt.Errorf("%w: %s", ErrNoArchive, opts.Store.Name())
 	}
 	for _, step := range []func() error{b.checkIdentity, b.checkPointers, b.checkManifests, b.checkCheckpoints,
-		b.checkObjects, b.checkTiles, b.checkOthers, b.checkMoved} {
+		b.checkObjects, b.checkTiles, b.checkOrphans, b.checkConcurrentPublication} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -113,8 +115,8 @@ func (b *bucketChecker) holdsArchive() bool {
 	return id || latest || len(b.seen.manifests) > 0
 }
 
-// list reads the names of all objects.
-func (b *bucketChecker) list() error {
+// listObjects lists all objects in the store.
+func (b *bucketChecker) listObjects() error {
 	b.seen.names = make(map[string]int64)
 	for after := ""; ; {
 		var page objstore.Page
@@ -126,7 +128,7 @@ func (b *bucketChecker) list() error {
 			return err
 		}
 		for i := range page.Objects {
-			b.place(&page.Objects[i])
+			b.classifyObject(&page.Objects[i])
 		}
 		b.seen.objects += len(page.Objects)
 		if after = page.Next; after == "" {
@@ -136,21 +138,21 @@ func (b *bucketChecker) list() error {
 	}
 }
 
-// place finds out what an object is by its name.
-func (b *bucketChecker) place(o *objstore.Object) {
+// classifyObject records an object according to its name.
+func (b *bucketChecker) classifyObject(o *objstore.Object) {
 	s := &b.seen
 	switch {
 	case o.Key == objstore.LedgerName || o.Key == objstore.LatestName || o.Key == objstore.CheckpointName || o.Key == objstore.TimeName:
 		s.names[o.Key] = o.Size
 	case strings.HasPrefix(o.Key, objstore.SegmentPrefix):
 		if _, err := objstore.ParseSegmentName(o.Key); err != nil {
-			b.damage(KindForeign, o.Key, 0, "", doForeign, "no segment of a ledger has this name, and it is among them")
+			b.addCorruption(KindForeign, o.Key, 0, "", remedyForeign, "unexpected object among the segments")
 			return
 		}
 		s.names[o.Key] = o.Size
 	case strings.HasPrefix(o.Key, objstore.ManifestPrefix):
 		if _, err := objstore.ParseManifestName(o.Key); err != nil {
-			b.damage(KindForeign, o.Key, 0, "", doForeign, "no manifest has this name, and it is among them")
+			b.addCorruption(KindForeign, o.Key, 0, "", remedyForeign, "unexpected object among the manifests")
 			return
 		}
 		s.manifests = append(s.manifests, o.Key)
@@ -158,24 +160,24 @@ func (b *bucketChecker) place(o *objstore.Object) {
 	case strings.HasPrefix(o.Key, objstore.CheckpointPrefix):
 		size, err := objstore.ParseCheckpointName(o.Key)
 		if err != nil {
-			b.damage(KindForeign, o.Key, 0, "", doForeign, "no checkpoint has this name, and it is among them")
+			b.addCorruption(KindForeign, o.Key, 0, "", remedyForeign, "unexpected object among the checkpoints")
 			return
 		}
 		s.checkpoints = append(s.checkpoints, size)
 		s.bytes += o.Size
 	case strings.HasPrefix(o.Key, objstore.TilePrefix):
-		b.placeTile(o.Key)
+		b.classifyTile(o.Key)
 	case strings.HasPrefix(o.Key, objstore.ScratchPrefix):
 	default:
-		b.notice(KindForeign, o.Key, "move it elsewhere if it is not yours to keep here", "it is not the archive's")
+		b.addNotice(KindForeign, o.Key, "move it elsewhere unless you put it here on purpose", "it is not part of the archive")
 	}
 }
 
-func (b *bucketChecker) placeTile(key string) {
+func (b *bucketChecker) classifyTile(key string) {
 	t, err := objstore.ParseTileName(key)
 	switch {
 	case err != nil || t.Level >= len(b.seen.tiles):
-		b.damage(KindForeign, key, 0, "", doForeign, "no tile has this name, and it is among them")
+		b.addCorruption(KindForeign, key, 0, "", remedyForeign, "unexpected object among the tiles")
 	case t.Level == merkle.EntryBundle:
 		b.seen.bundles++
 	case t.Width < merkle.TileWidth:
@@ -186,8 +188,8 @@ func (b *bucketChecker) placeTile(key string) {
 	}
 }
 
-// measure finds out how much there is to read.
-func (b *bucketChecker) measure() {
+// measureTotal computes the number of bytes to read.
+func (b *bucketChecker) measureTotal() {
 	for i := range b.state.Segments {
 		b.total += b.seen.names[b.state.Segments[i].Object.Name]
 	}
@@ -196,23 +198,23 @@ func (b *bucketChecker) measure() {
 	}
 }
 
-// unread adds what could not be read: what the store says of it is no word about its bytes.
-func (b *bucketChecker) unread(name string, err error) {
+// addUnreadable reports an object that could not be read, which implies nothing about its contents.
+func (b *bucketChecker) addUnreadable(name string, err error) {
 	if b.ctx.Err() != nil {
 		return
 	}
-	b.add(Finding{Severity: Unreadable, Kind: KindUnreadable, File: name, Problem: err.Error(),
-		Do: "see to the store, its endpoint and the credentials, then check again"})
+	b.addFinding(Finding{Severity: Unreadable, Kind: KindUnreadable, File: name, Problem: err.Error(),
+		Do: "check the store, its endpoint and the credentials, then run the check again"})
 }
 
-// count changes the counters of what was checked.
-func (b *bucketChecker) count(change func(*Checked)) {
+// updateCounts applies change to the report's counters under the lock.
+func (b *bucketChecker) updateCounts(change func(*Checked)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	change(&b.report.Checked)
 }
 
-// objectOf is the object that the manifest names for a segment.
+// objectOf returns the name of a segment's object.
 func objectOf(s *manifest.Segment) string {
 	if s.Object.Exists() {
 		return s.Object.Name
@@ -220,7 +222,7 @@ func objectOf(s *manifest.Segment) string {
 	return objstore.SegmentName(s.FirstSeq, s.LastSeq, s.Root)
 }
 
-// frontierRoot is the root that a state's frontier gives; false when it gives none.
+// frontierRoot returns the root of a state's frontier. ok is false if the frontier is invalid.
 func frontierRoot(s *manifest.State) (root merkle.Hash, ok bool) {
 	f := new(tlog.Frontier)
 	if s.TreeSize > 0 {

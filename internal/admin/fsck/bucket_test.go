@@ -25,11 +25,11 @@ import (
 // bucket is an archive that was published several times.
 type bucket struct {
 	store objstore.Store
-	was   map[string][]byte // objects, as they were before the last publication
+	was   map[string][]byte // the objects before the last publication
 	*archive.Published
 }
 
-// makeBucket publishes three times: of the second time a segment is merged away in the third.
+// makeBucket creates an archive with three publications.
 func makeBucket(t testing.TB, store objstore.Store, ledger uint64) *bucket {
 	t.Helper()
 	w := buckettest.New(t, store, buckettest.Options{ClusterSeed: ledger})
@@ -62,7 +62,7 @@ func dump(t testing.TB, store objstore.Store) map[string][]byte {
 	}
 }
 
-// copyTo makes a copy of objects in another store, to be damaged.
+// copyTo copies objects into another store.
 func copyTo(t testing.TB, store objstore.Store, objects map[string][]byte) {
 	t.Helper()
 	for _, key := range slices.Sorted(maps.Keys(objects)) {
@@ -70,7 +70,7 @@ func copyTo(t testing.TB, store objstore.Store, objects map[string][]byte) {
 	}
 }
 
-// put makes a store hold an object, whatever stood there.
+// put stores an object, replacing any existing one.
 func put(t testing.TB, store objstore.Store, key string, data []byte) {
 	t.Helper()
 	must(t, store.Delete(context.Background(), key))
@@ -120,8 +120,8 @@ func TestCleanBucket(t *testing.T) {
 	}
 }
 
-// TestOtherName: a segment's object may have another of its names.
-func TestOtherName(t *testing.T) {
+// TestAlternateObjectName checks that a segment's object may use any of its valid names.
+func TestAlternateObjectName(t *testing.T) {
 	b := makeBucket(t, objstore.NewMem(objstore.MemOptions{}), 1)
 	state := *b.State
 	state.Segments, state.Recorded = slices.Clone(state.Segments), slices.Clone(state.Recorded)
@@ -141,40 +141,40 @@ func TestOtherName(t *testing.T) {
 	}
 }
 
-// sections are where the parts of a segment's file are.
+// sections returns an offset in each section of a segment file.
 func sections(t testing.TB, file []byte, entries uint64) map[string]int {
 	t.Helper()
 	src := segfile.NewBytesSource("segment", file)
 	at := map[string]int{}
 	for i := 0; i < len(file); i += 16 {
 		if name := sstable.Part(src, entries, uint64(i)); at[name] == 0 {
-			at[name] = i + 8 // not in the header of a block, for what is in one
+			at[name] = i + 8 // skip the block header
 		}
 	}
 	return at
 }
 
-// TestBucketDamages plants every kind of damage, one at a time, in a store in memory and in a folder, and wants it named: as
-// what it is, in the object and the part of it that it is in.
-func TestBucketDamages(t *testing.T) {
+// TestBucketCorruption injects each kind of corruption into a memory store and a folder store, and
+// checks the reported kind, object and section.
+func TestBucketCorruption(t *testing.T) {
 	b := makeBucket(t, objstore.NewMem(objstore.MemOptions{PartBytes: 1 << 20}), 1)
 	whole := dump(t, b.store)
 	other := makeBucket(t, objstore.NewMem(objstore.MemOptions{PartBytes: 1 << 20}), 2)
 	foreign := dump(t, other.store)
-	g := b.State.Segments[1] // of the second publication: with everything in it
+	g := b.State.Segments[1] // from the second publication; it has every section
 	object := g.Object.Name
 	at := sections(t, whole[object], g.Entries)
 	type damage struct {
-		plant         func(t *testing.T, s objstore.Store)
+		inject        func(t *testing.T, s objstore.Store)
 		kind          string
 		file, section string
-		lost, problem string // parts of what is said
+		lost, problem string // substrings of the finding
 	}
 	flipIn := func(name string, offset int) func(*testing.T, objstore.Store) {
 		return func(t *testing.T, s objstore.Store) {
 			data := bytes.Clone(whole[name])
 			data[offset] ^= 1 << (offset % 8)
-			if m, ok := s.(*objstore.Mem); ok { // as damage at rest is: with the SHA-256 that it had
+			if m, ok := s.(*objstore.Mem); ok { // corruption at rest keeps the stored SHA-256
 				m.Tamper(name, func([]byte) []byte { return data })
 				return
 			}
@@ -205,7 +205,7 @@ func TestBucketDamages(t *testing.T) {
 			foreign[other.State.Segments[0].Object.Name]), KindForeign,
 			other.State.Segments[0].Object.Name, "", "", "another ledger"},
 		"segment under another name": {replace(objstore.SegmentName(0, 9, merkle.Hash{1}), whole[object]), KindForeign,
-			objstore.SegmentName(0, 9, merkle.Hash{1}), "", "", "not what it is named after"},
+			objstore.SegmentName(0, 9, merkle.Hash{1}), "", "", "does not match its name"},
 		"stale latest": {replace("latest", b.was["latest"]), KindStale, "latest", "", "the entries from", "older"},
 		"stale latest and checkpoint": {func(t *testing.T, s objstore.Store) {
 			put(t, s, "latest", b.was["latest"])
@@ -239,7 +239,7 @@ func TestBucketDamages(t *testing.T) {
 		"identity damaged": {flipIn("ledger.json", 2), KindIdentity, "ledger.json", "", "", ""},
 		"identity missing": {remove("ledger.json"), KindIdentity, "ledger.json", "", "", ""},
 		"identity of another": {replace("ledger.json", foreign["ledger.json"]), KindManifest, b.Name, "", "",
-			"it is of ledger"},
+			"it belongs to ledger"},
 		"strange manifest":          {replace("manifests/x", nil), KindForeign, "manifests/x", "", "", ""},
 		"strange checkpoint":        {replace("checkpoints/x", nil), KindForeign, "checkpoints/x", "", "", ""},
 		"strange tile":              {replace("tiles/x", nil), KindForeign, "tiles/x", "", "", ""},
@@ -258,14 +258,15 @@ func TestBucketDamages(t *testing.T) {
 			mem := objstore.NewMem(objstore.MemOptions{})
 			copyTo(t, mem, whole)
 			stores := []objstore.Store{mem}
-			if d.section == "" || d.section == "data" { // the rest is read of a folder as it is of memory
+			// the other sections are read the same way from both stores
+			if d.section == "" || d.section == "data" {
 				dir, err := objstore.NewDir(vfs.NewMem(), "/bucket", objstore.DirOptions{})
 				must(t, err)
 				copyTo(t, dir, whole)
 				stores = append(stores, dir)
 			}
 			for _, s := range stores {
-				d.plant(t, s)
+				d.inject(t, s)
 				r := checkStore(t, s)
 				if !slices.ContainsFunc(r.Findings, func(f Finding) bool {
 					return f.Severity == Damage && f.Kind == d.kind && f.File == d.file && f.Section == d.section &&
@@ -279,7 +280,7 @@ func TestBucketDamages(t *testing.T) {
 	}
 }
 
-// rewritten is a manifest with a right checksum that says something else.
+// rewritten returns a modified manifest with a valid checksum.
 func rewritten(t testing.TB, data []byte) []byte {
 	s, err := manifest.Decode(data)
 	must(t, err)
@@ -287,7 +288,8 @@ func rewritten(t testing.TB, data []byte) []byte {
 	return s.Encode()
 }
 
-// rehashed has the manifest name an object with another SHA-256, as a replica's file of the same entries would have.
+// rehashed makes the manifest list a different SHA-256 for an object, as a replica's file with the
+// same entries would have.
 func rehashed(b *bucket, object string) func(*testing.T, objstore.Store) {
 	return func(t *testing.T, s objstore.Store) {
 		state := *b.State
@@ -304,7 +306,7 @@ func rehashed(b *bucket, object string) func(*testing.T, objstore.Store) {
 	}
 }
 
-// republish has latest name another manifest.
+// republish points latest at a different manifest.
 func republish(t *testing.T, s objstore.Store, state *manifest.State, b *bucket) {
 	t.Helper()
 	data := state.Encode()
@@ -321,7 +323,7 @@ func republish(t *testing.T, s objstore.Store, state *manifest.State, b *bucket)
 	drop(t, s, b.Name)
 }
 
-// partialOf is the tile at the right edge of a level.
+// partialOf returns the name of the tile at the right edge of a level.
 func partialOf(t testing.TB, objects map[string][]byte, size uint64, level int) string {
 	n := size >> (8 * level)
 	name := objstore.TileName(merkle.Tile{Level: level, Index: n / 256, Width: int(n % 256)})
@@ -331,7 +333,7 @@ func partialOf(t testing.TB, objects map[string][]byte, size uint64, level int) 
 	return name
 }
 
-// oldPartial is a tile of an earlier publication.
+// oldPartial returns the name of a partial tile from an earlier publication.
 func oldPartial(t testing.TB, b *bucket, objects map[string][]byte) string {
 	for _, name := range slices.Sorted(maps.Keys(b.was)) {
 		tile, err := objstore.ParseTileName(name)
@@ -352,7 +354,7 @@ func firstCheckpoint(objects map[string][]byte) string {
 	return ""
 }
 
-// reroot is a checkpoint that parses, of another root.
+// reroot returns a well-formed checkpoint with a different root.
 func reroot(note []byte) []byte {
 	out := bytes.Clone(note)
 	i := bytes.LastIndexByte(out[:len(out)-1], '\n') + 1
@@ -364,8 +366,9 @@ func reroot(note []byte) []byte {
 	return out
 }
 
-// TestTilesInstead: where a segment is lost, the tiles have its leaves, and all behind it is checked.
-func TestTilesInstead(t *testing.T) {
+// TestTilesReplaceLostSegment checks that a lost segment's leaves are taken from the tiles, so
+// later segments are still checked.
+func TestTilesReplaceLostSegment(t *testing.T) {
 	b := makeBucket(t, objstore.NewMem(objstore.MemOptions{PartBytes: 1 << 20}), 1)
 	lost, behind := b.State.Segments[1].Object.Name, objstore.TileName(merkle.Tile{Index: 0, Width: 256})
 	drop(t, b.store, lost)
@@ -392,23 +395,23 @@ func TestTilesInstead(t *testing.T) {
 	}
 }
 
-// meanwhile is a store on which something else happens before a segment is read for the first time.
-type meanwhile struct {
+// hookedStore calls a function before the first read of a segment.
+type hookedStore struct {
 	objstore.Store
 	once sync.Once
 	do   func()
 }
 
-func (m *meanwhile) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
+func (m *hookedStore) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
 	if strings.HasPrefix(key, objstore.SegmentPrefix) {
 		m.once.Do(m.do)
 	}
 	return m.Store.Get(ctx, key, off, n)
 }
 
-// TestMergedMeanwhile: a cluster that merges segments, publishes that, and deletes them while they are checked does no
-// damage; one that only publishes does not excuse what is missing.
-func TestMergedMeanwhile(t *testing.T) {
+// TestCompactionDuringCheck checks that segments deleted after a concurrent compaction are not
+// reported, but those deleted after a plain publication are.
+func TestCompactionDuringCheck(t *testing.T) {
 	for _, merges := range []bool{true, false} {
 		mem := objstore.NewMem(objstore.MemOptions{PartBytes: 1 << 20})
 		w := buckettest.New(t, mem, buckettest.Options{})
@@ -417,7 +420,7 @@ func TestMergedMeanwhile(t *testing.T) {
 			w.Publish()
 		}
 		old := w.Publish().State.Segments
-		r := checkStore(t, &meanwhile{Store: mem, do: func() {
+		r := checkStore(t, &hookedStore{Store: mem, do: func() {
 			if merges {
 				w.Merge()
 			}
@@ -436,8 +439,8 @@ func TestMergedMeanwhile(t *testing.T) {
 	}
 }
 
-// TestSweptMeanwhile: what no manifest names may be deleted while the rest is checked.
-func TestSweptMeanwhile(t *testing.T) {
+// TestSweepDuringCheck checks that unlisted objects may be deleted during the check.
+func TestSweepDuringCheck(t *testing.T) {
 	mem := objstore.NewMem(objstore.MemOptions{PartBytes: 1 << 20})
 	w := buckettest.New(t, mem, buckettest.Options{})
 	w.Fill(300)
@@ -446,13 +449,13 @@ func TestSweptMeanwhile(t *testing.T) {
 	w.Publish()
 	w.Merge()
 	w.Publish()
-	r := checkStore(t, &meanwhile{Store: mem, do: func() { drop(t, mem, first.State.Segments[0].Object.Name) }})
+	r := checkStore(t, &hookedStore{Store: mem, do: func() { drop(t, mem, first.State.Segments[0].Object.Name) }})
 	if !r.Clean {
 		t.Error(r.text())
 	}
 }
 
-// TestBucketNotices: what is odd and does no harm is told as such.
+// TestBucketNotices checks that harmless anomalies are reported as notices.
 func TestBucketNotices(t *testing.T) {
 	mem := objstore.NewMem(objstore.MemOptions{PartBytes: 1 << 20})
 	w := buckettest.New(t, mem, buckettest.Options{})
@@ -466,14 +469,14 @@ func TestBucketNotices(t *testing.T) {
 	w.Fill(50)
 	state := w.Seal()
 	whole := dump(t, mem)
-	w.PublishState(state) // uploads what whole does not name
+	w.PublishState(state) // uploads objects that are not in whole
 	ahead := state.Segments[len(state.Segments)-1]
 	aheadName := objstore.SegmentName(ahead.FirstSeq, ahead.LastSeq, ahead.Root)
 	uploaded := dump(t, mem)[aheadName]
 	for name, tc := range map[string]struct {
-		plant func(t *testing.T, s objstore.Store)
-		kind  string
-		file  string
+		inject func(t *testing.T, s objstore.Store)
+		kind   string
+		file   string
 	}{
 		"merged away":     {func(*testing.T, objstore.Store) {}, KindLeftOver, merged},
 		"not published":   {func(t *testing.T, s objstore.Store) { put(t, s, aheadName, uploaded) }, KindLeftOver, aheadName},
@@ -486,7 +489,7 @@ func TestBucketNotices(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := objstore.NewMem(objstore.MemOptions{})
 			copyTo(t, s, whole)
-			tc.plant(t, s)
+			tc.inject(t, s)
 			r := checkStore(t, s)
 			if !r.Clean || !r.has(Notice, tc.kind, tc.file) {
 				t.Errorf("clean %v, want a notice %s of %s:%s", r.Clean, tc.kind, tc.file, r.text())
@@ -495,8 +498,8 @@ func TestBucketNotices(t *testing.T) {
 	}
 }
 
-// TestBucketFaults: what the store does not give is unreadable, and no damage; what fails once is read again; what is
-// damaged on its way is none.
+// TestBucketFaults checks that a persistent read failure is reported as unreadable, not corrupt,
+// and that transient failures are retried.
 func TestBucketFaults(t *testing.T) {
 	b := makeBucket(t, objstore.NewMem(objstore.MemOptions{PartBytes: 1 << 20}), 1)
 	whole := dump(t, b.store)

@@ -12,10 +12,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// refetchMeta is what to do about a meta tail: it is a copy of what the object ends with.
-const refetchMeta = "delete the file if it is there, and start the node: it fetches the meta tail from the object store"
+// remedyMeta is the remedy for a bad meta tail, which is a local copy of the end of the object.
+const remedyMeta = "delete the file if it exists and start the node, which fetches the meta tail from the object store"
 
-// metaSource is a segment of which the meta tail alone is here.
+// metaSource is a segment of which only the meta tail is local.
 type metaSource struct {
 	*source
 	object manifest.Object
@@ -37,62 +37,63 @@ func (s *metaSource) ReadAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// checkCold checks what is here of a segment that is in the object store: its meta tail, and by the leaf hashes in it the
-// roots of the segment and of the ledger. It asks nothing of the store.
+// checkCold checks the meta tail of an evicted segment, and uses its leaf hashes to verify the
+// segment and ledger roots. It does not access the object store.
 func (c *checker) checkCold(s *manifest.Segment) {
 	name := c.metaFile(s)
-	c.notice(KindNotChecked, name, "", "the entries of segment %s, which are in the object store, as %s", idOf(s), s.Object.Name)
+	c.addNotice(KindNotChecked, name, "", "the entries of segment %s, which are in the object store, as %s", idOf(s), s.Object.Name)
 	c.records.incomplete = true
-	src, err := openSource(c.opts.FS, name, c.advance)
-	if errors.Is(err, fs.ErrNotExist) && c.noted {
-		c.notice(KindNote, name, "start the node: it fetches it", "the meta tail of segment %s is not here yet", idOf(s))
-		c.tree.skip(s)
+	src, err := openSource(c.opts.FS, name, c.advanceProgress)
+	if errors.Is(err, fs.ErrNotExist) && c.installMarked {
+		c.addNotice(KindNote, name, "start the node to fetch it", "the meta tail of segment %s has not been fetched yet", idOf(s))
+		c.tree.skipSegment(s)
 		return
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		c.damage(KindSegmentMissing, name, 0, "nothing while the object store has it", refetchMeta,
+		c.addCorruption(KindSegmentMissing, name, 0, "nothing while the object store has it", remedyMeta,
 			"the meta tail of segment %s is missing", idOf(s))
-		c.tree.skip(s)
+		c.tree.skipSegment(s)
 		return
 	}
 	const lost = "nothing while the object store has it"
 	if err != nil {
-		c.failed(KindSegmentDamaged, name, lost, refetchMeta, err)
-		c.tree.skip(s)
+		c.reportError(KindSegmentDamaged, name, lost, remedyMeta, err)
+		c.tree.skipSegment(s)
 		return
 	}
 	defer src.close()
 	c.report.Checked.Segments++
 	if want := int64(s.Object.Bytes - s.Object.MetaOffset); src.size != want {
-		c.damage(KindSegmentSize, name, min(src.size, want), lost, refetchMeta,
+		c.addCorruption(KindSegmentSize, name, min(src.size, want), lost, remedyMeta,
 			"the meta tail has %d bytes, the manifest says %d", src.size, want)
-		c.tree.skip(s)
+		c.tree.skipSegment(s)
 		return
 	}
 	t, err := sstable.Open(&metaSource{src, s.Object}, sstable.Options{Cache: c.cache, ResidentBytes: -1})
 	if err == nil {
-		if why := differs(t.Info(), s); why != "" {
-			c.damage(KindSegmentWrong, name, 0, lost, refetchMeta, "%s", why)
-			c.tree.skip(s)
+		if why := describeMismatch(t.Info(), s); why != "" {
+			c.addCorruption(KindSegmentWrong, name, 0, lost, remedyMeta, "%s", why)
+			c.tree.skipSegment(s)
 			return
 		}
 		err = t.VerifyMeta(c.ctx)
 	}
-	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) { // by its place in the file that is here
+	// convert to an offset in the local file
+	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) {
 		err = &vfs.CorruptError{File: name, Offset: max(0, corrupt.Offset-int64(s.Object.MetaOffset)), Reason: corrupt.Reason}
 	}
 	if err != nil {
 		if c.ctx.Err() == nil {
-			c.failed(KindSegmentDamaged, name, lost, refetchMeta, err)
+			c.reportError(KindSegmentDamaged, name, lost, remedyMeta, err)
 		}
-		c.tree.skip(s)
+		c.tree.skipSegment(s)
 		return
 	}
-	c.window.begin(s.FirstSeq, s.Entries, c.opts.WindowEntries)
-	c.tree.segment(t, s, name, &c.window, false)
+	c.window.startSegment(s.FirstSeq, s.Entries, c.opts.WindowEntries)
+	c.tree.addSegment(t, s, name, &c.window, false)
 }
 
-// isMeta says whether a file's name is that of a meta tail.
+// isMeta reports whether name is the file name of a meta tail.
 func isMeta(name string) bool {
 	id, ok := strings.CutSuffix(name, metaSuffix)
 	_, _, err := tlog.ParseSegmentID(id)

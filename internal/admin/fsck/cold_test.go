@@ -10,14 +10,14 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// evict makes segment i of a directory one that is in an object store alone, and returns the file of its meta tail.
+// evict replaces segment i with its meta tail and returns that file's name.
 func evict(t *testing.T, mem *vfs.Mem, i int) string {
 	t.Helper()
 	name := list(t, mem, "segments", segmentSuffix)[i]
 	file := read(t, mem, name)
 	r, err := segfile.Open(segfile.NewBytesSource(name, file))
 	must(t, err)
-	restate(t, mem, func(s *manifest.State) {
+	rewriteManifest(t, mem, func(s *manifest.State) {
 		s.Segments[i].Tier = manifest.Cold
 		s.Segments[i].Object = manifest.Object{Name: name, Bytes: uint64(len(file)), SHA256: sha256.Sum256(file),
 			MetaOffset: r.MetaOffset()}
@@ -28,8 +28,8 @@ func evict(t *testing.T, mem *vfs.Mem, i int) string {
 	return meta
 }
 
-// TestCold: a segment that is in the object store alone is no damage, and its meta tail still proves the roots. Damage to
-// the tail is named.
+// TestCold checks that an evicted segment is clean, that its meta tail still verifies the roots,
+// and that corruption of the tail is reported.
 func TestCold(t *testing.T) {
 	d := makeDirectory(t, "", nil)
 	mem := clone(d.mem)
@@ -61,7 +61,7 @@ func TestCold(t *testing.T) {
 			t.Errorf("%s:%s", name, r.text())
 		}
 	}
-	// Beside the segment's file the tail is of no use, and no harm.
+	// A meta tail next to the segment's file is useless but harmless.
 	write(t, mem, list(t, d.mem, "segments", segmentSuffix)[0], read(t, d.mem, list(t, d.mem, "segments", segmentSuffix)[0]))
 	if r := check(t, mem); !r.Clean || !r.has(Notice, KindLeftOver, first) {
 		t.Errorf("with both:%s", r.text())

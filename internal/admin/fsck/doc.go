@@ -1,25 +1,34 @@
-// Package fsck checks a data directory that no node uses, or a ledger's archive in an object store, and says what is
-// damaged, where, what is lost with it, and what to do. docs/operations/troubleshooting.md is its manual.
+// Package fsck checks an offline data directory, or a ledger's archive in an object store, for
+// corruption. It reports the location of each problem, what is lost, and the remedy. See
+// docs/operations/troubleshooting.md for usage.
 //
-// What it checks: every checksum of the segments, the log and the manifest; order and coverage of keys and seqs, index,
-// filter and seq index against the entries; every leaf hash and every root, computed again from the entries; the nodes of
-// the ledger tree that the segments store, and the frontier in the manifest, against the leaves; that the segments follow
-// each other without a gap; the files against the manifest; the ledger's own records of its segments (op 3) against the
-// segments, in the segments and in the log; the roots that the members agreed on, as far as the log still has them; that
-// the log is whole, is this node's, and goes on where the manifest ends.
+// [Check] verifies:
+//   - every checksum in the segments, the log and the manifest;
+//   - the order and coverage of keys and seqs, and each segment's index, filter and seq index;
+//   - every leaf hash and root, recomputed from the entries;
+//   - the ledger tree nodes stored in the segments, and the manifest's frontier;
+//   - that the segments are contiguous and match the manifest;
+//   - the ledger's segment records (op 3), both in the segments and in the log;
+//   - the roots that the members agreed on, as far as the log still has them;
+//   - that the log is complete, belongs to this node, and continues where the manifest ends.
 //
 // Invariants:
-//   - Nothing is written, created, truncated or removed, and nothing is taken for granted of what was read before.
-//   - Damage in one place never hides damage in another file; within a file it goes on where the format lets it.
-//   - What a crash may leave (a torn tail, a temporary file, a segment that was built and not installed) is no damage.
-//   - Memory does not grow with the segments: a window of leaf hashes, a cache of blocks, and what the log's index takes.
+//   - Nothing is written, created, truncated or removed, and previously cached data is not trusted.
+//   - Corruption in one file never hides corruption in another. Within a file, the check continues
+//     wherever the format allows.
+//   - Crash artifacts (a torn tail, a temporary file, a segment that was built but not installed)
+//     are not corruption.
+//   - Memory use is independent of segment size: a window of leaf hashes, a block cache and the
+//     log's index.
 //
-// Check starts no goroutines. The caller makes sure that no process writes to the directory meanwhile.
+// Check starts no goroutines. The caller must ensure that no process writes to the directory during
+// the check.
 //
-// CheckBucket does the same for an archive in an object store: every object that the newest manifest names, by size and
-// SHA-256, and in it all that is checked in a file; tiles, checkpoints and pointers against the entries and each other; and
-// what is there beside. A cluster may go on publishing. What the store does not give is unreadable, and no damage; what it
-// gives wrong once, and right the second time, is neither. It starts goroutines for requests under way, pieces of one
-// object and tiles, and joins them before it returns. Its memory has, beside the above, 40 MiB of pieces, and the names of
-// segments, manifests and checkpoints.
+// [CheckBucket] checks an archive, even while a cluster is publishing to it. It verifies the size,
+// SHA-256 and contents of every object in the newest manifest, checks tiles, checkpoints and
+// pointers against the entries and each other, and reports any other objects. An object that the
+// store fails to return is unreadable, not corrupt; one that is returned correctly on a retry is
+// neither. CheckBucket reads chunks and tiles concurrently and waits for its goroutines before
+// returning. It additionally uses 40 MiB for chunks, and holds the names of all segments, manifests
+// and checkpoints.
 package fsck

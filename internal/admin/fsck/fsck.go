@@ -16,21 +16,22 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// Options of Check. Zero fields mean the default named beside them.
+// Options configures Check.
 type Options struct {
 	FS  vfs.FS
 	Dir string // the data directory
 
-	// Progress is told how many of how many bytes were looked at. Default nobody.
+	// Progress, if set, receives the number of bytes checked and the total.
 	Progress func(done, total int64)
-	// WindowEntries is of how many entries leaf hashes are held at once, at 40 bytes each. Default 2 Mi.
+	// WindowEntries is the number of leaf hashes held in memory, at 40 bytes each. The default is 2
+	// Mi.
 	WindowEntries uint64
-	// CacheBytes is how much of segments is cached while one is checked. Default 32 MiB.
+	// CacheBytes is the size of the block cache. The default is 32 MiB.
 	CacheBytes int64
 }
 
-// ErrNoDirectory says that a directory holds nothing of a ledger.
-var ErrNoDirectory = errors.New("fsck: it is no data directory: it has neither IDENTITY nor MANIFEST nor a log")
+// ErrNoDirectory indicates that a directory contains no ledger files.
+var ErrNoDirectory = errors.New("fsck: not a data directory: it has no IDENTITY, MANIFEST or log")
 
 const (
 	manifestName  = identity.ManifestName
@@ -45,48 +46,49 @@ const (
 	segmentDir    = identity.SegmentDir
 	incomingDir   = "incoming"
 	damagedDir    = "damaged"
-	coldDir       = "cold"  // the object store of a node that was told of none
-	cacheDir      = "cache" // what was read of an object store
+	coldDir       = "cold"  // the default object store of a single node
+	cacheDir      = "cache" // cached ranges of objects
 	segmentSuffix = ".seg"
 	metaSuffix    = ".meta"
 	maxNoteBytes  = 64 << 10
 )
 
-// checker is one run.
+// checker is the state of one check.
 type checker struct {
 	ctx    context.Context
 	opts   Options
 	report *Report
 	cache  *sstable.BlockCache
 
-	identity identity.Record // the zero one when it cannot be read
-	hasID    bool
-	pending  ledger.Installation // of a snapshot; Manifest 0 when there is none to be finished
-	noted    bool                // an installation was noted, to be finished or finished
-	rebuild  bool                // the state is noted to be rebuilt
-	unbegun  bool                // the directory is a new one, whose first start was cut short
-	state    *manifest.State     // nil when it cannot be read; the empty one when there is none
-	log      *wal.Inspection     // nil when there is none
-	commands commands
-	tree     *treeCheck
-	window   window
-	records  recordCheck
-	advice   advice
-	places   places
-	part     func(offset int64) string // names a part of the segment being checked; nil between segments
-	guard    sync.Locker               // held while the report and the progress change; nil where one goroutine does that
+	identity      identity.Record // zero if it cannot be read
+	hasID         bool
+	pending       ledger.Installation // snapshot installation to finish; Manifest is 0 if there is none
+	installMarked bool                // an installation marker exists, whether finished or not
+	rebuild       bool                // the state is marked for a rebuild
+	uninitialized bool                // the directory's first start was interrupted
+	state         *manifest.State     // nil if unreadable; empty if there is no manifest
+	log           *wal.Inspection     // nil when there is none
+	commands      commands
+	tree          *treeCheck
+	window        window
+	records       recordCheck
+	advice        advice
+	places        places
+	// names the section at an offset of the current segment; nil between segments
+	part  func(offset int64) string
+	guard sync.Locker // guards the report and progress; nil if there is only one goroutine
 
 	done, total int64
 }
 
-// advice is what to do about damage, where it depends on what is checked.
+// advice holds the remedies that differ between a directory and a bucket.
 type advice struct{ segment, manifest, all string }
 
-// places are the names that findings about more than one file go by.
+// places holds the names under which findings about several files are reported.
 type places struct{ manifest, segments, log string }
 
-// Check reads a data directory. Its error says that it could not be looked at at all, or is the context's; everything
-// else is in the report.
+// Check reads and checks a data directory. It returns an error only if the check could not start or
+// ctx is done; all other problems are in the report.
 func Check(ctx context.Context, opts Options) (*Report, error) {
 	c := newChecker(ctx, opts)
 	names, err := c.opts.FS.List(c.opts.Dir)
@@ -114,18 +116,18 @@ func newChecker(ctx context.Context, opts Options) *checker {
 	}
 	c := &checker{ctx: ctx, opts: opts, cache: sstable.NewBlockCache(opts.CacheBytes),
 		report: &Report{Dir: opts.Dir, Findings: []Finding{}},
-		advice: advice{segment: restoreSegment, manifest: restoreManifest, all: restoreByTheirOwnName}}
+		advice: advice{segment: remedySegment, manifest: remedyManifest, all: remedyDirectory}}
 	c.places = places{manifest: c.path(manifestName), segments: c.path(segmentDir), log: c.path(logDir)}
 	return c
 }
 
 func (c *checker) run() error {
-	for _, step := range []func() error{c.checkDirectory, c.readState, c.measure, c.checkLog, c.checkSegments,
+	for _, step := range []func() error{c.checkDirectory, c.readState, c.measureTotal, c.checkLog, c.checkSegments,
 		c.checkFiles, c.compareLog} {
 		if err := step(); err != nil {
 			return err
 		}
-		if c.unbegun {
+		if c.uninitialized {
 			break
 		}
 	}
@@ -144,16 +146,16 @@ func holdsLedger(names []string) bool {
 	return false
 }
 
-// measure finds out how much there is to read.
-func (c *checker) measure() error {
-	for _, s := range c.segments() {
+// measureTotal computes the number of bytes to read.
+func (c *checker) measureTotal() error {
+	for _, s := range c.listedSegments() {
 		if info, err := c.opts.FS.Stat(c.segmentFile(s)); err == nil {
 			c.total += info.Size
 		}
 	}
 	names, err := c.opts.FS.List(c.path(logDir))
 	if err != nil {
-		return nil // checkLog says so
+		return nil // checkLog reports it
 	}
 	for _, name := range names {
 		if info, err := c.opts.FS.Stat(c.path(logDir, name)); err == nil && strings.HasSuffix(name, ".log") &&
@@ -164,16 +166,16 @@ func (c *checker) measure() error {
 	return nil
 }
 
-// advance moves the progress on.
-func (c *checker) advance(bytes int64) {
-	defer c.hold()()
+// advanceProgress adds bytes to the progress.
+func (c *checker) advanceProgress(bytes int64) {
+	defer c.lockReport()()
 	c.done += bytes
 	if c.opts.Progress != nil {
 		c.opts.Progress(min(c.done, c.total), c.total)
 	}
 }
 
-func (c *checker) exists(file string) bool {
+func (c *checker) fileExists(file string) bool {
 	_, err := c.opts.FS.Stat(file)
 	return !errors.Is(err, fs.ErrNotExist)
 }

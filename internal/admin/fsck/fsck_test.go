@@ -26,16 +26,17 @@ import (
 
 const testDir = "data"
 
-// made is a data directory that a real node has made.
-type made struct {
+// testDirectory is a data directory created by a real node.
+type testDirectory struct {
 	mem  *vfs.Mem
-	root string // of the ledger's entries in segments
+	root string // ledger root of the entries in segments
 	size uint64
 }
 
-// makeDirectory runs a node that writes, deletes and seals, and closes it. salt goes into the values: with another one
-// the directory is that of the same node of the same cluster, with other entries at the same seqs.
-func makeDirectory(t testing.TB, salt string, during func(*vfs.Mem, int)) made {
+// makeDirectory runs a node that writes, deletes and seals, then closes it. salt is mixed into the
+// values, so a different salt yields the same node and cluster with different entries at the same
+// seqs.
+func makeDirectory(t testing.TB, salt string, during func(*vfs.Mem, int)) testDirectory {
 	t.Helper()
 	mem := vfs.NewMem()
 	clock := int64(1_790_000_000_000_000)
@@ -60,7 +61,7 @@ func makeDirectory(t testing.TB, salt string, during func(*vfs.Mem, int)) made {
 		case i%60 == 59:
 			op.Value = noise(rng, 40<<10)
 		case i > 240:
-			op.Value = noise(rng, 2500) // so that what is not in segments takes several log files
+			op.Value = noise(rng, 2500) // so that the unsealed entries span several log files
 		case i%5 == 0:
 			op.Value = noise(rng, 300)
 		case i == 201:
@@ -86,7 +87,7 @@ func makeDirectory(t testing.TB, salt string, during func(*vfs.Mem, int)) made {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	return made{mem: mem, root: root.String(), size: m.TreeSize}
+	return testDirectory{mem: mem, root: root.String(), size: m.TreeSize}
 }
 
 func noise(rng *rand.Rand, n int) []byte {
@@ -97,10 +98,10 @@ func noise(rng *rand.Rand, n int) []byte {
 	return b
 }
 
-// clone is a copy of a directory, to be damaged.
+// clone returns a copy of a directory.
 func clone(mem *vfs.Mem) *vfs.Mem { return mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}) }
 
-// check runs Check, and fails when it writes.
+// check runs Check and fails the test if it writes anything.
 func check(t testing.TB, fsys vfs.FS) *Report {
 	t.Helper()
 	watched := vfs.NewInject(fsys, func(op vfs.Op) vfs.Decision {
@@ -132,7 +133,7 @@ func (r *Report) text() string {
 	return b.String()
 }
 
-// has says whether a report has a finding of that kind about a file.
+// has reports whether r has a finding of the given severity and kind for file.
 func (r *Report) has(severity Severity, kind, file string) bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool {
 		return f.Severity == severity && f.Kind == kind && f.File == file
@@ -148,7 +149,7 @@ func read(t testing.TB, mem *vfs.Mem, name string) []byte {
 	return b
 }
 
-// write makes a file hold data, whatever stood there.
+// write replaces the contents of a file.
 func write(t testing.TB, mem *vfs.Mem, name string, data []byte) {
 	t.Helper()
 	dir, base := path.Split(path.Join(testDir, name))
@@ -214,7 +215,7 @@ func TestClean(t *testing.T) {
 	}
 }
 
-// TestObjectStoreInside: what the cold tier keeps in the directory is the ledger's.
+// TestObjectStoreInside checks that the cold tier's directories are not reported as foreign.
 func TestObjectStoreInside(t *testing.T) {
 	mem := makeDirectory(t, "", nil).mem
 	for _, name := range []string{"cold", "cache"} {
@@ -228,7 +229,7 @@ func TestObjectStoreInside(t *testing.T) {
 	}
 }
 
-// TestProgress: it never goes back, and ends at the total.
+// TestProgress checks that progress is monotonic and ends at the total.
 func TestProgress(t *testing.T) {
 	d := makeDirectory(t, "", nil)
 	var last, end int64
@@ -243,8 +244,8 @@ func TestProgress(t *testing.T) {
 	}
 }
 
-// TestWhatACrashLeaves: a power cut at any time is no damage.
-func TestWhatACrashLeaves(t *testing.T) {
+// TestCrashIsNotCorruption checks that a power cut at any point leaves a clean directory.
+func TestCrashIsNotCorruption(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	var crashed []*vfs.Mem
 	makeDirectory(t, "", func(mem *vfs.Mem, i int) {
@@ -259,8 +260,9 @@ func TestWhatACrashLeaves(t *testing.T) {
 	}
 }
 
-// TestMerges: segments that were merged, and whatever a power cut leaves of a merge, are no damage; damage to them is.
-func TestMerges(t *testing.T) {
+// TestCompaction checks that compacted segments and interrupted compactions are clean, and that
+// corruption of a compacted segment is found.
+func TestCompaction(t *testing.T) {
 	mem := vfs.NewMem()
 	n, err := node.Open(node.Options{FS: mem, Dir: testDir, NodeID: 1, Seed: 8, Heartbeat: 5 * time.Millisecond,
 		WAL:    wal.Options{FileBytes: 64 << 10},
@@ -294,7 +296,7 @@ func TestMerges(t *testing.T) {
 			t.Fatalf("crash %d:%s", i, r.text())
 		}
 	}
-	// Only what the manifest lists: the inputs of a merge may still stand beside it.
+	// Use only listed segments: a compaction's inputs may still exist.
 	state, err := manifest.Decode(read(t, mem, "MANIFEST"))
 	must(t, err)
 	var names []string
@@ -307,7 +309,7 @@ func TestMerges(t *testing.T) {
 	if r := check(t, damaged); !r.has(Damage, KindSegmentDamaged, name) {
 		t.Errorf("a merged segment's damage is not found:%s", r.text())
 	}
-	// The same segment, well written, with a wrong node of the ledger tree.
+	// A well-formed segment with a wrong ledger tree node.
 	for _, name := range names {
 		if file, ok := withWrongNodes(t, read(t, mem, name)); ok {
 			write(t, mem, name, file)
@@ -320,7 +322,8 @@ func TestMerges(t *testing.T) {
 	t.Error("no segment has nodes of the ledger tree")
 }
 
-// withWrongNodes writes a segment anew, with another last node of the ledger tree; false when it has none.
+// withWrongNodes rewrites a segment with a different last ledger tree node. It returns false if the
+// segment has none.
 func withWrongNodes(t *testing.T, file []byte) ([]byte, bool) {
 	t.Helper()
 	table, err := sstable.Open(segfile.NewBytesSource("segment", file), sstable.Options{})
@@ -350,7 +353,8 @@ func withWrongNodes(t *testing.T, file []byte) ([]byte, bool) {
 	return out.Bytes(), true
 }
 
-// TestFlippedBits flips a bit at a sample of the bytes of every file: each one is found, in that file.
+// TestFlippedBits flips bits at sampled offsets of every file and checks that each is reported in
+// that file.
 func TestFlippedBits(t *testing.T) {
 	d := makeDirectory(t, "", nil)
 	step := map[string]int64{".seg": 307, "MANIFEST": 311, ".log": 2003}
@@ -361,7 +365,7 @@ func TestFlippedBits(t *testing.T) {
 			every = step[path.Ext(name)]
 		}
 		if path.Ext(name) == ".log" {
-			end = used(t, d.mem, path.Base(name)) // what stands behind it counts for nothing
+			end = used(t, d.mem, path.Base(name)) // later bytes are ignored
 		}
 		for off := int64(0); off < end; off += every {
 			mem := clone(d.mem)
@@ -377,7 +381,7 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
-// used is where the last batch of a log file ends.
+// used returns the offset at which the last batch of a log file ends.
 func used(t testing.TB, mem *vfs.Mem, name string) int64 {
 	t.Helper()
 	in, err := wal.Inspect(wal.InspectOptions{FS: mem, Dir: path.Join(testDir, "wal")})
@@ -391,7 +395,8 @@ func used(t testing.TB, mem *vfs.Mem, name string) int64 {
 	return 0
 }
 
-// TestUnreadable: what the operating system does not give is told from damage, and ends nothing.
+// TestUnreadable checks that a read error is distinguished from corruption and does not stop the
+// check.
 func TestUnreadable(t *testing.T) {
 	d := makeDirectory(t, "", nil)
 	segments := list(t, d.mem, "segments", ".seg")
@@ -424,7 +429,7 @@ func TestNoDirectory(t *testing.T) {
 	}
 }
 
-// TestAgreedRoots: a root that the members agreed on is held against the entries.
+// TestAgreedRoots checks that agreed roots are verified against the entries.
 func TestAgreedRoots(t *testing.T) {
 	d := makeDirectory(t, "", nil)
 	for _, size := range []uint64{1, 100, d.size} {
@@ -442,8 +447,8 @@ func TestAgreedRoots(t *testing.T) {
 	}
 }
 
-// rootAt is the root of the first entries, as a ledger opened on the directory has it.
-func (d *made) rootAt(t testing.TB, size uint64) merkle.Hash {
+// rootAt returns the root of the first size entries, according to a ledger opened on the directory.
+func (d *testDirectory) rootAt(t testing.TB, size uint64) merkle.Hash {
 	t.Helper()
 	id, err := identity.Read(d.mem, testDir)
 	must(t, err)
@@ -455,7 +460,8 @@ func (d *made) rootAt(t testing.TB, size uint64) merkle.Hash {
 	return root
 }
 
-// TestSameDirectory holds the test's own ground: two directories of one cluster with other entries at the same seqs.
+// TestSameDirectory checks the fixture: different salts give the same identity and seqs but
+// different entries.
 func TestSameDirectory(t *testing.T) {
 	a, b := makeDirectory(t, "", nil), makeDirectory(t, "other", nil)
 	if a.root == b.root || a.size != b.size || !slices.Equal(list(t, a.mem, "segments", ""), list(t, b.mem, "segments", "")) {

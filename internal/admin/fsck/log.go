@@ -12,14 +12,14 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// commands are what the log says of segments and roots, by entries that were committed when it was written.
+// commands holds the segment records and root checks from the log's committed entries.
 type commands struct {
-	all      []loggedCommand // that may still be truncated, by ascending index
+	all      []loggedCommand // candidates, which may still be truncated, by ascending index
 	recorded []tlog.Descriptor
 	checks   []ledgerRoot
 }
 
-// loggedCommand is one that matters here, or one that cannot be read.
+// loggedCommand is a segment record, a root check, or a command that cannot be decoded.
 type loggedCommand struct {
 	index  uint64
 	file   string
@@ -32,40 +32,40 @@ type loggedCommand struct {
 // checkLog reads the log.
 func (c *checker) checkLog() error {
 	dir := c.path(logDir)
-	o := wal.InspectOptions{FS: c.opts.FS, Dir: dir, Progress: c.advance, Visit: c.record}
+	o := wal.InspectOptions{FS: c.opts.FS, Dir: dir, Progress: c.advanceProgress, Visit: c.visitRecord}
 	if owner, err := c.identity.LogOwner(); err == nil && c.hasID {
 		o.Owner = &owner
 	}
-	const lost = "every entry that was not in segments yet, and what this node promised the others"
+	const lost = "every entry that was not in segments yet, and the votes and entries that this node promised the others"
 	in, err := wal.Inspect(o)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		c.damage(KindLog, dir, 0, lost, restoreLog, "the log's directory is missing")
+		c.addCorruption(KindLog, dir, 0, lost, remedyLog, "the log's directory is missing")
 		return nil
 	case c.ctx.Err() != nil:
 		return c.ctx.Err()
 	case err != nil:
-		c.failed(KindLog, dir, lost, restoreLog, err)
+		c.reportError(KindLog, dir, lost, remedyLog, err)
 		return nil
 	}
 	c.log = in
 	for _, name := range in.Foreign {
-		c.stray(c.path(logDir, name))
+		c.reportStray(c.path(logDir, name))
 	}
 	for i := range in.Faults {
 		f := &in.Faults[i]
 		if f.Err != nil {
-			c.failed(KindLog, f.File, "", restoreLog, f.Err)
+			c.reportError(KindLog, f.File, "", remedyLog, f.Err)
 			continue
 		}
 		lost := ""
 		if f.FirstLost > 0 {
 			lost = fmt.Sprintf("the log's entries %d to %d", f.FirstLost, f.LastLost)
 		}
-		c.damage(KindLog, f.File, f.Offset, lost, restoreLog, "%s", f.Reason)
+		c.addCorruption(KindLog, f.File, f.Offset, lost, remedyLog, "%s", f.Reason)
 	}
 	if len(in.Files) == 0 && len(in.Faults) == 0 {
-		c.damage(KindLog, dir, 0, lost, restoreLog, "the log has no file")
+		c.addCorruption(KindLog, dir, 0, lost, remedyLog, "the log has no files")
 	}
 	r := c.report
 	r.Checked.LogFiles = len(in.Files)
@@ -73,17 +73,17 @@ func (c *checker) checkLog() error {
 		r.Checked.LogEntries += f.Entries
 	}
 	r.Log = LogState{First: in.First, Last: in.Last, Term: in.Hard.Term, Commit: in.Hard.Commit, Tail: in.Tail.String()}
-	c.settleCommands()
+	c.collectCommitted()
 	return nil
 }
 
-// record looks at one record of the log.
-func (c *checker) record(r *wal.Record) error {
+// visitRecord processes one log record.
+func (c *checker) visitRecord(r *wal.Record) error {
 	if err := c.ctx.Err(); err != nil || r.Type != "entry" || r.Torn {
 		return err
 	}
 	all := c.commands.all
-	for len(all) > 0 && all[len(all)-1].index >= r.Index { // it truncates them (Raft §5.3)
+	for len(all) > 0 && all[len(all)-1].index >= r.Index { // the entry overwrites them (Raft §5.3)
 		all = all[:len(all)-1]
 	}
 	cmd := loggedCommand{index: r.Index, file: r.File, offset: r.Offset}
@@ -106,16 +106,16 @@ func (c *checker) record(r *wal.Record) error {
 	return nil
 }
 
-// maxCommands bounds the commands that are kept. A log of 64 GiB has some thousands.
+// maxCommands limits the number of commands kept. A 64 GiB log has a few thousand.
 const maxCommands = 1 << 20
 
-// settleCommands takes what the log's committed entries say.
-func (c *checker) settleCommands() {
+// collectCommitted reports undecodable commands and keeps the committed ones.
+func (c *checker) collectCommitted() {
 	for _, cmd := range c.commands.all {
 		switch {
 		case cmd.bad != nil:
-			c.damage(KindLogEntry, cmd.file, cmd.offset, fmt.Sprintf("the log's entry %d", cmd.index), restoreLog,
-				"entry %d verifies and holds no command: %v", cmd.index, cmd.bad)
+			c.addCorruption(KindLogEntry, cmd.file, cmd.offset, fmt.Sprintf("the log's entry %d", cmd.index), remedyLog,
+				"entry %d has a valid checksum but no valid command: %v", cmd.index, cmd.bad)
 		case cmd.index > c.log.Hard.Commit:
 		case cmd.desc != nil:
 			c.commands.recorded = append(c.commands.recorded, *cmd.desc)
@@ -126,7 +126,8 @@ func (c *checker) settleCommands() {
 	c.commands.all = nil
 }
 
-// compareLog holds the log against the manifest: replay begins behind the manifest's raft index.
+// compareLog checks the log against the manifest. Replay must be able to start right after the
+// manifest's Raft index.
 func (c *checker) compareLog() error {
 	in, state := c.log, c.state
 	if in == nil || state == nil || len(in.Files) == 0 || c.rebuild {
@@ -135,19 +136,19 @@ func (c *checker) compareLog() error {
 	file, applied := c.path(manifestName), state.AppliedIndex
 	gone := func(from, to uint64) string { return fmt.Sprintf("the log's entries %d to %d", from, to) }
 	switch term, held := in.Term(applied); {
-	case c.noted: // the next start makes the log begin where the snapshot ends, whatever it holds
+	case c.installMarked: // the next start resets the log to the snapshot, whatever it holds
 	case in.First > applied+1 && applied == 0:
-		c.damage(KindLogGap, file, 0, "which segments the ledger has, and "+gone(1, in.First-1), restoreManifest,
+		c.addCorruption(KindLogGap, file, 0, "which segments the ledger has, and "+gone(1, in.First-1), remedyManifest,
 			"the file is missing, and the log begins at entry %d", in.First)
 	case in.First > applied+1:
-		c.damage(KindLogGap, file, 0, gone(applied+1, in.First-1), "restore a newer manifest, with its segments",
-			"it ends at raft index %d, and the log begins at %d: the manifest is older than the log", applied, in.First)
+		c.addCorruption(KindLogGap, file, 0, gone(applied+1, in.First-1), "restore a newer manifest, with its segments",
+			"it ends at raft index %d, but the log begins at %d: the manifest is older than the log", applied, in.First)
 	case in.Last < applied && len(in.Faults) == 0:
-		c.damage(KindLogGap, c.path(logDir), 0, "what this node promised the others since", restoreLog,
-			"the log ends at entry %d, and the manifest is as of %d: the newest log files are gone", in.Last, applied)
+		c.addCorruption(KindLogGap, c.path(logDir), 0, "the votes and entries that this node promised the others since", remedyLog,
+			"the log ends at entry %d, but the manifest is at %d: the newest log files are missing", in.Last, applied)
 	case held && term != state.AppliedTerm:
-		c.damage(KindLogGap, file, 0, "", restoreByTheirOwnName,
-			"it is as of entry %d of term %d, and the log has that entry with term %d: they do not belong together", applied,
+		c.addCorruption(KindLogGap, file, 0, "", remedyDirectory,
+			"it is at entry %d of term %d, but that entry has term %d in the log: they do not belong together", applied,
 			state.AppliedTerm, term)
 	}
 	return nil

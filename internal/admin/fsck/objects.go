@@ -13,17 +13,17 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// checkObjects reads the object of every segment that the manifest names, in seq order, and then what they come to
-// together.
+// checkObjects checks the object of every listed segment in seq order, and then the ledger as a
+// whole.
 func (b *bucketChecker) checkObjects() error {
 	b.tree = newTreeCheck(b.checker)
 	if b.state == nil {
-		return b.checkNames()
+		return b.checkWithoutManifest()
 	}
-	b.walk = &tileWalk{compare: b.streams.compare}
-	b.tree.leaf = func(leaf merkle.Hash) { b.walk.add(0, leaf) }
-	b.tree.instead = b.addTiles
-	for _, s := range b.segments() {
+	b.walk = &tileWalk{compare: b.streams.compareAsync}
+	b.tree.leaf = func(leaf merkle.Hash) { b.walk.addNode(0, leaf) }
+	b.tree.fallback = b.addTiles
+	for _, s := range b.listedSegments() {
 		if err := b.checkObject(s); err != nil {
 			return err
 		}
@@ -33,8 +33,8 @@ func (b *bucketChecker) checkObjects() error {
 	return nil
 }
 
-// checkNames reads the segments that are there when no manifest says which there should be.
-func (b *bucketChecker) checkNames() error {
+// checkWithoutManifest checks each segment in the store on its own.
+func (b *bucketChecker) checkWithoutManifest() error {
 	b.tree.broken = "there is no manifest"
 	for _, name := range slices.Sorted(maps.Keys(b.seen.names)) {
 		p, err := objstore.ParseSegmentName(name)
@@ -43,14 +43,14 @@ func (b *bucketChecker) checkNames() error {
 		}
 		s := &manifest.Segment{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq, Entries: p.LastSeq - p.FirstSeq + 1}
 		b.total += b.seen.names[name]
-		if err := b.checkAs(s, name, b.seen.names[name], merkle.Hash{}); err != nil {
+		if err := b.checkObjectAs(s, name, b.seen.names[name], merkle.Hash{}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkObject checks the object of a segment that the manifest names.
+// checkObject checks the object of a listed segment.
 func (b *bucketChecker) checkObject(s *manifest.Segment) error {
 	name := objectOf(s)
 	size, err := b.sizeOf(name)
@@ -58,28 +58,29 @@ func (b *bucketChecker) checkObject(s *manifest.Segment) error {
 	case b.ctx.Err() != nil:
 		return b.ctx.Err()
 	case errors.Is(err, objstore.ErrNotFound):
-		b.damage(KindSegmentMissing, name, 0, lostOf(s), doObject, "the object is missing")
-		b.tree.skip(s)
+		b.addCorruption(KindSegmentMissing, name, 0, lostOf(s), remedyObject, "the object is missing")
+		b.tree.skipSegment(s)
 		return nil
 	case err != nil:
-		b.unread(name, err)
-		b.tree.skip(s)
+		b.addUnreadable(name, err)
+		b.tree.skipSegment(s)
 		return nil
 	case !isNameOf(s, name):
-		b.damage(KindManifest, b.places.manifest, 0, "", doManifest,
+		b.addCorruption(KindManifest, b.places.manifest, 0, "", remedyArchiveManifest,
 			"it names %s as the object of segment %s with root %s", name,
 			idOf(s), s.Root)
 	}
-	return b.checkAs(s, name, size, s.Object.SHA256)
+	return b.checkObjectAs(s, name, size, s.Object.SHA256)
 }
 
-// isNameOf says whether a name is one of those that the object of a segment may have.
+// isNameOf reports whether name is a valid object name for s.
 func isNameOf(s *manifest.Segment, name string) bool {
 	p, err := objstore.ParseSegmentName(name)
 	return err == nil && p.First() == objstore.SegmentName(s.FirstSeq, s.LastSeq, s.Root)
 }
 
-// sizeOf is the size of an object. A listing is no proof that an object is not there.
+// sizeOf returns the size of an object. It queries the store for an unlisted one, because a listing
+// does not prove absence.
 func (b *bucketChecker) sizeOf(name string) (int64, error) {
 	size, ok := b.seen.names[name]
 	if ok {
@@ -93,64 +94,65 @@ func (b *bucketChecker) sizeOf(name string) (int64, error) {
 	return o.Size, err
 }
 
-// checkAs reads an object as a segment: its SHA-256, unless none is known, every checksum, every entry, its root.
-func (b *bucketChecker) checkAs(s *manifest.Segment, name string, size int64, sum merkle.Hash) error {
-	src := newStream(b.ctx, b.store, name, size, b.advance)
+// checkObjectAs verifies an object as segment s: its checksums, entries and root, and its SHA-256
+// if known.
+func (b *bucketChecker) checkObjectAs(s *manifest.Segment, name string, size int64, sum merkle.Hash) error {
+	src := newStream(b.ctx, b.store, name, size, b.advanceProgress)
 	defer src.close()
 	b.report.Checked.Segments++
 	b.part = func(offset int64) string { return sstable.Part(src, s.Entries, uint64(offset)) }
 	defer func() { b.part = nil }()
 	t, err := sstable.Open(src, sstable.Options{Cache: b.cache, ResidentBytes: -1})
-	if want := int64(s.Object.Bytes); s.Object.Exists() && size != want && (err != nil || differs(t.Info(), s) == "") {
-		b.damage(KindSegmentSize, name, min(size, want), lostOf(s), doObject,
+	if want := int64(s.Object.Bytes); s.Object.Exists() && size != want && (err != nil || describeMismatch(t.Info(), s) == "") {
+		b.addCorruption(KindSegmentSize, name, min(size, want), lostOf(s), remedyObject,
 			"the object has %d bytes, the manifest says %d", size, want)
-		b.tree.skip(s)
+		b.tree.skipSegment(s)
 		return nil
 	}
 	if err != nil {
-		b.damagedObject(name, lostOf(s), err)
-		b.tree.skip(s)
+		b.reportOpenError(name, lostOf(s), err)
+		b.tree.skipSegment(s)
 		return b.ctx.Err()
 	}
 	info := t.Info()
 	p, _ := objstore.ParseSegmentName(name)
-	if [8]byte(info.Root[:8]) != p.Root || s.Object.Exists() && differs(info, s) != "" {
-		b.damage(KindSegmentWrong, name, 0, lostOf(s), doObject,
-			"it holds segment %s with root %s, which is not what it is named after",
+	if [8]byte(info.Root[:8]) != p.Root || s.Object.Exists() && describeMismatch(info, s) != "" {
+		b.addCorruption(KindSegmentWrong, name, 0, lostOf(s), remedyObject,
+			"it holds segment %s with root %s, which does not match its name",
 			info.ID, info.Root)
-		b.tree.skip(s)
+		b.tree.skipSegment(s)
 		return nil
 	}
-	whole, err := b.verify(t, s, name)
+	whole, err := b.verifySegment(t, s, name)
 	if err != nil || !whole || sum == (merkle.Hash{}) {
-		return err // what is damaged is known, and where
+		return err // any corruption has already been located
 	}
 	return b.compareSum(src, sum)
 }
 
-// compareSum holds the SHA-256 of an object in which no other damage was found against the one that is recorded.
+// compareSum compares the SHA-256 of an otherwise intact object with the recorded one.
 func (b *bucketChecker) compareSum(src *stream, want merkle.Hash) error {
-	got, err := src.total()
-	if err == nil && got != want { // something may have been damaged on its way
-		got, err = src.again()
+	got, err := src.finishHash()
+	if err == nil && got != want { // the data may have been corrupted in transit
+		got, err = src.rehash()
 	}
 	switch {
 	case b.ctx.Err() != nil:
 		return b.ctx.Err()
 	case err != nil:
-		b.unread(src.name, err)
+		b.addUnreadable(src.name, err)
 	case got != want:
-		b.damage(KindSegmentHash, src.name, 0, "nothing that reads need", doObject,
-			"its SHA-256 is %s, the manifest says %s; every entry in it is right", got, want)
+		b.addCorruption(KindSegmentHash, src.name, 0, "nothing needed for reads", remedyObject,
+			"its SHA-256 is %s, the manifest says %s; all of its entries are correct", got, want)
 	}
 	return nil
 }
 
-// damagedObject adds an error of opening an object as a segment.
-func (b *bucketChecker) damagedObject(name, lost string, err error) {
+// reportOpenError reports an error from opening an object as a segment.
+func (b *bucketChecker) reportOpenError(name, lost string, err error) {
 	if errors.As(err, new(*vfs.CorruptError)) {
-		b.failed(KindSegmentDamaged, name, lost, doObject, err)
+		b.reportError(KindSegmentDamaged, name, lost, remedyObject, err)
 		return
 	}
-	b.unread(name, err)
+	b.addUnreadable(name, err)
 }

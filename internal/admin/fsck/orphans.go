@@ -12,8 +12,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// checkOthers looks at what is there and is not named.
-func (b *bucketChecker) checkOthers() error {
+// checkOrphans checks the segments that the manifest does not list, and incomplete uploads.
+func (b *bucketChecker) checkOrphans() error {
 	if b.state == nil {
 		return nil
 	}
@@ -34,14 +34,14 @@ func (b *bucketChecker) checkOthers() error {
 		return err
 	})
 	if err == nil && len(page.Uploads) > 0 {
-		b.notice(KindLeftOver, page.Uploads[0].Key, "nothing: a cluster sweeps what is abandoned",
-			"%d uploads, or more, were begun and not ended, the first one of this object", len(page.Uploads))
+		b.addNotice(KindLeftOver, page.Uploads[0].Key, "nothing: a cluster deletes abandoned uploads",
+			"at least %d uploads are incomplete, the first being for this object", len(page.Uploads))
 	}
 	return nil
 }
 
-// checkOrphan looks at a segment that the manifest does not name. It is this ledger's if its first and last entries
-// are: then it is one that was merged, or is not published yet.
+// checkOrphan checks a segment that the manifest does not list. If its first and last entries are
+// this ledger's, it was compacted or is not published yet.
 func (b *bucketChecker) checkOrphan(name string, p objstore.ParsedSegment) error {
 	src := newStream(b.ctx, b.store, name, b.seen.names[name], func(int64) {})
 	defer src.close()
@@ -51,48 +51,46 @@ func (b *bucketChecker) checkOrphan(name string, p objstore.ParsedSegment) error
 	case b.ctx.Err() != nil:
 		return b.ctx.Err()
 	case errors.As(err, &corrupt):
-		b.damage(KindForeign, name, corrupt.Offset, "nothing: no manifest names it", doForeign,
-			"it is not the segment that it is "+
-				"named after: %s", corrupt.Reason)
+		b.addCorruption(KindForeign, name, corrupt.Offset, "nothing: no manifest names it", remedyForeign,
+			"it is not the segment that its name indicates: %s", corrupt.Reason)
 		return nil
-	case errors.Is(err, objstore.ErrNotFound): // swept since it was listed
+	case errors.Is(err, objstore.ErrNotFound): // deleted since the listing
 		return nil
 	case err != nil:
-		b.unread(name, err)
+		b.addUnreadable(name, err)
 		return nil
 	}
 	info := t.Info()
 	if info.FirstSeq != p.FirstSeq || info.LastSeq != p.LastSeq || [8]byte(info.Root[:8]) != p.Root {
-		b.damage(KindForeign, name, 0, "nothing: no manifest names it", doForeign,
-			"it holds segment %s with root %s, which is not what "+
-				"it is named after", info.ID, info.Root)
+		b.addCorruption(KindForeign, name, 0, "nothing: no manifest names it", remedyForeign,
+			"it holds segment %s with root %s, which does not match its name", info.ID, info.Root)
 		return nil
 	}
 	if p.LastSeq >= b.state.TreeSize {
-		b.notice(KindLeftOver, name, "nothing: the next publication may name it",
-			"segment %s, which the newest manifest does not reach: uploaded, and not published", info.ID)
+		b.addNotice(KindLeftOver, name, "nothing: the next publication may name it",
+			"segment %s is beyond the newest manifest: uploaded but not published", info.ID)
 		return nil
 	}
 	for _, seq := range []uint64{p.FirstSeq, p.LastSeq} {
-		if same, err := b.isOurs(t, seq); err == nil && !same {
-			b.damage(KindForeign, name, 0, "nothing: no manifest names it", doForeign,
-				"it is a segment of another ledger: its entry %d is not the one of this ledger", seq)
+		if same, err := b.matchesTile(t, seq); err == nil && !same {
+			b.addCorruption(KindForeign, name, 0, "nothing: no manifest names it", remedyForeign,
+				"it is a segment of another ledger: its entry %d differs from this ledger's", seq)
 			return nil
 		}
 	}
-	b.notice(KindLeftOver, name, "nothing: a cluster sweeps it in time",
-		"segment %s, which the newest manifest does not name: merged since", info.ID)
+	b.addNotice(KindLeftOver, name, "nothing: a cluster deletes it eventually",
+		"segment %s is not in the newest manifest: it has been compacted", info.ID)
 	return nil
 }
 
-// isOurs compares the leaf of an entry with the archive's tile.
-func (b *bucketChecker) isOurs(t *sstable.Table, seq uint64) (bool, error) {
+// matchesTile reports whether an entry's leaf in t matches the archive's tile.
+func (b *bucketChecker) matchesTile(t *sstable.Table, seq uint64) (bool, error) {
 	var leaf [1]merkle.Hash
 	if err := t.Leaves(seq, leaf[:]); err != nil {
 		return false, err
 	}
 	index := seq / merkle.TileWidth
-	tile, err := b.read(objstore.TileName(merkle.Tile{Index: index, Width: merkle.TileWidthAt(0, index, b.state.TreeSize)}),
+	tile, err := b.readObject(objstore.TileName(merkle.Tile{Index: index, Width: merkle.TileWidthAt(0, index, b.state.TreeSize)}),
 		merkle.TileWidth*merkle.HashSize)
 	at := seq % merkle.TileWidth * merkle.HashSize
 	if err != nil || uint64(len(tile)) < at+merkle.HashSize {

@@ -9,111 +9,116 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Severity says how bad a finding is.
+// Severity is the severity of a finding.
 type Severity string
 
 const (
-	// Damage is a loss, or something that a node would refuse or serve wrongly.
+	// Damage is corruption: data is lost, or a node would reject it or serve it incorrectly.
 	Damage Severity = "damage"
-	// Unreadable is what the operating system did not let be read: nothing is known of it.
+	// Unreadable means that a read failed, so the data's state is unknown.
 	Unreadable Severity = "unreadable"
-	// Notice is worth knowing, and no harm.
+	// Notice is informational.
 	Notice Severity = "notice"
 )
 
-// Kinds of findings. They are names for programs and do not change.
+// Kinds of findings. These values are stable and meant for programs.
 const (
-	KindIdentity          = "identity"        // IDENTITY is missing, damaged, or another node's
-	KindManifest          = "manifest"        // MANIFEST is missing or damaged, or does not fit its own parts
-	KindSegmentMissing    = "segment_missing" // listed, and not there
-	KindSegmentSize       = "segment_size"    // its length is not the manifest's
-	KindSegmentDamaged    = "segment_damaged" // bytes that fail, or do not fit together
-	KindSegmentWrong      = "segment_wrong"   // whole, but not what the manifest says
-	KindSegmentRecord     = "segment_record"  // the ledger's own record says something else
-	KindLedgerTree        = "ledger_tree"     // nodes or roots of the whole ledger do not fit the entries
-	KindLog               = "log"             // a log file is damaged, missing or another's
-	KindLogEntry          = "log_entry"       // an entry of the log holds no command
-	KindLogGap            = "log_gap"         // the log does not go on where the manifest ends
-	KindNotChecked        = "not_checked"     // because of another finding
-	KindForeign           = "foreign"         // a file that is not the ledger's
-	KindLeftOver          = "left_over"       // a file that a crash left, or that nothing needs any more
-	KindNote              = "note"            // something that the next start will do
-	KindUnreadable        = "unreadable"      // could not be read
-	KindSegmentHash       = "segment_hash"    // of an object: its entries are right, its SHA-256 is not the manifest's
-	KindPointer           = "pointer"         // what names the newest publication is missing or damaged
-	KindStale             = "stale"           // it names an older one than there is
-	KindCheckpoint        = "checkpoint"      // a checkpoint is missing, damaged, or not that of the entries
-	KindTile              = "tile"            // a tile of the ledger tree is missing, or not that of the entries
-	maxFindings           = 1000
-	restoreSegment        = "start the node, if it is a member of a cluster: it replaces the file by itself; else restore the file of the same name from a backup: segments never change"
-	restoreLog            = "restore the file from a backup of this very node; in a cluster, remove the member and join it anew with an empty directory; never delete it"
-	restoreManifest       = "restore the file from a backup; in a cluster, remove the member and join it anew with an empty directory"
-	restoreByTheirOwnName = "restore the whole directory from a backup; in a cluster, remove the member and join it anew with an empty directory"
+	KindIdentity       = "identity"        // IDENTITY is missing, corrupt, or another node's
+	KindManifest       = "manifest"        // MANIFEST is missing, corrupt or inconsistent
+	KindSegmentMissing = "segment_missing" // listed but missing
+	KindSegmentSize    = "segment_size"    // the size differs from the manifest
+	KindSegmentDamaged = "segment_damaged" // corrupt or inconsistent contents
+	KindSegmentWrong   = "segment_wrong"   // intact, but different from the manifest
+	KindSegmentRecord  = "segment_record"  // different from the ledger's own record
+	KindLedgerTree     = "ledger_tree"     // ledger tree nodes or roots do not match the entries
+	KindLog            = "log"             // a log file is corrupt, missing or another node's
+	KindLogEntry       = "log_entry"       // a log entry holds no valid command
+	KindLogGap         = "log_gap"         // the log does not continue where the manifest ends
+	KindNotChecked     = "not_checked"     // skipped because of another finding
+	KindForeign        = "foreign"         // a file that is not part of the ledger
+	KindLeftOver       = "left_over"       // a file left by a crash or no longer needed
+	KindNote           = "note"            // something that the next start will do
+	KindUnreadable     = "unreadable"      // could not be read
+	KindSegmentHash    = "segment_hash"    // an object with correct entries but the wrong SHA-256
+	KindPointer        = "pointer"         // the pointer to the newest publication is missing or corrupt
+	KindStale          = "stale"           // a pointer refers to an older publication
+	// a checkpoint is missing, corrupt, or does not match the entries
+	KindCheckpoint = "checkpoint"
+	KindTile       = "tile" // a tile is missing or does not match the entries
+	maxFindings    = 1000
+	remedySegment  = "if the node is a cluster member, start it and it replaces the file automatically; " +
+		"otherwise restore the file of the same name from a backup (segments are immutable)"
+	remedyLog = "restore the file from a backup of this same node; in a cluster, remove the member and " +
+		"rejoin it with an empty directory; never delete the file"
+	remedyManifest  = "restore the file from a backup; in a cluster, remove the member and rejoin it with an empty directory"
+	remedyDirectory = "restore the whole directory from a backup; in a cluster, remove the member and rejoin " +
+		"it with an empty directory"
 )
 
-// Finding is one thing that was found.
+// Finding is one problem or notice.
 type Finding struct {
 	Severity Severity `json:"severity"`
 	Kind     string   `json:"kind"`
-	File     string   `json:"file"` // below the data directory, or the object's name
+	File     string   `json:"file"` // path relative to the data directory, or object name
 	Offset   int64    `json:"offset"`
-	Section  string   `json:"section,omitempty"` // part of a segment's file that the offset is in
+	Section  string   `json:"section,omitempty"` // section of the segment file that contains the offset
 	Problem  string   `json:"problem"`
-	Lost     string   `json:"lost,omitempty"` // what cannot be read any more; empty when nothing is known to be lost
+	Lost     string   `json:"lost,omitempty"` // what can no longer be read; empty if no loss is known
 	Do       string   `json:"do,omitempty"`
 }
 
-// Report is what a check came to.
+// Report is the result of a check.
 type Report struct {
-	Dir       string        `json:"dir"`
-	Clean     bool          `json:"clean"` // no damage, and nothing that could not be read
-	Damaged   int           `json:"damage"`
-	Notices   int           `json:"notices"`
-	Unread    int           `json:"unreadable"`
-	Omitted   int           `json:"omitted"` // findings beyond the first 1,000, which are counted only
-	NodeID    uint64        `json:"node_id"`
-	ClusterID string        `json:"cluster_id"`
-	Entries   uint64        `json:"entries"`        // in segments
-	Root      string        `json:"root,omitempty"` // of the ledger tree over them, computed from the entries; empty when it could not be
-	Checked   Checked       `json:"checked"`
-	Log       LogState      `json:"log"`
-	Archive   *ArchiveState `json:"archive,omitempty"` // of a check of a bucket
-	Findings  []Finding     `json:"findings"`
+	Dir       string `json:"dir"`
+	Clean     bool   `json:"clean"` // nothing is corrupt or unreadable
+	Damaged   int    `json:"damage"`
+	Notices   int    `json:"notices"`
+	Unread    int    `json:"unreadable"`
+	Omitted   int    `json:"omitted"` // findings beyond the first 1,000, which are only counted
+	NodeID    uint64 `json:"node_id"`
+	ClusterID string `json:"cluster_id"`
+	Entries   uint64 `json:"entries"` // in segments
+	// ledger root computed from those entries; empty if it could not be computed
+	Root     string        `json:"root,omitempty"`
+	Checked  Checked       `json:"checked"`
+	Log      LogState      `json:"log"`
+	Archive  *ArchiveState `json:"archive,omitempty"` // set by CheckBucket
+	Findings []Finding     `json:"findings"`
 }
 
-// ArchiveState is what a bucket holds.
+// ArchiveState summarizes a bucket's contents.
 type ArchiveState struct {
 	Objects        int    `json:"objects"`
 	Origin         string `json:"origin,omitempty"`
-	Version        uint64 `json:"version"`            // of the publication, 0 when it is not known
-	Manifest       string `json:"manifest,omitempty"` // that was gone by
-	Manifests      int    `json:"manifests"`          // that were read
+	Version        uint64 `json:"version"`            // publication version; 0 if unknown
+	Manifest       string `json:"manifest,omitempty"` // the reference manifest
+	Manifests      int    `json:"manifests"`          // number read
 	Checkpoints    int    `json:"checkpoints"`
-	CheckpointSize uint64 `json:"checkpoint_size"` // of the newest one
+	CheckpointSize uint64 `json:"checkpoint_size"` // of the newest checkpoint
 	CheckpointRoot string `json:"checkpoint_root,omitempty"`
 }
 
-// Checked counts what was looked at.
+// Checked counts the items that were checked.
 type Checked struct {
 	Segments   int    `json:"segments"`
 	LogFiles   int    `json:"log_files"`
-	Entries    uint64 `json:"entries"` // of segments, read whole and hashed again
+	Entries    uint64 `json:"entries"` // segment entries read and rehashed
 	LogEntries uint64 `json:"log_entries"`
-	Tiles      int    `json:"tiles,omitempty"` // of a bucket
+	Tiles      int    `json:"tiles,omitempty"` // only for a bucket
 	Bytes      int64  `json:"bytes"`
 }
 
-// LogState is what the log holds.
+// LogState summarizes the log.
 type LogState struct {
 	First  uint64 `json:"first"`
 	Last   uint64 `json:"last"`
 	Term   uint64 `json:"term"`
 	Commit uint64 `json:"commit"`
-	Tail   string `json:"tail"` // clean, old bytes, torn; none of them is damage
+	Tail   string `json:"tail"` // clean, old bytes or torn; none of these is corruption
 }
 
-// hold takes the lock on what several goroutines change, if there are several.
-func (c *checker) hold() (release func()) {
+// lockReport acquires c.guard, if there is one, and returns a function that releases it.
+func (c *checker) lockReport() (release func()) {
 	if c.guard == nil {
 		return func() {}
 	}
@@ -121,8 +126,8 @@ func (c *checker) hold() (release func()) {
 	return c.guard.Unlock
 }
 
-func (c *checker) add(f Finding) {
-	defer c.hold()()
+func (c *checker) addFinding(f Finding) {
+	defer c.lockReport()()
 	r := c.report
 	switch f.Severity {
 	case Damage:
@@ -136,35 +141,36 @@ func (c *checker) add(f Finding) {
 		r.Omitted++
 		return
 	}
-	f.File = c.relative(f.File)
+	f.File = c.relativePath(f.File)
 	f.Problem = strings.ReplaceAll(f.Problem, c.opts.Dir+"/", "")
 	r.Findings = append(r.Findings, f)
 }
 
-func (c *checker) damage(kind, file string, offset int64, lost, do, problem string, args ...any) {
+func (c *checker) addCorruption(kind, file string, offset int64, lost, do, problem string, args ...any) {
 	f := Finding{Severity: Damage, Kind: kind, File: file, Offset: offset, Problem: fmt.Sprintf(problem, args...), Lost: lost, Do: do}
-	if kind == KindSegmentDamaged && c.part != nil { // in this order: tiles are checked by other goroutines
+	// test kind first: other goroutines report tiles and must not read c.part
+	if kind == KindSegmentDamaged && c.part != nil {
 		f.Section = c.part(offset)
 	}
-	c.add(f)
+	c.addFinding(f)
 }
 
-func (c *checker) notice(kind, file, do, problem string, args ...any) {
-	c.add(Finding{Severity: Notice, Kind: kind, File: file, Problem: fmt.Sprintf(problem, args...), Do: do})
+func (c *checker) addNotice(kind, file, do, problem string, args ...any) {
+	c.addFinding(Finding{Severity: Notice, Kind: kind, File: file, Problem: fmt.Sprintf(problem, args...), Do: do})
 }
 
-// failed adds an error of reading file: damage of that kind, or that it could not be read.
-func (c *checker) failed(kind, file, lost, do string, err error) {
+// reportError reports an error from reading file, as corruption of the given kind or as unreadable.
+func (c *checker) reportError(kind, file, lost, do string, err error) {
 	var corrupt *vfs.CorruptError
 	if errors.As(err, &corrupt) {
-		c.damage(kind, file, corrupt.Offset, lost, do, "%s", corrupt.Reason)
+		c.addCorruption(kind, file, corrupt.Offset, lost, do, "%s", corrupt.Reason)
 		return
 	}
-	c.add(Finding{Severity: Unreadable, Kind: KindUnreadable, File: file, Problem: err.Error(),
-		Do: "look at permissions and at the kernel's log for errors of the disk, then check again"})
+	c.addFinding(Finding{Severity: Unreadable, Kind: KindUnreadable, File: file, Problem: err.Error(),
+		Do: "check the permissions and the kernel log for disk errors, then run the check again"})
 }
 
-func (c *checker) relative(file string) string {
+func (c *checker) relativePath(file string) string {
 	if rest, ok := strings.CutPrefix(file, c.opts.Dir+"/"); ok {
 		return rest
 	}

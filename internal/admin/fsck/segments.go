@@ -15,20 +15,20 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// checkSegments reads every listed segment, in seq order, and then what they come to together.
+// checkSegments checks every listed segment in seq order, and then the ledger as a whole.
 func (c *checker) checkSegments() error {
 	c.tree = newTreeCheck(c)
 	if c.state == nil {
 		return c.checkUnlisted()
 	}
 	var before *manifest.Segment
-	for _, s := range c.segments() {
+	for _, s := range c.listedSegments() {
 		if err := c.ctx.Err(); err != nil {
 			return err
 		}
 		if before != nil && s.FirstTime < before.LastTime {
-			c.damage(KindManifest, c.path(manifestName), 0, "", restoreManifest,
-				"segment %s begins at an earlier time than the one before it ends", idOf(s))
+			c.addCorruption(KindManifest, c.path(manifestName), 0, "", remedyManifest,
+				"segment %s starts at an earlier time than the previous segment ends", idOf(s))
 		}
 		before = s
 		if err := c.checkSegment(s); err != nil {
@@ -40,65 +40,65 @@ func (c *checker) checkSegments() error {
 	return nil
 }
 
-// lostOf says what goes with the whole of a segment.
+// lostOf describes the loss of a whole segment.
 func lostOf(s *manifest.Segment) string {
 	return fmt.Sprintf("the entries %d to %d", s.FirstSeq, s.LastSeq)
 }
 
 func (c *checker) checkSegment(s *manifest.Segment) error {
 	name := c.segmentFile(s)
-	src, err := openSource(c.opts.FS, name, c.advance)
+	src, err := openSource(c.opts.FS, name, c.advanceProgress)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && s.Object.Exists():
 		c.checkCold(s)
 		return c.ctx.Err()
 	case errors.Is(err, fs.ErrNotExist):
-		c.damage(KindSegmentMissing, name, 0, lostOf(s), restoreSegment, "the file is missing")
-		c.tree.skip(s)
+		c.addCorruption(KindSegmentMissing, name, 0, lostOf(s), remedySegment, "the file is missing")
+		c.tree.skipSegment(s)
 		return nil
 	case err != nil:
-		c.failed(KindSegmentDamaged, name, lostOf(s), restoreSegment, err)
-		c.tree.skip(s)
+		c.reportError(KindSegmentDamaged, name, lostOf(s), remedySegment, err)
+		c.tree.skipSegment(s)
 		return nil
 	}
 	defer src.close()
 	c.report.Checked.Segments++
 	if uint64(src.size) != s.Bytes && (!s.Object.Exists() || uint64(src.size) != s.Object.Bytes) {
-		c.damage(KindSegmentSize, name, min(src.size, int64(s.Bytes)), "", restoreSegment,
+		c.addCorruption(KindSegmentSize, name, min(src.size, int64(s.Bytes)), "", remedySegment,
 			"the file has %d bytes, the manifest says %d", src.size, s.Bytes)
 	}
 	t, err := sstable.Open(src, sstable.Options{Cache: c.cache, ResidentBytes: -1})
 	if err != nil {
-		c.failed(KindSegmentDamaged, name, lostOf(s), restoreSegment, err)
-		c.tree.skip(s)
+		c.reportError(KindSegmentDamaged, name, lostOf(s), remedySegment, err)
+		c.tree.skipSegment(s)
 		return nil
 	}
-	if why := differs(t.Info(), s); why != "" {
-		c.damage(KindSegmentWrong, name, 0, lostOf(s), restoreSegment, "%s", why)
+	if why := describeMismatch(t.Info(), s); why != "" {
+		c.addCorruption(KindSegmentWrong, name, 0, lostOf(s), remedySegment, "%s", why)
 	}
 	if info := t.Info(); info.FirstSeq != s.FirstSeq || info.LastSeq != s.LastSeq {
-		c.tree.skip(s)
+		c.tree.skipSegment(s)
 		return nil
 	}
 	c.part = func(offset int64) string { return sstable.Part(src, s.Entries, uint64(offset)) }
 	defer func() { c.part = nil }()
-	_, err = c.verify(t, s, name)
+	_, err = c.verifySegment(t, s, name)
 	return err
 }
 
-// checkUnlisted reads what is there of segments when no manifest says what there should be.
+// checkUnlisted checks each segment file on its own when there is no usable manifest.
 func (c *checker) checkUnlisted() error {
-	c.notice(KindNotChecked, c.path(segmentDir), "", "without a manifest it is not known which segments there should be: "+
+	c.addNotice(KindNotChecked, c.path(segmentDir), "", "without a manifest it is not known which segments there should be: "+
 		"each is checked by itself")
 	names, err := c.opts.FS.List(c.path(segmentDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		c.failed(KindUnreadable, c.path(segmentDir), "", "", err)
+		c.reportError(KindUnreadable, c.path(segmentDir), "", "", err)
 	}
 	for _, name := range names {
 		id, isSegment := strings.CutSuffix(name, segmentSuffix)
 		first, last, err := tlog.ParseSegmentID(id)
 		if !isSegment || err != nil {
-			continue // checkFiles tells
+			continue // checkFiles reports it
 		}
 		s := &manifest.Segment{FirstSeq: first, LastSeq: last, Entries: last - first + 1}
 		if err := c.checkAlone(s, c.path(segmentDir, name)); err != nil {
@@ -109,35 +109,35 @@ func (c *checker) checkUnlisted() error {
 }
 
 func (c *checker) checkAlone(s *manifest.Segment, name string) error {
-	src, err := openSource(c.opts.FS, name, c.advance)
+	src, err := openSource(c.opts.FS, name, c.advanceProgress)
 	if err != nil {
-		c.failed(KindSegmentDamaged, name, lostOf(s), restoreSegment, err)
+		c.reportError(KindSegmentDamaged, name, lostOf(s), remedySegment, err)
 		return nil
 	}
 	defer src.close()
 	c.report.Checked.Segments++
 	t, err := sstable.Open(src, sstable.Options{Cache: c.cache, ResidentBytes: -1})
 	if err != nil {
-		c.failed(KindSegmentDamaged, name, lostOf(s), restoreSegment, err)
+		c.reportError(KindSegmentDamaged, name, lostOf(s), remedySegment, err)
 		return nil
 	}
 	if info := t.Info(); info.FirstSeq != s.FirstSeq || info.LastSeq != s.LastSeq {
-		c.damage(KindSegmentWrong, name, 0, lostOf(s), restoreSegment, "this is segment %s, not %s", info.ID, idOf(s))
+		c.addCorruption(KindSegmentWrong, name, 0, lostOf(s), remedySegment, "this is segment %s, not %s", info.ID, idOf(s))
 		return nil
 	}
 	c.tree.broken = "there is no manifest"
-	_, err = c.verify(t, s, name)
+	_, err = c.verifySegment(t, s, name)
 	return err
 }
 
-// verify reads the whole segment, and says whether it is. Op 3 entries and leaf hashes go on to what is checked across
-// segments.
-func (c *checker) verify(t *sstable.Table, s *manifest.Segment, name string) (whole bool, err error) {
+// verifySegment reads the whole segment and reports whether it is intact. It passes op 3 entries
+// and leaf hashes to the cross-segment checks.
+func (c *checker) verifySegment(t *sstable.Table, s *manifest.Segment, name string) (whole bool, err error) {
 	window := &c.window
-	window.begin(s.FirstSeq, s.Entries, c.opts.WindowEntries)
+	window.startSegment(s.FirstSeq, s.Entries, c.opts.WindowEntries)
 	err = t.Verify(c.ctx, func(e *sstable.Entry) merkle.Hash {
 		leaf := e.LeafHash()
-		window.put(e.Seq, leaf)
+		window.setLeaf(e.Seq, leaf)
 		c.report.Checked.Entries++
 		if e.Op == tlog.OpSegment {
 			c.records.add(e)
@@ -149,14 +149,14 @@ func (c *checker) verify(t *sstable.Table, s *manifest.Segment, name string) (wh
 	}
 	if err != nil {
 		c.records.incomplete = true
-		c.damagedSegment(t, s, name, err)
+		c.reportCorruptSegment(t, s, name, err)
 	}
-	c.tree.segment(t, s, name, window, err == nil)
+	c.tree.addSegment(t, s, name, window, err == nil)
 	return err == nil, nil
 }
 
-// differs compares a segment's own account with the manifest's.
-func differs(info sstable.Info, s *manifest.Segment) string {
+// describeMismatch describes how a segment's properties differ from the manifest, or returns "".
+func describeMismatch(info sstable.Info, s *manifest.Segment) string {
 	switch {
 	case info.FirstSeq != s.FirstSeq || info.LastSeq != s.LastSeq:
 		return fmt.Sprintf("this is segment %s, not %s", info.ID, idOf(s))
@@ -165,33 +165,34 @@ func differs(info sstable.Info, s *manifest.Segment) string {
 	case info.Entries != s.Entries:
 		return fmt.Sprintf("it has %d entries, the manifest says %d", info.Entries, s.Entries)
 	case !bytes.Equal(info.MinKey, s.MinKey) || !bytes.Equal(info.MaxKey, s.MaxKey):
-		return fmt.Sprintf("its keys go from %.64q to %.64q, the manifest says %.64q to %.64q", info.MinKey, info.MaxKey,
+		return fmt.Sprintf("its keys range from %.64q to %.64q, the manifest says %.64q to %.64q", info.MinKey, info.MaxKey,
 			s.MinKey, s.MaxKey)
 	case info.FirstTime != s.FirstTime || info.LastTime != s.LastTime:
-		return fmt.Sprintf("its times go from %d to %d, the manifest says %d to %d", info.FirstTime, info.LastTime,
+		return fmt.Sprintf("its times range from %d to %d, the manifest says %d to %d", info.FirstTime, info.LastTime,
 			s.FirstTime, s.LastTime)
 	}
 	return ""
 }
 
-// damagedSegment says what a damage that was met costs, and looks for more of it: entry by entry, in segment order.
-func (c *checker) damagedSegment(t *sstable.Table, s *manifest.Segment, name string, damage error) {
+// reportCorruptSegment reports the corruption that Verify found and what it affects, then scans the
+// remaining entries for more.
+func (c *checker) reportCorruptSegment(t *sstable.Table, s *manifest.Segment, name string, damage error) {
 	var corrupt *vfs.CorruptError
 	if !errors.As(damage, &corrupt) {
-		c.failed(KindSegmentDamaged, name, lostOf(s), c.advice.segment, damage)
+		c.reportError(KindSegmentDamaged, name, lostOf(s), c.advice.segment, damage)
 		return
 	}
-	holes := survey(t)
+	holes := findHoles(t)
 	met := func(h sstable.Hole) bool { return h.Damage.Offset == corrupt.Offset }
-	if !slices.ContainsFunc(holes, met) { // what Verify met is not about the bytes of entries
+	if !slices.ContainsFunc(holes, met) { // the corruption is outside the entries' data
 		lost := ""
 		if len(holes) == 0 {
-			lost = "nothing that reads need; proofs or the lookup by seq may fail"
+			lost = "nothing needed for reads; proofs or lookups by seq may fail"
 		}
-		c.failed(KindSegmentDamaged, name, lost, c.advice.segment, damage)
+		c.reportError(KindSegmentDamaged, name, lost, c.advice.segment, damage)
 	}
 	for i := range holes {
 		h := &holes[i]
-		c.damage(KindSegmentDamaged, name, h.Damage.Offset, lostIn(h), c.advice.segment, "%s", h.Damage.Reason)
+		c.addCorruption(KindSegmentDamaged, name, h.Damage.Offset, lostIn(h), c.advice.segment, "%s", h.Damage.Reason)
 	}
 }

@@ -2,8 +2,8 @@ package fsck
 
 import "github.com/scribe-ledger/scribe/vfs"
 
-// source reads a segment's file, and counts. It gives no bytes in place: a page that the device cannot give is an error
-// of a read, not a fault of the process.
+// source reads a segment file and tracks progress. It does not map the file, so a device error is a
+// read error instead of a process fault.
 type source struct {
 	file    vfs.File
 	size    int64
@@ -11,7 +11,7 @@ type source struct {
 	advance func(int64)
 }
 
-// openSource opens a file for a check: what an earlier process has cached of it says nothing of the disk.
+// openSource opens a file and drops its cached pages, so that the check reads from the disk.
 func openSource(fsys vfs.FS, name string, advance func(int64)) (*source, error) {
 	f, err := fsys.Open(name)
 	if err != nil {
@@ -32,12 +32,12 @@ func openSource(fsys vfs.FS, name string, advance func(int64)) (*source, error) 
 // ReadAt implements segfile.Source.
 func (s *source) ReadAt(p []byte, off int64) (int, error) {
 	n, err := s.file.ReadAt(p, off)
-	s.count(int64(n))
+	s.addProgress(int64(n))
 	return n, err
 }
 
-// count moves the progress on, by no more than the file has: parts of it are read more than once.
-func (s *source) count(n int64) {
+// addProgress advances the progress, up to the file's size; some parts are read more than once.
+func (s *source) addProgress(n int64) {
 	n = min(n, s.size-s.counted)
 	s.counted += n
 	s.advance(n)
@@ -49,8 +49,8 @@ func (s *source) Size() int64 { return s.size }
 // Name implements segfile.Source.
 func (s *source) Name() string { return s.file.Name() }
 
-// close counts what was not read as looked at.
+// close closes the file and counts its unread bytes as done.
 func (s *source) close() {
-	s.count(s.size)
+	s.addProgress(s.size)
 	s.file.Close()
 }

@@ -11,34 +11,35 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// A segment in a bucket is read once, front to back, for its SHA-256 and for the check of its entries: that check goes
-// from block to block, with a look at the meta tail now and then. So the object is cut into pieces, of which those
-// behind the reader stay for a while and those before it are on their way.
+// A segment in a bucket is downloaded once, in order, for both its SHA-256 and the check of its
+// entries. That check reads block by block and occasionally reads the meta tail. The object is
+// therefore divided into chunks: upcoming ones are prefetched and recent ones are cached.
 const (
-	pieceBytes  = 1 << 20
-	piecesAhead = 8
-	piecesKept  = 40
+	chunkBytes  = 1 << 20
+	chunksAhead = 8
+	chunksKept  = 40
 )
 
-// stream is a segfile.Source over an object. It is for one goroutine; its own are joined by close.
+// stream is a segfile.Source over an object. It is not safe for concurrent use. close waits for its
+// goroutines.
 type stream struct {
-	ctx     context.Context
-	cancel  context.CancelFunc
-	store   objstore.Store
-	retry   objstore.Retry
-	name    string
-	path    string // name with the store's
-	size    int64
-	sum     hash.Hash
-	next    int64 // the piece whose bytes sum waits for
-	pieces  map[int64]*piece
-	clock   int64 // counts uses
-	advance func(int64)
-	told    int64 // of advance
+	ctx      context.Context
+	cancel   context.CancelFunc
+	store    objstore.Store
+	retry    objstore.Retry
+	name     string
+	path     string // name, prefixed with the store's name
+	size     int64
+	sum      hash.Hash
+	next     int64 // next chunk to hash
+	chunks   map[int64]*chunk
+	clock    int64 // logical clock for LRU eviction
+	advance  func(int64)
+	reported int64 // bytes reported to advance
 }
 
-// piece is one range. data and err are set before done is closed.
-type piece struct {
+// chunk is one range of the object. data and err are set before done is closed.
+type chunk struct {
 	done chan struct{}
 	data []byte
 	err  error
@@ -47,7 +48,7 @@ type piece struct {
 
 func newStream(ctx context.Context, store objstore.Store, name string, size int64, advance func(int64)) *stream {
 	s := &stream{store: store, name: name, path: store.Name() + "/" + name, size: size, sum: sha256.New(),
-		pieces: make(map[int64]*piece), advance: advance}
+		chunks: make(map[int64]*chunk), advance: advance}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	return s
 }
@@ -58,22 +59,22 @@ func (s *stream) Size() int64 { return s.size }
 // Name implements segfile.Source.
 func (s *stream) Name() string { return s.path }
 
-func (s *stream) count() int64 { return (s.size + pieceBytes - 1) / pieceBytes }
+func (s *stream) chunkCount() int64 { return (s.size + chunkBytes - 1) / chunkBytes }
 
-// get returns a piece, which may be on its way.
-func (s *stream) get(i int64) *piece {
+// requestChunk returns chunk i, starting its download if necessary.
+func (s *stream) requestChunk(i int64) *chunk {
 	s.clock++
-	p := s.pieces[i]
+	p := s.chunks[i]
 	if p == nil {
-		if len(s.pieces) >= piecesKept {
-			s.forget()
+		if len(s.chunks) >= chunksKept {
+			s.evictOldest()
 		}
-		p = &piece{done: make(chan struct{}), data: make([]byte, min(pieceBytes, s.size-i*pieceBytes))}
-		s.pieces[i] = p
+		p = &chunk{done: make(chan struct{}), data: make([]byte, min(chunkBytes, s.size-i*chunkBytes))}
+		s.chunks[i] = p
 		go func() {
 			defer close(p.done)
 			p.err = s.retry.Do(s.ctx, func(ctx context.Context) error {
-				return objstore.ReadAt(ctx, s.store, s.name, p.data, i*pieceBytes)
+				return objstore.ReadAt(ctx, s.store, s.name, p.data, i*chunkBytes)
 			})
 		}()
 	}
@@ -81,23 +82,23 @@ func (s *stream) get(i int64) *piece {
 	return p
 }
 
-// forget drops the piece that was not used for longest.
-func (s *stream) forget() {
+// evictOldest drops the least recently used chunk.
+func (s *stream) evictOldest() {
 	oldest := int64(-1)
-	for i, p := range s.pieces {
-		if oldest < 0 || p.used < s.pieces[oldest].used {
+	for i, p := range s.chunks {
+		if oldest < 0 || p.used < s.chunks[oldest].used {
 			oldest = i
 		}
 	}
-	<-s.pieces[oldest].done // one that was never used may be on its way
-	delete(s.pieces, oldest)
+	<-s.chunks[oldest].done // a prefetched chunk may still be in flight
+	delete(s.chunks, oldest)
 }
 
-// load waits for a piece, and has those behind it come.
-func (s *stream) load(i int64) ([]byte, error) {
-	p := s.get(i)
-	for k := i + 1; k <= i+piecesAhead && k < s.count() && i <= s.next; k++ {
-		s.get(k)
+// loadChunk waits for chunk i and prefetches the following ones.
+func (s *stream) loadChunk(i int64) ([]byte, error) {
+	p := s.requestChunk(i)
+	for k := i + 1; k <= i+chunksAhead && k < s.chunkCount() && i <= s.next; k++ {
+		s.requestChunk(k)
 	}
 	select {
 	case <-p.done:
@@ -107,26 +108,27 @@ func (s *stream) load(i int64) ([]byte, error) {
 	}
 }
 
-// hashUpTo adds the pieces before i to the sum.
+// hashUpTo adds the chunks before i to the hash.
 func (s *stream) hashUpTo(i int64) error {
 	for s.next < i {
-		b, err := s.load(s.next)
+		b, err := s.loadChunk(s.next)
 		if err != nil {
 			return err
 		}
 		s.sum.Write(b)
 		s.next++
-		s.tell(int64(len(b)))
+		s.reportProgress(int64(len(b)))
 	}
 	return nil
 }
 
-func (s *stream) tell(n int64) {
-	s.told += n
+func (s *stream) reportProgress(n int64) {
+	s.reported += n
 	s.advance(n)
 }
 
-// ReadAt implements segfile.Source. What lies a little before the place that the sum has come to is added to it.
+// ReadAt implements segfile.Source. A read slightly ahead of the hashed position also advances the
+// hash.
 func (s *stream) ReadAt(p []byte, off int64) (int, error) {
 	if off < 0 {
 		return 0, fmt.Errorf("fsck: negative offset in %s", s.path)
@@ -134,17 +136,17 @@ func (s *stream) ReadAt(p []byte, off int64) (int, error) {
 	n := 0
 	for n < len(p) && off+int64(n) < s.size {
 		at := off + int64(n)
-		i := at / pieceBytes
-		if i < s.next+piecesKept/2 {
+		i := at / chunkBytes
+		if i < s.next+chunksKept/2 {
 			if err := s.hashUpTo(i + 1); err != nil {
 				return n, err
 			}
 		}
-		b, err := s.load(i)
+		b, err := s.loadChunk(i)
 		if err != nil {
 			return n, err
 		}
-		n += copy(p[n:], b[at-i*pieceBytes:])
+		n += copy(p[n:], b[at-i*chunkBytes:])
 	}
 	if n < len(p) {
 		return n, io.EOF
@@ -152,7 +154,8 @@ func (s *stream) ReadAt(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// ReadFresh implements segfile.Refresher: what was damaged on its way is no damage of the object.
+// ReadFresh implements segfile.Refresher, so that corruption in transit is not attributed to the
+// object.
 func (s *stream) ReadFresh(p []byte, off int64) (int, error) {
 	err := s.retry.Do(s.ctx, func(ctx context.Context) error { return objstore.ReadAt(ctx, s.store, s.name, p, off) })
 	if err != nil {
@@ -161,26 +164,26 @@ func (s *stream) ReadFresh(p []byte, off int64) (int, error) {
 	return len(p), nil
 }
 
-// total reads what was not read yet, and returns the SHA-256 of all.
-func (s *stream) total() (sum merkle.Hash, err error) {
-	if err := s.hashUpTo(s.count()); err != nil {
+// finishHash reads the rest of the object and returns its SHA-256.
+func (s *stream) finishHash() (sum merkle.Hash, err error) {
+	if err := s.hashUpTo(s.chunkCount()); err != nil {
 		return sum, err
 	}
 	return merkle.Hash(s.sum.Sum(nil)), nil
 }
 
-// again is total from the beginning, with every piece asked for anew.
-func (s *stream) again() (merkle.Hash, error) {
+// rehash downloads the whole object again and returns its SHA-256.
+func (s *stream) rehash() (merkle.Hash, error) {
 	fresh := newStream(s.ctx, s.store, s.name, s.size, func(int64) {})
 	defer fresh.close()
-	return fresh.total()
+	return fresh.finishHash()
 }
 
-// close ends and joins the requests, and counts what was not read as looked at.
+// close cancels and waits for outstanding requests, and counts unread bytes as done.
 func (s *stream) close() {
 	s.cancel()
-	for _, p := range s.pieces {
+	for _, p := range s.chunks {
 		<-p.done
 	}
-	s.tell(s.size - s.told)
+	s.reportProgress(s.size - s.reported)
 }

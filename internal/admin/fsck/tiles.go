@@ -12,22 +12,22 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// tileChecks bounds the tiles that are being read at one time.
+// tileChecks limits the number of concurrent tile reads.
 const tileChecks = 16
 
-// tileWalk makes the tiles of the ledger tree out of its leaves, in order, and has each compared with the archive's.
+// tileWalk builds the ledger tree's tiles from its leaves, in order, and passes each to compare.
 type tileWalk struct {
 	compare func(merkle.Tile, []byte)
 	levels  []tileLevel
 }
 
 type tileLevel struct {
-	index uint64 // of the tile that is being filled
-	nodes []byte // in it
+	index uint64 // index of the tile being filled
+	nodes []byte // its hashes so far
 }
 
-// add takes the next node of a level, the next leaf for level 0.
-func (w *tileWalk) add(level int, node merkle.Hash) {
+// addNode appends the next node of a level; level 0 holds the leaves.
+func (w *tileWalk) addNode(level int, node merkle.Hash) {
 	if level == len(w.levels) {
 		w.levels = append(w.levels, tileLevel{})
 	}
@@ -38,11 +38,11 @@ func (w *tileWalk) add(level int, node merkle.Hash) {
 	}
 	w.compare(merkle.Tile{Level: level, Index: l.index, Width: merkle.TileWidth}, l.nodes)
 	root := merkle.RootOf(hashesOf(l.nodes))
-	l.index, l.nodes = l.index+1, nil // compare has it
-	w.add(level+1, root)
+	l.index, l.nodes = l.index+1, nil // compare retains the slice
+	w.addNode(level+1, root)
 }
 
-// finish has the tiles at the right edge compared.
+// finish passes on the partial tiles at the right edge.
 func (w *tileWalk) finish() {
 	for level := range w.levels {
 		if l := &w.levels[level]; len(l.nodes) > 0 {
@@ -59,7 +59,7 @@ func hashesOf(b []byte) []merkle.Hash {
 	return out
 }
 
-// tileReader reads tiles and compares them, many at a time. wait joins its goroutines.
+// tileReader reads and compares tiles concurrently. wait waits for its goroutines.
 type tileReader struct {
 	b     *bucketChecker
 	slots chan struct{}
@@ -72,40 +72,41 @@ func newTileReader(b *bucketChecker) *tileReader {
 
 func (r *tileReader) wait() { r.group.Wait() }
 
-// compare holds an object against what it must be. It waits only for a slot.
-func (r *tileReader) compare(t merkle.Tile, want []byte) {
+// compareAsync starts comparing a tile with its expected contents. It blocks only until a slot is
+// free.
+func (r *tileReader) compareAsync(t merkle.Tile, want []byte) {
 	if r.b.ctx.Err() != nil {
 		return
 	}
 	r.slots <- struct{}{}
 	r.group.Go(func() {
 		defer func() { <-r.slots }()
-		r.check(t, want)
+		r.compareTile(t, want)
 	})
 }
 
-const lostTile = "proofs that are made out of tiles; those out of segments are not affected"
+const lostTile = "proofs built from tiles; proofs from segments are not affected"
 
-func (r *tileReader) check(t merkle.Tile, want []byte) {
+func (r *tileReader) compareTile(t merkle.Tile, want []byte) {
 	b, name := r.b, objstore.TileName(t)
-	got, err := b.read(name, int64(merkle.TileWidth*merkle.HashSize))
-	defer b.advance(int64(len(want)))
+	got, err := b.readObject(name, int64(merkle.TileWidth*merkle.HashSize))
+	defer b.advanceProgress(int64(len(want)))
 	switch {
 	case errors.Is(err, objstore.ErrNotFound):
-		b.damage(KindTile, name, 0, lostTile, doTile, "the tile is missing")
+		b.addCorruption(KindTile, name, 0, lostTile, remedyTile, "the tile is missing")
 		return
 	case err != nil:
-		b.unread(name, err)
+		b.addUnreadable(name, err)
 		return
 	}
-	b.count(func(c *Checked) { c.Tiles++ })
+	b.updateCounts(func(c *Checked) { c.Tiles++ })
 	if at := differAt(got, want); at >= 0 {
-		b.damage(KindTile, name, int64(at), lostTile, doTile,
-			"it is not the tile of the entries: %d bytes, %d of them right, of %d", len(got), at, len(want))
+		b.addCorruption(KindTile, name, int64(at), lostTile, remedyTile,
+			"it does not match the entries: it has %d bytes, of which the first %d are correct; expected %d", len(got), at, len(want))
 	}
 }
 
-// differAt is where two slices differ first, -1 when they are equal.
+// differAt returns the first offset at which a and b differ, or -1 if they are equal.
 func differAt(a, b []byte) int {
 	if bytes.Equal(a, b) {
 		return -1
@@ -119,43 +120,43 @@ func differAt(a, b []byte) int {
 	return n
 }
 
-// checkPartial holds a tile that an earlier publication needed against the tile that the tree has in its place now,
-// which begins with it.
+// checkPartial checks that a partial tile from an earlier publication is a prefix of the current
+// tile at its position.
 func (r *tileReader) checkPartial(t merkle.Tile, size uint64) {
 	whole := t
 	whole.Width = merkle.TileWidthAt(t.Level, t.Index, size)
 	if whole.Width <= t.Width {
-		return // of the tree as it is, or of a later one
+		return // it belongs to the current or a later tree
 	}
 	r.slots <- struct{}{}
 	r.group.Go(func() {
 		defer func() { <-r.slots }()
 		name := objstore.TileName(t)
-		got, err := r.b.read(name, int64(merkle.TileWidth*merkle.HashSize))
+		got, err := r.b.readObject(name, int64(merkle.TileWidth*merkle.HashSize))
 		if err != nil {
-			r.b.unread(name, err)
+			r.b.addUnreadable(name, err)
 			return
 		}
-		r.b.count(func(c *Checked) { c.Tiles++ })
-		want, err := r.b.read(objstore.TileName(whole), int64(merkle.TileWidth*merkle.HashSize))
+		r.b.updateCounts(func(c *Checked) { c.Tiles++ })
+		want, err := r.b.readObject(objstore.TileName(whole), int64(merkle.TileWidth*merkle.HashSize))
 		if err != nil {
-			return // it was told
+			return // already reported
 		}
 		if !bytes.HasPrefix(want, got) || len(got) != t.Width*merkle.HashSize {
-			r.b.damage(KindTile, name, int64(max(0, differAt(got, want[:min(len(want), len(got))]))), "", doTile,
+			r.b.addCorruption(KindTile, name, int64(max(0, differAt(got, want[:min(len(want), len(got))]))), "", remedyTile,
 				"it is not the beginning of %s", objstore.TileName(whole))
 		}
 	})
 }
 
-// checkTiles has the rest of the tiles compared, and waits for all.
+// checkTiles compares the remaining tiles and waits for all comparisons.
 func (b *bucketChecker) checkTiles() error {
 	defer b.streams.wait()
 	if b.state == nil {
 		return nil
 	}
 	if b.tree.broken != "" {
-		b.notice(KindNotChecked, objstore.TilePrefix, "", "tiles from there on, because %s", b.tree.broken)
+		b.addNotice(KindNotChecked, objstore.TilePrefix, "", "tiles from there on, because %s", b.tree.broken)
 		return nil
 	}
 	b.walk.finish()
@@ -166,15 +167,15 @@ func (b *bucketChecker) checkTiles() error {
 	}
 	for level, n := range b.seen.tiles {
 		if size >>= merkle.TileHeight; n > 0 && b.seen.newest[level] >= size {
-			b.notice(KindLeftOver, objstore.TilePrefix, "nothing: the next publication uses them, if they are the same",
-				"there are tiles of level %d behind those of the newest manifest", level)
+			b.addNotice(KindLeftOver, objstore.TilePrefix, "nothing: the next publication reuses them if they match",
+				"there are tiles of level %d beyond the newest manifest", level)
 		}
 	}
 	return nil
 }
 
-// addTiles adds the leaves of a segment that cannot be read from the archive's tiles, so that all behind it is checked.
-// Whether they are right shows in the root.
+// addTiles takes the leaves of an unreadable segment from the archive's tiles, so that later
+// segments can still be checked. The root shows whether they are correct.
 func (b *bucketChecker) addTiles(s *manifest.Segment) bool {
 	for seq := b.tree.frontier.Size(); seq <= s.LastSeq; {
 		leaves, ok := b.leafTile(seq / merkle.TileWidth)
@@ -185,20 +186,20 @@ func (b *bucketChecker) addTiles(s *manifest.Segment) bool {
 			if seq > s.LastSeq {
 				break
 			}
-			b.tree.add(leaf)
+			b.tree.addLeaf(leaf)
 			seq++
 		}
 	}
-	b.notice(KindNotChecked, objectOf(s), "",
-		"the root of the whole ledger is computed with leaves out of tiles where those of segment %s could not be read", idOf(s))
+	b.addNotice(KindNotChecked, objectOf(s), "",
+		"the ledger root was computed with leaves from tiles, because those of segment %s could not be read", idOf(s))
 	return true
 }
 
-// leafTile reads a tile of leaves. One that is complete is held against the tile above it, if that is there.
+// leafTile reads a leaf tile and verifies a full one against its parent tile, if that exists.
 func (b *bucketChecker) leafTile(index uint64) ([]merkle.Hash, bool) {
 	read := func(level int, index uint64) ([]merkle.Hash, string, bool) {
 		t := merkle.Tile{Level: level, Index: index, Width: merkle.TileWidthAt(level, index, b.state.TreeSize)}
-		data, err := b.read(objstore.TileName(t), merkle.TileWidth*merkle.HashSize)
+		data, err := b.readObject(objstore.TileName(t), merkle.TileWidth*merkle.HashSize)
 		return hashesOf(data), objstore.TileName(t), err == nil && len(data) == t.Width*merkle.HashSize
 	}
 	leaves, name, ok := read(0, index)
@@ -206,14 +207,14 @@ func (b *bucketChecker) leafTile(index uint64) ([]merkle.Hash, bool) {
 		return leaves, ok
 	}
 	if above, _, ok := read(1, index/merkle.TileWidth); ok && merkle.RootOf(leaves) != above[index%merkle.TileWidth] {
-		b.damage(KindTile, name, 0, lostTile, doTile, "it does not hash to its node in the tile above it")
+		b.addCorruption(KindTile, name, 0, lostTile, remedyTile, "it does not hash to its node in the tile above it")
 		return nil, false
 	}
 	return leaves, true
 }
 
-// read returns an object as it is, damaged or not. Of one that has more than limit bytes it is the first limit+1.
-func (b *bucketChecker) read(name string, limit int64) ([]byte, error) {
+// readObject returns an object without verifying it, truncated to limit+1 bytes.
+func (b *bucketChecker) readObject(name string, limit int64) ([]byte, error) {
 	var data []byte
 	err := b.retry.Do(b.ctx, func(ctx context.Context) error {
 		r, err := b.store.Get(ctx, name, 0, objstore.Rest)

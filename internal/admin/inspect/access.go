@@ -5,7 +5,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// accessJSON is who may use the ledger. Nothing of the secrets is in it, not even their hashes.
+// accessJSON describes the ledger's access keys. It includes neither secrets nor their hashes.
 type accessJSON struct {
 	ReservedPrefix string          `json:"reserved_prefix"`
 	Keys           []clientKeyJSON `json:"keys"`
@@ -18,8 +18,8 @@ type clientKeyJSON struct {
 	Expires  string   `json:"expires,omitempty"`
 }
 
-// describe says what the key is for.
-func (k *clientKeyJSON) describe() string {
+// describeScope returns the access key's role, prefixes and expiry.
+func (k *clientKeyJSON) describeScope() string {
 	text := k.Role
 	for i, p := range k.Prefixes {
 		text += [...]string{" of ", ", "}[min(i, 1)] + humanize.Key(p)
@@ -45,13 +45,13 @@ func accessOf(t *access.Table) *accessJSON {
 	return out
 }
 
-// printAccess prints nothing for a ledger that is open to everyone.
+// printAccess prints the access keys, or nothing for an unprotected ledger.
 func (in *inspection) printAccess(a *accessJSON) {
 	if a == nil {
 		return
 	}
-	in.row("access", "%s; only the ledger writes below %s", humanize.Count(len(a.Keys), "key", "keys"), humanize.Key(a.ReservedPrefix))
+	in.printRow("access", "%s; only the ledger writes below %s", humanize.Count(len(a.Keys), "key", "keys"), humanize.Key(a.ReservedPrefix))
 	for i := range a.Keys {
-		in.row("key", "%s, %s", humanize.Key(a.Keys[i].Name), a.Keys[i].describe())
+		in.printRow("key", "%s, %s", humanize.Key(a.Keys[i].Name), a.Keys[i].describeScope())
 	}
 }

@@ -11,47 +11,48 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 )
 
-// identityJSON says whose a data directory is.
+// identityJSON describes a data directory's identity.
 type identityJSON struct {
 	Kind      string   `json:"kind"` // identity
 	Dir       string   `json:"dir"`
 	NodeID    uint64   `json:"node_id"`
 	ClusterID string   `json:"cluster_id"`
-	LedgerID  string   `json:"ledger_id,omitempty"` // where the cluster was restored or recovered: of the data
+	LedgerID  string   `json:"ledger_id,omitempty"` // set if the cluster was restored or recovered
 	Former    []string `json:"former_clusters,omitempty"`
 	Instance  string   `json:"instance"`
 	Founders  []string `json:"founders"`
 }
 
-// founderJSON says how far a directory is that has no identity yet.
-type founderJSON struct {
+// bootstrapJSON describes the bootstrap progress of a directory that has no identity yet.
+type bootstrapJSON struct {
 	Kind      string `json:"kind"` // founder
 	Dir       string `json:"dir"`
 	Instance  string `json:"instance"`
-	ClusterID string `json:"cluster_id,omitempty"` // that the founders have agreed on
+	ClusterID string `json:"cluster_id,omitempty"` // agreed by the initial members
 }
 
-// founder shows the record of a founding that is not over.
-func (in *inspection) founder(dir string) error {
+// showBootstrap prints the record of an unfinished bootstrap.
+func (in *inspection) showBootstrap(dir string) error {
 	r, err := bootstrap.ReadRecord(in.FS, dir)
 	switch {
 	case err != nil:
-		return in.corrupt(err)
+		return in.reportIfCorrupt(err)
 	case in.JSON && r != nil:
-		return in.print(founderJSON{"founder", dir, fmt.Sprintf("%016x", r.Instance), r.Cluster})
+		return in.printJSON(bootstrapJSON{"founder", dir, fmt.Sprintf("%016x", r.Instance), r.Cluster})
 	case in.JSON:
 		return nil
 	case r == nil:
-		in.row("identity", "is not there")
+		in.printRow("identity", "is not there")
 	case r.Agreed == nil:
-		in.row("founder", "instance %016x; the founders have not agreed on a cluster yet", r.Instance)
+		in.printRow("founder", "instance %016x; the initial members have not agreed on a cluster yet", r.Instance)
 	default:
-		in.row("founder", "instance %016x; the founders have agreed on cluster %s, which has not begun here", r.Instance, r.Cluster)
+		in.printRow("founder", "instance %016x; the initial members have agreed on cluster %s, which has not started on this node", r.Instance, r.Cluster)
 	}
 	return in.out.Err
 }
 
-// directoryJSON describes a data directory; its identity, manifest and log follow as documents of their own.
+// directoryJSON describes a data directory. Its identity, manifest and log follow as separate
+// documents.
 type directoryJSON struct {
 	Kind  string   `json:"kind"` // directory
 	Dir   string   `json:"dir"`
@@ -59,36 +60,36 @@ type directoryJSON struct {
 	Names []string `json:"names"`
 }
 
-// directory shows the parts of a data directory one after the other.
-func (in *inspection) directory(dir string) error {
+// showDirectory prints each part of a data directory.
+func (in *inspection) showDirectory(dir string) error {
 	names, err := in.FS.List(dir)
 	if err != nil {
 		return err
 	}
-	used, err := in.locked(dir)
+	used, err := in.isLocked(dir)
 	if err != nil {
 		return err
 	}
 	if in.JSON {
-		err = in.print(directoryJSON{Kind: "directory", Dir: dir, InUse: used, Names: list(names)})
+		err = in.printJSON(directoryJSON{Kind: "directory", Dir: dir, InUse: used, Names: nonNilList(names)})
 	} else {
-		in.row("directory", "%s", humanize.Key(dir))
+		in.printRow("directory", "%s", humanize.Key(dir))
 		if used {
-			in.row("in use", "by a node: this is the state of the moment")
+			in.printRow("in use", "by a node, so the contents may change")
 		}
 	}
 	if err != nil {
 		return err
 	}
-	if err := in.identity(dir); err != nil {
+	if err := in.showIdentity(dir); err != nil {
 		return err
 	}
 	for _, part := range []struct {
 		name string
 		show func(string) error
 	}{
-		{"MANIFEST", in.manifest},
-		{"wal", func(dir string) error { return in.log(dir, "") }},
+		{"MANIFEST", in.showManifest},
+		{"wal", func(dir string) error { return in.showLog(dir, "") }},
 	} {
 		if !in.JSON {
 			in.out.Printf("\n")
@@ -97,7 +98,7 @@ func (in *inspection) directory(dir string) error {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			if !in.JSON {
-				in.row(part.name, "is not there")
+				in.printRow(part.name, "is not there")
 			}
 		case errors.Is(err, errLimit):
 		case err != nil:
@@ -107,11 +108,11 @@ func (in *inspection) directory(dir string) error {
 	if !in.Entries && !in.Blocks {
 		return nil
 	}
-	return in.allSegments(path.Join(dir, "segments"))
+	return in.showAllSegments(path.Join(dir, "segments"))
 }
 
-// allSegments shows every segment file of a directory, listed in the manifest or not.
-func (in *inspection) allSegments(dir string) error {
+// showAllSegments prints every segment file in a directory, whether or not the manifest lists it.
+func (in *inspection) showAllSegments(dir string) error {
 	names, err := in.FS.List(dir)
 	if err != nil {
 		return err
@@ -124,20 +125,20 @@ func (in *inspection) allSegments(dir string) error {
 			in.out.Printf("\n")
 		}
 		in.listed = 0
-		if err := in.segment(path.Join(dir, name)); err != nil && !errors.Is(err, errLimit) {
+		if err := in.showSegment(path.Join(dir, name)); err != nil && !errors.Is(err, errLimit) {
 			return err
 		}
 	}
 	return nil
 }
 
-func (in *inspection) identity(dir string) error {
+func (in *inspection) showIdentity(dir string) error {
 	id, err := identity.Read(in.FS, dir)
 	if err != nil {
-		return in.corrupt(err)
+		return in.reportIfCorrupt(err)
 	}
 	if id == nil {
-		return in.founder(dir)
+		return in.showBootstrap(dir)
 	}
 	doc := identityJSON{Kind: "identity", Dir: dir, NodeID: id.NodeID, ClusterID: id.ClusterID,
 		Instance: fmt.Sprintf("%016x", uint64(id.Instance)), Founders: []string{}, Former: id.Former()}
@@ -148,17 +149,17 @@ func (in *inspection) identity(dir string) error {
 		doc.Founders = append(doc.Founders, fmt.Sprintf("%d=%s", f.NodeID, f.RaftAddr))
 	}
 	if in.JSON {
-		return in.print(doc)
+		return in.printJSON(doc)
 	}
-	in.row("identity", "node %d of cluster %s, instance %s", doc.NodeID, doc.ClusterID, doc.Instance)
+	in.printRow("identity", "node %d of cluster %s, instance %s", doc.NodeID, doc.ClusterID, doc.Instance)
 	switch {
 	case len(doc.Former) > 0:
-		in.row("ledger", "%s: the cluster was recovered out of %s", humanize.Key(doc.LedgerID), doc.Former[len(doc.Former)-1])
+		in.printRow("ledger", "%s: the cluster was recovered from %s", humanize.Key(doc.LedgerID), doc.Former[len(doc.Former)-1])
 	case doc.LedgerID != "":
-		in.row("ledger", "%s: the cluster was restored from its archive", humanize.Key(doc.LedgerID))
+		in.printRow("ledger", "%s: the cluster was restored from its archive", humanize.Key(doc.LedgerID))
 	}
 	for _, f := range doc.Founders {
-		in.row("founder", "%s", humanize.Key(f))
+		in.printRow("founder", "%s", humanize.Key(f))
 	}
 	return in.out.Err
 }

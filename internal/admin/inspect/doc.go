@@ -1,5 +1,6 @@
-// Package inspect shows what the files of a node, or an archive, hold (docs/operations/troubleshooting.md).
+// Package inspect prints the contents of a node's files or of an archive (see
+// docs/operations/troubleshooting.md).
 //
-// It only reads, and may run beside a node. Damage is shown and counted, and passed over where that is possible; package fsck says what
-// is lost by it.
+// It only reads, so it can run alongside a node. It reports and counts corruption and continues
+// where possible; package fsck determines what is lost.
 package inspect

@@ -20,34 +20,34 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Options say what is shown, and where.
+// Options selects what to print and where.
 type Options struct {
 	FS   vfs.FS
-	Lock func(name string) (io.Closer, error) // takes a shared lock on an existing file
+	Lock func(name string) (io.Closer, error) // acquires a shared lock on an existing file
 	Out  io.Writer
-	JSON bool // one object a line
+	JSON bool // one object per line
 
 	Records, Entries, Blocks bool // what to list
 
-	Limit uint64 // of each list; 0 is none
-	Key   string // with ByKey, the only key that is listed
+	Limit uint64 // per list; 0 means no limit
+	Key   string // with ByKey, the only key to list
 	ByKey bool
 }
 
-// Paths shows files and directories, and returns how many damages it has met.
+// Paths prints files and directories and returns the number of corruptions found.
 func Paths(ctx context.Context, names []string, o Options) (damages int, err error) {
 	in := newInspection(o)
-	err = in.paths(ctx, names)
-	return in.damages, cmp.Or(err, in.out.Err)
+	err = in.showPaths(ctx, names)
+	return in.corruptions, cmp.Or(err, in.out.Err)
 }
 
-// inspection is one run.
+// inspection is the state of one call to Paths or Archive.
 type inspection struct {
 	Options
 	out *humanize.Printer
 
-	listed  uint64 // of the current path
-	damages int
+	listed      uint64 // items listed for the current path
+	corruptions int
 }
 
 func newInspection(o Options) *inspection {
@@ -55,10 +55,10 @@ func newInspection(o Options) *inspection {
 	return &inspection{Options: o, out: &humanize.Printer{W: o.Out}}
 }
 
-// errLimit ends a listing that has come to its limit.
+// errLimit stops a listing that has reached its limit.
 var errLimit = errors.New("limit")
 
-// what a path is.
+// pathKind is the type of a file or directory.
 type pathKind string
 
 const (
@@ -70,7 +70,7 @@ const (
 	kindIdentity  pathKind = "identity"
 )
 
-func (in *inspection) paths(ctx context.Context, names []string) error {
+func (in *inspection) showPaths(ctx context.Context, names []string) error {
 	for i, name := range names {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -78,14 +78,14 @@ func (in *inspection) paths(ctx context.Context, names []string) error {
 		if i > 0 && !in.JSON {
 			in.out.Printf("\n")
 		}
-		if err := in.path(filepath.ToSlash(filepath.Clean(name))); err != nil {
+		if err := in.showPath(filepath.ToSlash(filepath.Clean(name))); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (in *inspection) path(name string) error {
+func (in *inspection) showPath(name string) error {
 	in.listed = 0
 	kind, err := in.kindOf(name)
 	if err != nil {
@@ -93,17 +93,17 @@ func (in *inspection) path(name string) error {
 	}
 	switch kind {
 	case kindDirectory:
-		err = in.directory(name)
+		err = in.showDirectory(name)
 	case kindLog:
-		err = in.log(name, "")
+		err = in.showLog(name, "")
 	case kindLogFile:
-		err = in.log(path.Dir(name), path.Base(name))
+		err = in.showLog(path.Dir(name), path.Base(name))
 	case kindSegment:
-		err = in.segment(name)
+		err = in.showSegment(name)
 	case kindManifest:
-		err = in.manifest(name)
+		err = in.showManifest(name)
 	case kindIdentity:
-		err = in.identity(path.Dir(name))
+		err = in.showIdentity(path.Dir(name))
 	}
 	if errors.Is(err, errLimit) {
 		return nil
@@ -111,7 +111,7 @@ func (in *inspection) path(name string) error {
 	return err
 }
 
-// kindOf tells what a path is: a directory by the names in it, a file by its first or last bytes, or else by its name.
+// kindOf classifies a directory by the names in it, and a file by its magic bytes or else its name.
 func (in *inspection) kindOf(name string) (pathKind, error) {
 	info, err := in.FS.Stat(name)
 	if err != nil {
@@ -132,9 +132,9 @@ func (in *inspection) kindOf(name string) (pathKind, error) {
 		if err := NotArchive(in.FS, "inspect", name); err != nil {
 			return "", err
 		}
-		return "", fmt.Errorf("%s: neither a data directory nor that of a log", humanize.Key(name))
+		return "", fmt.Errorf("%s: not a data directory or a log directory", humanize.Key(name))
 	}
-	head, tail, err := in.ends(name, info.Size)
+	head, tail, err := in.readEnds(name, info.Size)
 	if err != nil {
 		return "", err
 	}
@@ -155,11 +155,11 @@ func (in *inspection) kindOf(name string) (pathKind, error) {
 	case base == "MANIFEST":
 		return kindManifest, nil
 	}
-	return "", fmt.Errorf("%s: no file of a node, as far as its content and its name tell", humanize.Key(name))
+	return "", fmt.Errorf("%s: not a recognized node file, by content or name", humanize.Key(name))
 }
 
-// ends returns the first and the last 8 bytes of a file, as far as it has them.
-func (in *inspection) ends(name string, size int64) (head, tail string, err error) {
+// readEnds returns up to 8 bytes from each end of a file.
+func (in *inspection) readEnds(name string, size int64) (head, tail string, err error) {
 	f, err := in.FS.Open(name)
 	if err != nil {
 		return "", "", err
@@ -178,7 +178,7 @@ func (in *inspection) ends(name string, size int64) (head, tail string, err erro
 	return head, tail, nil
 }
 
-// damageJSON is one damage.
+// damageJSON describes one corruption.
 type damageJSON struct {
 	Kind    string `json:"kind"` // damage
 	File    string `json:"file"`
@@ -187,11 +187,11 @@ type damageJSON struct {
 	Lost    string `json:"lost,omitempty"`
 }
 
-func (in *inspection) damage(file string, offset int64, lost, problem string) error {
-	in.damages++
+func (in *inspection) reportCorruption(file string, offset int64, lost, problem string) error {
+	in.corruptions++
 	d := damageJSON{Kind: "damage", File: file, Offset: offset, Problem: problem, Lost: lost}
 	if in.JSON {
-		return in.print(d)
+		return in.printJSON(d)
 	}
 	in.out.Printf("DAMAGE  %s at %d: %s\n", humanize.Key(file), offset, humanize.Line(problem))
 	if lost != "" {
@@ -200,23 +200,23 @@ func (in *inspection) damage(file string, offset int64, lost, problem string) er
 	return in.out.Err
 }
 
-// corrupt tells of an error that is damage, and returns any other.
-func (in *inspection) corrupt(err error) error {
+// reportIfCorrupt reports err if it is corruption, and returns it otherwise.
+func (in *inspection) reportIfCorrupt(err error) error {
 	var corrupt *vfs.CorruptError
 	if !errors.As(err, &corrupt) {
 		return err
 	}
-	return in.damage(corrupt.File, corrupt.Offset, "", corrupt.Reason)
+	return in.reportCorruption(corrupt.File, corrupt.Offset, "", corrupt.Reason)
 }
 
-func (in *inspection) print(doc any) error {
+func (in *inspection) printJSON(doc any) error {
 	encode := json.NewEncoder(in.out.W)
 	encode.SetEscapeHTML(false)
 	return encode.Encode(doc)
 }
 
-// list counts something listed; errLimit when there have been enough.
-func (in *inspection) list() error {
+// countListed counts a listed item. It returns errLimit if the limit has been reached.
+func (in *inspection) countListed() error {
 	if in.Limit > 0 && in.listed == in.Limit {
 		return errLimit
 	}
@@ -224,13 +224,13 @@ func (in *inspection) list() error {
 	return in.out.Err
 }
 
-// row prints a name and what it is.
-func (in *inspection) row(name, format string, args ...any) {
+// printRow prints a label and its value.
+func (in *inspection) printRow(name, format string, args ...any) {
 	in.out.Printf("%-14s "+format+"\n", append([]any{name}, args...)...)
 }
 
-// locked says whether a node uses a directory.
-func (in *inspection) locked(dir string) (bool, error) {
+// isLocked reports whether a node is using the directory.
+func (in *inspection) isLocked(dir string) (bool, error) {
 	held, err := in.Lock(path.Join(dir, identity.LockName))
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
@@ -243,11 +243,11 @@ func (in *inspection) locked(dir string) (bool, error) {
 	return false, held.Close()
 }
 
-// NotArchive refuses a folder that is an archive where a data directory is to be named.
+// RejectArchive returns an error if dir is an archive instead of a data directory.
 func NotArchive(fsys vfs.FS, command, dir string) error {
 	names, err := fsys.List(dir)
 	if err != nil || !slices.Contains(names, objstore.LedgerName) || slices.Contains(names, "IDENTITY") {
 		return nil //nolint:nilerr // what else is wrong with it shows later
 	}
-	return fmt.Errorf("%s is a ledger's archive, and no data directory; use scribe %s --bucket %[1]s", humanize.Key(dir), command)
+	return fmt.Errorf("%s is a ledger's archive, not a data directory; use scribe %s --bucket %[1]s", humanize.Key(dir), command)
 }

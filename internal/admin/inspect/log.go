@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// logJSON describes a log, or one file of it.
+// logJSON describes a log or one of its files.
 type logJSON struct {
 	Kind      string        `json:"kind"` // log
 	Dir       string        `json:"dir"`
@@ -33,8 +33,8 @@ type logJSON struct {
 type logFileJSON struct {
 	Name    string `json:"name"`
 	Bytes   int64  `json:"bytes"`
-	Used    int64  `json:"used"`    // where its last batch ends
-	Entries uint64 `json:"entries"` // live ones
+	Used    int64  `json:"used"`    // end of the last batch
+	Entries uint64 `json:"entries"` // live entries
 	First   uint64 `json:"first"`
 	Last    uint64 `json:"last"`
 	Restart bool   `json:"restart"`
@@ -59,15 +59,15 @@ type RecordJSON struct {
 	Summary string  `json:"summary,omitempty"`
 }
 
-// log shows a log's directory, or with a file name that file of it.
-func (in *inspection) log(dir, file string) error {
+// showLog prints a log directory, or only the named file in it.
+func (in *inspection) showLog(dir, file string) error {
 	found, err := wal.Inspect(wal.InspectOptions{FS: in.FS, Dir: dir})
 	if err != nil {
 		return err
 	}
 	doc := logDoc(dir, file, found)
 	if in.JSON {
-		err = in.print(doc)
+		err = in.printJSON(doc)
 	} else {
 		err = in.printLog(doc, file)
 	}
@@ -86,7 +86,7 @@ func (in *inspection) log(dir, file string) error {
 		if f.FirstLost > 0 {
 			lost = fmt.Sprintf("the log's entries %d to %d", f.FirstLost, f.LastLost)
 		}
-		if err := in.damage(f.File, f.Offset, lost, f.Reason); err != nil {
+		if err := in.reportCorruption(f.File, f.Offset, lost, f.Reason); err != nil {
 			return err
 		}
 	}
@@ -100,7 +100,7 @@ func (in *inspection) log(dir, file string) error {
 		if file != "" && path.Base(r.File) != file {
 			return nil
 		}
-		return in.record(r)
+		return in.showRecord(r)
 	}})
 	return err
 }
@@ -108,8 +108,8 @@ func (in *inspection) log(dir, file string) error {
 func logDoc(dir, file string, found *wal.Inspection) *logJSON {
 	doc := &logJSON{Kind: "log", Dir: dir, ClusterID: found.Owner.Cluster.String(), NodeID: found.Owner.Node,
 		First: found.First, Last: found.Last, Term: found.Hard.Term, Vote: found.Hard.Vote, Commit: found.Hard.Commit,
-		Tail: found.Tail.String(), Files: []logFileJSON{}, Trimmed: list(found.Trimmed), Spares: list(found.Spares),
-		Foreign: list(found.Foreign)}
+		Tail: found.Tail.String(), Files: []logFileJSON{}, Trimmed: nonNilList(found.Trimmed), Spares: nonNilList(found.Spares),
+		Foreign: nonNilList(found.Foreign)}
 	for _, f := range found.Files {
 		if file == "" || file == f.Name {
 			doc.Files = append(doc.Files, logFileJSON{Name: f.Name, Bytes: f.Bytes, Used: f.Used, Entries: f.Entries,
@@ -119,37 +119,37 @@ func logDoc(dir, file string, found *wal.Inspection) *logJSON {
 	return doc
 }
 
-// list is never null in JSON.
-func list(names []string) []string { return append([]string{}, names...) }
+// nonNilList returns a copy of names that encodes as [] instead of null.
+func nonNilList(names []string) []string { return append([]string{}, names...) }
 
 func (in *inspection) printLog(d *logJSON, file string) error {
-	in.row("log", "%s", humanize.Key(path.Join(d.Dir, file)))
-	in.row("owner", "node %d of cluster %s", d.NodeID, d.ClusterID)
+	in.printRow("log", "%s", humanize.Key(path.Join(d.Dir, file)))
+	in.printRow("owner", "node %d of cluster %s", d.NodeID, d.ClusterID)
 	if file == "" {
-		in.row("holds", "%s", humanize.Indexes(d.First, d.Last))
-		in.row("hard state", "term %d, vote %d, commit %d", d.Term, d.Vote, d.Commit)
-		in.row("tail", "%s", tailText(d.Tail))
-		in.row("spares", "%d, and %d files to be recycled", len(d.Spares), len(d.Trimmed))
+		in.printRow("holds", "%s", humanize.Indexes(d.First, d.Last))
+		in.printRow("hard state", "term %d, vote %d, commit %d", d.Term, d.Vote, d.Commit)
+		in.printRow("tail", "%s", tailText(d.Tail))
+		in.printRow("spares", "%d, and %d files to be recycled", len(d.Spares), len(d.Trimmed))
 	}
 	for _, name := range d.Foreign {
-		in.row("foreign", "%s", humanize.Key(name))
+		in.printRow("foreign", "%s", humanize.Key(name))
 	}
 	in.out.Printf("\n")
-	return in.logTable(d.Files)
+	return in.printLogTable(d.Files)
 }
 
-// tailText says what a tail means.
+// tailText explains the state of a log's tail.
 func tailText(tail string) string {
 	switch tail {
 	case wal.TailOld.String():
-		return "old bytes stand behind the last batch; they count for nothing"
+		return "old bytes follow the last batch; they are ignored"
 	case wal.TailTorn.String():
-		return "torn: a batch was begun that was never acknowledged; it counts for nothing"
+		return "torn: the last batch is incomplete and was never acknowledged; it is ignored"
 	}
 	return tail
 }
 
-func (in *inspection) logTable(files []logFileJSON) error {
+func (in *inspection) printLogTable(files []logFileJSON) error {
 	w := tabwriter.NewWriter(in.out.W, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "FILE\tBYTES\tUSED\tENTRIES\tSTATE")
 	for _, f := range files {
@@ -158,7 +158,7 @@ func (in *inspection) logTable(files []logFileJSON) error {
 			entries = fmt.Sprintf("%d to %d", f.First, f.Last)
 		}
 		if f.Restart {
-			state = "begins the log anew"
+			state = "restarts the log"
 		}
 		if f.Damaged {
 			state = "DAMAGED"
@@ -168,8 +168,8 @@ func (in *inspection) logTable(files []logFileJSON) error {
 	return w.Flush()
 }
 
-// record shows one record, if it is asked for.
-func (in *inspection) record(r *wal.Record) error {
+// showRecord prints one record if it matches the options.
+func (in *inspection) showRecord(r *wal.Record) error {
 	doc := RecordJSON{Kind: "record", File: path.Base(r.File), Offset: r.Offset, Bytes: r.Bytes, Batch: r.Batch, Type: r.Type,
 		Torn: r.Torn, Index: r.Index, Last: r.Last, Term: r.Term}
 	switch r.Type {
@@ -181,18 +181,18 @@ func (in *inspection) record(r *wal.Record) error {
 	case "note":
 		doc.Summary = "the batch before it is durable"
 	case "entry":
-		if !in.describe(r, &doc) {
+		if !in.describeEntry(r, &doc) {
 			return nil
 		}
 	}
 	if in.ByKey && r.Type != "entry" {
 		return nil
 	}
-	if err := in.list(); err != nil {
+	if err := in.countListed(); err != nil {
 		return err
 	}
 	if in.JSON {
-		return in.print(doc)
+		return in.printJSON(doc)
 	}
 	index, term := "", ""
 	if r.Type == "entry" {
@@ -210,8 +210,9 @@ func (in *inspection) record(r *wal.Record) error {
 	return in.out.Err
 }
 
-// describe says what an entry does; false when it is not about the key that was asked for.
-func (in *inspection) describe(r *wal.Record, doc *RecordJSON) bool {
+// describeEntry fills in the entry's command and summary. It returns false if the entry does not
+// match the requested key.
+func (in *inspection) describeEntry(r *wal.Record, doc *RecordJSON) bool {
 	switch r.Kind {
 	case raft.EntryNormal:
 		info, err := logcommand.Describe(r.Data)

@@ -28,10 +28,10 @@ type ManifestJSON struct {
 	TreeSize     uint64            `json:"tree_size"`
 	Root         string            `json:"root"`
 	Recorded     []recordedJSON    `json:"recorded"`
-	Merges       []string          `json:"merges"` // ids of the segments that are to be
+	Merges       []string          `json:"merges"` // IDs of the outputs of pending compactions
 	Members      []memberJSON      `json:"members"`
 	Idempotency  int               `json:"idempotency_keys"`
-	Access       *accessJSON       `json:"access,omitempty"` // none in a ledger that is open to everyone
+	Access       *accessJSON       `json:"access,omitempty"` // absent for an unprotected ledger
 	Segments     []*SegmentJSON    `json:"segments"`
 	Settings     map[string]string `json:"settings"`
 }
@@ -49,7 +49,7 @@ type memberJSON struct {
 	HTTPAddr string `json:"http_addr"`
 }
 
-func (in *inspection) manifest(name string) error {
+func (in *inspection) showManifest(name string) error {
 	state, err := in.readManifest(name)
 	if state == nil || err != nil {
 		return err
@@ -59,19 +59,19 @@ func (in *inspection) manifest(name string) error {
 		return err
 	}
 	if in.JSON {
-		return in.print(doc)
+		return in.printJSON(doc)
 	}
 	in.printManifest(doc)
 	for _, g := range doc.Segments {
 		if g.Object != "" {
-			in.row("object", "%s, %d bytes, SHA-256 %s", humanize.Key(g.Object), g.ObjectBytes, g.ObjectSHA256)
+			in.printRow("object", "%s, %d bytes, SHA-256 %s", humanize.Key(g.Object), g.ObjectBytes, g.ObjectSHA256)
 		}
 	}
 	in.out.Printf("\n")
-	return in.segmentTable(doc.Segments)
+	return in.printSegmentTable(doc.Segments)
 }
 
-// readManifest returns nil when the manifest is damaged, which it tells.
+// readManifest reads a manifest. If it is corrupt, readManifest reports that and returns nil.
 func (in *inspection) readManifest(name string) (*manifest.State, error) {
 	b, err := vfs.ReadFile(in.FS, name, ledger.MaxSnapshotBytes)
 	if err != nil {
@@ -80,7 +80,7 @@ func (in *inspection) readManifest(name string) (*manifest.State, error) {
 	state, err := manifest.Decode(b)
 	var at *manifest.DecodeError
 	if errors.As(err, &at) {
-		return nil, in.damage(name, at.Offset, "which segments the ledger has", at.Reason)
+		return nil, in.reportCorruption(name, at.Offset, "which segments the ledger has", at.Reason)
 	}
 	return state, err
 }
@@ -111,14 +111,14 @@ func (in *inspection) manifestDoc(name string, s *manifest.State) (*ManifestJSON
 	if s.TreeSize > 0 {
 		f, err := tlog.UnmarshalFrontier(s.Frontier)
 		if err != nil {
-			return doc, in.damage(name, 0, "the ledger tree's frontier", err.Error())
+			return doc, in.reportCorruption(name, 0, "the ledger tree's frontier", err.Error())
 		}
 		doc.Root = f.Root().String()
 	}
 	if len(s.Members) > 0 {
 		m, err := raft.ParseMembership(s.Members)
 		if err != nil {
-			return doc, in.damage(name, 0, "the members", err.Error())
+			return doc, in.reportCorruption(name, 0, "the members", err.Error())
 		}
 		for _, mb := range m.Members {
 			doc.Members = append(doc.Members, memberJSON{mb.ID, mb.Role.String(), mb.RaftAddr, mb.HTTPAddr})
@@ -126,37 +126,37 @@ func (in *inspection) manifestDoc(name string, s *manifest.State) (*ManifestJSON
 	}
 	n, err := manifest.CountKeyedWrites(s.Idempotency)
 	if err != nil {
-		return doc, in.damage(name, 0, "the idempotency window", err.Error())
+		return doc, in.reportCorruption(name, 0, "the idempotency window", err.Error())
 	}
 	doc.Idempotency = n
 	keys, err := access.Decode(s.Access)
 	if err != nil {
-		return doc, in.damage(name, 0, "who may use the ledger", err.Error())
+		return doc, in.reportCorruption(name, 0, "the access keys", err.Error())
 	}
 	doc.Access = accessOf(keys)
 	return doc, nil
 }
 
 func (in *inspection) printManifest(d *ManifestJSON) {
-	in.row("manifest", "%s, version %d", humanize.Key(d.File), d.Version)
-	in.row("cluster", "%s", humanize.Key(d.ClusterID))
-	in.row("as of", "raft index %d, term %d, %s", d.AppliedIndex, d.AppliedTerm, d.LastTime)
-	in.row("ledger", "%d entries in %s, root %s", d.TreeSize, humanize.Count(len(d.Segments), "segment", "segments"), humanize.OrDash(d.Root))
-	in.row("recorded", "%s", humanize.Count(len(d.Recorded), "segment", "segments"))
+	in.printRow("manifest", "%s, version %d", humanize.Key(d.File), d.Version)
+	in.printRow("cluster", "%s", humanize.Key(d.ClusterID))
+	in.printRow("as of", "raft index %d, term %d, %s", d.AppliedIndex, d.AppliedTerm, d.LastTime)
+	in.printRow("ledger", "%d entries in %s, root %s", d.TreeSize, humanize.Count(len(d.Segments), "segment", "segments"), humanize.OrDash(d.Root))
+	in.printRow("recorded", "%s", humanize.Count(len(d.Recorded), "segment", "segments"))
 	for _, id := range d.Merges {
-		in.row("to be merged", "%s", id)
+		in.printRow("to be merged", "%s", id)
 	}
 	for _, m := range d.Members {
-		in.row("member", "%d %s, raft %s, HTTP %s", m.NodeID, m.Role, humanize.Address(m.RaftAddr), humanize.Address(m.HTTPAddr))
+		in.printRow("member", "%d %s, raft %s, HTTP %s", m.NodeID, m.Role, humanize.Address(m.RaftAddr), humanize.Address(m.HTTPAddr))
 	}
-	in.row("idempotency", "%s", humanize.Count(d.Idempotency, "key", "keys"))
+	in.printRow("idempotency", "%s", humanize.Count(d.Idempotency, "key", "keys"))
 	in.printAccess(d.Access)
 	for _, name := range slices.Sorted(maps.Keys(d.Settings)) {
-		in.row("setting", "%s = %s", humanize.Key(name), humanize.Key(d.Settings[name]))
+		in.printRow("setting", "%s = %s", humanize.Key(name), humanize.Key(d.Settings[name]))
 	}
 }
 
-func (in *inspection) segmentTable(segments []*SegmentJSON) error {
+func (in *inspection) printSegmentTable(segments []*SegmentJSON) error {
 	w := tabwriter.NewWriter(in.out.W, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "SEGMENT\tENTRIES\tBYTES\tTIER\tROOT")
 	for _, s := range segments {

@@ -11,9 +11,9 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// SegmentJSON describes a segment, as it does itself, or as the manifest does.
+// SegmentJSON describes a segment, according to its own file or to the manifest.
 type SegmentJSON struct {
-	Kind           string  `json:"kind,omitempty"` // segment; none within a manifest
+	Kind           string  `json:"kind,omitempty"` // segment; empty within a manifest
 	File           string  `json:"file,omitempty"`
 	ID             string  `json:"id"`
 	FirstSeq       uint64  `json:"first_seq"`
@@ -35,7 +35,7 @@ type SegmentJSON struct {
 	ObjectSHA256   string  `json:"object_sha256,omitempty"`
 }
 
-// setKeys takes a segment's smallest and largest key; nil when it holds records of the ledger only.
+// setKeys sets the segment's key range. smallest is nil if it holds only the ledger's own records.
 func (s *SegmentJSON) setKeys(smallest, largest []byte) {
 	if smallest == nil {
 		return
@@ -60,22 +60,22 @@ type entryJSON struct {
 
 func timeOf(micros int64) string { return time.UnixMicro(micros).UTC().Format(humanize.TimeLayout) }
 
-func (in *inspection) segment(name string) error {
+func (in *inspection) showSegment(name string) error {
 	t, file, err := openSegment(in.FS, name)
 	if err != nil {
-		return in.noSegment(name, err)
+		return in.reportOpenError(name, err)
 	}
 	defer file.Close()
 	doc, info := segmentDoc(name, t), t.Info()
 	if in.JSON {
-		err = in.print(doc)
+		err = in.printJSON(doc)
 	} else {
 		in.printSegment(doc, info)
 		switch id := path.Base(name); {
 		case isMetaTail(name):
-			in.row("here", "its index and hashes; the entries are in the object store")
+			in.printRow("here", "its index and hashes; the entries are in the object store")
 		case id != info.ID+".seg":
-			in.row("name", "%s, which is not that of this segment", humanize.Key(id))
+			in.printRow("name", "%s, which does not match this segment", humanize.Key(id))
 		}
 	}
 	if err != nil || isMetaTail(name) {
@@ -84,15 +84,15 @@ func (in *inspection) segment(name string) error {
 	return in.listSegment(t)
 }
 
-// noSegment tells of a segment that cannot be opened.
-func (in *inspection) noSegment(name string, err error) error {
+// reportOpenError reports a segment that cannot be opened.
+func (in *inspection) reportOpenError(name string, err error) error {
 	if !in.JSON {
-		in.row("segment", "%s", humanize.Key(name))
+		in.printRow("segment", "%s", humanize.Key(name))
 	}
-	return in.corrupt(err)
+	return in.reportIfCorrupt(err)
 }
 
-// segmentDoc is what a segment says of itself.
+// segmentDoc describes a segment according to its own properties.
 func segmentDoc(name string, t *sstable.Table) *SegmentJSON {
 	info, records, keys := t.Info(), t.SegmentEntries(), t.Keys()
 	doc := &SegmentJSON{Kind: "segment", File: name, ID: info.ID, FirstSeq: info.FirstSeq, LastSeq: info.LastSeq,
@@ -102,7 +102,7 @@ func segmentDoc(name string, t *sstable.Table) *SegmentJSON {
 	return doc
 }
 
-// listSegment lists what was asked for of a segment.
+// listSegment lists the requested blocks and entries of a segment.
 func (in *inspection) listSegment(t *sstable.Table) error {
 	if in.Blocks {
 		if err := in.listBlocks(t); err != nil {
@@ -116,49 +116,49 @@ func (in *inspection) listSegment(t *sstable.Table) error {
 		in.out.Printf("\n%10s  %10s  %-27s  %-7s  %12s  %s\n", "ORDINAL", "SEQ", "TIME", "OP", "BYTES", "KEY")
 	}
 	if in.ByKey {
-		return in.versions(t)
+		return in.listVersions(t)
 	}
-	return t.Survey(sstable.ScanOptions{KeysOnly: true, Leaves: in.JSON}, in.entry, func(h sstable.Hole) error {
+	return t.Survey(sstable.ScanOptions{KeysOnly: true, Leaves: in.JSON}, in.showEntry, func(h sstable.Hole) error {
 		last := h.Ordinal + h.Entries - 1
-		return in.damage(h.Damage.File, h.Damage.Offset, fmt.Sprintf("the entries at ordinals %d to %d", h.Ordinal, last),
+		return in.reportCorruption(h.Damage.File, h.Damage.Offset, fmt.Sprintf("the entries at ordinals %d to %d", h.Ordinal, last),
 			h.Damage.Reason)
 	})
 }
 
 func (in *inspection) printSegment(d *SegmentJSON, info sstable.Info) {
-	in.row("segment", "%s", d.ID)
-	in.row("file", "%s, %s", humanize.Key(d.File), humanize.Size(d.Bytes))
-	in.row("seqs", "%d to %d", d.FirstSeq, d.LastSeq)
-	in.row("entries", "%d, of which %d records of segments", d.Entries, *d.SegmentEntries)
+	in.printRow("segment", "%s", d.ID)
+	in.printRow("file", "%s, %s", humanize.Key(d.File), humanize.Size(d.Bytes))
+	in.printRow("seqs", "%d to %d", d.FirstSeq, d.LastSeq)
+	in.printRow("entries", "%d, of which %d records of segments", d.Entries, *d.SegmentEntries)
 	if info.MinKey == nil {
-		in.row("keys", "none")
+		in.printRow("keys", "none")
 	} else {
-		in.row("keys", "%d, %s to %s", *d.Keys, humanize.Key(string(info.MinKey)), humanize.Key(string(info.MaxKey)))
+		in.printRow("keys", "%d, %s to %s", *d.Keys, humanize.Key(string(info.MinKey)), humanize.Key(string(info.MaxKey)))
 	}
-	in.row("times", "%s to %s", d.FirstTime, d.LastTime)
-	in.row("root", "%s", d.Root)
+	in.printRow("times", "%s to %s", d.FirstTime, d.LastTime)
+	in.printRow("root", "%s", d.Root)
 }
 
-// versions lists the versions of the key that was asked for.
-func (in *inspection) versions(t *sstable.Table) error {
+// listVersions lists the versions of the requested key.
+func (in *inspection) listVersions(t *sstable.Table) error {
 	it := t.Versions([]byte(in.Key), math.MaxUint64, true)
 	for it.Next() {
 		ordinal, err := t.Ordinal(it.Entry().Seq)
 		if err == nil {
-			err = in.entry(ordinal, it.Entry())
+			err = in.showEntry(ordinal, it.Entry())
 		}
 		if err != nil {
-			return in.corrupt(err)
+			return in.reportIfCorrupt(err)
 		}
 	}
 	if it.Err() != nil {
-		return in.corrupt(it.Err())
+		return in.reportIfCorrupt(it.Err())
 	}
 	return nil
 }
 
-func (in *inspection) entry(ordinal uint64, e *sstable.Entry) error {
-	if err := in.list(); err != nil {
+func (in *inspection) showEntry(ordinal uint64, e *sstable.Entry) error {
+	if err := in.countListed(); err != nil {
 		return err
 	}
 	if !in.JSON {
@@ -171,7 +171,7 @@ func (in *inspection) entry(ordinal uint64, e *sstable.Entry) error {
 	if !in.ByKey {
 		doc.LeafHash = e.Leaf.String()
 	}
-	return in.print(doc)
+	return in.printJSON(doc)
 }
 
 // blockJSON is one data block of a segment.
@@ -182,7 +182,7 @@ type blockJSON struct {
 	RawBytes         uint64 `json:"raw_bytes"`
 	FirstOrdinal     uint64 `json:"first_ordinal"`
 	Entries          uint64 `json:"entries"`
-	humanize.JSONKey        // the first one
+	humanize.JSONKey        // the first key
 	Damaged          bool   `json:"damaged,omitempty"`
 }
 
@@ -192,12 +192,12 @@ func (in *inspection) listBlocks(t *sstable.Table) error {
 		in.out.Printf("\n%12s  %8s  %8s  %10s  %7s  %s\n", "OFFSET", "STORED", "RAW", "ORDINAL", "ENTRIES", "FIRST KEY")
 	}
 	err := t.Blocks(func(b *sstable.BlockInfo) error {
-		if err := in.list(); err != nil {
+		if err := in.countListed(); err != nil {
 			return err
 		}
 		switch {
 		case in.JSON:
-			err := in.print(blockJSON{Kind: "block", Offset: b.Offset, StoredBytes: b.StoredBytes, RawBytes: b.RawBytes,
+			err := in.printJSON(blockJSON{Kind: "block", Offset: b.Offset, StoredBytes: b.StoredBytes, RawBytes: b.RawBytes,
 				FirstOrdinal: b.FirstOrdinal, Entries: b.Entries, JSONKey: humanize.KeyJSON(string(b.FirstKey)), Damaged: b.Damage != nil})
 			if err != nil || b.Damage == nil {
 				return err
@@ -207,11 +207,11 @@ func (in *inspection) listBlocks(t *sstable.Table) error {
 				humanize.Key(string(b.FirstKey)))
 			return in.out.Err
 		}
-		return in.damage(b.Damage.File, b.Damage.Offset, humanize.Count(int(b.Entries), "entry", "entries"), b.Damage.Reason)
+		return in.reportCorruption(b.Damage.File, b.Damage.Offset, humanize.Count(int(b.Entries), "entry", "entries"), b.Damage.Reason)
 	})
 	if errors.Is(err, errLimit) {
 		in.listed = 0
 		return nil
 	}
-	return in.corrupt(err)
+	return in.reportIfCorrupt(err)
 }

@@ -9,14 +9,14 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// segmentCache is what a segment's decoded blocks may take in memory.
+// segmentCache is the size of a segment's block cache.
 const segmentCache = 8 << 20
 
-// fileSource is a segment's file for reading, block by block.
+// fileSource reads a segment from its file or its meta tail.
 type fileSource struct {
 	vfs.File
 	size int64 // of the whole segment
-	from int64 // where the file begins in it: behind 0 for a meta tail
+	from int64 // offset of the file within the segment; nonzero for a meta tail
 }
 
 var errEvicted = errors.New("the entries are in the object store")
@@ -30,7 +30,8 @@ func (s *fileSource) ReadAt(p []byte, off int64) (int, error) {
 	return s.File.ReadAt(p, off-s.from)
 }
 
-// isMetaTail says whether a file holds what a node keeps of an evicted segment: the end of its file, without the entries.
+// isMetaTail reports whether name is a meta tail: the end of an evicted segment's file, without the
+// entries.
 func isMetaTail(name string) bool { return path.Ext(name) == ".meta" }
 
 func openSegment(fsys vfs.FS, name string) (*sstable.Table, io.Closer, error) {

@@ -18,8 +18,8 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// restate writes the manifest anew, with a right checksum, as change makes it.
-func restate(t *testing.T, mem *vfs.Mem, change func(*manifest.State)) {
+// rewriteManifest applies change to the manifest and writes it with a valid checksum.
+func rewriteManifest(t *testing.T, mem *vfs.Mem, change func(*manifest.State)) {
 	t.Helper()
 	s, err := manifest.Decode(read(t, mem, "MANIFEST"))
 	must(t, err)
@@ -40,9 +40,9 @@ func remove(t *testing.T, mem *vfs.Mem, name string) {
 	must(t, mem.Remove(path.Join(testDir, name)))
 }
 
-// TestDamages plants every kind of damage, one at a time, and wants it named: as what it is, in the file it is in.
-func TestDamages(t *testing.T) {
-	var early []byte // a manifest of a time when there was one segment
+// TestCorruption injects each kind of corruption and checks the reported kind and file.
+func TestCorruption(t *testing.T) {
+	var early []byte // a manifest from when there was one segment
 	d := makeDirectory(t, "", func(mem *vfs.Mem, i int) {
 		if i == 70 {
 			early = read(t, mem, "MANIFEST")
@@ -54,10 +54,10 @@ func TestDamages(t *testing.T) {
 		t.Fatal(segments, logs)
 	}
 	for name, tc := range map[string]struct {
-		plant func(t *testing.T, mem *vfs.Mem)
-		kind  string
-		file  string
-		lost  string // part of what is said to be lost
+		inject func(t *testing.T, mem *vfs.Mem)
+		kind   string
+		file   string
+		lost   string // substring of Finding.Lost
 	}{
 		"segment missing": {func(t *testing.T, mem *vfs.Mem) { remove(t, mem, segments[1]) },
 			KindSegmentMissing, segments[1], "entries 60 to 120"},
@@ -83,34 +83,34 @@ func TestDamages(t *testing.T) {
 		"manifest stale": {func(t *testing.T, mem *vfs.Mem) { write(t, mem, "MANIFEST", early) },
 			KindLogGap, "MANIFEST", "log's entries"},
 		"manifest of another cluster": {func(t *testing.T, mem *vfs.Mem) {
-			restate(t, mem, func(s *manifest.State) { s.ClusterID = strings.Repeat("0c", 16) })
+			rewriteManifest(t, mem, func(s *manifest.State) { s.ClusterID = strings.Repeat("0c", 16) })
 		}, KindManifest, "MANIFEST", ""},
 		"manifest of another term": {func(t *testing.T, mem *vfs.Mem) {
-			restate(t, mem, func(s *manifest.State) { s.AppliedTerm += 5 })
+			rewriteManifest(t, mem, func(s *manifest.State) { s.AppliedTerm += 5 })
 		}, KindLogGap, "MANIFEST", ""},
 		"manifest with a wrong root": {func(t *testing.T, mem *vfs.Mem) {
-			restate(t, mem, func(s *manifest.State) { s.Segments[2].Root[5] ^= 1 })
+			rewriteManifest(t, mem, func(s *manifest.State) { s.Segments[2].Root[5] ^= 1 })
 		}, KindSegmentWrong, segments[2], ""},
 		"manifest with wrong keys": {func(t *testing.T, mem *vfs.Mem) {
-			restate(t, mem, func(s *manifest.State) { s.Segments[0].MaxKey = []byte("zz") })
+			rewriteManifest(t, mem, func(s *manifest.State) { s.Segments[0].MaxKey = []byte("zz") })
 		}, KindSegmentWrong, segments[0], ""},
 		"manifest with a wrong frontier": {func(t *testing.T, mem *vfs.Mem) {
-			restate(t, mem, func(s *manifest.State) { s.Frontier[20] ^= 1 })
+			rewriteManifest(t, mem, func(s *manifest.State) { s.Frontier[20] ^= 1 })
 		}, KindLedgerTree, "MANIFEST", ""},
 		"manifest with another tree's frontier": {func(t *testing.T, mem *vfs.Mem) {
-			restate(t, mem, func(s *manifest.State) { s.Frontier = new(tlog.Frontier).Marshal() })
+			rewriteManifest(t, mem, func(s *manifest.State) { s.Frontier = new(tlog.Frontier).Marshal() })
 		}, KindManifest, "MANIFEST", ""},
 		"manifest without its members": {func(t *testing.T, mem *vfs.Mem) {
-			restate(t, mem, func(s *manifest.State) { s.Members = []byte{9, 9} })
+			rewriteManifest(t, mem, func(s *manifest.State) { s.Members = []byte{9, 9} })
 		}, KindManifest, "MANIFEST", ""},
 		"manifest with a broken window": {func(t *testing.T, mem *vfs.Mem) {
-			restate(t, mem, func(s *manifest.State) { s.Idempotency = s.Idempotency[:len(s.Idempotency)-1] })
+			rewriteManifest(t, mem, func(s *manifest.State) { s.Idempotency = s.Idempotency[:len(s.Idempotency)-1] })
 		}, KindManifest, "MANIFEST", ""},
 		"recorded otherwise": {func(t *testing.T, mem *vfs.Mem) {
-			restate(t, mem, func(s *manifest.State) { s.Recorded[1].Root[0] ^= 1 })
+			rewriteManifest(t, mem, func(s *manifest.State) { s.Recorded[1].Root[0] ^= 1 })
 		}, KindSegmentRecord, "MANIFEST", ""},
 		"recorded too little": {func(t *testing.T, mem *vfs.Mem) {
-			restate(t, mem, func(s *manifest.State) { s.Recorded = s.Recorded[:1] })
+			rewriteManifest(t, mem, func(s *manifest.State) { s.Recorded = s.Recorded[:1] })
 		}, KindSegmentRecord, "MANIFEST", ""},
 		"another history's segments": {func(t *testing.T, mem *vfs.Mem) {
 			for _, name := range append(slices.Clone(segments), "MANIFEST") {
@@ -121,7 +121,7 @@ func TestDamages(t *testing.T) {
 			KindSegmentWrong, segments[0], ""},
 		"log file missing": {func(t *testing.T, mem *vfs.Mem) { remove(t, mem, logs[1]) }, KindLog, logs[1], ""},
 		"log that ends before the manifest": {func(t *testing.T, mem *vfs.Mem) {
-			restate(t, mem, func(s *manifest.State) { s.AppliedIndex += 10_000 })
+			rewriteManifest(t, mem, func(s *manifest.State) { s.AppliedIndex += 10_000 })
 		}, KindLogGap, "wal", "promised"},
 		"log file cut": {func(t *testing.T, mem *vfs.Mem) { truncate(t, mem, logs[1], 4096) }, KindLog, logs[1], ""},
 		"hole in the log": {func(t *testing.T, mem *vfs.Mem) {
@@ -150,7 +150,7 @@ func TestDamages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			mem := clone(d.mem)
-			tc.plant(t, mem)
+			tc.inject(t, mem)
 			r := check(t, mem)
 			if r.Clean || !r.has(Damage, tc.kind, tc.file) {
 				t.Fatalf("want %s of %s:%s", tc.kind, tc.file, r.text())
@@ -164,15 +164,15 @@ func TestDamages(t *testing.T) {
 	}
 }
 
-// TestNoDamage: what is odd and does no harm is told as such.
-func TestNoDamage(t *testing.T) {
+// TestHarmlessAnomalies checks that harmless anomalies are at most notices.
+func TestHarmlessAnomalies(t *testing.T) {
 	d := makeDirectory(t, "", nil)
 	segments, logs := list(t, d.mem, "segments", ".seg"), list(t, d.mem, "wal", ".log")
 	last := logs[len(logs)-1]
 	for name, tc := range map[string]struct {
-		plant func(t *testing.T, mem *vfs.Mem)
-		kind  string // of the notice; empty for none
-		file  string
+		inject func(t *testing.T, mem *vfs.Mem)
+		kind   string // of the notice; empty for none
+		file   string
 	}{
 		"foreign file":         {func(t *testing.T, mem *vfs.Mem) { write(t, mem, "notes.txt", nil) }, KindForeign, "notes.txt"},
 		"foreign in the log":   {func(t *testing.T, mem *vfs.Mem) { write(t, mem, "wal/x", nil) }, KindForeign, "wal/x"},
@@ -185,7 +185,7 @@ func TestNoDamage(t *testing.T) {
 			write(t, mem, "segments/"+tlog.SegmentID(0, 120)+".seg", nil)
 		}, KindLeftOver, "segments/" + tlog.SegmentID(0, 120) + ".seg"},
 		"torn tail": {func(t *testing.T, mem *vfs.Mem) {
-			end := (used(t, mem, path.Base(last)) + 40 + 7) &^ 7 // behind the note
+			end := (used(t, mem, path.Base(last)) + 40 + 7) &^ 7 // after the note record
 			edit(t, mem, last, end, func(b []byte) { copy(b, "\x20\x00\x00\x00\x01\x01\x00\x00torn in the middle") })
 		}, "", ""},
 		"to be rebuilt": {func(t *testing.T, mem *vfs.Mem) { write(t, mem, "REBUILD", []byte("diverged\n")) }, KindNote, "REBUILD"},
@@ -201,7 +201,7 @@ func TestNoDamage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			mem := clone(d.mem)
-			tc.plant(t, mem)
+			tc.inject(t, mem)
 			r := check(t, mem)
 			if !r.Clean {
 				t.Fatalf("damage:%s", r.text())
@@ -221,8 +221,8 @@ func note(t *testing.T, encoded []byte) string {
 	return string(b)
 }
 
-// TestSeveralDamages: none hides another, and every damaged place of one segment is told.
-func TestSeveralDamages(t *testing.T) {
+// TestMultipleCorruptions checks that no corruption hides another, including within one segment.
+func TestMultipleCorruptions(t *testing.T) {
 	d := makeDirectory(t, "", nil)
 	segments, logs := list(t, d.mem, "segments", ".seg"), list(t, d.mem, "wal", ".log")
 	mem := clone(d.mem)
@@ -256,7 +256,8 @@ func TestSeveralDamages(t *testing.T) {
 	}
 }
 
-// TestRecords: records follow each other, and a merged segment takes the place of those it was made of.
+// TestRecords checks that records must be contiguous and that a compacted segment replaces its
+// inputs.
 func TestRecords(t *testing.T) {
 	desc := func(first, last uint64) tlog.Descriptor {
 		return tlog.Descriptor{FirstSeq: first, LastSeq: last, Entries: last - first + 1, Root: merkle.Hash{byte(first), byte(last)}}
@@ -270,7 +271,7 @@ func TestRecords(t *testing.T) {
 		{0, 9, true, 1}, {10, 19, true, 2}, {20, 29, true, 3}, {20, 29, false, 3}, {31, 40, false, 3}, {0, 9, false, 3},
 		{5, 19, false, 3}, {10, 29, true, 2}, {30, 39, true, 3}, {10, 35, false, 3}, {0, 39, true, 1}, {0, 39, false, 1},
 	} {
-		next, ok := recorded(slices.Clone(line), desc(tc.first, tc.last))
+		next, ok := applyRecord(slices.Clone(line), desc(tc.first, tc.last))
 		if ok != tc.ok || ok && len(next) != tc.want {
 			t.Fatalf("%d to %d: %v, %v", tc.first, tc.last, ok, next)
 		}
@@ -283,7 +284,7 @@ func TestRecords(t *testing.T) {
 	}
 }
 
-// TestUncommittedCommands: what was not committed when the log was written says nothing of the ledger.
+// TestUncommittedCommands checks that uncommitted log entries are ignored.
 func TestUncommittedCommands(t *testing.T) {
 	c := newChecker(t.Context(), Options{FS: vfs.NewMem(), Dir: testDir})
 	c.log = &wal.Inspection{Hard: raft.HardState{Commit: 5}}
@@ -291,7 +292,7 @@ func TestUncommittedCommands(t *testing.T) {
 		c.commands.all = append(c.commands.all, loggedCommand{index: 3 + index, check: &ledger.RootCheck{Size: index}},
 			loggedCommand{index: 3 + index, desc: &tlog.Descriptor{FirstSeq: index}})
 	}
-	c.settleCommands()
+	c.collectCommitted()
 	if len(c.commands.checks) != 3 || len(c.commands.recorded) != 3 {
 		t.Errorf("%+v", c.commands)
 	}

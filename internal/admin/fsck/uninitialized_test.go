@@ -12,9 +12,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestStartsCutShort: whatever step of a first start, or of a restore, was the last one, the next start goes on with it: nothing
-// is damaged, and no backup is needed.
-func TestStartsCutShort(t *testing.T) {
+// TestInterruptedInitialization checks that a first start or restore interrupted at any step is not
+// reported as corruption.
+func TestInterruptedInitialization(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	published := makeBucket(t, store, 1).Published
 	ranges := objstore.NewRanges(store, objstore.RangesOptions{})
@@ -54,7 +54,8 @@ func TestStartsCutShort(t *testing.T) {
 	}
 }
 
-// TestLedgerWithoutIdentity is damaged, also where little else is left of it.
+// TestLedgerWithoutIdentity checks that a ledger without IDENTITY is corrupt, even if little else
+// remains.
 func TestLedgerWithoutIdentity(t *testing.T) {
 	mem := makeDirectory(t, "", nil).mem
 	for _, gone := range []string{identityName, manifestName, logDir} {
@@ -72,8 +73,9 @@ func TestLedgerWithoutIdentity(t *testing.T) {
 	}
 }
 
-// TestDamagedBeginning: a log that seems to be empty, and is damaged, may have held a ledger.
-func TestDamagedBeginning(t *testing.T) {
+// TestCorruptEmptyLog checks that an apparently empty but corrupt log is reported, since it may
+// have held a ledger.
+func TestCorruptEmptyLog(t *testing.T) {
 	mem := vfs.NewMem()
 	cut := vfs.NewInject(mem, func(op vfs.Op) vfs.Decision {
 		if op.Kind == vfs.OpCreate && strings.HasPrefix(op.Name, testDir+"/"+identityName) {

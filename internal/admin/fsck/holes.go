@@ -7,14 +7,15 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// maxHoles bounds the damaged places of one segment that are told one by one.
+// maxHoles limits the number of corrupt ranges reported per segment.
 const maxHoles = 64
 
 var errEnough = errors.New("fsck: enough holes")
 
-// survey finds what of a damaged segment cannot be read.
-func survey(t *sstable.Table) (holes []sstable.Hole) {
-	// An error of the walk itself is one of the source, which Verify has met, or will on the next run.
+// findHoles returns the unreadable ranges of a corrupt segment.
+func findHoles(t *sstable.Table) (holes []sstable.Hole) {
+	// An error from the scan itself comes from the source, and Verify reports it in this run or the
+	// next.
 	_ = t.Survey(sstable.ScanOptions{}, nil, func(h sstable.Hole) error {
 		if holes = append(holes, h); len(holes) == maxHoles {
 			return errEnough
@@ -24,7 +25,7 @@ func survey(t *sstable.Table) (holes []sstable.Hole) {
 	return holes
 }
 
-// lostIn says what goes with a hole.
+// lostIn describes the entries lost in a hole.
 func lostIn(h *sstable.Hole) string {
 	text := fmt.Sprintf("%d entries", h.Entries)
 	if h.Entries == 1 {

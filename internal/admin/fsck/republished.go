@@ -7,8 +7,9 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// mergedSince are the objects of the manifest that a newer publication does not name: a cluster may have deleted them.
-func (b *bucketChecker) mergedSince(now archive.Latest) map[string]bool {
+// compactedSince returns the checked manifest's objects that a newer publication no longer lists,
+// and that a cluster may therefore have deleted.
+func (b *bucketChecker) compactedSince(now archive.Latest) map[string]bool {
 	p, err := archive.ReadVersion(b.ctx, b.store, now)
 	if err != nil || b.state == nil {
 		return nil
@@ -23,9 +24,9 @@ func (b *bucketChecker) mergedSince(now archive.Latest) map[string]bool {
 	return merged
 }
 
-// checkMoved looks whether something was published meanwhile: then what was found stale is not, and what was merged may be
-// gone.
-func (b *bucketChecker) checkMoved() error {
+// checkConcurrentPublication withdraws the findings that a publication during the check explains:
+// stale pointers and missing compacted segments.
+func (b *bucketChecker) checkConcurrentPublication() error {
 	if b.latest.Version == 0 {
 		return nil
 	}
@@ -33,7 +34,7 @@ func (b *bucketChecker) checkMoved() error {
 	if err != nil || now.Version <= b.latest.Version {
 		return nil
 	}
-	r, merged, swept := b.report, b.mergedSince(now), 0
+	r, merged, swept := b.report, b.compactedSince(now), 0
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
 		switch {
 		case f.Kind == KindStale:
@@ -50,10 +51,10 @@ func (b *bucketChecker) checkMoved() error {
 		return true
 	})
 	if swept > 0 {
-		b.notice(KindNotChecked, objstore.SegmentPrefix, "check again",
-			"%d segments were merged and deleted during the check", swept)
+		b.addNotice(KindNotChecked, objstore.SegmentPrefix, "check again",
+			"%d segments were compacted and deleted during the check", swept)
 	}
-	b.notice(KindNote, objstore.LatestName, "", "version %d was published during the check, version %d was checked",
+	b.addNotice(KindNote, objstore.LatestName, "", "version %d was published during the check of version %d",
 		now.Version,
 		b.latest.Version)
 	return nil
