@@ -84,18 +84,18 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 		out.Printf("checkpoint  %d entries, root %s\n", r.Checkpoint.Size, r.Checkpoint.Root)
 	}
 	if shown != "" {
-		out.Printf("key         %s, as it is shown there; compare it with what the ledger's operator says\n",
+		out.Printf("key         %s, as presented by the source; confirm it with the ledger's operator\n",
 			humanize.Line(shown))
 	}
 	if r.NewKeys != nil {
-		out.Printf("new key     %s, to which a trusted one has handed over\n", humanize.Line(strings.Join(r.NewKeys, " ")))
+		out.Printf("new key     %s, the successor of a trusted key\n", humanize.Line(strings.Join(r.NewKeys, " ")))
 	}
 	if r.Before > 0 {
 		out.Printf("before      %d entries were audited; --all reads them again\n", r.Before)
 	}
 	if r.Entries > 0 {
 		out.Printf("read        %d entries, %s of values\n", r.Entries, humanize.Size(r.ValueBytes))
-		out.Printf("segments    %d records of segments compared with their sorted entries\n", r.Records)
+		out.Printf("segments    %d segment records compared with their sorted entries\n", r.Records)
 	}
 	if r.Uncovered > 0 {
 		out.Printf("not signed  %d newer entries are in the segments; no checkpoint there covers them\n", r.Uncovered)
@@ -108,7 +108,7 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 		}
 	}
 	if r.More {
-		out.Printf("There may be more: not all could be looked at.\n")
+		out.Printf("There may be more findings: the audit was incomplete.\n")
 	}
 	switch {
 	case r.Stopped != nil:

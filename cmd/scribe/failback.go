@@ -107,7 +107,7 @@ func (rc *regionFailbackCmd) run(ctx context.Context, c *client.Client, _ []stri
 	}
 	if survey.Failover == nil {
 		return rc.out.printResult(failback.Plan{},
-			"No member that answers knows of a fail-over, so there is nothing to fail back.")
+			"No responding member knows of a failover, so there is nothing to fail back.")
 	}
 	for _, id := range ids {
 		if !slices.ContainsFunc(survey.Failover.Lost, func(m identity.RegionMember) bool { return m.NodeID == id }) {
@@ -119,7 +119,7 @@ func (rc *regionFailbackCmd) run(ctx context.Context, c *client.Client, _ []stri
 		return err
 	}
 	if plan.Nothing() {
-		return rc.out.printResult(plan, "The members have returned, and have their votes. There is nothing to do.")
+		return rc.out.printResult(plan, "The members have already returned and have their votes. There is nothing to do.")
 	}
 	if err := rc.prompt.confirmChange(rc.yes, describeFailback(plan)); err != nil {
 		return err

@@ -110,11 +110,11 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprintf("Both histories have %s in common. Behind them node %d of the former cluster has",
+	text := fmt.Sprintf("Both histories have %s in common. After them, node %d of the former cluster has",
 		humanize.Count(int(t.Common), "entry", "entries"),
 		t.NodeID)
 	if len(counts) == 0 {
-		text += " no write."
+		text += " no writes."
 	}
 	for _, line := range []struct {
 		state reconcile.State
@@ -122,11 +122,11 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 	}{
 		{reconcile.Appended, "now"},
 		{reconcile.Reconciled, "by an earlier run"},
-		{reconcile.Void, "deletes of keys that are deleted here too"},
-		{reconcile.Missing, "not appended, and without a newer version"},
-		{reconcile.Conflict, "not appended, and with a newer version"},
-		{reconcile.KeyChange, "CHANGES OF KEYS, which are never appended"},
-		{reconcile.Reserved, "of the audit trail, which are never appended"},
+		{reconcile.Void, "deletes of keys that are already deleted here"},
+		{reconcile.Missing, "not appended, with no newer version"},
+		{reconcile.Conflict, "not appended, with a newer version"},
+		{reconcile.KeyChange, "KEY CHANGES, which are never appended"},
+		{reconcile.Reserved, "audit trail entries, which are never appended"},
 	} {
 		n := counts[line.state]
 		if n > 0 {
@@ -140,7 +140,7 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 	case decided != nil && decided.Done:
 		text += fmt.Sprintf("\nThe choice %q is recorded in %s.", decided.Choice, t.DecisionKey())
 	case decided != nil:
-		text += fmt.Sprintf("\nThe choice %q is not carried out to its end; repeat it to go on.", decided.Choice)
+		text += fmt.Sprintf("\nThe choice %q was interrupted; repeat the command to finish it.", decided.Choice)
 	case r.choice == "" && len(counts) > 0:
 		text += "\nNothing was changed. Choose with --append all, unchanged or none."
 	}

@@ -156,7 +156,7 @@ func (o *recoveryOutput) printPlan(s *recovery.Survivor, p *recovery.Plan) error
 		o.doc.Lost = append(o.doc.Lost, recoveryNode{m.ID, m.RaftAddr})
 	}
 	if s.Unread != "" {
-		o.doc.Notes = append(o.doc.Notes, "entries and root are without the end of the log: "+s.Unread)
+		o.doc.Notes = append(o.doc.Notes, "entries and root exclude the end of the log: "+s.Unread)
 	}
 	if o.json {
 		return o.printJSON()
@@ -173,14 +173,14 @@ func (o *recoveryOutput) printPlanText(s *recovery.Survivor, p *recovery.Plan) {
 	o.Printf("log        %s, the last one of term %d\n", humanize.Indexes(s.First, s.Last), s.LastTerm)
 	switch {
 	case d.Nothing:
-		o.Printf("\nNothing is to be done: the directory is as you want it.\n")
+		o.Printf("\nNothing to do: the directory is already in the requested state.\n")
 		return
 	case p.Nothing:
-		o.Printf("\nA recovery of it was cut short. This finishes it:\n")
+		o.Printf("\nA recovery of this directory was interrupted. This command finishes it:\n")
 	case p.Alone:
-		o.Printf("\nNode %d becomes the only member of a new cluster, with all of this:\n", d.NodeID)
+		o.Printf("\nNode %d becomes the only member of a new cluster and keeps all of this data:\n", d.NodeID)
 	default:
-		o.Printf("\nThe members go on as a new cluster, at new addresses:\n")
+		o.Printf("\nThe members continue as a new cluster, at new addresses:\n")
 	}
 	o.Printf("cluster    %s\n", d.Becomes)
 	for _, m := range d.Members {

@@ -133,7 +133,7 @@ func (rc *regionFailoverCmd) printPlan(p client.FailoverPlan) (err error) {
 	case p.State == "aborted":
 		_, err = fmt.Fprintln(rc.out.stdout, "No member that has answered is promised to a fail-over any more.")
 	case len(p.Survivors) == 0:
-		_, err = fmt.Fprintln(rc.out.stdout, "No fail-over is decided, so --abort can release the members.")
+		_, err = fmt.Fprintln(rc.out.stdout, "No failover has been decided, so --abort can release the members.")
 	case p.State == "planned":
 		err = rc.printTable(p)
 	default:
@@ -165,8 +165,10 @@ func (rc *regionFailoverCmd) printTable(p client.FailoverPlan) error {
 			head = *m.SurvivorProgress
 		}
 	}
-	fmt.Fprintf(w, "\nThe log of node %d goes on. At least %d entries are kept; its last signed checkpoint covers %d.\n", p.Head, p.TreeSize, head.SignedSize)
-	fmt.Fprintf(w, "It lacks %d log entries that are known to be committed, and whatever was written that no survivor has heard of.\n", head.Behind)
+	fmt.Fprintf(w, "\n"+
+		"The new cluster continues the log of node %d. At least %d entries are kept; its last "+
+		"signed checkpoint covers %d.\n", p.Head, p.TreeSize, head.SignedSize)
+	fmt.Fprintf(w, "It lacks %d log entries that are known to be committed, and any writes that reached no survivor.\n", head.Behind)
 	fmt.Fprintf(w, "To be fenced: %s.\n", lostNames(p.Lost))
 	for _, warning := range p.Warnings {
 		fmt.Fprintf(w, "Forced: %s.\n", humanize.Line(warning))

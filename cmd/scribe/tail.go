@@ -88,6 +88,6 @@ func (rc *regionTailCmd) run(ctx context.Context, _ *client.Client, args []strin
 	if err != nil {
 		return err
 	}
-	return rc.out.printResult(h, "%s has %s of node %d, from seq %d on", args[1],
+	return rc.out.printResult(h, "%s has %s of node %d, starting at seq %d", args[1],
 		humanize.Count(int(h.Size-h.From), "entry", "entries"), h.NodeID, h.From)
 }

@@ -111,7 +111,7 @@ func (d *tamperDemo) run(ctx context.Context, bucket string) error {
 	if err != nil {
 		return err
 	}
-	d.printStep("changed", "one byte of %s, at offset %d, from %c to %c; then made all checksums right", file,
+	d.printStep("changed", "one byte of %s, at offset %d, from %c to %c; then recomputed all checksums", file,
 		f.Offset, f.From, f.To)
 	d.printStep("", "%s was   %s", humanize.Key(string(f.Key)), f.Was)
 	d.printStep("", "%s is    %s", humanize.Key(string(f.Key)), f.Now)
@@ -119,7 +119,7 @@ func (d *tamperDemo) run(ctx context.Context, bucket string) error {
 	if err != nil {
 		return err
 	}
-	d.printStep("read", "the copy gives %q, and no error: a checksum tells an accident, not a forger", value)
+	d.printStep("read", "the copy returns %q without an error: checksums detect accidents, not forgery", value)
 	if r, err = d.auditCopy(ctx); err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (d *tamperDemo) copyLedger(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	d.printStep("copied", "%s to %s, and only read it", from.name(), d.dir)
+	d.printStep("copied", "%s to %s, without modifying the original", from.name(), d.dir)
 	d.copied = &directorySource{env: d.env, dir: d.dir}
 	d.files, err = filepath.Glob(filepath.Join(d.dir, "segments", "*.seg"))
 	return err
@@ -184,7 +184,7 @@ func (d *tamperDemo) copyArchive(ctx context.Context, url string) error {
 	if err != nil {
 		return errors.Join(err, objopen.Close(from))
 	}
-	d.printStep("copied", "%s to %s, and only read it", from.Name(), d.dir)
+	d.printStep("copied", "%s to %s, without modifying the original", from.Name(), d.dir)
 	copied := &bucketSource{store: to}
 	d.copied = copied
 	if d.keys, err = copied.verifierKeys(ctx); err != nil {

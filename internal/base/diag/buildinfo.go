@@ -7,18 +7,18 @@ import (
 	"golang.org/x/mod/module"
 )
 
-// BuildInfo is what a program was built from.
+// BuildInfo identifies the source and toolchain of a binary.
 type BuildInfo struct {
-	Version  string // of the module, such as v1.2.0 or v0.0.0-20260102150405-0123456789ab; (devel) when it is not known
-	Revision string // the commit, or the twelve digits of it that the version tells; empty when neither is known
+	Version  string // module version, such as v1.2.0 or a pseudo-version; (devel) if unknown
+	Revision string // the commit, or its 12-digit prefix from a pseudo-version; empty if unknown
 	Go       string // such as go1.26.0
 }
 
-// version and revision are set by the linker in `make dist`, and never change. The go command notes neither in a git worktree or
-// an archive of the source.
+// version and revision are set by the linker in `make dist` and never change. The go command
+// records neither when building in a git worktree or from a source archive.
 var version, revision string
 
-// ReadBuildInfo returns what the running program was built from.
+// ReadBuildInfo returns the build information of the running binary.
 func ReadBuildInfo() BuildInfo {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
@@ -27,10 +27,10 @@ func ReadBuildInfo() BuildInfo {
 	if version != "" {
 		return BuildInfo{Version: version, Revision: revision, Go: info.GoVersion}
 	}
-	return from(info)
+	return buildInfoFrom(info)
 }
 
-func from(b *debug.BuildInfo) BuildInfo {
+func buildInfoFrom(b *debug.BuildInfo) BuildInfo {
 	i := BuildInfo{Version: b.Main.Version, Go: b.GoVersion}
 	if i.Version == "" {
 		i.Version = "(devel)"
@@ -46,7 +46,8 @@ func from(b *debug.BuildInfo) BuildInfo {
 	return i
 }
 
-// String is the version first, and then what else is known: "v1.2.0 (revision 0123456789ab, go1.26.0)".
+// String returns the version followed by any other known details: "v1.2.0 (revision 0123456789ab,
+// go1.26.0)".
 func (i BuildInfo) String() string {
 	if i.Revision == "" {
 		return fmt.Sprintf("%s (%s)", i.Version, i.Go)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestFrom(t *testing.T) {
+func TestBuildInfoFrom(t *testing.T) {
 	const commit = "146d0ee4a6b1c7f3e2d1908f7e6d5c4b3a291807"
 	for _, c := range []struct {
 		name, version, vcs, want string
@@ -20,7 +20,7 @@ func TestFrom(t *testing.T) {
 		if c.vcs != "" {
 			b.Settings = []debug.BuildSetting{{Key: "vcs", Value: "git"}, {Key: "vcs.revision", Value: c.vcs}}
 		}
-		if got := from(b).String(); got != c.want {
+		if got := buildInfoFrom(b).String(); got != c.want {
 			t.Errorf("%s: %q, not %q", c.name, got, c.want)
 		}
 	}

@@ -1,15 +1,17 @@
-// Package diag is what a node tells scribe debug about itself: its recent log lines, its settings and its profiles.
+// Package diag provides diagnostic information about the running process. [ReadBuildInfo] returns
+// the module version, commit and Go version of the binary. A [Recorder] holds the recent log lines
+// and the settings, and takes profiles, for scribe debug.
 //
-// # Invariants
+// The go command records the version for `go install …@version`, and also the commit for a build in
+// a checkout.
 //
-//   - No part has a secret. Log lines are scrubbed before they are kept, and settings are handed in without secrets.
-//   - No part has the contents of memory. Profiles have functions and counts; stacks are given without their arguments.
-//   - The log lines take at most 1 MiB, and one profile is taken at a time.
+// # Recorder invariants
 //
-// A Recorder is safe for concurrent use, and starts no goroutine.
+//   - No output contains a secret. Log lines are scrubbed before they are stored, and settings are
+//     supplied without secrets.
+//   - No output contains memory contents. Profiles hold only functions and counts, and stacks omit
+//     arguments.
+//   - Log lines take at most 1 MiB, and only one profile is taken at a time.
 //
-// # Build information
-//
-// This part says what a program was built from: the version of the module, the commit and the Go version, as the go
-// command notes them in every program. `go install …@version` notes the version, and a build in a checkout the commit too.
+// A Recorder is safe for concurrent use and starts no goroutines.
 package diag

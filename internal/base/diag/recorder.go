@@ -14,44 +14,45 @@ import (
 )
 
 const (
-	// MaxLogBytes bounds the log lines that are kept.
+	// MaxLogBytes is the maximum total size of the retained log lines.
 	MaxLogBytes = 1 << 20
-	// MaxCPUSeconds bounds the length of a CPU profile.
+	// MaxCPUSeconds is the maximum duration of a CPU profile.
 	MaxCPUSeconds = 30
 
 	maxLineBytes = 8 << 10
 	maxSecrets   = 64
 )
 
-// The refusals of Part.
+// Errors returned by Part.
 var (
 	ErrNoPart = errors.New("the parts are log, config, goroutines, heap and cpu")
-	ErrBusy   = errors.New("another profile is being taken; ask again when it is done")
+	ErrBusy   = errors.New("another profile is in progress; try again when it is done")
 )
 
-// Recorder keeps what a node tells about itself.
+// Recorder holds a node's recent log lines and settings, and takes profiles.
 type Recorder struct {
 	profiling sync.Mutex // held while a profile is taken
 	dropped   prometheus.Counter
 
-	mu       sync.Mutex // guards what is below
-	lines    []string   // the oldest first
-	size     int        // of lines, in bytes
+	mu       sync.Mutex // guards the fields below
+	lines    []string   // oldest first
+	size     int        // total bytes in lines
 	settings string
-	secrets  []string // the newest first
+	secrets  []string // newest first
 	scrubber Scrubber
 }
 
-// NewRecorder returns one without lines and settings.
+// NewRecorder returns an empty Recorder.
 func NewRecorder() *Recorder {
 	return &Recorder{scrubber: NewScrubber(nil), dropped: prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "scribe_debug_log_dropped_lines_total", Help: "Log lines that scribe debug no longer gets, because newer ones took their place."})}
+		Name: "scribe_debug_log_dropped_lines_total", Help: "Log lines dropped from the buffer for scribe debug to make space for newer ones."})}
 }
 
-// Metric counts the lines that were dropped. The caller registers it.
+// Metric returns the counter of dropped lines. The caller must register it.
 func (r *Recorder) Metric() prometheus.Collector { return r.dropped }
 
-// Configure sets the settings in effect, and adds to the secrets: one that was replaced may still be valid.
+// Configure replaces the recorded settings and adds secrets to scrub. Earlier secrets are kept
+// because they may still be valid.
 func (r *Recorder) Configure(settings string, secrets []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -60,11 +61,11 @@ func (r *Recorder) Configure(settings string, secrets []string) {
 	r.settings, r.scrubber = settings, NewScrubber(r.secrets)
 }
 
-// Write keeps one log line, in place of the oldest ones. It never fails.
+// Write stores one log line, dropping the oldest lines if necessary. It never fails.
 func (r *Recorder) Write(p []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	line := r.scrubber.Scrub(string(p)) // before the cut, which could leave half a secret
+	line := r.scrubber.Scrub(string(p)) // before truncating, which could split a secret
 	if len(line) > maxLineBytes {
 		line = line[:maxLineBytes] + "…\n"
 	}
@@ -78,7 +79,8 @@ func (r *Recorder) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Part returns one part and its media type. The part cpu takes the time cpu, or until ctx ends.
+// Part returns the named part of the diagnostics and its media type. The "cpu" part blocks for the
+// duration cpu or until ctx is done.
 func (r *Recorder) Part(ctx context.Context, name string, cpu time.Duration) (body []byte, mediaType string, err error) {
 	const text, binary = "text/plain; charset=utf-8", "application/octet-stream"
 	switch name {
@@ -90,20 +92,20 @@ func (r *Recorder) Part(ctx context.Context, name string, cpu time.Duration) (bo
 		}
 		return []byte(strings.Join(r.lines, "")), text, nil
 	case "goroutines":
-		// Form 2 would print the arguments of each call, which may be the bytes of a key.
-		body, err = r.profile(func(b *bytes.Buffer) error { return pprof.Lookup("goroutine").WriteTo(b, 1) })
+		// debug=2 would print call arguments, which may contain key bytes.
+		body, err = r.takeProfile(func(b *bytes.Buffer) error { return pprof.Lookup("goroutine").WriteTo(b, 1) })
 		return body, text, err
 	case "heap":
-		body, err = r.profile(func(b *bytes.Buffer) error { return pprof.WriteHeapProfile(b) })
+		body, err = r.takeProfile(func(b *bytes.Buffer) error { return pprof.WriteHeapProfile(b) })
 		return body, binary, err
 	case "cpu":
-		body, err = r.profile(func(b *bytes.Buffer) error { return profileCPU(ctx, b, cpu) })
+		body, err = r.takeProfile(func(b *bytes.Buffer) error { return profileCPU(ctx, b, cpu) })
 		return body, binary, err
 	}
 	return nil, "", ErrNoPart
 }
 
-func (r *Recorder) profile(take func(*bytes.Buffer) error) ([]byte, error) {
+func (r *Recorder) takeProfile(take func(*bytes.Buffer) error) ([]byte, error) {
 	if !r.profiling.TryLock() {
 		return nil, ErrBusy
 	}
@@ -115,7 +117,7 @@ func (r *Recorder) profile(take func(*bytes.Buffer) error) ([]byte, error) {
 
 func profileCPU(ctx context.Context, b *bytes.Buffer, d time.Duration) error {
 	if pprof.StartCPUProfile(b) != nil {
-		return ErrBusy // its only failure
+		return ErrBusy // the only way it can fail
 	}
 	defer pprof.StopCPUProfile()
 	ctx, cancel := context.WithTimeout(ctx, d)

@@ -50,16 +50,16 @@ func TestLinesHaveNoSecrets(t *testing.T) {
 
 func TestOneProfileAtATime(t *testing.T) {
 	r := NewRecorder()
-	_, err := r.profile(func(*bytes.Buffer) error {
+	_, err := r.takeProfile(func(*bytes.Buffer) error {
 		_, _, err := r.Part(t.Context(), "heap", 0)
 		return err
 	})
 	if !errors.Is(err, ErrBusy) {
-		t.Errorf("beside another one: %v", err)
+		t.Errorf("during another profile: %v", err)
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	if b, _, err := r.Part(gone, "cpu", time.Hour); err != nil || len(b) == 0 {
-		t.Errorf("for a caller that has left: %d bytes, %v", len(b), err)
+		t.Errorf("with a canceled context: %d bytes, %v", len(b), err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 const redacted = "[redacted]"
 
-// Secrets that show by their form: private keys of the ledger and of certificates, and passwords in URLs.
+// Secrets recognized by their format: signing keys, TLS keys and passwords in URLs.
 var (
 	privateKey = regexp.MustCompile(`PRIVATE\+KEY\+[^\s"\\]+|-----BEGIN [A-Z ]*PRIVATE KEY-----[^-"]*`)
 	urlUser    = regexp.MustCompile(`://[^/\s"]+@`)
@@ -21,7 +21,8 @@ var (
 
 const maxSecretFileBytes = 64 << 10
 
-// ReadSecrets reads a file of secrets. A pipe or a device has no size, and is not opened.
+// ReadSecrets reads a file of secrets. It does not open files of size zero, such as pipes and
+// devices.
 func ReadSecrets(name string) ([]byte, error) {
 	fsys := vfs.NewOS()
 	if info, err := fsys.Stat(name); err != nil || info.Size == 0 {
@@ -30,10 +31,11 @@ func ReadSecrets(name string) ([]byte, error) {
 	return vfs.ReadFile(fsys, name, maxSecretFileBytes)
 }
 
-// Scrubber takes secrets out of texts.
+// Scrubber removes secrets from text.
 type Scrubber struct{ known *strings.Replacer }
 
-// NewScrubber returns one for these secrets, as they are, quoted or in a URL, and for all that show by their form.
+// NewScrubber returns a Scrubber for the given secrets, in plain, quoted or URL-escaped form, and
+// for all secrets recognized by their format.
 func NewScrubber(secrets []string) Scrubber {
 	var forms, pairs []string
 	for _, s := range secrets {
@@ -42,14 +44,15 @@ func NewScrubber(secrets []string) Scrubber {
 			forms = append(forms, s, quoted[1:len(quoted)-1], url.QueryEscape(s))
 		}
 	}
-	slices.SortFunc(forms, func(a, b string) int { return len(b) - len(a) }) // one secret may begin with another
+	// longest first: one may be a prefix of another
+	slices.SortFunc(forms, func(a, b string) int { return len(b) - len(a) })
 	for _, form := range forms {
 		pairs = append(pairs, form, redacted)
 	}
 	return Scrubber{strings.NewReplacer(pairs...)}
 }
 
-// Scrub returns the text with a placeholder for each secret.
+// Scrub returns text with each secret replaced by a placeholder.
 func (s Scrubber) Scrub(text string) string {
 	text = access.Redact(s.known.Replace(text))
 	if strings.Contains(text, "PRIVATE") {

@@ -1,6 +1,7 @@
-// Package metricset is for the Prometheus metrics of something that can end and be there again within one process: a log, a
-// ledger, a node after a rebuild. Its metrics are made together, registered together, and leave the registry with it, so that
-// the next one can register the same names.
+// Package metricset manages the Prometheus metrics of a component that can be closed and reopened
+// within one process, such as a log, a ledger or a rebuilt node. The metrics are registered and
+// unregistered together, so the next instance can register the same names.
 //
-// A Set belongs to one goroutine until it is registered. The metrics in it are as safe as Prometheus makes them.
+// A Set must be used by one goroutine until it is registered. The metrics in it are safe for
+// concurrent use.
 package metricset

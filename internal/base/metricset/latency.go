@@ -8,17 +8,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Latency counts durations in buckets that grow by a sixteenth of a power of two, so that a quantile is known to about
-// 6 %. One atomic add counts a request; the Prometheus histogram and the JSON digest are both read from it.
+// Latency is a histogram with 16 buckets per power of two, which gives quantiles to about 6%.
+// Recording is lock-free. Both the Prometheus histogram and the JSON summary are derived from it.
 type Latency struct {
 	sum     atomic.Int64 // nanoseconds
 	buckets [latencyBuckets]atomic.Uint64
 }
 
 const (
-	latencyMin     = 12 // 2^12 ns ≈ 4 µs: bucket 0 is all below
-	latencyMax     = 36 // 2^36 ns ≈ 69 s: the last bucket is all from there
-	latencySteps   = 16 // buckets to a power of two
+	latencyMin     = 12 // 2^12 ns ≈ 4 µs: bucket 0 holds everything below
+	latencyMax     = 36 // 2^36 ns ≈ 69 s: the last bucket holds everything from here up
+	latencySteps   = 16 // buckets per power of two
 	latencyBuckets = (latencyMax-latencyMin)*latencySteps + 2
 
 	// The Prometheus histogram has a bucket for every second power of two from 2^14 ns ≈ 16 µs to 2^34 ns ≈ 17 s.
@@ -26,7 +26,7 @@ const (
 	histogramMax = 34
 )
 
-// Observe counts one duration.
+// Observe records one duration.
 func (l *Latency) Observe(d time.Duration) {
 	l.sum.Add(int64(max(d, 0)))
 	l.buckets[latencyBucket(d)].Add(1)
@@ -45,7 +45,7 @@ func latencyBucket(d time.Duration) int {
 	return 1 + (exp-latencyMin)*latencySteps + step
 }
 
-// latencyUpper returns the duration that all of a bucket is below; for the last one its lower end.
+// latencyUpper returns a bucket's exclusive upper bound, or the lower bound of the last bucket.
 func latencyUpper(bucket int) time.Duration {
 	switch bucket {
 	case 0:
@@ -57,7 +57,7 @@ func latencyUpper(bucket int) time.Duration {
 	return time.Duration(latencySteps+step+1) << (exp - 4)
 }
 
-// Quantiles returns the count and, for each q of qs, a duration that a share q of the requests stayed below.
+// Quantiles returns the number of observations and an upper bound for each quantile in qs.
 func (l *Latency) Quantiles(qs ...float64) (count uint64, at []time.Duration) {
 	var counts [latencyBuckets]uint64
 	for i := range counts {
@@ -78,7 +78,8 @@ func (l *Latency) Quantiles(qs ...float64) (count uint64, at []time.Duration) {
 	return count, at
 }
 
-// Histogram makes the Prometheus form. Its bounds are bounds of the fine buckets, so it is exact.
+// Histogram returns l as a Prometheus histogram. It is exact because its bounds coincide with those
+// of the fine buckets.
 func (l *Latency) Histogram(desc *prometheus.Desc, label string) (prometheus.Metric, error) {
 	cumulative := make(map[float64]uint64, (histogramMax-histogramMin)/2+1)
 	var count uint64

@@ -2,13 +2,13 @@ package metricset
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Set is the metrics of one owner. The zero Set is empty.
+// Set is the metrics of one component. The zero Set is empty.
 type Set struct {
 	all []prometheus.Collector
-	in  prometheus.Registerer // nil while they are not registered
+	in  prometheus.Registerer // nil while not registered
 }
 
-// Add puts metrics into the set. It must not be registered yet.
+// Add adds metrics to the set, which must not be registered yet.
 func (s *Set) Add(all ...prometheus.Collector) { s.all = append(s.all, all...) }
 
 // Counter adds a counter.
@@ -18,12 +18,12 @@ func (s *Set) Counter(name, help string) prometheus.Counter {
 	return c
 }
 
-// GaugeFunc adds a gauge whose value is asked for at each scrape, from any goroutine.
+// GaugeFunc adds a gauge whose value function is called at each scrape, from any goroutine.
 func (s *Set) GaugeFunc(name, help string, value func() float64) {
 	s.Add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
 }
 
-// Register registers all metrics of the set or, when one of them cannot be, none. With a nil registerer it does nothing.
+// Register registers all of the set's metrics, or none if any fails. It does nothing if r is nil.
 func (s *Set) Register(r prometheus.Registerer) error {
 	if r == nil {
 		return nil
@@ -40,15 +40,15 @@ func (s *Set) Register(r prometheus.Registerer) error {
 	return nil
 }
 
-// MustRegister is Register for a set whose names nobody else has: it panics when one of them is taken.
+// MustRegister is like Register but panics if a name is already registered.
 func (s *Set) MustRegister(r prometheus.Registerer) {
 	if err := s.Register(r); err != nil {
 		panic(err)
 	}
 }
 
-// Unregister takes the metrics out of where Register has put them. A set that is not registered takes nothing out: metrics of
-// the same names there are another owner's.
+// Unregister undoes Register. It does nothing for an unregistered set, since metrics with the same
+// names belong to another owner.
 func (s *Set) Unregister() {
 	if s.in == nil {
 		return

@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/metricset"
 )
 
-// names are those that a scrape would show.
+// names returns the metric names that a scrape would show.
 func names(t *testing.T, r *prometheus.Registry) []string {
 	t.Helper()
 	families, err := r.Gather()
@@ -31,8 +31,9 @@ func newSet(names ...string) *metricset.Set {
 	return s
 }
 
-// TestComesAndGoes: what ended leaves room for the next one of its kind, and leaves the rest alone.
-func TestComesAndGoes(t *testing.T) {
+// TestRegisterAgainAfterUnregister checks that unregistering frees the set's names and affects no
+// others.
+func TestRegisterAgainAfterUnregister(t *testing.T) {
 	r := prometheus.NewRegistry()
 	r.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: "other"}))
 	for range 2 {
@@ -43,14 +44,14 @@ func TestComesAndGoes(t *testing.T) {
 			t.Errorf("registered: %v", got)
 		}
 		s.Unregister()
-		s.Unregister() // once more changes nothing
+		s.Unregister() // idempotent
 		if got := names(t, r); !slices.Equal(got, []string{"other"}) {
 			t.Errorf("after the end: %v", got)
 		}
 	}
 }
 
-// TestAllOrNone: a set that meets a name which is taken leaves the registry as it was, also when its owner ends.
+// TestAllOrNone checks that a name conflict leaves the registry unchanged, even after Unregister.
 func TestAllOrNone(t *testing.T) {
 	r := prometheus.NewRegistry()
 	newSet("taken").MustRegister(r)
@@ -63,11 +64,11 @@ func TestAllOrNone(t *testing.T) {
 	}
 	s.Unregister()
 	if got := names(t, r); !slices.Equal(got, []string{"taken"}) {
-		t.Errorf("after the end of who never registered: %v", got)
+		t.Errorf("after unregistering an unregistered set: %v", got)
 	}
 	defer func() {
 		if recover() == nil {
-			t.Error("MustRegister does not tell of a name that is taken")
+			t.Error("MustRegister did not panic on a name conflict")
 		}
 	}()
 	s.MustRegister(r)

@@ -12,7 +12,7 @@ import (
 
 var start = time.Unix(1_700_000_000, 0)
 
-func TestLargePieceIsPaidBack(t *testing.T) {
+func TestLargeChunkDelaysTheNext(t *testing.T) {
 	l := quota.Bandwidth{BytesPerSecond: 1000, Burst: 100 * time.Millisecond}
 	if d := l.Wait(start); d != 0 {
 		t.Fatalf("the first piece waits for %v", d)
@@ -29,7 +29,7 @@ func TestLargePieceIsPaidBack(t *testing.T) {
 func TestBurst(t *testing.T) {
 	for burst, want := range map[time.Duration]int{0: 1, 50 * time.Millisecond: 6, 100 * time.Millisecond: 11} {
 		l := quota.Bandwidth{BytesPerSecond: 1000, Burst: burst}
-		now := start.Add(time.Hour) // a long rest gives no more than the burst
+		now := start.Add(time.Hour) // a long pause saves no more than the burst
 		sent := 0
 		for l.Wait(now) == 0 {
 			l.Take(now, 10)
@@ -50,7 +50,7 @@ func TestNoBound(t *testing.T) {
 	}
 }
 
-// TestExtremes: what is owed for more bytes than time can be counted for is a long wait, and no negative one.
+// TestExtremes checks that an overflowing debt yields a long wait, not a negative one.
 func TestExtremes(t *testing.T) {
 	l := quota.Bandwidth{BytesPerSecond: 1e-3}
 	for range 5 {
@@ -60,7 +60,7 @@ func TestExtremes(t *testing.T) {
 	}
 }
 
-func TestClockPutBack(t *testing.T) {
+func TestClockMovesBackwards(t *testing.T) {
 	l := quota.Bandwidth{BytesPerSecond: 1000}
 	l.Take(start, 2000)
 	if d := l.Wait(start.Add(-time.Hour)); d != 2*time.Second {
@@ -68,8 +68,8 @@ func TestClockPutBack(t *testing.T) {
 	}
 }
 
-// TestRateHolds: however pieces and pauses come, in no stretch of time does more go than the rate, the burst and one piece
-// allow; and who waits as long as he is told may go on.
+// TestRateHolds checks that no interval carries more than the rate, the burst and one chunk allow,
+// and that waiting for the returned duration is always enough.
 func TestRateHolds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := quota.Bandwidth{BytesPerSecond: float64(rapid.IntRange(1, 1<<30).Draw(t, "rate")),
@@ -93,7 +93,7 @@ func TestRateHolds(t *testing.T) {
 			now = now.Add(time.Duration(rapid.IntRange(0, int(time.Second)).Draw(t, "pause")))
 		}
 		for i := range all {
-			before := int64(0) // what went from piece i on, before piece j
+			before := int64(0) // bytes sent from chunk i up to chunk j
 			for j := i; j < len(all); j++ {
 				allowed := l.BytesPerSecond * (all[j].at.Sub(all[i].at) + l.Burst + time.Duration(len(all))).Seconds()
 				if float64(before) > allowed+1 {

@@ -9,20 +9,20 @@ import (
 )
 
 const (
-	// SmallBytes is the size up to which a claim may use the reserve.
+	// SmallBytes is the largest claim that may use the reserve.
 	SmallBytes = 64 << 10
-	// tinyBytes is the size up to which it may use all of it.
+	// tinyBytes is the largest claim that may use the whole reserve.
 	tinyBytes = 4 << 10
 )
 
-// Budget is the bytes that claims share.
+// Budget is a pool of bytes shared by claims.
 type Budget struct {
 	limit charge
 	wait  time.Duration
 
-	held    atomic.Int64 // by all claims
-	waiting atomic.Int64 // counted before a waiter looks for room, so that no release misses it
-	refused atomic.Uint64
+	held     atomic.Int64 // by all claims
+	waiting  atomic.Int64 // incremented before a waiter checks for capacity, so that no release misses it
+	rejected atomic.Uint64
 
 	mu            sync.Mutex
 	large, unread int64
@@ -30,37 +30,38 @@ type Budget struct {
 	uploads       []*Claim  // oldest first
 }
 
-// charge is bytes of the whole budget, of the share of large claims, and of the share of unread answers.
+// charge is an amount of the whole budget, of the share for large claims, and of the share for
+// unread responses.
 type charge struct{ all, large, unread int64 }
 
-// waiter is a claim that waits to grow by n bytes.
+// waiter is a claim waiting to grow by n bytes.
 type waiter struct {
 	claim   *Claim
 	n       int64
 	granted chan bool // capacity 1
 }
 
-// NewBudget returns a budget of size bytes, for which a claim waits at most so long.
+// NewBudget returns a budget of size bytes whose claims wait for at most the given duration.
 func NewBudget(size int64, wait time.Duration) *Budget {
 	return &Budget{limit: charge{all: size, large: size - size/16, unread: size/2 - size/16}, wait: wait}
 }
 
-// Held is the bytes that all claims have.
+// Held returns the total bytes held by all claims.
 func (b *Budget) Held() int64 { return b.held.Load() }
 
-// Refused counts the waits that have ended without room, and the uploads that were evicted.
-func (b *Budget) Refused() uint64 { return b.refused.Load() }
+// Rejected returns the number of failed waits and evicted uploads.
+func (b *Budget) Refused() uint64 { return b.rejected.Load() }
 
-// ceiling is how far a claim of so many bytes may fill the budget.
-func (b *Budget) ceiling(bytes int64) int64 {
+// ceilingFor returns the level up to which a claim of the given size may fill the budget.
+func (b *Budget) ceilingFor(bytes int64) int64 {
 	if bytes <= tinyBytes {
 		return b.limit.all
 	}
 	return b.limit.all - b.limit.all/64
 }
 
-// take adds n to what is held, unless that would pass the ceiling.
-func (b *Budget) take(n, ceiling int64) bool {
+// tryAcquire adds n to the held bytes unless that would exceed ceiling.
+func (b *Budget) tryAcquire(n, ceiling int64) bool {
 	for {
 		held := b.held.Load()
 		if n > 0 && held+n > ceiling {
@@ -72,14 +73,14 @@ func (b *Budget) take(n, ceiling int64) bool {
 	}
 }
 
-// await grows a claim as soon as there is room.
-func (b *Budget) await(ctx context.Context, c *Claim, n int64) bool {
+// awaitGrowth waits until c can grow by n bytes, and reports whether it did.
+func (b *Budget) awaitGrowth(ctx context.Context, c *Claim, n int64) bool {
 	b.waiting.Add(1)
 	defer b.waiting.Add(-1)
 	w := &waiter{claim: c, n: n, granted: make(chan bool, 1)}
 	b.mu.Lock()
 	b.waiters = append(b.waiters, w)
-	b.settle()
+	b.wakeWaiters()
 	b.mu.Unlock()
 	select {
 	case ok := <-w.granted:
@@ -94,19 +95,19 @@ func (b *Budget) await(ctx context.Context, c *Claim, n int64) bool {
 		return <-w.granted
 	}
 	b.waiters = slices.Delete(b.waiters, i, i+1)
-	b.refused.Add(1)
+	b.rejected.Add(1)
 	return false
 }
 
-// settle answers the waiters that can be answered. The caller holds mu.
-func (b *Budget) settle() {
+// wakeWaiters completes the waiters that can now grow or were evicted. The caller must hold mu.
+func (b *Budget) wakeWaiters() {
 	for _, w := range b.waiters {
 		if w.claim.interrupt != nil && !w.claim.evicted {
 			b.evictFor(w)
 		}
 	}
 	b.waiters = slices.DeleteFunc(b.waiters, func(w *waiter) bool {
-		if !w.claim.evicted && !w.claim.resize(w.n) {
+		if !w.claim.evicted && !w.claim.tryResize(w.n) {
 			return false
 		}
 		w.granted <- !w.claim.evicted

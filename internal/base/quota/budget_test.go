@@ -25,12 +25,13 @@ func TestShares(t *testing.T) {
 			}
 		}
 		if b.Refused() != 4 {
-			t.Errorf("%d refusals", b.Refused())
+			t.Errorf("%d rejections", b.Refused())
 		}
 	})
 }
 
-// TestUploadWaitsForACommit: nobody is evicted for room that comes back by itself.
+// TestUploadWaitsForACommit checks that no upload is evicted for capacity that will be released
+// anyway.
 func TestUploadWaitsForACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(16*mib, time.Second)
@@ -40,12 +41,12 @@ func TestUploadWaitsForACommit(t *testing.T) {
 		newer.BeginUpload(t.Fail)
 		time.AfterFunc(time.Second/2, whole.Release)
 		if !newer.Grow(t.Context(), mib) || !older.Grow(t.Context(), mib) {
-			t.Error("no room")
+			t.Error("no capacity")
 		}
 	})
 }
 
-// TestNewestUploadIsEvicted: and no other one, where its room is enough.
+// TestNewestUploadIsEvicted checks that only the newest upload is evicted if that frees enough.
 func TestNewestUploadIsEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(16*mib, time.Second)
@@ -55,14 +56,14 @@ func TestNewestUploadIsEvicted(t *testing.T) {
 		newest.BeginUpload(func() { go newest.Release() })
 		for i, c := range []*Claim{&oldest, &middle, &newest, &oldest} {
 			if !c.Grow(t.Context(), 5*mib) {
-				t.Errorf("no room at step %d", i)
+				t.Errorf("no capacity at step %d", i)
 			}
 		}
 	})
 }
 
-// TestAllComesBack: whatever claims do side by side, the budget is never overdrawn, and is empty in the end.
-func TestAllComesBack(t *testing.T) {
+// TestConcurrentClaims checks that the budget is never exceeded and ends up empty.
+func TestConcurrentClaims(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(mib, time.Second)
 		var requests sync.WaitGroup

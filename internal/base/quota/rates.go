@@ -6,35 +6,37 @@ import (
 )
 
 const (
-	// sets times ways is how many callers can owe something at a time: 32,768, in half a megabyte.
+	// The table is set-associative. It tracks sets × ways = 32,768 callers in half a megabyte.
 	sets = 4096
 	ways = 8
-	// mostOwed bounds how long one caller can be kept waiting.
-	mostOwed = time.Hour
+	// maxDebt is the longest that a caller can be made to wait.
+	maxDebt = time.Hour
 )
 
-// Rates bounds how much each caller takes a second. What is taken is owed, and paid back as time passes; who owes more than the burst
-// waits. A piece of any size can be taken at once, and makes the next wait longer.
+// Rates limits each caller's use per second. Use accrues debt, which is paid off over time; a
+// caller whose debt exceeds the burst must wait. Any amount can be taken in one call, and lengthens
+// the next wait.
 type Rates struct {
 	perSecond float64
 	burst     time.Duration
 	start     time.Time
-	sets      [sets]debtors
+	sets      [sets]debtSet
 }
 
-// debtors are the callers of one set, at most as many as there are ways. A caller always belongs to the same set.
-type debtors struct {
+// debtSet is one set of the table. A caller always maps to the same set.
+type debtSet struct {
 	mu   sync.Mutex
 	owes [ways]debt // guarded by mu
 }
 
-// debt is that of one caller. One that is paid back says nothing, so its place is free.
+// debt is one caller's debt. Its slot is reusable once it is paid off.
 type debt struct {
 	caller Caller
-	paid   time.Duration // since Rates.start, when all is paid back
+	paid   time.Duration // when it is paid off, relative to Rates.start
 }
 
-// NewRates returns a bound of perSecond units, and nil for none. burst is the time whose units a caller may have taken in advance.
+// NewRates returns a limit of perSecond units per second, or nil if perSecond is not positive. A
+// caller may run ahead of the rate by burst.
 func NewRates(perSecond float64, burst time.Duration, now time.Time) *Rates {
 	if perSecond <= 0 {
 		return nil
@@ -42,49 +44,49 @@ func NewRates(perSecond float64, burst time.Duration, now time.Time) *Rates {
 	return &Rates{perSecond: perSecond, burst: burst, start: now}
 }
 
-// Admit lets the caller take one unit, or says how long it has to wait until it may.
+// Admit takes one unit for c and returns 0, or returns how long c must wait.
 func (r *Rates) Admit(now time.Time, c Caller) (wait time.Duration) {
 	if r == nil {
 		return 0
 	}
-	s, at := r.lock(now, c)
+	s, at := r.lockSet(now, c)
 	defer s.mu.Unlock()
-	if wait = s.paid(c) - r.burst - at; wait > 0 {
+	if wait = s.paidOffAt(c) - r.burst - at; wait > 0 {
 		return wait
 	}
-	r.take(s, at, c, 1)
+	r.addDebt(s, at, c, 1)
 	return 0
 }
 
-// Wait is how long it takes until the caller may take something; 0 when it may now.
+// Wait returns how long c must wait, or 0 if it may proceed now.
 func (r *Rates) Wait(now time.Time, c Caller) time.Duration {
 	if r == nil {
 		return 0
 	}
-	s, at := r.lock(now, c)
+	s, at := r.lockSet(now, c)
 	defer s.mu.Unlock()
-	return max(0, s.paid(c)-r.burst-at)
+	return max(0, s.paidOffAt(c)-r.burst-at)
 }
 
-// Take notes that the caller takes n units, whether it may or not.
+// Take records that c used n units, regardless of the limit.
 func (r *Rates) Take(now time.Time, c Caller, n int64) {
 	if r == nil || n <= 0 {
 		return
 	}
-	s, at := r.lock(now, c)
+	s, at := r.lockSet(now, c)
 	defer s.mu.Unlock()
-	r.take(s, at, c, n)
+	r.addDebt(s, at, c, n)
 }
 
-// lock returns the set of a caller, locked, and the time since the start.
-func (r *Rates) lock(now time.Time, c Caller) (*debtors, time.Duration) {
+// lockSet locks and returns c's set, along with the time since r.start.
+func (r *Rates) lockSet(now time.Time, c Caller) (*debtSet, time.Duration) {
 	s := &r.sets[c%sets]
 	s.mu.Lock()
 	return s, now.Sub(r.start)
 }
 
-// paid is when a caller has paid back what it owes; 0 for one that owes nothing.
-func (s *debtors) paid(c Caller) time.Duration {
+// paidOffAt returns when c's debt is paid off, or 0 if it is not tracked.
+func (s *debtSet) paidOffAt(c Caller) time.Duration {
 	for i := range s.owes {
 		if s.owes[i].caller == c {
 			return s.owes[i].paid
@@ -93,10 +95,11 @@ func (s *debtors) paid(c Caller) time.Duration {
 	return 0
 }
 
-// take adds to what a caller owes. Where it has no place yet, it gets that of the one who owes least, if that is not more than its own.
-func (r *Rates) take(s *debtors, at time.Duration, c Caller, n int64) {
-	cost := time.Duration(min(float64(n)/r.perSecond, mostOwed.Seconds()) * float64(time.Second))
-	paid := min(max(s.paid(c), at)+cost, at+mostOwed)
+// addDebt adds n units to c's debt. An untracked caller replaces the one with the smallest debt,
+// unless that debt is larger than its own.
+func (r *Rates) addDebt(s *debtSet, at time.Duration, c Caller, n int64) {
+	cost := time.Duration(min(float64(n)/r.perSecond, maxDebt.Seconds()) * float64(time.Second))
+	paid := min(max(s.paidOffAt(c), at)+cost, at+maxDebt)
 	place := &s.owes[0]
 	for i := range s.owes {
 		if s.owes[i].caller == c {

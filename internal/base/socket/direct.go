@@ -12,10 +12,12 @@ import (
 	"unsafe"
 )
 
-// maxDirect bounds what one direct call copies, as neither scheduler nor collector can interrupt it.
+// maxDirect limits the bytes copied by one direct call, since neither the scheduler nor the garbage
+// collector can interrupt it.
 const maxDirect = 64 << 10
 
-// Direct returns a connection that behaves like c, and has its other methods if c is one of TCP. Any other is returned as it is.
+// Direct wraps a TCP connection so that it uses raw system calls. The result keeps all methods of
+// *net.TCPConn. Other connections are returned unchanged.
 func Direct(c net.Conn) net.Conn {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {
@@ -25,19 +27,19 @@ func Direct(c net.Conn) net.Conn {
 	if err != nil {
 		return c
 	}
-	d := &direct{TCPConn: tcp, raw: raw}
-	d.in.try = func(fd uintptr) bool { return d.in.make(syscall.SYS_READ, fd) != syscall.EAGAIN }
-	d.out.try = func(fd uintptr) bool { _ = d.out.make(syscall.SYS_WRITE, fd); return true }
+	d := &directConn{TCPConn: tcp, raw: raw}
+	d.in.try = func(fd uintptr) bool { return d.in.rawSyscall(syscall.SYS_READ, fd) != syscall.EAGAIN }
+	d.out.try = func(fd uintptr) bool { _ = d.out.rawSyscall(syscall.SYS_WRITE, fd); return true }
 	return d
 }
 
-type direct struct {
+type directConn struct {
 	*net.TCPConn
 	raw     syscall.RawConn
 	in, out call
 }
 
-// call has the arguments and results of the system calls of one direction, so that none of them allocates.
+// call holds the arguments and results of one direction's system calls, to avoid allocations.
 type call struct {
 	mu    sync.Mutex
 	try   func(fd uintptr) (done bool)
@@ -46,7 +48,7 @@ type call struct {
 	errno syscall.Errno
 }
 
-func (c *call) make(trap, fd uintptr) syscall.Errno {
+func (c *call) rawSyscall(trap, fd uintptr) syscall.Errno {
 	for c.errno = syscall.EINTR; c.errno == syscall.EINTR; {
 		var n uintptr
 		n, _, c.errno = syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&c.buf[0])), uintptr(len(c.buf)))
@@ -55,7 +57,7 @@ func (c *call) make(trap, fd uintptr) syscall.Errno {
 	return c.errno
 }
 
-func (d *direct) Read(b []byte) (int, error) {
+func (d *directConn) Read(b []byte) (int, error) {
 	if len(b) == 0 || len(b) > maxDirect {
 		return d.TCPConn.Read(b)
 	}
@@ -66,15 +68,15 @@ func (d *direct) Read(b []byte) (int, error) {
 	err := d.raw.Read(c.try)
 	switch c.buf = nil; {
 	case err != nil || c.errno != 0:
-		return 0, d.failure("read", err, c.errno)
+		return 0, d.newOpError("read", err, c.errno)
 	case c.n == 0:
 		return 0, io.EOF
 	}
 	return c.n, nil
 }
 
-// Write makes one direct call, and leaves to package net what the kernel has no room for.
-func (d *direct) Write(b []byte) (int, error) {
+// Write makes one direct call and leaves any remainder to package net.
+func (d *directConn) Write(b []byte) (int, error) {
 	c := &d.out
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -85,7 +87,7 @@ func (d *direct) Write(b []byte) (int, error) {
 	err := d.raw.Write(c.try)
 	switch c.buf = nil; {
 	case err != nil || c.errno != 0 && c.errno != syscall.EAGAIN:
-		return 0, d.failure("write", err, c.errno)
+		return 0, d.newOpError("write", err, c.errno)
 	case c.n == len(b):
 		return c.n, nil
 	}
@@ -93,8 +95,9 @@ func (d *direct) Write(b []byte) (int, error) {
 	return c.n + n, err
 }
 
-// failure is the error that package net would have returned: of the wait, or else of the call.
-func (d *direct) failure(op string, wait error, errno syscall.Errno) error {
+// newOpError returns the error that package net would have returned: the wait error if there is
+// one, otherwise errno.
+func (d *directConn) newOpError(op string, wait error, errno syscall.Errno) error {
 	cause := os.NewSyscallError(op, errno)
 	if wait != nil {
 		cause = errors.Unwrap(wait)

@@ -4,6 +4,6 @@ package socket
 
 import "net"
 
-// Direct returns c. Only Linux lets a program make system calls itself, and the race detector learns from package net that a write comes
-// before its read.
+// Direct returns c. Only Linux supports raw system calls, and the race detector relies on package
+// net to order a write before the matching read.
 func Direct(c net.Conn) net.Conn { return c }

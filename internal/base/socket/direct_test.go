@@ -31,7 +31,7 @@ func pair(t *testing.T) (near, far *net.TCPConn) {
 	return near, far
 }
 
-// TestAllBytesArrive: also those of writes that the kernel takes in part, or not at all.
+// TestAllBytesArrive includes writes that the kernel accepts only partly or not at all.
 func TestAllBytesArrive(t *testing.T) {
 	sent := make([]byte, 1<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(sent)
@@ -48,13 +48,14 @@ func TestAllBytesArrive(t *testing.T) {
 			}
 		}()
 		if got, err := io.ReadAll(Direct(far)); err != nil || !bytes.Equal(got, sent) {
-			t.Errorf("in pieces of %d, other bytes arrive: %d, %v", size, len(got), err)
+			t.Errorf("in chunks of %d, received different bytes: %d, %v", size, len(got), err)
 		}
 	}
 }
 
-// TestErrorsAreThoseOfNet: net/http and the transport tell by them why a connection has ended.
-func TestErrorsAreThoseOfNet(t *testing.T) {
+// TestErrorsMatchNet checks the errors from which net/http and the transport determine why a
+// connection ended.
+func TestErrorsMatchNet(t *testing.T) {
 	for name, end := range map[string]func(near, far *net.TCPConn){
 		"closed here":  func(near, _ *net.TCPConn) { near.Close() },
 		"closed there": func(_, far *net.TCPConn) { far.Close() },

@@ -1,7 +1,9 @@
-// Package socket makes TCP connections cheaper than package net has them: it bounds what the kernel keeps for a slow reader, and it reads
-// and writes without telling the Go scheduler of each system call.
+// Package socket reduces the cost of TCP connections. It limits the kernel's send buffer for slow
+// readers, and reads and writes without notifying the Go scheduler of each system call.
 //
-// The sockets of package net never block, but the runtime treats each call on them as one that may: in a process that was idle it wakes
-// its monitor thread, and it starts another thread when a write has lasted while the kernel ran the receiver. For a server that answers
-// one small message at a time, those wake-ups cost more than the message. Waiting, deadlines and Close stay those of package net.
+// Package net's sockets never block, but the runtime treats each call on them as potentially
+// blocking: it wakes its monitor thread in an idle process, and starts another thread if a write
+// takes long because the kernel ran the receiver. For a server that handles one small message at a
+// time, these wake-ups cost more than the message. Waiting, deadlines and Close are still handled
+// by package net.
 package socket

@@ -6,8 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// LimitUnsent has the kernel take no more of a TCP connection's bytes while about so many wait to be sent (TCP_NOTSENT_LOWAT). Bytes
-// that are on their way do not count, so long links stay as fast. A kernel that cannot do so takes as many as before.
+// LimitUnsent limits a TCP connection's unsent data in the kernel to about the given size
+// (TCP_NOTSENT_LOWAT). Data in flight is not counted, so high-latency links keep their throughput.
+// It has no effect on kernels without the option.
 func LimitUnsent(c net.Conn, bytes int) {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {

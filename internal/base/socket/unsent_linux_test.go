@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestLimitUnsent: the kernel keeps little for a peer that does not read, however large its buffer is.
+// TestLimitUnsent checks that the kernel buffers little for a peer that does not read.
 func TestLimitUnsent(t *testing.T) {
 	near, _ := pair(t)
 	LimitUnsent(near, 128<<10)

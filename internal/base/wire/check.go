@@ -1,13 +1,14 @@
 package wire
 
-// FailIf makes the bytes malformed when a value is one that they may not have.
+// FailIf calls Fail if wrong is true.
 func (d *Decoder) FailIf(wrong bool) {
 	if wrong {
 		d.Fail()
 	}
 }
 
-// Items reads the number of items that follow, big-endian in four bytes: at most limit, each of at least size bytes.
+// Items reads a four-byte big-endian item count. It fails if the count exceeds limit or the
+// remaining input cannot hold that many items of at least size bytes.
 func (d *Decoder) Items(size, limit int) int {
 	n := uint64(d.BE32())
 	d.FailIf(n > uint64(limit))

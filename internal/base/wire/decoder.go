@@ -2,35 +2,38 @@ package wire
 
 import "encoding/binary"
 
-// Decoder takes fields off the front of its bytes. The zero Decoder has none. One goroutine uses it.
+// Decoder reads fields from a byte slice. The zero Decoder has no input. It is not safe for
+// concurrent use.
 type Decoder struct {
-	b      []byte // ends at the first field that did not fit, so that no later one can
+	b      []byte // truncated on failure, so that all later reads fail
 	at     int
 	failed bool
 }
 
-// NewDecoder reads b, which must not change while slices of it are in use.
+// NewDecoder returns a Decoder for b, which must not be modified while slices of it are in use.
 func NewDecoder(b []byte) Decoder { return Decoder{b: b} }
 
-// Fail makes the decoder fail as if a field had not fitted here. It is for values that a format does not allow.
+// Fail puts the decoder in the failed state. Use it to reject a value that the format does not
+// allow.
 func (d *Decoder) Fail() {
 	d.b = d.b[:d.at]
 	d.failed = true
 }
 
-// Failed says whether a field did not fit, or Fail was called.
+// Failed reports whether a read failed or Fail was called.
 func (d *Decoder) Failed() bool { return d.failed }
 
-// Done says whether all fields fitted and nothing is left.
+// Done reports whether all reads succeeded and no input remains.
 func (d *Decoder) Done() bool { return !d.failed && d.at == len(d.b) }
 
-// Offset is how many bytes were read. After a failure it is where the field begins that did not fit.
+// Offset returns the number of bytes read. After a failure, it is the offset of the failed field.
 func (d *Decoder) Offset() int { return d.at }
 
-// Left is how many bytes are still to be read; 0 after a failure.
+// Left returns the number of unread bytes, or 0 after a failure.
 func (d *Decoder) Left() int { return len(d.b) - d.at }
 
-// Take returns the next n bytes, a slice of what is decoded that no append can run over; nil when there are fewer.
+// Take returns the next n bytes as a slice of the input with no spare capacity, or nil if fewer
+// remain.
 func (d *Decoder) Take(n uint64) []byte {
 	if n > uint64(len(d.b)-d.at) {
 		d.Fail()
@@ -41,11 +44,11 @@ func (d *Decoder) Take(n uint64) []byte {
 	return d.b[at:d.at:d.at]
 }
 
-// Copy fills dst, such as a hash, with the next len(dst) bytes. When there are fewer it leaves dst as it is.
+// Copy fills dst with the next len(dst) bytes. If fewer remain, it leaves dst unchanged.
 func (d *Decoder) Copy(dst []byte) { copy(dst, d.Take(uint64(len(dst)))) }
 
-// Count returns n, the number of items that follow, if as many can: each has at least size bytes, and size is not 0.
-// Otherwise the decoder fails, and the number is 0.
+// Count returns n if the remaining input can hold n items of at least size bytes each. Otherwise
+// the decoder fails and Count returns 0. size must be positive.
 func (d *Decoder) Count(n uint64, size int) int {
 	if n > uint64(len(d.b)-d.at)/uint64(size) {
 		d.Fail()
@@ -120,7 +123,8 @@ func (d *Decoder) LE64() uint64 {
 	return 0
 }
 
-// Uvarint reads an unsigned integer as binary.AppendUvarint writes it. Longer forms of the same number are taken, too.
+// Uvarint reads an unsigned varint in the format of binary.AppendUvarint. It also accepts
+// non-minimal encodings.
 func (d *Decoder) Uvarint() uint64 {
 	v, n := binary.Uvarint(d.b[d.at:])
 	if n <= 0 {
@@ -131,7 +135,7 @@ func (d *Decoder) Uvarint() uint64 {
 	return v
 }
 
-// Varint reads a signed integer as binary.AppendVarint writes it.
+// Varint reads a signed varint in the format of binary.AppendVarint.
 func (d *Decoder) Varint() int64 {
 	v, n := binary.Varint(d.b[d.at:])
 	if n <= 0 {

@@ -11,12 +11,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 )
 
-// field is one kind of field: how it is written, and how it is read back.
+// field is a field type with its encoder and decoder.
 type field struct {
 	name   string
 	append func(dst []byte, v uint64) []byte
 	read   func(d *wire.Decoder) uint64
-	mask   uint64 // of what the field can hold
+	mask   uint64 // the bits that the field can hold
 }
 
 var (
@@ -48,8 +48,8 @@ var (
 	}
 )
 
-// TestRoundTrip: what the append functions of encoding/binary write is read back, field by field. Cut short anywhere, the
-// bytes give the fields before the cut, then zeros, and the place of the first field that is not whole.
+// TestRoundTrip checks that encoded fields decode correctly. Truncated input must yield the
+// complete fields, then zeros, and the offset of the first incomplete field.
 func TestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var encoded []byte
@@ -62,7 +62,7 @@ func TestRoundTrip(t *testing.T) {
 		}
 		cut := rapid.IntRange(0, len(encoded)).Draw(t, "cut")
 		d := wire.NewDecoder(encoded[:cut])
-		whole := 0 // where the last whole field ends
+		whole := 0 // end of the last complete field
 		for i, k := range kinds {
 			want := values[i]
 			if ends[i] > cut {
@@ -81,7 +81,7 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// TestFailureSticks: a short field that would fit behind a failure is not read.
+// TestFailureSticks checks that nothing is read after a failure, even a field that would fit.
 func TestFailureSticks(t *testing.T) {
 	for name, fail := range map[string]func(*wire.Decoder){
 		"a field too long":    func(d *wire.Decoder) { d.BE32() },
@@ -106,7 +106,7 @@ func TestFailureSticks(t *testing.T) {
 	}
 }
 
-// TestCount: a declared number of items is believed when so many can be there, and no arithmetic overflows on the way.
+// TestCount checks that a count is accepted only if its items fit, without overflow.
 func TestCount(t *testing.T) {
 	for _, c := range []struct {
 		n    uint64
@@ -120,8 +120,8 @@ func TestCount(t *testing.T) {
 	}
 }
 
-// TestTaken: an append to what was taken does not reach what is still to be read.
-func TestTaken(t *testing.T) {
+// TestTakeLimitsCapacity checks that appending to a result of Take does not overwrite unread input.
+func TestTakeLimitsCapacity(t *testing.T) {
 	b := []byte{1, 2, 3}
 	d := wire.NewDecoder(b)
 	_ = append(d.Take(1), 9)
@@ -130,8 +130,8 @@ func TestTaken(t *testing.T) {
 	}
 }
 
-// FuzzDecoder reads any bytes as any fields. Each byte of plan is a field's kind, or, beyond those, a number of bytes to
-// take. What is read must be what stands there, and after the first field that does not fit there is nothing more.
+// FuzzDecoder reads arbitrary input as arbitrary fields. Each byte of plan selects a field type or
+// a number of bytes to take. Results must match the input, and nothing may be read after a failure.
 func FuzzDecoder(f *testing.F) {
 	f.Add([]byte{4, 8, 12, 0}, []byte("some bytes that are longer"))
 	f.Fuzz(func(t *testing.T, plan, data []byte) {
@@ -140,14 +140,14 @@ func FuzzDecoder(f *testing.F) {
 			at, failed, left := d.Offset(), d.Failed(), d.Left()
 			var name string
 			var value uint64
-			var written []byte // what was read, as it is written
+			var written []byte // the result, re-encoded
 			if int(k) < len(fields) {
 				name, value = fields[k].name, fields[k].read(&d)
 				written = fields[k].append(nil, value)
 			} else {
 				name, written = "bytes", d.Take(uint64(int(k)-len(fields)))
 			}
-			varies := name == "uvarint" || name == "varint" // and may be longer than it need be
+			varies := name == "uvarint" || name == "varint" // may be non-minimally encoded
 			n := d.Offset() - at
 			switch {
 			case d.Failed() && (value != 0 || n != 0 || d.Left() != 0):

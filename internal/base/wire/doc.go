@@ -1,8 +1,10 @@
-// Package wire reads the fields of encoded bytes front to back: those of a record in a file, of a command in the log, of a
-// request between members. What the fields mean, and which values they may have, is for the format's own package to say.
+// Package wire decodes binary fields sequentially, for records in files, commands in the log and
+// requests between members. Each format's own package defines the meaning and valid values of its
+// fields.
 //
-// A Decoder never reads outside of its bytes and never panics, whatever they are. Its errors are sticky: after the first
-// field that does not fit it gives zeros and nothing else, so a format reads all of its fields and asks once, at the end:
+// A Decoder never reads out of bounds or panics, for any input. Its errors are sticky: after the
+// first truncated or invalid field it returns only zero values, so a caller can read all fields and
+// check once at the end:
 //
 //	d := wire.NewDecoder(b)
 //	r := Range{First: d.BE64(), Last: d.BE64()}
@@ -11,7 +13,8 @@
 //		return errMalformed
 //	}
 //
-// Only Text allocates. A caller that makes room for a number of items that the bytes declare asks Count first.
+// Only Text allocates. Before allocating for a number of items that the input declares, validate it
+// with Count.
 //
-// The package is pure. Numbers are written with the append functions of encoding/binary.
+// To encode numbers, use the append functions of encoding/binary.
 package wire

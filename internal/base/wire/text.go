@@ -2,7 +2,7 @@ package wire
 
 import "encoding/binary"
 
-// Text reads a string of at most limit bytes behind its length, which is big-endian and has two bytes.
+// Text reads a string of at most limit bytes, prefixed with its two-byte big-endian length.
 func (d *Decoder) Text(limit int) string {
 	n := d.BE16()
 	if int(n) > limit {
@@ -11,13 +11,13 @@ func (d *Decoder) Text(limit int) string {
 	return string(d.Take(uint64(n)))
 }
 
-// AppendText appends what Text reads. A longer string is cut.
+// AppendText appends s in the format that Text reads, truncating it to limit bytes.
 func AppendText(b []byte, s string, limit int) []byte {
 	s = s[:min(len(s), limit)]
 	return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...)
 }
 
-// AppendBool appends what Bool reads.
+// AppendBool appends v in the format that Bool reads.
 func AppendBool(b []byte, v bool) []byte {
 	if v {
 		return append(b, 1)

@@ -11,7 +11,8 @@ import (
 
 var start = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// TestRate: a caller that comes as often as it can gets what the bound gives, and the wait that it is told is true.
+// TestRate checks that a greedy caller stays within the limit and that the returned waits are
+// exact.
 func TestRate(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		perSecond := rapid.Float64Range(0.1, 1000).Draw(t, "perSecond")
@@ -40,11 +41,12 @@ func TestRate(t *testing.T) {
 	})
 }
 
-// TestCrowd: whatever crowds of others do, who keeps to the bound is never refused, and who goes beyond it does not hide among them.
+// TestCrowd checks that, among many other callers, one within the limit is never rejected and one
+// above it is still limited.
 func TestCrowd(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	r, now := NewRates(10, time.Second, start), start
-	const honest, greedy = Caller(1 << 40), Caller(2 << 40) // both in set 0, where the crowd is thickest
+	const honest, greedy = Caller(1 << 40), Caller(2 << 40) // both in set 0, the most contended
 	taken := 0
 	for range 2000 {
 		now = now.Add(100 * time.Millisecond)
@@ -69,20 +71,21 @@ func TestCrowd(t *testing.T) {
 	}
 }
 
-// TestLargePieces: one is let through when nothing is owed, and the wait behind it is bounded.
-func TestLargePieces(t *testing.T) {
+// TestLargeAmounts checks that a large amount is accepted without debt and that the resulting wait
+// is bounded.
+func TestLargeAmounts(t *testing.T) {
 	r := NewRates(1000, time.Second, start)
 	r.Take(start, 1, 6000)
 	if wait := r.Wait(start, 1); wait != 5*time.Second {
 		t.Errorf("after 6000: %v", wait)
 	}
 	if wait := r.Wait(start, 2); wait != 0 {
-		t.Errorf("somebody else: %v", wait)
+		t.Errorf("another caller: %v", wait)
 	}
 	for range 3 {
 		r.Take(start, 1, 1<<62)
 	}
-	if wait := r.Wait(start, 1); wait != mostOwed-time.Second {
+	if wait := r.Wait(start, 1); wait != maxDebt-time.Second {
 		t.Errorf("after very much: %v", wait)
 	}
 }
@@ -120,7 +123,7 @@ func TestNoBound(t *testing.T) {
 	o.Leave(1)
 }
 
-// TestCallers: addresses that one host may choose among are one caller, in every way to write them.
+// TestCallers checks that all addresses available to one host, in any notation, map to one caller.
 func TestCallers(t *testing.T) {
 	c := NewCallers()
 	at := func(s string) Caller { return c.At(netip.MustParseAddr(s)) }

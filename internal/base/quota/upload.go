@@ -2,8 +2,9 @@ package quota
 
 import "slices"
 
-// BeginUpload says that the claim is of a large body that is still arriving, unless that was said before. When the upload is evicted,
-// another goroutine calls interrupt, which ends the wait for the client and must not block. The owner then releases the claim.
+// BeginUpload marks the claim as a large body that is still arriving; repeated calls have no
+// effect. If the upload is evicted, another goroutine calls interrupt, which must abort the read
+// from the client without blocking. The owner then releases the claim.
 func (c *Claim) BeginUpload(interrupt func()) {
 	if c.interrupt != nil {
 		return
@@ -14,7 +15,7 @@ func (c *Claim) BeginUpload(interrupt func()) {
 	c.interrupt, b.uploads = interrupt, append(b.uploads, c)
 }
 
-// Evicted says whether the upload has to make room for an older one.
+// Evicted reports whether the upload has been evicted in favor of an older one.
 func (c *Claim) Evicted() bool {
 	if c.interrupt == nil {
 		return false
@@ -24,7 +25,8 @@ func (c *Claim) Evicted() bool {
 	return c.evicted
 }
 
-// EndUpload says that no more of the body is awaited: interrupt is not called from now on. False says that it was.
+// EndUpload marks the body as no longer arriving, after which interrupt is not called. It returns
+// false if the upload was evicted.
 func (c *Claim) EndUpload() bool {
 	if c.interrupt == nil {
 		return true
@@ -34,13 +36,14 @@ func (c *Claim) EndUpload() bool {
 	defer b.mu.Unlock()
 	evicted := c.evicted
 	c.interrupt, c.evicted = nil, false
-	c.resize(0) // it may be small now
+	c.tryResize(0) // it may be small now
 	b.uploads = slices.DeleteFunc(b.uploads, func(u *Claim) bool { return u == c })
 	return !evicted
 }
 
-// evictFor evicts uploads that are newer than a waiting one, the newest first, until it fits beside all that depends on the pace of
-// clients. Other claims end by themselves, and are waited for. The caller holds mu.
+// evictFor evicts uploads newer than w's, newest first, until w fits alongside all claims that
+// depend on a client's pace. Other claims end on their own, so w waits for them. The caller must
+// hold mu.
 func (b *Budget) evictFor(w *waiter) {
 	excess := b.unread + w.claim.chargeWith(w.n).large - b.limit.large
 	for _, u := range b.uploads {
@@ -52,9 +55,9 @@ func (b *Budget) evictFor(w *waiter) {
 		if excess <= 0 || u == w.claim {
 			return
 		}
-		if !u.evicted { // also one that has nothing yet: it would take the room that is made
+		if !u.evicted { // evict even an empty upload: it would take the freed capacity
 			u.evicted, excess = true, excess-u.held.large
-			b.refused.Add(1)
+			b.rejected.Add(1)
 			u.interrupt()
 		}
 	}
