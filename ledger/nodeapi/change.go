@@ -1,18 +1,18 @@
 package nodeapi
 
-// JoinRequest names the node that is to become a member.
+// A JoinRequest describes a node to add to the cluster.
 type JoinRequest struct {
-	NodeID uint64 // 0, with an Instance: the leader chooses a free one, and the same when it is asked again
-	// Instance is that of its data (JoinInfo). A join by hand has none, 0: then the id is kept for the first new directory that
-	// introduces itself.
+	NodeID uint64 // if 0 and Instance is set, the leader picks a free ID, idempotently
+	// Instance identifies the node's data directory (JoinInfo). It is 0 for a manual join, which
+	// reserves the ID for the first new directory that connects with it.
 	Instance uint64
 	RaftAddr string
 	HTTPAddr string
-	Region   string // empty for none; recorded where the cluster's level allows it
-	Learner  bool   // it is to stay a learner; else it becomes a voter once it has caught up
+	Region   string // optional; recorded if the feature level supports regions
+	Learner  bool   // stay a learner instead of becoming a voter after catching up
 }
 
-// JoinResult is what a node that joins must know.
+// JoinResult is the information that a joining node needs.
 type JoinResult struct {
 	NodeID    uint64
 	ClusterID string
@@ -20,23 +20,24 @@ type JoinResult struct {
 	Members   []View
 }
 
-// Problem says what kind of reason stands against a change of the cluster.
+// Problem classifies why a cluster change was rejected.
 type Problem uint8
 
 const (
-	// Invalid: the request makes no sense as it stands: an id of 0, an address that is missing or too long.
+	// Invalid means that the request is malformed, such as an ID of 0 or a missing or overlong
+	// address.
 	Invalid Problem = 1
-	// Unknown: no such member.
+	// Unknown means that the member does not exist.
 	Unknown Problem = 2
-	// Conflict: the cluster is in a state in which it cannot be: the id or address is another member's, the last
-	// voter would go, a learner has not caught up.
+	// Conflict means that the cluster's state prevents the change: the ID or address is in use, the
+	// last voter would be removed, or a learner has not caught up.
 	Conflict Problem = 3
 )
 
-// ChangeError says why a change of the cluster was refused. Nothing was changed.
+// A ChangeError reports that a cluster change was rejected and had no effect.
 type ChangeError struct {
 	Problem Problem
-	Reason  string // for people
+	Reason  string // human-readable
 }
 
 func (e *ChangeError) Error() string { return e.Reason }

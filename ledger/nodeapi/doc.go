@@ -1,6 +1,7 @@
-// Package nodeapi has the words in which a member of a cluster is spoken to, and answers: what it says of itself (Status), what
-// came of a seal, a merge, a round of tiering or a scrub, how the cluster is changed, and why something cannot be done now. The
-// HTTP interface, a reader of an archive and the command line share them with package node, and need no node for it.
+// Package nodeapi defines the request, result and error types of a cluster node: its Status, the
+// results of seals, compactions, tiering and scrubs, membership changes, and the reasons for
+// unavailability. The HTTP API, archive readers and the command line use these types without
+// importing package node.
 //
-// The package holds data and their error texts, and decides nothing.
+// The package contains only data types and their error messages.
 package nodeapi

@@ -1,40 +1,41 @@
 package nodeapi
 
-// SealResult says what a seal did.
+// SealResult is the result of a seal.
 type SealResult struct {
-	Segments      []string // ids of the segments made, in seq order
-	SealedThrough uint64   // last sealed seq; valid when Any
+	Segments      []string // IDs of the new segments, in sequence order
+	SealedThrough uint64   // last sealed sequence number; valid if Any
 	Any           bool     // false when the ledger is empty
 }
 
-// CompactResult says what a compaction did.
+// CompactResult is the result of a compaction.
 type CompactResult struct {
-	Segments []string // ids of the segments made, in seq order
-	Merged   int      // segments that they took the place of
-	Left     int      // segments that there are now
+	Segments []string // IDs of the new segments, in sequence order
+	Merged   int      // number of segments replaced
+	Left     int      // number of segments remaining
 }
 
-// ScrubResult says what a pass of the scrubber has read and found.
+// ScrubResult is the result of one scrub pass.
 type ScrubResult struct {
-	Segments int    // of which this node's file, or meta tail, was read
-	Objects  int    // that were read
-	Bytes    uint64 // that were read
+	Segments int    // segments whose local file or meta tail was read
+	Objects  int    // objects read
+	Bytes    uint64 // bytes read
 	Findings []ScrubFinding
-	// SkippedObjects are recorded, and not for this node to read: it does not lead, or has no archive of its cluster.
+	// SkippedObjects counts recorded objects that were not read, because this node is not the
+	// leader or has no archive of its cluster.
 	SkippedObjects int
 }
 
-// ScrubFinding is a damaged copy of a segment.
+// A ScrubFinding describes a corrupt copy of a segment.
 type ScrubFinding struct {
-	Segment  string // its id
-	File     string // the path, or the object with its store's name
+	Segment  string // segment ID
+	File     string // local path, or store and object name
 	Reason   string
-	Offset   int64 // where in the file; 0 when that is not known
+	Offset   int64 // position of the corruption, or 0 if unknown
 	Repaired bool
-	From     string // where the good copy came from
+	From     string // source of the repair
 }
 
-// What findings and logs say of where a good copy came from. Behind FromMember stand ids.
+// Repair sources, as shown in findings and logs. FromMember is followed by node IDs.
 const (
 	FromStore  = "object store"
 	FromLocal  = "local file"

@@ -2,25 +2,26 @@ package nodeapi
 
 import "time"
 
-// SigningStatus says how a node sees the ledger's signatures.
+// SigningStatus is a node's view of checkpoint signing.
 type SigningStatus struct {
-	Origin   string    // of the checkpoints; empty while the ledger has no key
-	Keys     []string  // public keys that sign now
-	HasKey   bool      // this node has a private key of the ledger; else others sign
-	Entries  uint64    // that this node has
-	Signed   uint64    // entries that the newest signed checkpoint covers
-	SignedAt time.Time // when this node learned of it; zero when it knows of none
-	Shown    uint64    // entries that the published one covers: fewer while witnesses have yet to sign
-	Problem  string    // why nothing is signed now; empty when all is well
+	Origin   string    // checkpoint origin; empty until the ledger has a key
+	Keys     []string  // active verifier keys
+	HasKey   bool      // this node holds a signing key; otherwise other members sign
+	Entries  uint64    // entries on this node
+	Signed   uint64    // entries covered by the newest signed checkpoint
+	SignedAt time.Time // when this node learned of that checkpoint, or zero
+	Shown    uint64    // entries covered by the published checkpoint, which may await witnesses
+	Problem  string    // why signing is stalled, if it is
 
-	Witnesses []WitnessStatus // those of the policy, in its order
-	Warning   string          // what of them an operator has to look into, since it does not end by itself; empty for nothing
+	Witnesses []WitnessStatus // in policy order
+	Warning   string          // a witness problem that needs operator action, if any
 }
 
-// WitnessStatus says how a node sees a witness. Only the one that asks for cosignatures knows of problems.
+// WitnessStatus is a node's view of a witness. Only the node that requests cosignatures reports
+// problems.
 type WitnessStatus struct {
 	Name       string
-	Cosigned   uint64    // entries of the newest checkpoint that it has cosigned, as far as this node knows
-	CosignedAt time.Time // zero when this node has not asked it
-	Problem    string    // why it does not cosign now; empty when it does
+	Cosigned   uint64    // size of the newest checkpoint it is known to have cosigned
+	CosignedAt time.Time // zero if this node has not contacted it
+	Problem    string    // why it is not cosigning, if it is not
 }

@@ -8,63 +8,67 @@ import (
 
 // Status is a member's view of itself and the cluster.
 type Status struct {
-	NodeID                                  uint64
-	ClusterID                               string
-	LedgerID                                string // the cluster's id, but after a restore
-	Role                                    string // "leader", "follower", "candidate", "learner"
-	Leader                                  uint64 // 0 when unknown
-	Term                                    uint64
-	CommitIndex                             uint64
-	AppliedIndex                            uint64
-	FirstIndex                              uint64
-	LastIndex                               uint64
-	TreeSize                                uint64
-	Root                                    merkle.Hash
-	Level                                   uint16    // what the cluster speaks (docs/reference/format/levels.md)
-	Ready                                   bool      // has a leader and has caught up
-	Fault                                   string    // why this member cannot serve; empty when it can
-	WritesFault                             string    // why writes are refused though reads work (full disk); empty when they are not
-	Warning                                 string    // what fails, and is tried again, while nothing is refused yet; empty when nothing does
+	NodeID       uint64
+	ClusterID    string
+	LedgerID     string // equals ClusterID unless the ledger was restored
+	Role         string // "leader", "follower", "candidate", "learner"
+	Leader       uint64 // 0 when unknown
+	Term         uint64
+	CommitIndex  uint64
+	AppliedIndex uint64
+	FirstIndex   uint64
+	LastIndex    uint64
+	TreeSize     uint64
+	Root         merkle.Hash
+	// the cluster's feature level (docs/reference/format/levels.md)
+	Level uint16
+	Ready bool   // has a leader and has caught up
+	Fault string // why this member cannot serve, if it cannot
+	// why writes are rejected although reads work, such as a full disk
+	WritesFault string
+	// a failure that is being retried and does not yet affect requests
+	Warning                                 string
 	FaultCode, WritesFaultCode, WarningCode Condition // the codes of the three messages above
 	Members                                 []View
 	Upgrade                                 Upgrade
-	Regions                                 *Regions // nil where no member names one
+	Regions                                 *Regions // nil if no member has a region
 	Damaged                                 []Damage
-	Failover                                *Failover // that the cluster came of; nil if it came of none
-	Fenced                                  *Failover // by which the ledger went on without this member, which only keeps its ledger open to be read; else nil
+	Failover                                *Failover // the failover that created this cluster, or nil
+	// the failover that excluded this member, whose ledger is now read-only, or nil
+	Fenced *Failover
 }
 
 // A Condition is the stable code of a problem that a node reports.
 type Condition = condition.Code
 
-// Failover says how a ledger went on in a new cluster when a region was lost.
+// Failover describes how a ledger moved to a new cluster after the loss of a region.
 type Failover = identity.Failover
 
-// View is one member of the cluster as another sees it.
+// View is one member's view of another.
 type View struct {
 	NodeID     uint64
 	RaftAddr   string
 	HTTPAddr   string
-	Region     string // as the membership records it; empty for none
+	Region     string // as recorded in the membership; may be empty
 	Role       string
 	Voter      bool
 	Healthy    bool
 	MatchIndex uint64
 	Lag        uint64
-	Detail     string    // why it is not healthy, where that is known
+	Detail     string    // why it is unhealthy, if known
 	Code       Condition // the code of Detail
-	Level      uint16    // what its program understands, if LevelKnown (docs/reference/format/levels.md)
+	Level      uint16    // the feature level it supports, if LevelKnown (docs/reference/format/levels.md)
 	LevelKnown bool
-	Version    string // of its program; empty when it has told none
-	Standby    bool   // it gets a vote once it has caught up and a place is free
+	Version    string // version of its binary; empty if not reported
+	Standby    bool   // becomes a voter once it has caught up and a voter slot is free
 	Liveness   Liveness
 }
 
-// Damage is a copy of a segment that is known to be bad, or that cannot be made, and is none the less tried again. It is gone from
-// Status once a good copy is in its place.
+// Damage describes a segment copy that is corrupt or cannot be created. The node keeps retrying,
+// and drops it from Status once a valid copy exists.
 type Damage struct {
 	Segment string
-	What    string // "file", "object", or "upload" for an object that could not be put yet
+	What    string // "file", "object", or "upload" for an object that could not be uploaded
 	Problem string
 	Code    Condition
 }

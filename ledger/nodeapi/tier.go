@@ -6,25 +6,25 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// TierResult says what a round of tiering did.
+// TierResult is the result of one tiering pass.
 type TierResult struct {
-	Uploaded      []string // ids of the segments that got their objects, in seq order
+	Uploaded      []string // IDs of the uploaded segments, in sequence order
 	UploadedBytes uint64
-	Evicted       []string // ids of the segments whose files went here
+	Evicted       []string // IDs of the segments whose local files were removed
 	EvictedBytes  uint64
-	Published     uint64 // size of the tree of the newest published state of the archive; 0: none
-	Waiting       int    // segments that have no object yet
+	Published     uint64 // tree size of the newest archive publication, or 0
+	Waiting       int    // segments not yet uploaded
 }
 
 // TierStatus is a node's view of its cold tier.
 type TierStatus struct {
-	Store   string    // its name
-	Report  string    // what the preflight found, in one line; empty before
-	Usable  bool      // the preflight went well, and the store is this ledger's
-	Problem string    // why nothing is uploaded or evicted now, or read from the store; empty when all is well
+	Store   string    // name of the object store
+	Report  string    // one-line preflight result; empty until the preflight has run
+	Usable  bool      // the preflight passed and the store belongs to this ledger
+	Problem string    // why uploads, evictions or reads are failing, if they are
 	Code    Condition // the code of Problem
 
-	// The segments without objects that are old enough to be uploaded, and how long the oldest has been that.
+	// The segments that are eligible for upload, and how long the oldest has been eligible.
 	Waiting      int
 	WaitingBytes uint64
 	WaitingAge   time.Duration
@@ -32,19 +32,19 @@ type TierStatus struct {
 	LocalBytes, ColdBytes       uint64
 	LocalSegments, ColdSegments int
 
-	Published   uint64    // size of the tree of the newest published state of the archive, as far as this node knows
-	PublishedAt time.Time // when it was published, or found; zero when none is known
+	Published   uint64    // tree size of the newest archive publication known to this node
+	PublishedAt time.Time // when it was published or discovered; zero if none is known
 }
 
-// TierError says why the cold tier is not used at present. It matches objstore.ErrUnavailable.
+// A TierError reports why the cold tier is unavailable. It matches objstore.ErrUnavailable.
 type TierError struct {
 	Problem string
-	Err     error // the cause, where it is one of this node's
+	Err     error // the underlying error, if it occurred on this node
 }
 
-func (e *TierError) Error() string { return "the cold tier is not used at present: " + e.Problem }
+func (e *TierError) Error() string { return "the cold tier is unavailable: " + e.Problem }
 
-// Unwrap is the cause.
+// Unwrap returns the underlying error.
 func (e *TierError) Unwrap() error { return e.Err }
 
 // Is makes every TierError match objstore.ErrUnavailable.

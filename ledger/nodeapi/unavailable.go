@@ -1,9 +1,10 @@
 package nodeapi
 
-// Unavailable says that a member cannot do a thing now, and what became of it.
+// Unavailable reports that a member cannot currently serve a request. Reason indicates whether the
+// request may have taken effect.
 type Unavailable struct {
 	Reason Reason
-	Detail string    // for the client
+	Detail string    // message for the client
 	Cause  Condition // set if /health reports the rejection as a condition of the node
 }
 
@@ -12,7 +13,7 @@ func (e *Unavailable) Error() string { return string(e.Reason) + ": " + e.Detail
 // Condition returns e.Cause.
 func (e *Unavailable) Condition() Condition { return e.Cause }
 
-// Reason is the error code of the contract.
+// Reason is an error code of the HTTP API.
 type Reason string
 
 const (
@@ -21,5 +22,5 @@ const (
 	NotReady       Reason = "not_ready"       // 503, not applied
 	OutcomeUnknown Reason = "outcome_unknown" // 504
 	DiskFull       Reason = "disk_full"       // 507, not applied
-	ReadOnly       Reason = "read_only"       // 405, not applied: what serves is a reader of an archive
+	ReadOnly       Reason = "read_only"       // 405, not applied: the server is an archive reader
 )

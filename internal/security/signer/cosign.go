@@ -8,45 +8,45 @@ import (
 )
 
 const (
-	// cosignPause is the least time between two checkpoints that witnesses are sent, and latePause that until they are sent one again
-	// that is published without some of them.
-	cosignPause = time.Second
-	latePause   = 10 * time.Second
+	// cosignInterval is the minimum time between checkpoints sent to witnesses. lateWitnessInterval
+	// is the time before a checkpoint that was published without some cosignatures is sent again.
+	cosignInterval      = time.Second
+	lateWitnessInterval = 10 * time.Second
 )
 
-// cosigning is the way of the newest signed checkpoint to witnesses and back. One is under way at a time.
-type cosigning struct {
-	result chan cosigned // capacity 1; nil while none is under way
-	began  time.Time     // when the last one was sent
+// cosignState tracks the request for cosignatures. At most one is in flight.
+type cosignState struct {
+	result chan cosignResult // capacity 1; nil if no request is in flight
+	began  time.Time         // when the last request started
 }
 
-// cosigned is what came of it.
-type cosigned struct {
+// cosignResult is the outcome of Options.Cosign.
+type cosignResult struct {
 	note   string
 	enough bool
 	err    error
 }
 
-// cosign has witnesses sign the newest checkpoint, and then has it shown. Without witnesses that is all there is to do: the member
-// that led before may have had some.
-func (d *Daemon) cosign(state *sign.State, now time.Time) (worked bool) {
+// advanceCosigning collects cosignatures for the newest checkpoint and then publishes it. Without
+// witnesses it only publishes, which is needed if the previous leader had witnesses configured.
+func (d *Daemon) advanceCosigning(state *sign.State, now time.Time) (worked bool) {
 	c := &d.cosigning
 	if c.result != nil {
 		select {
 		case r := <-c.result:
 			c.result = nil
-			d.showCosigned(r, state, now)
+			d.publishCosigned(r, state, now)
 			return true
 		default:
 			return false
 		}
 	}
-	signed, pause := state.Newest, cosignPause
+	signed, pause := state.Newest, cosignInterval
 	if signed.Size <= state.Shown.Size {
 		if d.opts.Cosign == nil || state.Shown.Note == "" {
 			return false
 		}
-		signed, pause = state.Shown, latePause
+		signed, pause = state.Shown, lateWitnessInterval
 	}
 	if wait := pause - now.Sub(c.began); wait > 0 && !c.began.IsZero() {
 		if d.pause == 0 || wait < d.pause {
@@ -54,10 +54,10 @@ func (d *Daemon) cosign(state *sign.State, now time.Time) (worked bool) {
 		}
 		return false
 	}
-	result := make(chan cosigned, 1)
+	result := make(chan cosignResult, 1)
 	c.result, c.began = result, now
 	work := func() {
-		r := cosigned{note: signed.Note, enough: true}
+		r := cosignResult{note: signed.Note, enough: true}
 		if d.opts.Cosign != nil {
 			r.note, r.enough, r.err = d.opts.Cosign(d.ctx, signed)
 		}
@@ -72,14 +72,14 @@ func (d *Daemon) cosign(state *sign.State, now time.Time) (worked bool) {
 	return true
 }
 
-// showCosigned wants a checkpoint shown that enough witnesses have signed.
-func (d *Daemon) showCosigned(r cosigned, state *sign.State, now time.Time) {
+// publishCosigned proposes to publish a checkpoint if enough witnesses have cosigned it.
+func (d *Daemon) publishCosigned(r cosignResult, state *sign.State, now time.Time) {
 	if !r.enough {
 		detail := "too few witnesses have signed"
 		if r.err != nil {
 			detail += ": " + r.err.Error()
 		}
-		d.fail(reasonWitness, detail, now)
+		d.recordFault(reasonWitness, detail, now)
 		return
 	}
 	if r.note == state.Shown.Note {
@@ -87,10 +87,10 @@ func (d *Daemon) showCosigned(r cosigned, state *sign.State, now time.Time) {
 	}
 	data, err := command.EncodeSigned(command.Signed{Shown: true, Note: r.note})
 	if err != nil {
-		d.fail(reasonWitness, err.Error(), now)
+		d.recordFault(reasonWitness, err.Error(), now)
 		return
 	}
 	if err := d.host.Propose(data); err != nil {
-		d.fail(reasonLate, err.Error(), now)
+		d.recordFault(reasonLate, err.Error(), now)
 	}
 }

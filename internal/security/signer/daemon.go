@@ -10,77 +10,79 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// levelSigned is the level that the cluster speaks once all members understand signatures (docs/reference/format/levels.md).
+// levelSigned is the feature level that introduces signatures (docs/reference/format/levels.md).
 const levelSigned = 3
 
-// Daemon has the ledger's checkpoints signed. See the package comment.
+// A Daemon is a node's part in signing checkpoints. See the package comment.
 type Daemon struct {
 	host    *Host
 	opts    Options
 	metrics *metrics
 	wake    chan struct{}   // capacity 1
-	ctx     context.Context // of Options.Cosign; ends with the node
+	ctx     context.Context // passed to Options.Cosign; canceled when the node stops
 	cancel  context.CancelFunc
 
-	// keys are the private keys that this node has. Who holds keysMu replaces the slice, whose elements never change.
+	// keys holds this node's private keys. The slice is immutable; writers replace it while holding
+	// keysMu.
 	keys   atomic.Pointer[[]*sign.Key]
 	keysMu sync.Mutex
-	// showed is the last signature of the newest key that another member has shown.
-	showed atomic.Pointer[showing]
-	// trouble says why nothing is signed now; nil while all is well.
-	trouble atomic.Pointer[trouble]
-	// applied is the state that Applied has told of last, and hungry says that Step wants to hear of whatever is applied.
-	applied atomic.Pointer[sign.State]
-	hungry  atomic.Bool
-	// signedAt is when this node learned of the newest signed checkpoint; nil before.
+	// lastHolder records the last member that proved it holds the newest key.
+	lastHolder atomic.Pointer[keyHolder]
+	// fault is the reason that signing is stalled, or nil.
+	fault atomic.Pointer[fault]
+	// applied is the signing state that Applied last saw. wakeOnApply makes Applied wake the daemon
+	// even if that state is unchanged.
+	applied     atomic.Pointer[sign.State]
+	wakeOnApply atomic.Bool
+	// signedAt is when this node learned of the newest signed checkpoint, or nil if there is none.
 	signedAt atomic.Pointer[time.Time]
 
 	inbox   inbox
-	waiting waiting
-	past    past
+	waiters waiters
+	past    prefixRequests
 	times   times
 
-	// What follows belongs to whoever calls Step.
-	asked     mail // the newest question of a leader, until it is answered; kind 0 for none
-	round     *round
-	lastRound time.Time // when the last one began
-	members   roll
-	beginning beginning
-	cosigning cosigning
-	watch     watch
-	pause     time.Duration
+	// The remaining fields are owned by the goroutine that calls Step.
+	rootRequest envelope // the leader's latest unanswered request; kind 0 if none
+	round       *round
+	lastRound   time.Time // when the last round started
+	members     peerState
+	initialKey  initialKeyState
+	cosigning   cosignState
+	progress    progress
+	pause       time.Duration
 }
 
-// New returns the daemon of a node. Nothing happens before the first Step.
+// New returns a daemon for the node. It is idle until the first Step.
 func New(host *Host, opts Options) *Daemon {
 	d := &Daemon{host: host, opts: opts.withDefaults(), wake: make(chan struct{}, 1)}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	keys := append([]*sign.Key(nil), opts.Keys...)
 	d.keys.Store(&keys)
-	d.members.known = make(map[uint64]answer)
-	d.members.given = make(map[uint64]time.Time)
+	d.members.known = make(map[uint64]keyReport)
+	d.members.keysSentAt = make(map[uint64]time.Time)
 	d.metrics = newMetrics(d)
 	return d
 }
 
-// Register registers the metrics. Their values come from the ledger, which must be open.
+// Register registers the metrics. They read from the ledger, which must be open.
 func (d *Daemon) Register() { d.metrics.set.MustRegister(d.host.Registerer) }
 
-// Cancel cancels what goes on outside. The daemon may be nil.
+// Cancel aborts requests to witnesses and the archive. d may be nil.
 func (d *Daemon) Cancel() {
 	if d != nil {
 		d.cancel()
 	}
 }
 
-// Close unregisters the metrics. No step may run any more. The daemon may be nil.
+// Close unregisters the metrics. Step must not be running or be called afterwards. d may be nil.
 func (d *Daemon) Close() {
 	if d != nil {
 		d.metrics.set.Unregister()
 	}
 }
 
-// Wake has Step called soon. Any goroutine may call it.
+// Wake requests a call to Step. It is safe for concurrent use.
 func (d *Daemon) Wake() {
 	select {
 	case d.wake <- struct{}{}:
@@ -88,50 +90,51 @@ func (d *Daemon) Wake() {
 	}
 }
 
-// Woken returns the channel that gets a value when there may be something to do.
+// Woken returns a channel that receives a value when Step may have work to do.
 func (d *Daemon) Woken() <-chan struct{} { return d.wake }
 
-// Wait returns how long to sleep before the next Step, unless woken; 0 is for ever. For whoever calls Step.
+// Wait returns how long to sleep before the next Step unless woken; 0 means indefinitely. Only the
+// caller of Step may use it.
 func (d *Daemon) Wait() time.Duration { return d.pause }
 
-// Applied learns that the ledger has applied something. For the apply loop.
+// Applied notifies the daemon that entries were applied. The apply loop calls it.
 func (d *Daemon) Applied() {
 	now := d.host.Ledger().Signing()
 	if d.applied.Load() != now {
 		d.applied.Store(now)
-		d.waiting.tell()
+		d.waiters.notify()
 		d.Wake()
-	} else if d.hungry.Load() {
+	} else if d.wakeOnApply.Load() {
 		d.Wake()
 	}
 }
 
-// Step does what there is to do now, and says whether there was anything.
+// Step performs pending work and reports whether there was any.
 func (d *Daemon) Step() (worked bool) {
 	now := d.host.Now()
-	d.hungry.Store(true) // from before the ledger is looked at, so that nothing slips through
-	for _, m := range d.inbox.takeAll() {
-		d.handle(&m, now)
+	d.wakeOnApply.Store(true) // set before reading the ledger so that no wakeup is lost
+	for _, m := range d.inbox.drain() {
+		d.handleMessage(&m, now)
 		worked = true
 	}
 	l, st := d.host.Ledger(), d.host.Status()
 	state, size := l.Signing(), l.NextSeq()
-	d.look(state, size, now)
-	worked = d.answer(now) || worked
+	d.observeProgress(state, size, now)
+	worked = d.replyWithRoot(now) || worked
 	d.pause = 0
 	switch {
 	case st.Members.Level < levelSigned:
-		d.fail(reasonNoKey, "the ledger gets its key once all members run a version that understands signatures", now)
+		d.recordFault(reasonNoKey, "the ledger gets its signing key once all members run a version that supports signatures", now)
 		d.pause = d.host.Heartbeat
 	case state == nil || state.Inherited(d.host.ClusterID):
-		worked = d.begin(state, st, now) || worked
+		worked = d.establishKey(state, st, now) || worked
 		d.pause = d.host.Heartbeat
-	case d.leads(st):
-		worked = d.lead(state, st, now) || worked
-		worked = d.cosign(state, now) || worked // beside the rounds, which never pause while callers wait
+	case d.isReadyLeader(st):
+		worked = d.advanceRound(state, st, now) || worked
+		worked = d.advanceCosigning(state, now) || worked // independent of rounds, which run back to back under demand
 	default:
 		d.round = nil
-		worked = d.demand(state, st, now) || worked
+		worked = d.forwardDemand(state, st, now) || worked
 	}
 	unsigned := state != nil && size > state.Newest.Size
 	if unsigned && d.pause == 0 {
@@ -140,11 +143,12 @@ func (d *Daemon) Step() (worked bool) {
 	if SignsTimes(st.Members) {
 		d.stepTimes(st, now)
 	}
-	d.hungry.Store(!unsigned || d.asked.kind != 0 || d.times.tracker.Waits())
+	d.wakeOnApply.Store(!unsigned || d.rootRequest.kind != 0 || d.times.tracker.Waits())
 	return worked
 }
 
-// leads says whether this node leads and has applied an entry of its own term, and with it all that was committed before.
-func (d *Daemon) leads(st *raft.Status) bool {
+// isReadyLeader reports whether this node is the leader and has applied an entry of its own term,
+// and therefore every entry committed earlier.
+func (d *Daemon) isReadyLeader(st *raft.Status) bool {
 	return st.Role == raft.Leader && d.host.AppliedTerm() == st.Term
 }

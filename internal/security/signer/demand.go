@@ -12,16 +12,16 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// waiting is what callers want, on this node or on one that has told this leader so.
-type waiting struct {
+// waiters tracks the callers waiting for a signature, locally or, on the leader, on other members.
+type waiters struct {
 	mu      sync.Mutex
-	changed chan struct{} // closed with the next news; nil while nobody waits for any
-	size    uint64        // entries that a signed checkpoint is to cover
-	until   time.Time     // when nobody waits for that any more
+	changed chan struct{} // closed by notify; nil if there are no subscribers
+	size    uint64        // tree size that a signed checkpoint must cover
+	until   time.Time     // the latest deadline of any waiter
 }
 
-// news returns a channel that is closed when there is something new to look at.
-func (w *waiting) news() <-chan struct{} {
+// subscribe returns a channel that the next notify closes.
+func (w *waiters) subscribe() <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.changed == nil {
@@ -30,8 +30,8 @@ func (w *waiting) news() <-chan struct{} {
 	return w.changed
 }
 
-// tell has everybody look again.
-func (w *waiting) tell() {
+// notify wakes all subscribers.
+func (w *waiters) notify() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.changed != nil {
@@ -40,7 +40,7 @@ func (w *waiting) tell() {
 	}
 }
 
-func (w *waiting) demand(size uint64, until time.Time) {
+func (w *waiters) addDemand(size uint64, until time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.size = max(w.size, size)
@@ -49,8 +49,8 @@ func (w *waiting) demand(size uint64, until time.Time) {
 	}
 }
 
-// demanded returns the size that somebody waits for now; 0 for nobody.
-func (w *waiting) demanded(now time.Time) uint64 {
+// demandedSize returns the largest tree size that a caller is waiting for, or 0.
+func (w *waiters) demandedSize(now time.Time) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if now.After(w.until) {
@@ -59,61 +59,61 @@ func (w *waiting) demanded(now time.Time) uint64 {
 	return w.size
 }
 
-// Pending is a demand for a signed checkpoint, whose outcome is asked for later.
+// Pending is an outstanding request for a signed checkpoint. Poll it with Outcome.
 type Pending struct {
 	d        *Daemon
 	size     uint64
 	began    time.Time
 	deadline time.Time
-	refused  bool
+	rejected bool
 }
 
-// Begin is Covering without the wait, for the owner of a node in manual mode. A zero deadline is none.
+// Begin is the non-blocking form of Covering, for manual mode. A zero deadline means none.
 func (d *Daemon) Begin(size uint64, deadline time.Time) *Pending {
 	now := d.host.Now()
-	p := &Pending{d: d, size: size, began: now, deadline: now.Add(d.opts.Patience)}
+	p := &Pending{d: d, size: size, began: now, deadline: now.Add(d.opts.Timeout)}
 	if !deadline.IsZero() && deadline.Before(p.deadline) {
 		p.deadline = deadline
 	}
 	if _, _, done := p.Outcome(); !done {
-		d.waiting.demand(size, p.deadline)
+		d.waiters.addDemand(size, p.deadline)
 		d.Wake()
 	}
 	return p
 }
 
-// Outcome says what Covering would have returned, once done.
+// Outcome returns the result that Covering would return. It is valid only if done is true.
 func (p *Pending) Outcome() (signed sign.Signed, err error, done bool) {
 	l := p.d.host.Ledger()
-	if s := p.d.visible(l.Signing(), p.size); s.Note != "" {
+	if s := p.d.servableCheckpoint(l.Signing(), p.size); s.Note != "" {
 		return s, nil, true
 	}
 	if size := l.NextSeq(); p.size > size {
 		return signed, fmt.Errorf("%w: %d of %d entries", merkle.ErrRange, p.size, size), true
 	}
-	now, t := p.d.host.Now(), p.d.troubled()
-	waited := now.Sub(p.began) >= p.d.opts.Patience
+	now, t := p.d.host.Now(), p.d.currentFault()
+	waited := now.Sub(p.began) >= p.d.opts.Timeout
 	switch {
-	case t != nil && (waited || now.Sub(t.since) >= p.d.opts.Patience):
+	case t != nil && (waited || now.Sub(t.since) >= p.d.opts.Timeout):
 	case now.Before(p.deadline):
 		return signed, nil, false
 	case p.d.host.Status().Leader == 0:
-		return signed, &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "no leader was found in time to have a checkpoint signed"}, true
+		return signed, &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "timed out waiting for a leader to sign a checkpoint"}, true
 	case t == nil:
-		t = &trouble{reason: reasonLate, detail: "no signed checkpoint came in time"}
+		t = &fault{reason: reasonLate, detail: "timed out waiting for a signed checkpoint"}
 	}
-	if !p.refused {
-		if p.refused = true; waited { // others need not
-			p.d.fail(t.reason, t.detail, p.began)
+	if !p.rejected {
+		if p.rejected = true; waited { // later callers fail fast
+			p.d.recordFault(t.reason, t.detail, p.began)
 		}
-		p.d.metrics.refusals.WithLabelValues(string(t.reason)).Inc()
+		p.d.metrics.rejections.WithLabelValues(string(t.reason)).Inc()
 	}
 	return signed, t.err(), true
 }
 
-// visible returns a checkpoint that callers may be shown, and that covers the first size entries; the zero one for none. If it can be, it
-// is one that witnesses have signed, too.
-func (d *Daemon) visible(s *sign.State, size uint64) sign.Signed {
+// servableCheckpoint returns a checkpoint that covers the first size entries and may be served, or
+// the zero value. It prefers a cosigned one.
+func (d *Daemon) servableCheckpoint(s *sign.State, size uint64) sign.Signed {
 	switch {
 	case s == nil:
 	case s.Shown.Note != "" && s.Shown.Size >= size:
@@ -124,24 +124,26 @@ func (d *Daemon) visible(s *sign.State, size uint64) sign.Signed {
 	return sign.Signed{}
 }
 
-// Covering returns the newest signed checkpoint that is shown, once it covers the ledger's first size entries. If need be it has one
-// signed, and waits for that no longer than Options.Patience; while nobody can sign it does not wait at all.
+// Covering returns a servable signed checkpoint that covers the first size entries. If there is
+// none, it requests one and waits up to the signing timeout in Options. It fails immediately while
+// signing is known to be stalled.
 //
-// Errors: sign.ErrNoSigner, merkle.ErrRange when this node has fewer entries, *nodeapi.Unavailable.
+// It returns sign.ErrNoSigner, *nodeapi.Unavailable, or merkle.ErrRange if this node has fewer than
+// size entries.
 func (d *Daemon) Covering(ctx context.Context, size uint64) (sign.Signed, error) {
-	if s := d.visible(d.host.Ledger().Signing(), size); s.Note != "" {
+	if s := d.servableCheckpoint(d.host.Ledger().Signing(), size); s.Note != "" {
 		return s, nil
 	}
 	deadline, _ := ctx.Deadline()
 	return d.Begin(size, deadline).wait(ctx)
 }
 
-// wait waits for the outcome.
+// wait blocks until the outcome is known.
 func (p *Pending) wait(ctx context.Context) (sign.Signed, error) {
 	d := p.d
 	var late <-chan time.Time
 	for {
-		news := d.waiting.news()
+		news := d.waiters.subscribe()
 		signed, err, done := p.Outcome()
 		if done {
 			return signed, err
@@ -156,32 +158,32 @@ func (p *Pending) wait(ctx context.Context) (sign.Signed, error) {
 		case <-late:
 			late = nil
 		case <-ctx.Done():
-			return sign.Signed{}, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "no checkpoint was signed in time"}
+			return sign.Signed{}, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "timed out waiting for a signed checkpoint"}
 		case <-d.host.Done:
-			return sign.Signed{}, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node has ended"}
+			return sign.Signed{}, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node has stopped"}
 		}
 	}
 }
 
-// demand tells the leader that somebody here waits.
-func (d *Daemon) demand(state *sign.State, st *raft.Status, now time.Time) bool {
-	size := d.waiting.demanded(now)
+// forwardDemand notifies the leader that a local caller is waiting for a signature.
+func (d *Daemon) forwardDemand(state *sign.State, st *raft.Status, now time.Time) bool {
+	size := d.waiters.demandedSize(now)
 	if size <= state.Newest.Size || st.Leader == 0 || st.Leader == d.host.NodeID {
-		d.members.told = told{}
+		d.members.lastDemand = sentDemand{}
 		return false
 	}
 	d.pause = d.host.Heartbeat
-	next := told{leader: st.Leader, size: size, at: now}
-	if last := d.members.told; last.leader == next.leader && last.size == next.size && now.Sub(last.at) < 2*d.host.Heartbeat {
+	next := sentDemand{leader: st.Leader, size: size, at: now}
+	if last := d.members.lastDemand; last.leader == next.leader && last.size == next.size && now.Sub(last.at) < 2*d.host.Heartbeat {
 		return false
 	}
-	d.members.told = next
+	d.members.lastDemand = next
 	d.host.Send(st.Leader, (&message{kind: KindDemand, size: size}).encode())
 	return true
 }
 
-// told is the last demand that the leader was told of.
-type told struct {
+// sentDemand is the last demand sent to the leader.
+type sentDemand struct {
 	leader, size uint64
 	at           time.Time
 }

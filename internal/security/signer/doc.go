@@ -1,45 +1,49 @@
-// Package signer has the ledger's checkpoints signed, and sees to it that the ledger has a key.
+// Package signer signs the ledger's checkpoints and manages its signing keys.
 //
-// Every member runs a Daemon. The leader's goes round (round.go):
+// Every member runs a Daemon. The leader's daemon produces each signed checkpoint in one round
+// (round.go):
 //
-//	entries that no signed checkpoint covers → every member is asked for its root of them → a quorum of voters has the same
-//	  → members that have the ledger's keys sign → the log gets the note → each member applies it, and may show it
+//  1. It asks every member for its Merkle root at the current tree size.
+//  2. Once a quorum of voters reports the same root, the members that hold the signing keys sign.
+//  3. It proposes the signed note. Each member may serve the checkpoint after applying that entry.
 //
-// It does so every Options.Interval, and at once when somebody waits for a signature (demand.go). Demands that come together share
-// one. Members without the key lead and serve all the same; one that has it signs for them.
+// While there are unsigned entries, a round starts every Options.Interval, or immediately if a
+// caller is waiting for a signature (demand.go). Concurrent callers share a round. A member without
+// a signing key can still lead and serve, because another member signs on its behalf.
 //
-// The ledger's first key, and that of a ledger that was restored or recovered, come about in beginning.go; later ones in replace.go.
+// In a ledger with regions, the leader also signs timestamps outside the log (times.go; package
+// clock describes the protocol).
 //
-// In a ledger with regions the leader signs times, too, outside the log (times.go, package freshness).
+// # Signing keys
+//
+// initialkey.go creates the first key of a new, restored or recovered ledger. replace.go rotates
+// keys.
+//
+// A key file holds one private key per line, in the format of package sign. A node writes its own
+// key file in the data directory (KeyFileName), and may be configured with a second one that it
+// only reads.
 //
 // # Goroutines
 //
-// One goroutine calls Step. The raft loop gives the daemon what other members send (Take), the apply loop tells it of what was
-// applied (Applied); neither waits for it. Any goroutine may call the other functions. The package starts none itself, but for
-// Options.Cosign, which runs in one of Host.Go. In manual mode it runs before Step returns.
+// One goroutine calls Step. The raft loop delivers peer messages and the apply loop calls Applied;
+// neither blocks on the daemon. All other methods are safe for concurrent use. The only goroutine
+// that the package starts, through Host.Go, runs Options.Cosign. In manual mode, Cosign runs before
+// Step returns.
 //
 // # Invariants
 //
-//   - What is signed has been committed, and applied by whoever signs it. Before, a quorum of voters has said that it has the same
-//     root, so a member whose state is damaged signs nothing wrong.
-//   - Nobody is shown a checkpoint before the log has it, or a newer one: what a member shows follows from its ledger.Signing.
-//     So all members, and whoever leads next, know of all that was shown.
-//   - A ledger that was restored or recovered may lack entries that were signed. It signs nothing under the old origin, unless an
-//     operator has given the newest checkpoint known outside, and all of that is there.
-//   - A new private key is stored durably before anybody hears of its public part. It leaves the node by Host.SendSecret only.
-//   - Nothing depends on an answer. What gets lost is asked for again.
-//
-// # Key files
-//
-// This part keeps private keys of a ledger in files: a key a line, as package sign writes it, that only the node's user can read.
-//
-// A node has one of its own in its data directory (Name), which it writes, and may be given another one, which it only reads.
-//
-//	keys, err := keyfile.Read(fsys, "/etc/scribe/ledger.key")
-//	err = keyfile.Add(fsys, dir, key) // durable, beside those that are there
-//
-// # Invariants
-//
-//   - No message of this package has anything of what a file holds.
-//   - What Add has returned nil for outlives a power cut, and so does what was there before if Add fails.
+//   - A member signs only committed entries that it has applied, and only after a quorum of voters
+//     has reported the same root. A member with corrupt state therefore cannot sign a wrong root.
+//   - No checkpoint is served before it, or a newer one, is in the log: a member serves checkpoints
+//     from its ledger.Signing state. Every member, including the next leader, therefore knows about
+//     every checkpoint that was served.
+//   - A restored or recovered ledger may lack entries that were signed. It signs under the old
+//     origin only if an operator supplies the newest externally known checkpoint and the ledger
+//     contains every entry that the checkpoint covers.
+//   - A new private key is stored durably before its verifier key is announced. It leaves the node
+//     only through Host.SendSecret.
+//   - Correctness never depends on a response. Lost requests are retried.
+//   - Error messages never include the contents of a key file.
+//   - A key survives power loss once AddToKeyFile returns nil. If it fails, the existing keys
+//     survive.
 package signer

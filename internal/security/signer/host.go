@@ -14,44 +14,50 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Host is what a Daemon needs of its node. Any goroutine may call its functions. They do not block, except Published.
+// Host is the Daemon's interface to its node. Its functions must be safe for concurrent use and,
+// except for Published, must not block.
 type Host struct {
 	NodeID              uint64
 	ClusterID, LedgerID string
-	Failover            Failover // that this cluster came of; zero for none
+	Failover            Failover // the failover that created this cluster, or zero
 
 	Now        func() time.Time // measures durations
-	TimeOfDay  func() time.Time // the cluster's time, by which keys end
+	TimeOfDay  func() time.Time // cluster time, used for key expiry
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
-	// Manual says that the owner calls the steps, and that its clock stands still during a step.
+	// Manual indicates that the owner drives the steps and that the clock does not advance during
+	// one.
 	Manual    bool
 	Heartbeat time.Duration
-	Random    io.Reader // of private keys
+	Random    io.Reader // entropy for private keys
 
-	Ledger func() *ledger.Ledger // not nil once a step is called
+	Ledger func() *ledger.Ledger // must return non-nil from the first step on
 	Status func() *raft.Status
-	// AppliedTerm is the term of the entry that was applied last.
+	// AppliedTerm returns the term of the last applied entry.
 	AppliedTerm func() uint64
-	// Published reads size and root of what the ledger's archive has; the zero checkpoint for none.
+	// Published returns the size and root of the archive, or the zero checkpoint if there is none.
 	Published func(context.Context) (tlog.Checkpoint, error)
 
-	// Reading reads this machine's own clocks. Incarnation is a random number that tells this process from earlier ones.
+	// Reading reads the local clocks. Incarnation returns a random number that distinguishes this
+	// process from earlier ones.
 	Reading     func() clock.Reading
 	Incarnation func() uint64
-	// Confirm begins the barrier of a linearizable read, and wakes the daemon once outcome is done.
+	// Confirm starts a linearizable read barrier and wakes the daemon when outcome is done.
 	Confirm func(deadline time.Time) (outcome func() (err error, done bool))
 
-	// Propose has a command put into the log, by whoever leads. It may get lost; what became of it shows in the ledger.
+	// Propose submits a command to the leader. Proposals may be lost; only the ledger shows the
+	// outcome.
 	Propose func(data []byte) error
-	// Send gives a message to the network, which may refuse it.
+	// Send queues a message for a member and reports whether the transport accepted it.
 	Send func(to uint64, payload []byte) bool
-	// SendSecret is Send for private keys. It refuses wherever the way is not encrypted, or the member not known for certain.
+	// SendSecret is like Send for private keys. It returns false unless the connection is encrypted
+	// and the peer is authenticated.
 	SendSecret func(to uint64, payload []byte) bool
 
-	// Go runs a function in a goroutine that the node joins when it is closed. Done is closed when the node ends.
+	// Go runs a function in a goroutine that the node waits for on close. Done is closed when the
+	// node stops.
 	Go   func(func())
 	Done <-chan struct{}
-	// Fail ends the node.
+	// Fail stops the node with a fatal error.
 	Fail func(error)
 }

@@ -8,42 +8,43 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// maxMail bounds the messages that wait for Step. What comes beyond is dropped, and sent again.
-const maxMail = 256
+// maxInbox limits the messages queued for Step. Excess messages are dropped; senders retry.
+const maxInbox = 256
 
-// mail is a message, or a private key, from another member.
-type mail struct {
+// An envelope is a message or a private key received from another member.
+type envelope struct {
 	message
 	from uint64
-	key  *sign.Key               // of KindSecret
-	time *clock.FreshnessMessage // in place of message
+	key  *sign.Key               // set for KindSecret
+	time *clock.FreshnessMessage // if set, message is unused
 }
 
-// inbox is what waits for Step.
+// inbox queues messages for Step.
 type inbox struct {
-	mu   sync.Mutex
-	mail []mail
+	mu    sync.Mutex
+	queue []envelope
 }
 
-func (b *inbox) add(m mail) {
+func (b *inbox) add(m envelope) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.mail) < maxMail {
-		b.mail = append(b.mail, m)
+	if len(b.queue) < maxInbox {
+		b.queue = append(b.queue, m)
 	}
 }
 
-func (b *inbox) takeAll() []mail {
+func (b *inbox) drain() []envelope {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	all := b.mail
-	b.mail = nil
+	all := b.queue
+	b.queue = nil
 	return all
 }
 
-// Take takes a message that another member has sent with Host.Send. For the raft loop. An error says that it is malformed.
+// Deliver queues a message that another member sent with Host.Send. The raft loop calls it. It
+// returns an error if the message is malformed.
 func (d *Daemon) Take(from uint64, payload []byte) (err error) {
-	m := mail{from: from}
+	m := envelope{from: from}
 	if len(payload) > 0 && clock.IsFreshnessKind(payload[0]) {
 		m.time, err = clock.ParseFreshnessMessage(payload)
 	} else {
@@ -56,40 +57,40 @@ func (d *Daemon) Take(from uint64, payload []byte) (err error) {
 	return err
 }
 
-// TakeSecret takes what another member has sent with Host.SendSecret. Whoever calls it has made sure of the member, and that nobody
-// could read along.
+// DeliverSecret queues a key that another member sent with Host.SendSecret. The caller must have
+// checked that the sender is authenticated and the connection encrypted.
 func (d *Daemon) TakeSecret(from uint64, payload []byte) error {
 	if len(payload) == 0 || payload[0] != KindSecret {
 		return errMessage
 	}
 	key, err := sign.ParseKey(string(payload[1:]))
 	if err == nil {
-		d.inbox.add(mail{message: message{kind: KindSecret}, from: from, key: key})
+		d.inbox.add(envelope{message: message{kind: KindSecret}, from: from, key: key})
 		d.Wake()
 	}
 	return err
 }
 
-// handle acts on a message.
-func (d *Daemon) handle(m *mail, now time.Time) {
+// handleMessage dispatches m by kind.
+func (d *Daemon) handleMessage(m *envelope, now time.Time) {
 	if m.time != nil {
-		d.takeTime(m.from, m.time)
+		d.handleFreshness(m.from, m.time)
 		return
 	}
 	switch m.kind {
 	case KindAsk:
-		if m.term >= d.asked.term {
-			d.asked = *m
+		if m.term >= d.rootRequest.term {
+			d.rootRequest = *m
 		}
 	case KindRoot:
-		d.takeRoot(m, now)
+		d.handleRoot(m, now)
 	case KindOrder:
 		d.signFor(m, now)
 	case KindNote:
-		d.takeNote(m)
+		d.handleNote(m)
 	case KindDemand:
-		d.waiting.demand(m.size, now.Add(d.opts.Patience))
+		d.waiters.addDemand(m.size, now.Add(d.opts.Timeout))
 	case KindSecret:
-		d.takeKey(m.from, m.key)
+		d.handleKey(m.from, m.key)
 	}
 }

@@ -13,17 +13,18 @@ import (
 )
 
 const (
-	// KeyFileName is the file of a data directory that has the node's keys.
+	// KeyFileName is the name of the node's own key file in the data directory.
 	KeyFileName = "signing-key"
-	// maxKeys bounds the keys in a file. One is enough, and two while it is replaced; older ones serve to go on after a restore.
+	// maxKeys limits the keys in a file. A ledger needs one, or two during rotation. Older keys are
+	// kept so that signing can resume after a restore.
 	maxKeys      = 64
 	maxFileBytes = 32 << 10
 
-	groupWrites = 0o020
-	othersUse   = 0o007
+	groupWriteBit = 0o020
+	otherBits     = 0o007
 )
 
-// KeyFileError says in one line what is wrong with a file.
+// A KeyFileError describes a problem with a key file in one line.
 type KeyFileError struct {
 	File    string
 	Problem string
@@ -31,38 +32,38 @@ type KeyFileError struct {
 
 func (e *KeyFileError) Error() string { return e.File + " " + e.Problem }
 
-// ReadKeyFile returns the keys in a file, of which there is at least one. A byte-order mark, and white space around a key, mean nothing. The
-// error is an *Error.
+// ReadKeyFile returns the keys in a file, which must hold at least one. It ignores a byte-order
+// mark and white space around keys. Errors are of type *KeyFileError.
 func ReadKeyFile(fsys vfs.FS, name string) ([]*sign.Key, error) {
-	return read(fsys, name, groupWrites|othersUse) // a group may read it, as secret stores mount it
+	return readKeys(fsys, name, groupWriteBit|otherBits) // secret stores mount files group-readable
 }
 
-func read(fsys vfs.FS, name string, refused fs.FileMode) ([]*sign.Key, error) {
-	wrong := func(format string, args ...any) error { return &KeyFileError{name, fmt.Sprintf(format, args...)} }
+func readKeys(fsys vfs.FS, name string, forbidden fs.FileMode) ([]*sign.Key, error) {
+	fileError := func(format string, args ...any) error { return &KeyFileError{name, fmt.Sprintf(format, args...)} }
 	if strings.Contains(name, "PRIVATE+KEY+") {
-		return nil, &KeyFileError{"the name of the file", "is a private key itself: put the key into a file of mode 0600, and name that"}
+		return nil, &KeyFileError{"the file name", "is itself a private key: save the key in a file with mode 0600 and pass that file's path"}
 	}
 	info, err := fsys.Stat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, wrong("is not there")
+		return nil, fileError("does not exist")
 	case err != nil:
-		return nil, wrong("cannot be read: %v", keyFileReason(err))
+		return nil, fileError("cannot be read: %v", keyFileReason(err))
 	case info.IsDir:
-		return nil, wrong("is a directory")
-	case info.Perm&refused != 0:
-		return nil, wrong("holds a private key that others can read or change (mode %04o): chmod 600 it, and give the ledger a new key if "+
-			"they may have read it", info.Perm)
+		return nil, fileError("is a directory")
+	case info.Perm&forbidden != 0:
+		return nil, fileError("holds a private key that others can read or change (mode %04o): run chmod 600 on it, "+
+			"and replace the signing key if it may have been read", info.Perm)
 	}
 	b, err := vfs.ReadFile(fsys, name, maxFileBytes)
 	switch {
 	case errors.Is(err, vfs.ErrTooLarge):
-		return nil, wrong("is too large to hold a key")
+		return nil, fileError("is too large to hold a key")
 	case err != nil:
-		return nil, wrong("cannot be read: %v", keyFileReason(err))
+		return nil, fileError("cannot be read: %v", keyFileReason(err))
 	}
 	if text := string(b); strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") {
-		return nil, wrong("begins like a text in UTF-16: save it as UTF-8")
+		return nil, fileError("appears to be UTF-16: save it as UTF-8")
 	}
 	var keys []*sign.Key
 	for line := range strings.Lines(strings.TrimPrefix(string(b), "\ufeff")) {
@@ -72,21 +73,21 @@ func read(fsys vfs.FS, name string, refused fs.FileMode) ([]*sign.Key, error) {
 		key, err := sign.ParseKey(line)
 		switch {
 		case err != nil && sign.IsVerifier(line):
-			return nil, wrong("holds a public key; the private one, which signs, begins with PRIVATE+KEY+")
+			return nil, fileError("holds a public key; expected a private key, which starts with PRIVATE+KEY+")
 		case err != nil:
-			return nil, wrong("must hold a private key of a ledger, which is one line that begins with PRIVATE+KEY+, and nothing else")
+			return nil, fileError("must hold a private signing key, on one line that starts with PRIVATE+KEY+, and nothing else")
 		case len(keys) == maxKeys:
-			return nil, wrong("holds more than %d keys", maxKeys)
+			return nil, fileError("holds more than %d keys", maxKeys)
 		}
 		keys = append(keys, key)
 	}
 	if len(keys) == 0 {
-		return nil, wrong("is empty, and must hold a private key")
+		return nil, fileError("is empty; expected a private key")
 	}
 	return keys, nil
 }
 
-// keyFileReason is an error without the path, which is said already.
+// keyFileReason strips the path from err, because KeyFileError already names the file.
 func keyFileReason(err error) error {
 	var path *fs.PathError
 	if errors.As(err, &path) {
@@ -95,32 +96,34 @@ func keyFileReason(err error) error {
 	return err
 }
 
-// ReadOwnKeyFile returns the keys that a node keeps in its data directory; none where it has no file for them. A mode that Tighten mends is
-// no error. The error is an *Error.
+// ReadOwnKeyFile returns the keys in the node's data directory, or none if the key file does not
+// exist. It tolerates a mode that RestrictKeyFile would fix. Errors are of type *KeyFileError.
 func ReadOwnKeyFile(fsys vfs.FS, dir string) ([]*sign.Key, error) {
 	name := path.Join(dir, KeyFileName)
 	if _, err := fsys.Stat(name); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return read(fsys, name, othersUse)
+	return readKeys(fsys, name, otherBits)
 }
 
-// RestrictKeyFile makes a node's own file private again when its group may write to it, as Kubernetes' fsGroup leaves a volume at each mount.
-// A file that everybody could read stays as it is, and is refused. The error is an *Error.
+// RestrictKeyFile resets the node's own key file to mode 0600 if it is group-writable, which
+// Kubernetes' fsGroup causes on every mount. A world-accessible file is left unchanged, so reading
+// it still fails. Errors are of type *KeyFileError.
 func RestrictKeyFile(fsys vfs.FS, dir string, chmod func(string, fs.FileMode) error) (changed bool, err error) {
 	name := path.Join(dir, KeyFileName)
-	info, _ := fsys.Stat(name) // Own reports what is wrong
-	if info.Perm&(groupWrites|othersUse) != groupWrites {
+	info, _ := fsys.Stat(name) // ReadOwnKeyFile reports any error
+	if info.Perm&(groupWriteBit|otherBits) != groupWriteBit {
 		return false, nil
 	}
 	if err := chmod(name, 0o600); err != nil {
-		return false, &KeyFileError{name, fmt.Sprintf("holds a private key that its group can change (mode %04o), and chmod 600 fails: %v; "+
-			"give it to the node's user", info.Perm, keyFileReason(err))}
+		return false, &KeyFileError{name, fmt.Sprintf("holds a private key that its group can change (mode %04o), and chmod 600 failed: %v; "+
+			"make the node's user its owner", info.Perm, keyFileReason(err))}
 	}
 	return true, nil
 }
 
-// AddToKeyFile puts a key behind those that a node has in its data directory. Two calls for one directory must not run at once.
+// AddToKeyFile durably appends a key to the key file in dir. It must not be called concurrently for
+// the same directory.
 func AddToKeyFile(fsys vfs.FS, dir string, key *sign.Key) error {
 	keys, err := ReadOwnKeyFile(fsys, dir)
 	if err != nil {
@@ -132,7 +135,8 @@ func AddToKeyFile(fsys vfs.FS, dir string, key *sign.Key) error {
 	return WriteKeyFile(fsys, dir, KeyFileName, append(keys, key)...)
 }
 
-// WriteKeyFile makes a file that holds these keys, in place of one that is there. Where they are too many, the first ones are left out.
+// WriteKeyFile atomically creates or replaces a key file. If there are more than maxKeys keys, it
+// drops the oldest.
 func WriteKeyFile(fsys vfs.FS, dir, name string, keys ...*sign.Key) error {
 	var text strings.Builder
 	for _, k := range keys[max(0, len(keys)-maxKeys):] {

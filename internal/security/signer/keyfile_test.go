@@ -30,9 +30,9 @@ func verifiers(keys []*sign.Key) (out []string) {
 	return out
 }
 
-// TestRead: what editors and shells leave around a key means nothing. A file that is wrong is named with the cause, in one line that has
-// nothing of what is in it.
-func TestRead(t *testing.T) {
+// TestReadKeyFile checks that white space and byte-order marks are ignored, and that errors name
+// the file and the cause on one line without revealing the contents.
+func TestReadKeyFile(t *testing.T) {
 	a, b := newKey(t, 1), newKey(t, 2)
 	secret := a.Secret()[strings.LastIndexByte(a.Secret(), '+')+1:]
 	dir := t.TempDir()
@@ -49,10 +49,10 @@ func TestRead(t *testing.T) {
 		mode os.FileMode
 		want []string
 	}{
-		"as it is written":   {a.Secret() + "\n", 0o600, []string{a.Verifier()}},
-		"without a line end": {a.Secret(), 0o400, []string{a.Verifier()}},
-		"by a Windows":       {"\ufeff" + a.Secret() + " \t\r\n\r\n", 0o600, []string{a.Verifier()}},
-		"two, of a group":    {a.Secret() + "\n\n" + b.Secret() + "\n", 0o440, []string{a.Verifier(), b.Verifier()}},
+		"canonical":                {a.Secret() + "\n", 0o600, []string{a.Verifier()}},
+		"no trailing newline":      {a.Secret(), 0o400, []string{a.Verifier()}},
+		"BOM and CRLF":             {"\ufeff" + a.Secret() + " \t\r\n\r\n", 0o600, []string{a.Verifier()}},
+		"two keys, group-readable": {a.Secret() + "\n\n" + b.Secret() + "\n", 0o440, []string{a.Verifier(), b.Verifier()}},
 	} {
 		if keys, err := signer.ReadKeyFile(vfs.NewOS(), write(c.text, c.mode)); err != nil || !slices.Equal(verifiers(keys), c.want) {
 			t.Errorf("%s: %v, %v", name, keys, err)
@@ -69,29 +69,29 @@ func TestRead(t *testing.T) {
 		"is empty":                              {" \n", 0o600},
 		"is too large":                          {strings.Repeat(a.Secret()+"\n", 1000), 0o600},
 		"holds more than 64 keys":               {strings.Repeat(a.Secret()+"\n", 65), 0o600},
-		"must hold a private key of a ledger":   {a.Secret() + secret, 0o600},
+		"must hold a private signing key":       {a.Secret() + secret, 0o600},
 		"and nothing else":                      {"key: " + a.Secret(), 0o600},
 	} {
 		file := write(c.text, c.mode)
 		_, err := signer.ReadKeyFile(vfs.NewOS(), file)
 		if err == nil || !strings.HasPrefix(err.Error(), file+" ") || !strings.Contains(err.Error(), says) ||
 			strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), secret[:8]) {
-			t.Errorf("%v, which does not say %q", err, says)
+			t.Errorf("got %v, want error containing %q", err, says)
 		}
 	}
 	if _, err := signer.ReadKeyFile(vfs.NewOS(), a.Secret()); err == nil || strings.Contains(err.Error(), secret[:8]) {
-		t.Errorf("a key in place of a file's name: %v", err)
+		t.Errorf("key passed as file name: %v", err)
 	}
-	for says, file := range map[string]string{"is a directory": dir, "is not there": filepath.Join(dir, "none"),
+	for says, file := range map[string]string{"is a directory": dir, "does not exist": filepath.Join(dir, "none"),
 		"cannot be read": filepath.Join(write("", 0o600), "below")} {
 		if _, err := signer.ReadKeyFile(vfs.NewOS(), file); err == nil || err.Error()[:len(file)] != file || !strings.Contains(err.Error(), says) {
-			t.Errorf("%v, which does not say %q", err, says)
+			t.Errorf("got %v, want error containing %q", err, says)
 		}
 	}
 }
 
-// TestAdd: a key that was added outlives a power cut, at whatever step the next one is cut short.
-func TestAdd(t *testing.T) {
+// TestAddToKeyFile checks that added keys survive power loss at every step of a later addition.
+func TestAddToKeyFile(t *testing.T) {
 	mem := vfs.NewMem()
 	if err := mem.MkdirAll("d"); err != nil {
 		t.Fatal(err)
@@ -102,7 +102,7 @@ func TestAdd(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	var all []string
 	for i := range byte(66) {
-		if i > 3 && i < 62 { // between the first ones and those that push them out
+		if i > 3 && i < 62 { // inject crashes only for the first keys and around the limit
 			k := newKey(t, i)
 			if err := signer.AddToKeyFile(mem, "d", k); err != nil {
 				t.Fatal(err)
@@ -123,7 +123,7 @@ func TestAdd(t *testing.T) {
 		all = all[max(0, len(all)-64):]
 		for _, disk := range disks {
 			if keys, err := signer.ReadOwnKeyFile(disk, "d"); err != nil || !slices.Equal(verifiers(keys), before) && !slices.Equal(verifiers(keys), all) {
-				t.Fatalf("key %d, cut short: %v, %v", i, keys, err)
+				t.Fatalf("key %d, after crash: %v, %v", i, keys, err)
 			}
 		}
 		after := mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})

@@ -7,24 +7,25 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// verifiers returns the public keys that sign for the ledger now.
-func (d *Daemon) verifiers(state *sign.State) []string {
+// activeVerifiers returns the verifier keys of the ledger's unexpired signing keys.
+func (d *Daemon) activeVerifiers(state *sign.State) []string {
 	return state.Verifiers(d.host.TimeOfDay().UnixMicro())
 }
 
-// signers returns the private keys of this node that sign for the ledger now, and whether these are all that do.
-func (d *Daemon) signers(state *sign.State) (own []*sign.Key, all bool) {
-	verifiers := d.verifiers(state)
+// localSigners returns the active signing keys that this node holds, and whether it holds all of
+// them.
+func (d *Daemon) localSigners(state *sign.State) (own []*sign.Key, all bool) {
+	verifiers := d.activeVerifiers(state)
 	for _, v := range verifiers {
-		if k := d.private(v); k != nil {
+		if k := d.privateKey(v); k != nil {
 			own = append(own, k)
 		}
 	}
 	return own, len(verifiers) > 0 && len(own) == len(verifiers)
 }
 
-// private returns this node's private key for a public one; nil for none.
-func (d *Daemon) private(verifier string) *sign.Key {
+// privateKey returns this node's private key for a verifier key, or nil.
+func (d *Daemon) privateKey(verifier string) *sign.Key {
 	for _, k := range *d.keys.Load() {
 		if k.Verifier() == verifier {
 			return k
@@ -33,8 +34,8 @@ func (d *Daemon) private(verifier string) *sign.Key {
 	return nil
 }
 
-// Use has the node use the private keys that read returns, in place of those that it has. Options.Store is not called meanwhile. Any
-// goroutine may call it.
+// ReloadKeys replaces the node's private keys with those that read returns. Options.Store is not
+// called while read runs. It is safe for concurrent use.
 func (d *Daemon) Use(read func(had []*sign.Key) []*sign.Key) {
 	d.keysMu.Lock()
 	defer d.keysMu.Unlock()
@@ -43,11 +44,11 @@ func (d *Daemon) Use(read func(had []*sign.Key) []*sign.Key) {
 	d.Wake()
 }
 
-// addKey has this node use one more key, which is stored before.
+// addKey stores k durably and then adds it to this node's keys.
 func (d *Daemon) addKey(k *sign.Key) error {
 	d.keysMu.Lock()
 	defer d.keysMu.Unlock()
-	if d.private(k.Verifier()) != nil {
+	if d.privateKey(k.Verifier()) != nil {
 		return nil
 	}
 	if err := d.opts.Store(k); err != nil {
@@ -58,30 +59,30 @@ func (d *Daemon) addKey(k *sign.Key) error {
 	return nil
 }
 
-// giveEvery is the least time between two tries to give a member the keys.
-const giveEvery = 5 * time.Second
+// keySendInterval is the minimum time between attempts to send the keys to a member.
+const keySendInterval = 5 * time.Second
 
-// giveKeys gives another member the ledger's keys, where there is a safe way to it.
-func (d *Daemon) giveKeys(to uint64, keys []*sign.Key, now time.Time) {
-	if last, ok := d.members.given[to]; ok && now.Sub(last) < giveEvery {
+// sendKeys sends signing keys to another member if there is a secure connection to it.
+func (d *Daemon) sendKeys(to uint64, keys []*sign.Key, now time.Time) {
+	if last, ok := d.members.keysSentAt[to]; ok && now.Sub(last) < keySendInterval {
 		return
 	}
-	d.members.given[to] = now
+	d.members.keysSentAt[to] = now
 	for _, k := range keys {
 		d.host.SendSecret(to, append([]byte{KindSecret}, k.Secret()...))
 	}
 }
 
-// takeKey keeps a key that another member gives, if it is one of the ledger's.
-func (d *Daemon) takeKey(from uint64, k *sign.Key) {
+// handleKey stores a key received from another member if it is an active key of the ledger.
+func (d *Daemon) handleKey(from uint64, k *sign.Key) {
 	state := d.host.Ledger().Signing()
-	if d.opts.Store == nil || !slices.Contains(d.verifiers(state), k.Verifier()) {
-		return // it may come again once this node knows of it
+	if d.opts.Store == nil || !slices.Contains(d.activeVerifiers(state), k.Verifier()) {
+		return // it may be resent after this node applies the key change
 	}
 	if err := d.addKey(k); err != nil {
-		d.host.Logger.Warn("the ledger's key came from another member and could not be stored, so this node goes on without it",
+		d.host.Logger.Warn("cannot store signing key received from peer; continuing without it",
 			"from", from, "key", k, "error", err)
 		return
 	}
-	d.host.Logger.Info("this node has the ledger's key now, from another member", "from", from, "key", k)
+	d.host.Logger.Info("received signing key from peer", "from", from, "key", k)
 }

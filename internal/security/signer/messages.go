@@ -9,20 +9,20 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// The first byte of a message is its kind. The numbers are of one range with the other requests between members.
+// The first byte of a message is its kind. Kinds share a number space with the other peer requests.
 const (
-	KindAsk    byte = 14 // from the leader: what is your root?
-	KindRoot   byte = 15 // the answer
-	KindOrder  byte = 16 // sign this, to a member that may have the ledger's keys
-	KindNote   byte = 17 // the signatures
-	KindDemand byte = 18 // to the leader: somebody here waits for a signed checkpoint
-	// KindSecret is a private key. It is taken only from where Host.SendSecret has sent it (Daemon.TakeSecret).
+	KindAsk    byte = 14 // the leader requests a member's root
+	KindRoot   byte = 15 // the response to KindAsk
+	KindOrder  byte = 16 // requests a signature from a member that may hold keys
+	KindNote   byte = 17 // the response to KindOrder
+	KindDemand byte = 18 // notifies the leader that a caller is waiting for a signature
+	// KindSecret carries a private key. It is accepted only if it was sent with Host.SendSecret.
 	KindSecret byte = 19
 )
 
 var errMessage = errors.New("signer: malformed message")
 
-// message is any of them. Encoding, big-endian, by kind:
+// message is the union of the message kinds. The encodings are big-endian:
 //
 //	ask     14 · term u64 · size u64
 //	root    15 · term u64 · size u64 · root 32 · flags u8
@@ -31,21 +31,21 @@ var errMessage = errors.New("signer: malformed message")
 //	demand  18 · size u64
 type message struct {
 	kind  byte
-	term  uint64 // of the leader that asks
-	size  uint64 // of the ledger tree
+	term  uint64 // the requesting leader's term
+	size  uint64 // tree size
 	root  merkle.Hash
 	flags flags
 	note  string
 }
 
-// flags say what a member has to sign with.
+// flags describe the signing keys that a member holds.
 type flags uint8
 
 const (
-	hasKeys  flags = 1 << iota // all keys of the ledger that sign now
-	hasKey                     // at least one of them
-	begins                     // a key with which the ledger's signatures can begin, or go on, and which it is about to propose
-	allFlags = hasKeys | hasKey | begins
+	hasAllKeys    flags = 1 << iota // all active keys
+	hasKey                          // at least one active key
+	hasInitialKey                   // an initial key, which the member is about to propose
+	allFlags      = hasAllKeys | hasKey | hasInitialKey
 )
 
 func (m *message) encode() []byte {

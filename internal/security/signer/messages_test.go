@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// someMessage draws a message that has just the fields of its kind.
-func someMessage(t *rapid.T) message {
+// drawMessage generates a message with only the fields of its kind set.
+func drawMessage(t *rapid.T) message {
 	m := message{kind: rapid.ByteRange(KindAsk, KindDemand).Draw(t, "kind"), size: rapid.Uint64().Draw(t, "size")}
 	root := merkle.LeafHash(rapid.SliceOf(rapid.Byte()).Draw(t, "root"))
 	switch m.kind {
@@ -27,17 +27,18 @@ func someMessage(t *rapid.T) message {
 	return m
 }
 
-// TestMessageCodec: each message decodes to what was encoded, and a cut one does not decode, unless what is cut is of its text.
+// TestMessageCodec checks that messages round-trip and that truncation outside the note is
+// rejected.
 func TestMessageCodec(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := someMessage(t)
+		m := drawMessage(t)
 		b := m.encode()
 		if got, err := parseMessage(b); err != nil || got != m {
 			t.Fatalf("%+v, %v, want %+v", got, err, m)
 		}
 		cut := len(b) - len(m.note)
 		if _, err := parseMessage(b[:rapid.IntRange(0, cut-1).Draw(t, "cut")]); err == nil {
-			t.Fatal("a cut message is taken")
+			t.Fatal("truncated message was accepted")
 		}
 	})
 }
@@ -49,7 +50,7 @@ func FuzzMessages(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := parseMessage(b)
 		if err == nil && (!bytes.Equal(m.encode(), b) || len(m.note) > tlog.MaxCheckpointBytes) {
-			t.Fatalf("%x is taken for %+v", b, m)
+			t.Fatalf("%x parsed as %+v", b, m)
 		}
 	})
 }

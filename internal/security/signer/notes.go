@@ -6,8 +6,8 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// signedByAll says whether a note has a signature of each of these keys.
-func signedByAll(note string, verifiers []string) bool {
+// isSignedByAll reports whether note has a valid signature from every verifier key.
+func isSignedByAll(note string, verifiers []string) bool {
 	for _, v := range verifiers {
 		if _, err := sign.Open(note, v); err != nil {
 			return false
@@ -16,7 +16,8 @@ func signedByAll(note string, verifiers []string) bool {
 	return true
 }
 
-// withSignatures adds to a note the signatures of another one of the same text. An empty note has neither.
+// withSignatures adds the signatures of other, which must have the same text, to note. If note is
+// empty, it returns other.
 func withSignatures(note, other string) string {
 	if note == "" {
 		return other

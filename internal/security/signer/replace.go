@@ -11,24 +11,28 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// Replace returns the change by which a new key takes the place of the ledger's, signed by the new one and, unless they are lost, by
-// those before: who trusts one of them can follow. The new key is stored by then; key is that of an earlier call, nil for none yet.
-// Errors: sign.ErrNoSigner for a ledger without a key, *nodeapi.KeyElsewhereError, *nodeapi.ChangeError, *nodeapi.Unavailable.
+// Replace prepares a key rotation. It returns the new key, which is already stored, the key change,
+// and its signed note. The note is signed by the new key and, unless they are lost, by the previous
+// keys, so a client that trusts one of them can follow the rotation. key is the key returned by an
+// earlier attempt, or nil.
+//
+// It returns sign.ErrNoSigner if the ledger has no key, *nodeapi.KeyElsewhereError,
+// *nodeapi.ChangeError or *nodeapi.Unavailable.
 func (d *Daemon) Replace(ctx context.Context, r nodeapi.KeyReplacement, key *sign.Key) (*sign.Key, *sign.Change, string, error) {
 	state, now := d.host.Ledger().Signing(), d.host.TimeOfDay()
 	if state == nil || state.Inherited(d.host.ClusterID) {
-		return nil, nil, "", fmt.Errorf("%w: it gets its key as soon as all members can sign", sign.ErrNoSigner)
+		return nil, nil, "", fmt.Errorf("%w: the ledger gets its signing key once all members support signatures", sign.ErrNoSigner)
 	}
 	newest := state.Keys[0].Verifier
 	if r.Replaces != "" && r.Replaces != newest {
-		return nil, nil, "", &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "the ledger's newest key is another one by now: " + newest}
+		return nil, nil, "", &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "the signing key has changed; the newest key is now " + newest}
 	}
-	own, _ := d.signers(state)
-	has := d.private(newest) != nil
+	own, _ := d.localSigners(state)
+	has := d.privateKey(newest) != nil
 	if r.Lost || !has {
 		holder := d.host.NodeID
 		if !has {
-			holder = d.holder(ctx)
+			holder = d.findKeyHolder(ctx)
 		}
 		if !r.Lost || holder != 0 {
 			return nil, nil, "", &nodeapi.KeyElsewhereError{NodeID: holder, HTTPAddr: d.addressOf(holder), Lost: r.Lost}
@@ -38,11 +42,10 @@ func (d *Daemon) Replace(ctx context.Context, r nodeapi.KeyReplacement, key *sig
 	if r.Lost {
 		c.Reason = sign.Lost
 	} else {
-		c.Keys = append(c.Keys, goOn(state.Keys, now, r.KeepOld)...)
+		c.Keys = append(c.Keys, retiringKeys(state.Keys, now, r.KeepOld)...)
 	}
-	if len(c.Keys) > sign.MaxKeys { // and no key is made in vain
-		return nil, nil, "", &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: fmt.Sprintf("%d keys sign side by side already: wait until one "+
-			"of them has ended, or have them end at once", len(c.Keys)-1)}
+	if len(c.Keys) > sign.MaxKeys { // checked first to avoid generating an unused key
+		return nil, nil, "", &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: fmt.Sprintf("%d signing keys are already active: wait for one to expire, or retire the old keys immediately", len(c.Keys)-1)}
 	}
 	key, err := d.newKey(state, r.Key, key)
 	if err != nil {
@@ -53,8 +56,8 @@ func (d *Daemon) Replace(ctx context.Context, r nodeapi.KeyReplacement, key *sig
 	return key, c, note, err
 }
 
-// goOn returns the keys that sign for some time yet, and no longer than that.
-func goOn(keys []sign.Public, now time.Time, longest time.Duration) (out []sign.Public) {
+// retiringKeys returns the keys that remain valid after now, each expiring within longest.
+func retiringKeys(keys []sign.Public, now time.Time, longest time.Duration) (out []sign.Public) {
 	until := now.Add(longest).UnixMicro()
 	for _, k := range keys {
 		if k.Until == 0 || k.Until > until {
@@ -67,25 +70,26 @@ func goOn(keys []sign.Public, now time.Time, longest time.Duration) (out []sign.
 	return out
 }
 
-// newKey returns the one that was given under a public key, or makes one and stores it.
+// newKey returns the configured private key for public. If public is empty, it returns made, or
+// generates and stores a key.
 func (d *Daemon) newKey(state *sign.State, public string, made *sign.Key) (*sign.Key, error) {
-	refuse := func(format string, args ...any) error {
+	reject := func(format string, args ...any) error {
 		return &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: fmt.Sprintf(format, args...)}
 	}
 	if public != "" {
-		key := d.private(public)
+		key := d.privateKey(public)
 		switch {
 		case key == nil:
-			return nil, refuse("this node has no private key for %.400q: put it into signing.key_file and send the node a SIGHUP", public)
+			return nil, reject("this node has no private key for %.400q: add it to signing.key_file and send the node a SIGHUP", public)
 		case key.Origin() != state.Origin:
-			return nil, refuse("the key is for the origin %q, and the ledger's is %q", key.Origin(), state.Origin)
-		case slices.Contains(d.verifiers(state), public):
-			return nil, refuse("the ledger's checkpoints are signed with this key already")
+			return nil, reject("the key is for origin %q, but the ledger's origin is %q", key.Origin(), state.Origin)
+		case slices.Contains(d.activeVerifiers(state), public):
+			return nil, reject("this key already signs the ledger's checkpoints")
 		}
 		changes, err := d.host.Ledger().KeyChanges()
 		for _, note := range changes {
 			if _, signed, _ := sign.ParseChange(note, public); slices.Contains(signed, public) {
-				return nil, refuse("this key was replaced before, and may have leaked: make a new one")
+				return nil, reject("this key was replaced before and may have leaked: generate a new one")
 			}
 		}
 		return key, err
@@ -94,14 +98,14 @@ func (d *Daemon) newKey(state *sign.State, public string, made *sign.Key) (*sign
 		return made, nil
 	}
 	if d.opts.Store == nil {
-		return nil, refuse("this node cannot keep a new key")
+		return nil, reject("this node cannot store a new key")
 	}
 	key, err := sign.NewKey(state.Origin, d.host.Random)
 	if err != nil {
 		return nil, err
 	}
 	if err := d.addKey(key); err != nil {
-		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the ledger keeps its key, since a new one cannot be stored: " + err.Error()}
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "signing key not replaced: cannot store the new key: " + err.Error()}
 	}
 	return key, nil
 }
@@ -111,8 +115,9 @@ func (d *Daemon) addressOf(id uint64) string {
 	return m.HTTPAddr
 }
 
-// holder finds a member that has the ledger's newest key: it has the others sign the checkpoint of no entries. 0: nobody does in time.
-func (d *Daemon) holder(ctx context.Context) uint64 {
+// findKeyHolder returns a member that holds the newest signing key, or 0 on timeout. It probes by
+// asking the other members to sign the empty checkpoint.
+func (d *Daemon) findKeyHolder(ctx context.Context) uint64 {
 	began := d.host.Now()
 	order := (&message{kind: KindOrder, root: merkle.RootOf(nil)}).encode()
 	for _, m := range d.host.Status().Members.Members {
@@ -120,11 +125,11 @@ func (d *Daemon) holder(ctx context.Context) uint64 {
 			d.host.Send(m.ID, slices.Clone(order))
 		}
 	}
-	late := time.NewTimer(d.opts.Patience)
+	late := time.NewTimer(d.opts.Timeout)
 	defer late.Stop()
 	for {
-		news := d.waiting.news()
-		if s := d.showed.Load(); s != nil && !s.at.Before(began) {
+		news := d.waiters.subscribe()
+		if s := d.lastHolder.Load(); s != nil && !s.at.Before(began) {
 			return s.by
 		}
 		if d.host.Manual {
@@ -142,8 +147,8 @@ func (d *Daemon) holder(ctx context.Context) uint64 {
 	}
 }
 
-// showing is a signature of the ledger's newest key that another member has shown.
-type showing struct {
+// keyHolder records that a member produced a signature with the newest key.
+type keyHolder struct {
 	by uint64
 	at time.Time
 }

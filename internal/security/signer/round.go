@@ -12,37 +12,37 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// round is a leader's way to one signed checkpoint.
+// A round is the leader's attempt to produce one signed checkpoint.
 type round struct {
-	term     uint64
-	changes  uint64 // of the keys that are to sign
-	c        tlog.Checkpoint
-	began    time.Time
-	asked    time.Time // when those who have not answered were asked last
-	roots    map[uint64]merkle.Hash
-	agreed   bool
-	note     string    // with the signatures that there are; empty: none
-	ordered  time.Time // when the members were last asked to sign; zero while this node can
-	proposed bool      // the log is to have it
+	term             uint64
+	changes          uint64 // number of key changes; identifies the keys that must sign
+	c                tlog.Checkpoint
+	began            time.Time
+	rootsRequestedAt time.Time // when missing roots were last requested
+	roots            map[uint64]merkle.Hash
+	agreed           bool
+	note             string    // the note with the signatures so far, or ""
+	signRequestedAt  time.Time // when signatures were last requested from peers; zero if never
+	proposed         bool      // the note was proposed to the log
 }
 
-// demandPause is the least time between two rounds, however many callers wait.
-const demandPause = 10 * time.Millisecond
+// minRoundInterval is the minimum time between rounds, regardless of demand.
+const minRoundInterval = 10 * time.Millisecond
 
-// lead has a checkpoint signed, if it is time to.
-func (d *Daemon) lead(state *sign.State, st *raft.Status, now time.Time) (worked bool) {
+// advanceRound advances the current round, or starts one if it is time to.
+func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time) (worked bool) {
 	r := d.round
-	if r != nil && (r.term != st.Term || r.changes != state.Changes || covers(state, r.c.Size)) {
+	if r != nil && (r.term != st.Term || r.changes != state.Changes || isCovered(state, r.c.Size)) {
 		r, d.round = nil, nil
 	}
-	if r != nil && now.Sub(r.began) > d.opts.Patience {
-		why, detail := r.problem()
-		d.fail(why, detail, r.began)
+	if r != nil && now.Sub(r.began) > d.opts.Timeout {
+		why, detail := r.stallReason()
+		d.recordFault(why, detail, r.began)
 		r, d.round = nil, nil
 	}
 	if r == nil {
-		if !d.due(state, now) {
-			return d.spread(state, st, now)
+		if !d.shouldStartRound(state, now) {
+			return d.distributeKeys(state, st, now)
 		}
 		if r = d.newRound(state, st, now); r == nil {
 			return true
@@ -51,32 +51,33 @@ func (d *Daemon) lead(state *sign.State, st *raft.Status, now time.Time) (worked
 	}
 	d.pause = d.host.Heartbeat / 2
 	if !r.agreed {
-		worked = d.askRoots(r, st, now) || worked
-		if r.agreed = d.agree(r, st); !r.agreed {
+		worked = d.requestRoots(r, st, now) || worked
+		if r.agreed = d.checkQuorumRoot(r, st); !r.agreed {
 			return worked
 		}
 		worked = true
 	}
 	if !r.proposed {
-		return d.gather(r, state, st, now) || worked
+		return d.collectSignatures(r, state, st, now) || worked
 	}
 	return worked
 }
 
-// covers says whether a signed checkpoint covers the first size entries. There is one of no entries, so that a new ledger has one to show.
-func covers(state *sign.State, size uint64) bool {
+// isCovered reports whether a signed checkpoint covers the first size entries. The empty tree is
+// signed too, so that a new ledger has a checkpoint to serve.
+func isCovered(state *sign.State, size uint64) bool {
 	return state.Newest.Size >= size && (size > 0 || state.Shown.Note != "")
 }
 
-// due says whether a round is to begin, and has the daemon sleep until one is.
-func (d *Daemon) due(state *sign.State, now time.Time) bool {
+// shouldStartRound reports whether to start a round now. If it is too early, it schedules a wakeup.
+func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 	size := d.host.Ledger().NextSeq()
-	if covers(state, size) || size == 0 && d.opts.Cosign != nil {
+	if isCovered(state, size) || size == 0 && d.opts.Cosign != nil {
 		return false
 	}
 	wait := d.opts.Interval
-	if d.waiting.demanded(now) > state.Newest.Size {
-		wait = demandPause
+	if d.waiters.demandedSize(now) > state.Newest.Size {
+		wait = minRoundInterval
 	}
 	if wait -= now.Sub(d.lastRound); wait > 0 && !d.lastRound.IsZero() {
 		d.pause = wait
@@ -85,24 +86,24 @@ func (d *Daemon) due(state *sign.State, now time.Time) bool {
 	return true
 }
 
-// newRound begins a round; nil when the keys have changed since state.
+// newRound starts a round. It returns nil if the keys have changed since state was read.
 func (d *Daemon) newRound(state *sign.State, st *raft.Status, now time.Time) *round {
 	d.lastRound = now
 	r := &round{term: st.Term, changes: state.Changes, began: now, c: tlog.Checkpoint{Origin: state.Origin}, roots: make(map[uint64]merkle.Hash)}
 	r.c.Size, r.c.Root = d.host.Ledger().Root()
 	if d.host.Ledger().Signing().Changes != r.changes {
-		return nil // the root may cover the change, which the new key has to sign
+		return nil // the root may cover the key change, so the new key must sign it
 	}
 	r.roots[d.host.NodeID] = r.c.Root
 	return r
 }
 
-// askRoots asks the members for their roots, and those who have not answered again after a while.
-func (d *Daemon) askRoots(r *round, st *raft.Status, now time.Time) (asked bool) {
-	if !r.asked.IsZero() && now.Sub(r.asked) < 2*d.host.Heartbeat {
+// requestRoots requests each member's root, and periodically retries those that have not responded.
+func (d *Daemon) requestRoots(r *round, st *raft.Status, now time.Time) (asked bool) {
+	if !r.rootsRequestedAt.IsZero() && now.Sub(r.rootsRequestedAt) < 2*d.host.Heartbeat {
 		return false
 	}
-	r.asked = now
+	r.rootsRequestedAt = now
 	for _, m := range st.Members.Members {
 		if _, answered := r.roots[m.ID]; !answered {
 			d.host.Send(m.ID, (&message{kind: KindAsk, term: r.term, size: r.c.Size}).encode())
@@ -112,8 +113,9 @@ func (d *Daemon) askRoots(r *round, st *raft.Status, now time.Time) (asked bool)
 	return asked
 }
 
-// agree says whether a quorum of voters has this leader's root. If one has another root, it is this leader that has diverged.
-func (d *Daemon) agree(r *round, st *raft.Status) bool {
+// checkQuorumRoot reports whether a quorum of voters has the leader's root. If a quorum has a
+// different root, the leader has diverged and the node is stopped.
+func (d *Daemon) checkQuorumRoot(r *round, st *raft.Status) bool {
 	has := func(root merkle.Hash) bool {
 		return st.Members.QuorumIndex(func(id uint64) uint64 {
 			if said, ok := r.roots[id]; ok && said == root {
@@ -135,48 +137,48 @@ func (d *Daemon) agree(r *round, st *raft.Status) bool {
 	return false
 }
 
-// gather signs what is agreed on, or has members do it that have the keys, and then wants it in the log. Where several keys sign, it
-// waits a little for those of other members.
-func (d *Daemon) gather(r *round, state *sign.State, st *raft.Status, now time.Time) bool {
-	own, all := d.signers(state)
+// collectSignatures signs the agreed checkpoint, or asks key holders to, and proposes the note. If
+// several keys are active, it waits briefly for those that other members hold.
+func (d *Daemon) collectSignatures(r *round, state *sign.State, st *raft.Status, now time.Time) bool {
+	own, all := d.localSigners(state)
 	if len(own) > 0 && r.note == "" {
 		note, err := sign.Checkpoint(&r.c, own...)
 		if err != nil {
-			d.host.Logger.Error("a checkpoint cannot be signed", "error", err)
+			d.host.Logger.Error("cannot sign checkpoint", "error", err)
 			return false
 		}
 		d.metrics.signatures.Inc()
 		r.note = note
 	}
-	if r.note == "" && d.alone(st) {
-		why, detail := r.problem()
-		d.fail(why, detail, r.began)
+	if r.note == "" && d.hasNoPeerSigner(st) {
+		why, detail := r.stallReason()
+		d.recordFault(why, detail, r.began)
 		d.round = nil
 		return false
 	}
-	if !all && !signedByAll(r.note, d.verifiers(state)) {
-		if r.ordered.IsZero() || now.Sub(r.ordered) >= 2*d.host.Heartbeat && r.note == "" {
-			r.ordered = now
-			return d.orderRound(r, st)
+	if !all && !isSignedByAll(r.note, d.activeVerifiers(state)) {
+		if r.signRequestedAt.IsZero() || now.Sub(r.signRequestedAt) >= 2*d.host.Heartbeat && r.note == "" {
+			r.signRequestedAt = now
+			return d.requestSignatures(r, st)
 		}
-		if r.note == "" || now.Sub(r.ordered) < 2*d.host.Heartbeat {
+		if r.note == "" || now.Sub(r.signRequestedAt) < 2*d.host.Heartbeat {
 			return false
 		}
 	}
 	data, err := command.EncodeSigned(command.Signed{Shown: d.opts.Cosign == nil, Note: r.note})
 	if err != nil {
-		d.host.Logger.Error("a signed checkpoint cannot be written", "error", err)
+		d.host.Logger.Error("cannot encode signed checkpoint", "error", err)
 		return false
 	}
 	r.proposed = true
 	if err := d.host.Propose(data); err != nil {
-		d.host.Logger.Warn("a signed checkpoint could not be proposed; the next one follows", "entries", r.c.Size, "error", err)
+		d.host.Logger.Warn("cannot propose signed checkpoint; retrying in the next round", "entries", r.c.Size, "error", err)
 	}
 	return true
 }
 
-// orderRound has the other members sign. Only those answer that have a key.
-func (d *Daemon) orderRound(r *round, st *raft.Status) (some bool) {
+// requestSignatures asks the other members to sign. Only key holders respond.
+func (d *Daemon) requestSignatures(r *round, st *raft.Status) (some bool) {
 	for _, m := range st.Members.Members {
 		if m.ID != d.host.NodeID {
 			some = d.host.Send(m.ID, (&message{kind: KindOrder, term: r.term, size: r.c.Size, root: r.c.Root}).encode()) || some
@@ -185,8 +187,8 @@ func (d *Daemon) orderRound(r *round, st *raft.Status) (some bool) {
 	return some
 }
 
-// takeNote takes what another member has signed, for the round or for the archive.
-func (d *Daemon) takeNote(m *mail) {
+// handleNote handles a signed note from another member, for the current round or the archive.
+func (d *Daemon) handleNote(m *envelope) {
 	state := d.host.Ledger().Signing()
 	if state == nil {
 		return
@@ -197,26 +199,26 @@ func (d *Daemon) takeNote(m *mail) {
 	}
 	c, err := sign.Open(m.note, verifiers...)
 	if err != nil || c.Size != m.size || c.Root != m.root || c.Origin != state.Origin {
-		d.host.Logger.Warn("what another member has signed is not what was asked for", "from", m.from, "entries", m.size, "error", err)
+		d.host.Logger.Warn("signed note from peer does not match the request", "from", m.from, "entries", m.size, "error", err)
 		return
 	}
 	if r := d.round; r != nil && r.c == c && !r.proposed {
 		r.note = withSignatures(r.note, m.note)
 	}
-	d.past.keep(c.Size, m.note)
-	if signedByAll(m.note, verifiers[:1]) {
-		d.showed.Store(&showing{m.from, d.host.Now()})
+	d.past.storeNote(c.Size, m.note)
+	if isSignedByAll(m.note, verifiers[:1]) {
+		d.lastHolder.Store(&keyHolder{m.from, d.host.Now()})
 	}
-	d.waiting.tell()
+	d.waiters.notify()
 }
 
-// problem says what a round was waiting for.
-func (r *round) problem() (reason, string) {
+// stallReason describes the step at which the round is stalled.
+func (r *round) stallReason() (reason, string) {
 	switch {
 	case !r.agreed:
-		return reasonNoQuorum, "too few members have told what they have"
+		return reasonNoQuorum, "too few members have reported their roots"
 	case r.note == "":
-		return reasonNoSigner, "no member within reach has the ledger's key; start one that has, or give a new key"
+		return reasonNoSigner, "no reachable member has the signing key; start a member that has it, or replace the key"
 	}
-	return reasonLate, "the log did not take a signed checkpoint in time"
+	return reasonLate, "timed out committing a signed checkpoint"
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Staleness returns the age of this member's state. It waits for nothing.
+// Staleness returns the age of this member's state. It does not block.
 func (d *Daemon) Staleness() clock.Staleness {
 	if st := d.host.Status(); st == nil || !SignsTimes(st.Members) {
 		return clock.Staleness{}
@@ -15,7 +15,7 @@ func (d *Daemon) Staleness() clock.Staleness {
 	return d.times.tracker.Age(d.host.Ledger().NextSeq(), d.host.Reading())
 }
 
-// SignedTime returns the newest signed time that a checkpoint of size entries covers.
+// SignedTime returns the newest signed timestamp covered by a checkpoint of size entries.
 func (d *Daemon) SignedTime(size uint64) clock.SignedTime {
 	state := d.host.Ledger().Signing()
 	if state == nil {
@@ -26,8 +26,9 @@ func (d *Daemon) SignedTime(size uint64) clock.SignedTime {
 	return d.times.tracker.Signed(size, state.Changes, d.host.Reading())
 }
 
-// TimeForArchive signs the last time at which the first size entries had all puts and deletes. The note is empty where this member knows
-// no such time or has no key, and in a ledger without signed times.
+// TimeForArchive signs the latest time at which the first size entries included every put and
+// delete. The note is empty if this member knows no such time or has no key, or if the ledger does
+// not use signed timestamps.
 func (d *Daemon) TimeForArchive(size uint64) (note string, err error) {
 	if !SignsTimes(d.host.Status().Members) {
 		return "", nil
@@ -43,14 +44,15 @@ func (d *Daemon) TimeForArchive(size uint64) (note string, err error) {
 	if !known || state == nil || state.Newest.Size < size {
 		return "", nil
 	}
-	c, err := d.prefix(state, size)
+	c, err := d.prefixCheckpoint(state, size)
 	if err != nil {
 		return "", err
 	}
 	return d.signTime(at, c), nil
 }
 
-// nextWrite returns the first seq from this one on that is no record of a segment. Even an idle ledger is ahead of its archive by those.
+// nextWrite returns the first sequence number at or after seq that is not a segment record. Segment
+// records put even an idle ledger ahead of its archive.
 func (d *Daemon) nextWrite(seq uint64) (uint64, error) {
 	it, err := d.host.Ledger().Entries(seq, true)
 	if err != nil {

@@ -7,44 +7,48 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// After a fail-over the first change of the keys is a succession (sign.Succeed). Clients follow it only if the former origin's key has
-// signed it too, so the new key is made by a member that has the former one: by the leader at once, else by those that it asks.
+// The first key change after a failover is a succession (sign.Succeed). Clients follow it only if
+// the former origin's key also signed it, so a member that holds the former key generates the new
+// one: the leader if it can, otherwise a member that the leader polls.
 
-// levelSuccession is the level that the cluster speaks once all members can read a succession (docs/reference/format/levels.md).
+// levelSuccession is the feature level that introduces successions
+// (docs/reference/format/levels.md).
 const levelSuccession = 4
 
-// Failover is the point at which a cluster has taken the ledger over from another.
+// Failover is the point at which this cluster took over the ledger from another.
 type Failover struct {
-	Former string // that cluster's id
+	Former string // ID of the former cluster
 	Size   uint64
 	Root   merkle.Hash
 }
 
-// succeeds says that this cluster has taken over from the one that has decided on the keys. Only then is it known where their origin ends.
-func (d *Daemon) succeeds(state *sign.State) bool {
+// isSuccessor reports whether this cluster took over from the cluster that made the last key
+// change. Only then is the end of that origin known.
+func (d *Daemon) isSuccessor(state *sign.State) bool {
 	return state != nil && state.Cluster == d.host.Failover.Former && d.host.Status().Members.Level >= levelSuccession
 }
 
-// formerKeys returns the keys with which this node can vouch for a succession. A key that was given an end cannot.
+// formerKeys returns the local keys that can endorse a succession. Keys with an expiry cannot.
 func (d *Daemon) formerKeys(state *sign.State) (keys []*sign.Key) {
-	if !d.succeeds(state) {
+	if !d.isSuccessor(state) {
 		return nil
 	}
 	for _, public := range state.Keys {
-		if k := d.private(public.Verifier); k != nil && public.Until == 0 {
+		if k := d.privateKey(public.Verifier); k != nil && public.Until == 0 {
 			keys = append(keys, k)
 		}
 	}
 	return keys
 }
 
-// makeSuccessor makes the new key if this node has the former one.
+// makeSuccessor generates the new key if this node holds the former one.
 func (d *Daemon) makeSuccessor(state *sign.State, now time.Time) (made bool) {
 	return len(d.formerKeys(state)) > 0 && d.makeKey(state, now)
 }
 
-// vouching returns the keys that sign a change beside its own, and logs what a succession means for clients.
-func (d *Daemon) vouching(state *sign.State, c *sign.Change) []*sign.Key {
+// endorsingKeys returns the former keys that also sign c, and logs how a succession affects
+// clients.
+func (d *Daemon) endorsingKeys(state *sign.State, c *sign.Change) []*sign.Key {
 	end, ok := c.End()
 	if !ok {
 		return nil
@@ -52,10 +56,10 @@ func (d *Daemon) vouching(state *sign.State, c *sign.Change) []*sign.Key {
 	keys := d.formerKeys(state)
 	log := d.host.Logger.With("former", end.Origin, "entries", end.Size, "origin", c.Origin)
 	if len(keys) == 0 {
-		log.Warn("this node proposes the ledger's new origin without the former key, so clients will not follow by themselves: " +
-			"give them the key that scribe checkpoint --key prints")
+		log.Warn("proposing new origin without the former signing key; clients will not follow " +
+			"automatically: give them the key printed by scribe checkpoint --key")
 	} else {
-		log.Info("this node proposes the ledger's new origin, and signs with the former key where the former origin ends")
+		log.Info("proposing new origin and signing the end of the former origin with its key")
 	}
 	return keys
 }

@@ -12,83 +12,87 @@ import (
 )
 
 const (
-	// askEvery is the time between two questions of a member. Its age stays below that, confirmPause and the round trip together.
-	askEvery = 200 * time.Millisecond
-	// confirmPause is the least time between two confirmations, however many members ask.
-	confirmPause = 50 * time.Millisecond
+	// freshnessQueryInterval is the time between a member's queries. Its staleness stays below the
+	// sum of this interval, minConfirmInterval and the round trip.
+	freshnessQueryInterval = 200 * time.Millisecond
+	// minConfirmInterval is the minimum time between confirmations, regardless of the number of
+	// queries.
+	minConfirmInterval = 50 * time.Millisecond
 )
 
-// times is the daemon's part in signed times. Package freshness explains them.
+// times is the daemon's state for signed timestamps. Package clock describes the protocol.
 type times struct {
-	mu      sync.RWMutex // guards tracker, which only Step changes
+	mu      sync.RWMutex // guards tracker, which only Step modifies
 	tracker clock.FreshnessTracker
 
-	// The rest belongs to whoever calls Step.
-	asked     time.Time                       // when this member asked last
-	questions map[uint64]clock.FreshnessQuery // that wait for the next confirmation, by member
-	began     time.Time                       // of the last confirmation
-	current   *confirmation                   // nil while none is under way
-	note      string                          // the newest signed time that this member has had as a leader
+	// The remaining fields are owned by the goroutine that calls Step.
+	asked   time.Time                       // when this member last sent a query
+	queries map[uint64]clock.FreshnessQuery // awaiting the next confirmation, by member
+	began   time.Time                       // when the last confirmation started
+	current *confirmation                   // nil if none is in flight
+	// the newest signed timestamp that this member obtained as leader
+	note string
 }
 
-// confirmation is a leader's way to one signed time.
+// A confirmation is the leader's read barrier for one signed timestamp.
 type confirmation struct {
-	at        time.Time
-	questions map[uint64]clock.FreshnessQuery // all came before at
-	outcome   func() (err error, done bool)
+	at      time.Time
+	queries map[uint64]clock.FreshnessQuery // all received before at
+	outcome func() (err error, done bool)
 }
 
-// SignsTimes says whether a ledger with these members has signed times.
+// SignsTimes reports whether a ledger with membership m uses signed timestamps.
 func SignsTimes(m raft.Membership) bool { return m.Level >= identity.LevelRegions && m.HasRegions() }
 
-// takeTime acts on a message of package freshness.
-func (d *Daemon) takeTime(from uint64, m *clock.FreshnessMessage) {
+// handleFreshness handles a freshness message.
+func (d *Daemon) handleFreshness(from uint64, m *clock.FreshnessMessage) {
 	t := &d.times
 	if _, ok := d.host.Status().Members.Get(from); !ok {
 		return
 	}
 	switch m.Kind {
 	case clock.KindFreshnessQuery:
-		if t.questions == nil {
-			t.questions = make(map[uint64]clock.FreshnessQuery)
+		if t.queries == nil {
+			t.queries = make(map[uint64]clock.FreshnessQuery)
 		}
-		t.questions[from] = m.FreshnessQuery
+		t.queries[from] = m.FreshnessQuery
 	case clock.KindFreshnessResponse:
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.tracker.Take(m, d.host.Incarnation())
 	case clock.KindSignature:
-		verifiers := d.verifiers(d.host.Ledger().Signing())
-		had, _ := sign.OpenTime(t.note, verifiers...) // the zero Time is older than any
+		verifiers := d.activeVerifiers(d.host.Ledger().Signing())
+		had, _ := sign.OpenTime(t.note, verifiers...) // on error, the zero Time is older than any other
 		if got, err := sign.OpenTime(m.Note, verifiers...); err == nil && (got.At.After(had.At) || had.At.After(d.host.TimeOfDay())) {
 			t.note = m.Note
 		}
 	}
 }
 
-func (d *Daemon) sendTime(to uint64, m *clock.FreshnessMessage) {
+func (d *Daemon) sendFreshness(to uint64, m *clock.FreshnessMessage) {
 	if to == d.host.NodeID {
-		d.takeTime(to, m)
+		d.handleFreshness(to, m)
 	} else if to != 0 {
 		d.host.Send(to, m.Encode())
 	}
 }
 
-// stepTimes asks, answers, and takes in the answers that this member has caught up with.
+// stepTimes sends and answers freshness queries, and adopts responses that this member has caught
+// up with.
 func (d *Daemon) stepTimes(st *raft.Status, now time.Time) {
 	t := &d.times
-	if now.Sub(t.asked).Abs() >= askEvery {
+	if now.Sub(t.asked).Abs() >= freshnessQueryInterval {
 		t.asked = now
 		q := clock.FreshnessQuery{Life: d.host.Incarnation(), Asked: d.host.Reading()}
-		d.sendTime(st.Leader, &clock.FreshnessMessage{Kind: clock.KindFreshnessQuery, FreshnessQuery: q})
+		d.sendFreshness(st.Leader, &clock.FreshnessMessage{Kind: clock.KindFreshnessQuery, FreshnessQuery: q})
 	}
-	d.wakeWithin(askEvery - now.Sub(t.asked))
-	if d.leads(st) {
-		d.confirm(st, now)
+	d.wakeWithin(freshnessQueryInterval - now.Sub(t.asked))
+	if d.isReadyLeader(st) {
+		d.confirmTime(st, now)
 	} else {
-		t.questions, t.current = nil, nil
+		t.queries, t.current = nil, nil
 	}
-	d.reach(st)
+	d.adoptFreshness(st)
 }
 
 func (d *Daemon) wakeWithin(wait time.Duration) {
@@ -97,13 +101,14 @@ func (d *Daemon) wakeWithin(wait time.Duration) {
 	}
 }
 
-// confirm answers the questions that wait. The time is taken first: a leader that is paused afterwards signs an old time, which is still true.
-func (d *Daemon) confirm(st *raft.Status, now time.Time) {
+// confirmTime answers the pending queries. It reads the time before starting the read barrier, so a
+// leader that is paused afterwards signs an old timestamp, which is still true.
+func (d *Daemon) confirmTime(st *raft.Status, now time.Time) {
 	t := &d.times
-	if t.current == nil && len(t.questions) > 0 && now.Sub(t.began).Abs() >= confirmPause {
-		t.current = &confirmation{at: d.host.TimeOfDay().Truncate(time.Microsecond), questions: t.questions}
-		t.current.outcome = d.host.Confirm(now.Add(d.opts.Patience))
-		t.began, t.questions = now, nil
+	if t.current == nil && len(t.queries) > 0 && now.Sub(t.began).Abs() >= minConfirmInterval {
+		t.current = &confirmation{at: d.host.TimeOfDay().Truncate(time.Microsecond), queries: t.queries}
+		t.current.outcome = d.host.Confirm(now.Add(d.opts.Timeout))
+		t.began, t.queries = now, nil
 	}
 	if c := t.current; c != nil {
 		err, done := c.outcome()
@@ -111,43 +116,44 @@ func (d *Daemon) confirm(st *raft.Status, now time.Time) {
 			return
 		}
 		if t.current = nil; err == nil {
-			d.tellTime(c, st)
+			d.sendConfirmedTime(c, st)
 		}
 	}
-	if len(t.questions) > 0 {
-		d.wakeWithin(confirmPause - now.Sub(t.began))
+	if len(t.queries) > 0 {
+		d.wakeWithin(minConfirmInterval - now.Sub(t.began))
 	}
 }
 
-func (d *Daemon) tellTime(c *confirmation, st *raft.Status) {
+func (d *Daemon) sendConfirmedTime(c *confirmation, st *raft.Status) {
 	size, root := d.host.Ledger().Root()
 	if note := d.signTime(c.at, tlog.Checkpoint{Size: size, Root: root}); note != "" {
 		d.times.note = note
 	}
 	for _, m := range st.Members.Members {
-		if q, ok := c.questions[m.ID]; ok {
-			d.sendTime(m.ID, &clock.FreshnessMessage{Kind: clock.KindFreshnessResponse, FreshnessQuery: q, At: c.at, Size: size, Root: root, Note: d.times.note})
+		if q, ok := c.queries[m.ID]; ok {
+			d.sendFreshness(m.ID, &clock.FreshnessMessage{Kind: clock.KindFreshnessResponse, FreshnessQuery: q, At: c.at, Size: size, Root: root, Note: d.times.note})
 		}
 	}
 }
 
-// signTime signs a time under the ledger's origin. The note is empty where this member cannot sign.
+// signTime signs a timestamp under the ledger's origin. It returns "" if this member cannot sign.
 func (d *Daemon) signTime(at time.Time, c tlog.Checkpoint) string {
 	state := d.host.Ledger().Signing()
-	own, _ := d.signers(state)
+	own, _ := d.localSigners(state)
 	if len(own) == 0 || state.Inherited(d.host.ClusterID) {
 		return ""
 	}
 	c.Origin = state.Origin
 	note, err := sign.Time{Checkpoint: c, At: at}.Sign(own...)
 	if err != nil {
-		d.host.Logger.Error("a time cannot be signed", "error", err)
+		d.host.Logger.Error("cannot sign timestamp", "error", err)
 	}
 	return note
 }
 
-// reach takes in the newest answer whose entries are applied, and signs it if the leader has not.
-func (d *Daemon) reach(st *raft.Status) {
+// adoptFreshness adopts the newest response whose entries are applied, and signs its timestamp if
+// the leader did not.
+func (d *Daemon) adoptFreshness(st *raft.Status) {
 	t, l := &d.times, d.host.Ledger()
 	t.mu.Lock()
 	m := t.tracker.Next(l.NextSeq())
@@ -156,13 +162,13 @@ func (d *Daemon) reach(st *raft.Status) {
 		return
 	}
 	if root, err := l.RootAt(m.Size); err != nil || root != m.Root {
-		return // the state ages, until the next checkpoint shows who has diverged
+		return // staleness grows until the next round reveals which member diverged
 	}
 	state := l.Signing()
-	signed, err := sign.OpenTime(m.Note, d.verifiers(state)...)
+	signed, err := sign.OpenTime(m.Note, d.activeVerifiers(state)...)
 	if !signed.At.Equal(m.At) {
 		if note := d.signTime(m.At, tlog.Checkpoint{Size: m.Size, Root: m.Root}); note != "" {
-			d.sendTime(st.Leader, &clock.FreshnessMessage{Kind: clock.KindSignature, Note: note})
+			d.sendFreshness(st.Leader, &clock.FreshnessMessage{Kind: clock.KindSignature, Note: note})
 		}
 	}
 	t.mu.Lock()

@@ -11,8 +11,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A leader answers only once a quorum has confirmed it, with the time from before that, and only questions from before that time.
-func TestTimeIsTakenBeforeTheQuorum(t *testing.T) {
+// The leader responds only after a quorum confirms it. It reports the time read before the
+// confirmation, and only to queries received before that time.
+func TestTimeIsReadBeforeQuorumConfirms(t *testing.T) {
 	l, err := ledger.Open(ledger.Options{FS: vfs.NewMem(), Dir: "data", ClusterID: "times", Manual: true})
 	if err != nil {
 		t.Fatal(err)
@@ -30,9 +31,9 @@ func TestTimeIsTakenBeforeTheQuorum(t *testing.T) {
 	}, Options{})
 	ask := func(life uint64, answers int) {
 		t.Helper()
-		d.takeTime(2, &clock.FreshnessMessage{Kind: clock.KindFreshnessQuery, FreshnessQuery: clock.FreshnessQuery{Life: life}})
-		if d.confirm(st, now); len(sent) != answers {
-			t.Fatalf("%d answers after question %d, want %d", len(sent), life, answers)
+		d.handleFreshness(2, &clock.FreshnessMessage{Kind: clock.KindFreshnessQuery, FreshnessQuery: clock.FreshnessQuery{Life: life}})
+		if d.confirmTime(st, now); len(sent) != answers {
+			t.Fatalf("%d responses after query %d, want %d", len(sent), life, answers)
 		}
 		now = now.Add(time.Minute)
 	}

@@ -9,53 +9,55 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// answer tells the leader the root that it has asked for, once this node has applied as much. What the leader may ask besides, whether
-// there is a key to begin with, only a member can say that has applied an entry of the leader's term: it knows of the ledger's keys.
-func (d *Daemon) answer(now time.Time) bool {
-	q := d.asked
+// replyWithRoot answers the leader's pending root request once this node has applied enough
+// entries. The reply also reports whether this node has an initial key, so it waits until an entry
+// of the leader's term is applied: only then is the ledger's key state current.
+func (d *Daemon) replyWithRoot(now time.Time) bool {
+	q := d.rootRequest
 	l := d.host.Ledger()
 	if q.kind == 0 || q.size > l.NextSeq() || d.host.AppliedTerm() < q.term {
 		return false
 	}
-	d.asked = mail{}
-	has, err := d.flags(l.Signing(), now)
+	d.rootRequest = envelope{}
+	has, err := d.localKeyFlags(l.Signing(), now)
 	reply := message{kind: KindRoot, term: q.term, size: q.size, flags: has}
 	if err == nil {
 		reply.root, err = l.RootAt(q.size)
 	}
-	if err != nil { // the leader goes on without this node
-		d.host.Logger.Warn("this node cannot tell what a checkpoint takes that is to be signed", "entries", q.size, "error", err)
+	if err != nil { // the leader proceeds without this node
+		d.host.Logger.Warn("cannot compute root for checkpoint", "entries", q.size, "error", err)
 		return true
 	}
 	d.host.Send(q.from, reply.encode())
 	return true
 }
 
-// flags say what this node has to sign with.
-func (d *Daemon) flags(state *sign.State, now time.Time) (f flags, err error) {
+// localKeyFlags reports which signing keys this node holds.
+func (d *Daemon) localKeyFlags(state *sign.State, now time.Time) (f flags, err error) {
 	if state == nil || state.Inherited(d.host.ClusterID) {
-		c, _, err := d.change(state)
+		c, _, err := d.initialKeyChange(state)
 		if c != nil || err == nil && d.makeSuccessor(state, now) {
-			f = begins
+			f = hasInitialKey
 		}
 		return f, err
 	}
-	own, all := d.signers(state)
+	own, all := d.localSigners(state)
 	if len(own) > 0 {
 		f |= hasKey
 	}
 	if all {
-		f |= hasKeys
+		f |= hasAllKeys
 	}
 	return f, nil
 }
 
-// signFor signs for a member that lacks a key. The leader says that a quorum has the same root as it and this node have; of entries
-// that a signed checkpoint covers, no quorum need be asked again.
-func (d *Daemon) signFor(m *mail, now time.Time) {
+// signFor signs a checkpoint for a member that lacks a key. A request from the leader asserts that
+// a quorum agrees on the root, which must also match the local root. A prefix of an already signed
+// checkpoint needs no new quorum.
+func (d *Daemon) signFor(m *envelope, now time.Time) {
 	l, st := d.host.Ledger(), d.host.Status()
 	state := l.Signing()
-	own, _ := d.signers(state)
+	own, _ := d.localSigners(state)
 	if len(own) == 0 || state.Inherited(d.host.ClusterID) {
 		return
 	}
@@ -63,7 +65,7 @@ func (d *Daemon) signFor(m *mail, now time.Time) {
 	var err error
 	switch {
 	case m.size > 0 && m.size <= state.Newest.Size:
-		c, err = d.prefix(state, m.size)
+		c, err = d.prefixCheckpoint(state, m.size)
 	case m.size == 0, m.from == st.Leader && m.term == st.Term:
 		c.Root, err = l.RootAt(m.size)
 	default:
@@ -71,18 +73,18 @@ func (d *Daemon) signFor(m *mail, now time.Time) {
 	}
 	switch {
 	case errors.Is(err, merkle.ErrRange):
-		return // this node lags, and is asked again
+		return // this node is lagging; the request will be retried
 	case err != nil || c.Root != m.root:
-		d.host.Logger.Error("this node does not sign what another one asks for: it has another root", "from", m.from,
+		d.host.Logger.Error("rejected signing request: local root differs", "from", m.from,
 			"entries", m.size, "root", m.root, "own_root", c.Root, "error", err)
 		return
 	}
 	note, err := sign.Checkpoint(&c, own...)
 	if err != nil {
-		d.host.Logger.Error("a checkpoint cannot be signed", "error", err)
+		d.host.Logger.Error("cannot sign checkpoint", "error", err)
 		return
 	}
 	d.metrics.signatures.Inc()
 	d.host.Send(m.from, (&message{kind: KindNote, size: c.Size, root: c.Root, note: note}).encode())
-	d.giveKeys(m.from, own, now)
+	d.sendKeys(m.from, own, now)
 }

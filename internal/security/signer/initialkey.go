@@ -1,0 +1,184 @@
+package signer
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+// A ledger needs a signing key that belongs to the current cluster. That is its first key, or a new
+// one after a restore or recovery, which may have lost signed entries. A member that holds a
+// suitable key proposes it. The key may come from an operator, or the node may have stored it and
+// stopped before it was committed. The leader polls the other members and generates a key if none
+// has one. The first key in the log wins; later proposals are ignored.
+
+const (
+	// silentMemberTimeout is how long the leader waits for unresponsive members before it generates
+	// a key.
+	silentMemberTimeout = 5 * time.Second
+	// keyHolderTimeout is how long the leader waits for a member with a key to propose it.
+	keyHolderTimeout = 15 * time.Second
+	// proposeRetryInterval is the time between proposals of a key.
+	proposeRetryInterval = 2 * time.Second
+)
+
+// initialKeyState tracks this node's progress in establishing the ledger's initial key.
+type initialKeyState struct {
+	term        uint64
+	since       time.Time // when this node, as leader of term, started polling
+	asked       time.Time
+	proposed    time.Time
+	originCheck originCheck
+}
+
+// establishKey advances the process of giving the ledger a key that belongs to this cluster.
+func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time) (worked bool) {
+	d.round = nil
+	b := &d.initialKey
+	if st.Leader == 0 || d.host.AppliedTerm() != st.Term {
+		return false // a committed key may not be applied yet
+	}
+	c, key, err := d.initialKeyChange(state)
+	if err != nil {
+		d.recordFault(reasonNoKey, "cannot check the configured last checkpoint: "+err.Error(), now)
+		return false
+	}
+	if c != nil {
+		if now.Sub(b.proposed) < proposeRetryInterval {
+			return false
+		}
+		b.proposed = now
+		d.proposeKeyChange(c, key, d.endorsingKeys(state, c))
+		return true
+	}
+	if st.Role != raft.Leader {
+		return false
+	}
+	if d.makeSuccessor(state, now) {
+		return true
+	}
+	if b.term != st.Term {
+		b.term, b.since, b.asked = st.Term, now, time.Time{}
+	}
+	silent, other := false, false
+	for _, m := range st.Members.Members {
+		if m.ID != d.host.NodeID {
+			has, told := d.members.reportedFlags(m.ID, st.Term)
+			silent, other = silent || !told, other || has&hasInitialKey != 0
+		}
+	}
+	waited := now.Sub(b.since)
+	// a silent member may be checking the origin with archive and witnesses
+	other = other || silent && state != nil
+	if silent && waited < silentMemberTimeout || other && waited < keyHolderTimeout {
+		return d.pollForKeys(st, now)
+	}
+	return d.makeKey(state, now)
+}
+
+// pollForKeys asks the other members whether they have an initial key.
+func (d *Daemon) pollForKeys(st *raft.Status, now time.Time) (asked bool) {
+	b := &d.initialKey
+	if !b.asked.IsZero() && now.Sub(b.asked) < 5*d.host.Heartbeat {
+		return false
+	}
+	b.asked = now
+	for _, m := range st.Members.Members {
+		if m.ID != d.host.NodeID {
+			asked = d.host.Send(m.ID, (&message{kind: KindAsk, term: st.Term}).encode()) || asked
+		}
+	}
+	return asked
+}
+
+// makeKey generates and stores a key, which the next step proposes.
+func (d *Daemon) makeKey(state *sign.State, now time.Time) bool {
+	if d.opts.Store == nil {
+		d.recordFault(reasonNoKey, "no member has a signing key for the ledger", now)
+		return false
+	}
+	if len(d.opts.Keys) > 0 && state == nil && d.host.ClusterID == d.host.LedgerID {
+		d.recordFault(reasonNoKey, fmt.Sprintf("the configured signing key is for origin %q, but the ledger's origin is %q",
+			d.opts.Keys[0].Origin(), d.nextOrigin(nil)), now)
+		return false
+	}
+	if now.Sub(d.initialKey.proposed) < proposeRetryInterval {
+		return false
+	}
+	key, err := sign.NewKey(d.nextOrigin(state), d.host.Random)
+	if err == nil {
+		err = d.addKey(key)
+	}
+	if err != nil {
+		d.initialKey.proposed = now // back off before retrying
+		d.recordFault(reasonNoKey, "cannot store the new signing key: "+err.Error(), now)
+		return false
+	}
+	return true
+}
+
+func (d *Daemon) proposeKeyChange(c *sign.Change, key *sign.Key, vouching []*sign.Key) {
+	text, err := c.Sign(append(vouching, key)...)
+	var data []byte
+	if err == nil {
+		data, err = command.EncodeSigners(command.Signers{Note: text})
+	}
+	if err == nil {
+		err = d.host.Propose(data)
+	}
+	if err != nil {
+		d.host.Logger.Warn("cannot propose signing key; will retry", "key", key, "error", err)
+	}
+}
+
+// nextOrigin returns the origin under which this cluster signs. A cluster that restored or
+// recovered the ledger gets its own origin below the previous one, because the previous cluster may
+// have signed entries that are missing here, or may still be running.
+func (d *Daemon) nextOrigin(state *sign.State) string {
+	origin := d.host.Ledger().Origin()
+	if state != nil {
+		origin = state.Origin
+	} else if d.host.ClusterID == d.host.LedgerID {
+		return origin
+	}
+	return sign.NextOrigin(d.host.Ledger().Origin(), origin, d.host.ClusterID)
+}
+
+// initialKeyChange returns the key change that installs one of this node's keys, and that key. It
+// returns nil if the node has no suitable key.
+func (d *Daemon) initialKeyChange(state *sign.State) (*sign.Change, *sign.Key, error) {
+	c := &sign.Change{Origin: d.nextOrigin(state), Cluster: d.host.ClusterID, Reason: sign.Founded}
+	before := d.host.Ledger().Origin()
+	if state != nil {
+		c.After, before = state.Changes, state.Origin
+	}
+	if c.Origin != before {
+		c.Reason, c.Former.Origin = sign.Restored, before
+		if state != nil {
+			c.Former.Size = state.Newest.Size
+		}
+		if d.isSuccessor(state) {
+			c.Former.Size, c.Former.Root = d.host.Failover.Size, d.host.Failover.Root
+		}
+		switch key, err := d.keyToKeepOrigin(state, before); {
+		case err != nil:
+			return nil, nil, err
+		case key != nil:
+			c.Origin, c.Former, c.Keys = before, sign.Former{}, []sign.Public{{Verifier: key.Verifier()}}
+			if state != nil {
+				c.Keys = state.Keys // preserve scheduled key expiry
+			}
+			return c, key, nil
+		}
+	}
+	for _, key := range *d.keys.Load() {
+		if key.Origin() == c.Origin {
+			c.Keys = []sign.Public{{Verifier: key.Verifier()}}
+			return c, key, nil
+		}
+	}
+	return nil, nil, nil
+}
