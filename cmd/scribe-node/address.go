@@ -9,39 +9,40 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// addresses are where this node listens and what it tells others.
+// addresses holds this node's listeners and advertised addresses.
 type addresses struct {
-	http, raft         net.Listener
-	tellHTTP, tellRaft string
+	http, raft                   net.Listener
+	advertiseHTTP, advertiseRaft string
 }
 
-// listen takes both ports, before the data is opened: a busy port should not cost a recovery.
-func listen(c config.Config) (*addresses, error) {
+// listenAll binds both ports. It runs before the data directory is opened, so that a busy port
+// fails before a lengthy recovery.
+func listenAll(c config.Config) (*addresses, error) {
 	a := &addresses{}
 	var err error
 	if a.http, err = net.Listen("tcp", c.Network.ListenAddr); err != nil {
 		return nil, fmt.Errorf("cannot listen on %s (network.listen_addr): %w", c.Network.ListenAddr, err)
 	}
-	if a.raft, err = net.Listen("tcp", c.Network.RaftAddr); errors.Is(err, syscall.EADDRINUSE) && raftByDefault(c) {
+	if a.raft, err = net.Listen("tcp", c.Network.RaftAddr); errors.Is(err, syscall.EADDRINUSE) && isRaftPortUnneeded(c) {
 		a.raft, err = net.Listen("tcp", "127.0.0.1:0")
 	}
 	if err != nil {
 		a.http.Close()
 		return nil, fmt.Errorf("cannot listen on %s (network.raft_addr): %w", c.Network.RaftAddr, err)
 	}
-	a.tellHTTP = advertised(c.Network.AdvertiseHTTP, c.Network.ListenAddr, a.http.Addr())
-	a.tellRaft = advertised(c.Network.AdvertiseRaft, c.Network.RaftAddr, a.raft.Addr())
+	a.advertiseHTTP = advertisedAddr(c.Network.AdvertiseHTTP, c.Network.ListenAddr, a.http.Addr())
+	a.advertiseRaft = advertisedAddr(c.Network.AdvertiseRaft, c.Network.RaftAddr, a.raft.Addr())
 	for _, p := range c.Cluster.Initial {
 		if p.ID == c.Node.ID {
-			a.tellRaft = p.RaftAddr // the address that the members know it by
+			a.advertiseRaft = p.RaftAddr // the address under which the other members know this node
 		}
 	}
 	return a, nil
 }
 
-// raftByDefault says that nobody asked for a raft address, and nobody needs to know it: a second one-node ledger on a
-// machine does not fail for a port that it does not use.
-func raftByDefault(c config.Config) bool {
+// isRaftPortUnneeded reports whether the raft address is the default and no peer needs to know it.
+// A second single-node ledger on the same machine then uses another port instead of failing.
+func isRaftPortUnneeded(c config.Config) bool {
 	return c.Network.RaftAddr == config.Default().Network.RaftAddr && c.Network.AdvertiseRaft == "" &&
 		len(c.Cluster.Initial) == 0 && c.Cluster.Join == "" && !c.Cluster.Bootstrap && !c.Discovers()
 }
@@ -51,7 +52,7 @@ func (a *addresses) close() {
 	a.raft.Close()
 }
 
-// relistenRaft takes the raft port again after the transport has closed it.
+// relistenRaft binds the raft port again after the transport has closed it.
 func (a *addresses) relistenRaft() error {
 	l, err := net.Listen("tcp", a.raft.Addr().String())
 	if err == nil {
@@ -60,29 +61,29 @@ func (a *addresses) relistenRaft() error {
 	return err
 }
 
-// advertised is what others are told: what is set, or the host as it was configured with the port that was taken. For
-// every interface it is this machine's first address that others may reach.
-func advertised(set, configured string, taken net.Addr) string {
+// advertisedAddr returns set if it is not empty, and otherwise the configured host with the bound
+// port. A wildcard host is replaced by the machine's first routable address.
+func advertisedAddr(set, configured string, bound net.Addr) string {
 	if set != "" {
 		return set
 	}
-	_, port, err := net.SplitHostPort(taken.String())
+	_, port, err := net.SplitHostPort(bound.String())
 	if err != nil {
-		return taken.String()
+		return bound.String()
 	}
 	host, _, err := net.SplitHostPort(configured)
 	if err != nil {
-		return taken.String()
+		return bound.String()
 	}
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		addrs, _ := net.InterfaceAddrs() // none is as good as an error
-		host = outward(addrs)
+		addrs, _ := net.InterfaceAddrs() // an error is treated as no addresses
+		host = firstRoutableHost(addrs)
 	}
 	return net.JoinHostPort(host, port)
 }
 
-// outward is the first address that is not of this machine alone, IPv4 before IPv6.
-func outward(addrs []net.Addr) string {
+// firstRoutableHost returns the first global unicast address, preferring IPv4, or 127.0.0.1.
+func firstRoutableHost(addrs []net.Addr) string {
 	host := "127.0.0.1"
 	for _, addr := range addrs {
 		ip, ok := addr.(*net.IPNet)

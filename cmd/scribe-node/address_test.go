@@ -17,15 +17,15 @@ func TestAdvertised(t *testing.T) {
 		{"", "[::1]:0", "[::1]:77"},
 		{"outside:99", "0.0.0.0:0", "outside:99"},
 	} {
-		if got := advertised(tc.set, tc.configured, taken); got != tc.want {
+		if got := advertisedAddr(tc.set, tc.configured, taken); got != tc.want {
 			t.Errorf("%q, %q: %s, want %s", tc.set, tc.configured, got, tc.want)
 		}
 	}
 	for _, every := range []string{":0", "0.0.0.0:0", "[::]:0"} {
-		got := advertised("", every, taken)
+		got := advertisedAddr("", every, taken)
 		host, port, err := net.SplitHostPort(got)
 		if ip := net.ParseIP(host); err != nil || port != "77" || ip == nil || ip.IsUnspecified() {
-			t.Errorf("%s is told as %s", every, got)
+			t.Errorf("%s is advertised as %s", every, got)
 		}
 	}
 	network := func(s string) net.Addr {
@@ -46,7 +46,7 @@ func TestAdvertised(t *testing.T) {
 		for _, a := range strings.Fields(addrs) {
 			list = append(list, network(a))
 		}
-		if got := outward(list); got != want {
+		if got := firstRoutableHost(list); got != want {
 			t.Errorf("%s: %s, want %s", addrs, got, want)
 		}
 	}
@@ -55,49 +55,49 @@ func TestAdvertised(t *testing.T) {
 func TestListen(t *testing.T) {
 	c := config.Default()
 	c.Network.ListenAddr, c.Network.RaftAddr = "127.0.0.1:0", "127.0.0.1:0"
-	a, err := listen(c)
+	a, err := listenAll(c)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer a.close()
-	if a.tellHTTP != a.http.Addr().String() || a.tellRaft != a.raft.Addr().String() || a.tellHTTP == a.tellRaft {
+	if a.advertiseHTTP != a.http.Addr().String() || a.advertiseRaft != a.raft.Addr().String() || a.advertiseHTTP == a.advertiseRaft {
 		t.Errorf("%+v", a)
 	}
-	if a.raft.Close(); a.relistenRaft() != nil || a.raft.Addr().String() != a.tellRaft {
-		t.Errorf("the raft port was not taken again: %v", a.raft.Addr())
+	if a.raft.Close(); a.relistenRaft() != nil || a.raft.Addr().String() != a.advertiseRaft {
+		t.Errorf("raft port was not bound again: %v", a.raft.Addr())
 	}
-	// The name of what is taken, and nothing left open.
+	// The error names the busy address and its setting.
 	c.Network.RaftAddr = a.raft.Addr().String()
-	if _, err := listen(c); err == nil || !strings.Contains(err.Error(), "network.raft_addr") ||
+	if _, err := listenAll(c); err == nil || !strings.Contains(err.Error(), "network.raft_addr") ||
 		!strings.Contains(err.Error(), c.Network.RaftAddr) {
 		t.Errorf("%v", err)
 	}
-	// But where nobody asked for a port, another one does.
+	// The default port falls back to a free one.
 	def := config.Default()
 	def.Network.ListenAddr = "127.0.0.1:0"
-	one, err := listen(def)
+	one, err := listenAll(def)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer one.close()
-	two, err := listen(def)
+	two, err := listenAll(def)
 	if err != nil {
 		t.Fatal(err)
 	}
 	two.close()
 	def.Cluster.Bootstrap = true
-	if _, err := listen(def); err == nil {
-		t.Error("the raft port that others are to find was taken, and another one is used")
+	if _, err := listenAll(def); err == nil {
+		t.Error("fell back to another raft port although peers need the configured one")
 	}
-	// The members know a founder by the list, wherever it listens.
+	// An initial member advertises its listed address, regardless of where it listens.
 	c.Network.RaftAddr = "127.0.0.1:0"
 	c.Cluster.Initial = []config.Peer{{ID: 1, RaftAddr: "outside:9001"}, {ID: 2, RaftAddr: "other:9001"}}
-	b, err := listen(c)
+	b, err := listenAll(c)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer b.close()
-	if b.tellRaft != "outside:9001" {
+	if b.advertiseRaft != "outside:9001" {
 		t.Errorf("%+v", b)
 	}
 }

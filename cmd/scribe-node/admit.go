@@ -14,40 +14,42 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// discoveryPrincipal stands in the audit trail for a node that has joined by itself. No key can have this name.
+// discoveryPrincipal is the audit principal of a node that joined through discovery. It is not a
+// valid access key name.
 const discoveryPrincipal = "(discovery)"
 
-// admitter takes in the nodes that discovery brings. The members' secret or certificate stands in place of an operator's key.
+// admitter admits nodes that join through discovery. The cluster secret or a member certificate
+// authorizes them in place of an operator's access key.
 type admitter struct {
-	slot   *slot
+	slot   *backendSlot
 	logger *slog.Logger
 
 	mu       sync.Mutex
-	recorded []nodeapi.JoinRequest // the latest in the audit trail: a node that is refused asks again and again
+	recorded []nodeapi.JoinRequest // recently audited requests, because a rejected node keeps retrying
 }
 
-func (a *admitter) admit(ctx context.Context, r nodeapi.JoinRequest, authenticated bool) (nodeapi.JoinResult, error) {
+func (a *admitter) admitNode(ctx context.Context, r nodeapi.JoinRequest, authenticated bool) (nodeapi.JoinResult, error) {
 	backend := a.slot.backend()
 	keys, err := backend.Access()
 	switch {
 	case err != nil:
 	case keys.Protected() && !authenticated:
-		err = errors.New("the ledger has keys, so a node joins by discovery only with cluster.secret or a member's certificate")
+		err = errors.New("the ledger is protected, so joining by discovery requires cluster.secret or a member certificate")
 	case keys.Protected():
-		err = a.record(ctx, r)
+		err = a.auditJoin(ctx, r)
 	}
 	if err != nil {
 		return nodeapi.JoinResult{}, err
 	}
 	result, err := backend.Join(ctx, r)
 	if err == nil {
-		a.logger.Info("a node has joined by discovery", "node_id", result.NodeID, "raft_addr", r.RaftAddr)
+		a.logger.Info("node joined by discovery", "node_id", result.NodeID, "raft_addr", r.RaftAddr)
 	}
 	return result, err
 }
 
-// record puts a join into the audit trail before it is made, as the HTTP API does.
-func (a *admitter) record(ctx context.Context, r nodeapi.JoinRequest) error {
+// auditJoin records a join in the audit trail before it is performed, as the HTTP API does.
+func (a *admitter) auditJoin(ctx context.Context, r nodeapi.JoinRequest) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if slices.Contains(a.recorded, r) {
@@ -64,8 +66,8 @@ func (a *admitter) record(ctx context.Context, r nodeapi.JoinRequest) error {
 	return err
 }
 
-// Status adds what discovery warns of to the node's own.
-func (o opened) Status() nodeapi.Status {
+// Status adds discovery warnings to the node's status.
+func (o nodeBackend) Status() nodeapi.Status {
 	s := o.Node.Status()
 	if o.finder == nil {
 		return s

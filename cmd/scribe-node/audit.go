@@ -18,65 +18,67 @@ import (
 )
 
 const (
-	auditFileMB  = 100 // size at which the file is rotated
-	auditFiles   = 10  // rotated ones that are kept
-	auditWaiting = 4096
-	// Lines that anyone can cause, of requests that were refused or came without a key: so many a second, and a hundred seconds' worth at once, from one address and
-	// from all. The others are counted.
-	refusedFromOne = 1
-	refusedFromAll = 10
-	refusedBurst   = 100 * time.Second
-	// leftOutInterval is the least time between two lines that tell how many were left out.
-	leftOutInterval = 10 * time.Second
+	auditFileMB    = 100 // size at which the file is rotated
+	auditFiles     = 10  // rotated files to keep
+	auditQueueSize = 4096
+	// Anyone can cause rejected or unauthenticated requests, so their audit lines are rate-limited
+	// per address and in total. Rates are per second, with a burst of 100 seconds' worth.
+	// Suppressed lines are counted.
+	rejectedRatePerAddr = 1
+	rejectedRateTotal   = 10
+	rejectedBurst       = 100 * time.Second
+	// suppressedInterval is the minimum time between reports of suppressed lines.
+	suppressedInterval = 10 * time.Second
 )
 
-// auditFile writes the audit trail, a line of JSON for each event. Requests never wait for it: a goroutine of its own writes, and what
-// it has no room for is lost and counted.
+// auditFile writes the audit trail as one JSON line per event. Requests never block on it: a
+// dedicated goroutine writes, and events that overflow its queue are dropped and counted.
 type auditFile struct {
 	name    string
 	sizeMB  int
 	logger  *slog.Logger
 	events  chan httpapi.AuditEvent
 	reopens chan struct{}
-	stop    chan struct{} // closed when nothing more is to be written
-	done    chan struct{} // closed when the goroutine has ended
+	stop    chan struct{} // closed to stop the writer
+	done    chan struct{} // closed when the writer has exited
 
-	callers          quota.Callers
-	fromOne, fromAll *quota.Rates
-	leftOut          atomic.Int64 // lines since the last one that told of them
-	lost             prometheus.Counter
-	problem          atomic.Pointer[string] // why the last line could not be written; nil when it was
+	callers        quota.Callers
+	perAddr, total *quota.Rates
+	suppressed     atomic.Int64 // lines suppressed since the last report
+	lost           prometheus.Counter
+	problem        atomic.Pointer[string] // the last write error; nil after a successful write
 
-	out  *timberjack.Logger // used by the goroutine alone, as is torn
-	torn bool               // the last line is not whole
+	out  *timberjack.Logger // owned by the writer goroutine, as is torn
+	torn bool               // the last line was written partially
 }
 
-// openAudit returns nil when no file is named, and a *config.Error for one that cannot be written.
+// openAudit opens the audit file. It returns nil if name is empty, and a *config.Error if the file
+// is not writable.
 func openAudit(name string, sizeMB int, logger *slog.Logger, registry prometheus.Registerer) (*auditFile, error) {
 	if name == "" {
 		return nil, nil
 	}
 	now := time.Now()
-	f := &auditFile{name: name, sizeMB: sizeMB, logger: logger, events: make(chan httpapi.AuditEvent, auditWaiting),
+	f := &auditFile{name: name, sizeMB: sizeMB, logger: logger, events: make(chan httpapi.AuditEvent, auditQueueSize),
 		reopens: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}), callers: quota.NewCallers(),
-		fromOne: quota.NewRates(refusedFromOne, refusedBurst, now), fromAll: quota.NewRates(refusedFromAll, refusedBurst, now),
+		perAddr: quota.NewRates(rejectedRatePerAddr, rejectedBurst, now), total: quota.NewRates(rejectedRateTotal, rejectedBurst, now),
 		lost: prometheus.NewCounter(prometheus.CounterOpts{Name: "scribe_audit_lost_total",
-			Help: "Events that are missing in the audit file, as it could not be written."})}
+			Help: "Audit events lost because they could not be written to the audit file."})}
 	if err := f.open(); err != nil {
 		return nil, &config.Error{Source: "configuration", Key: "access.audit_file",
-			Problem: fmt.Sprintf("cannot be written: %v; name a file that can, or leave it empty for none", err)}
+			Problem: fmt.Sprintf("cannot be written: %v; specify a writable file, or leave it empty to disable the audit file", err)}
 	}
 	registry.MustRegister(f.lost)
-	go f.write()
+	go f.writeLoop()
 	return f, nil
 }
 
-// open begins with the file that has the name now. It is for its owner alone, whatever made it.
+// open opens the file at the configured path and makes it private, regardless of who created it.
 func (f *auditFile) open() error {
 	if info, err := os.Stat(f.name); err == nil && !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is no file that can be rotated", f.name)
+		return fmt.Errorf("%s is not a regular file and cannot be rotated", f.name)
 	}
-	if err := tryFile(f.name); err != nil {
+	if err := touchFile(f.name); err != nil {
 		return err
 	}
 	if err := os.Chmod(f.name, 0o600); err != nil {
@@ -86,10 +88,10 @@ func (f *auditFile) open() error {
 	return nil
 }
 
-// record takes an event.
-func (f *auditFile) record(e httpapi.AuditEvent) {
-	if (e.Event == httpapi.AuditRefused || e.Principal == "") && !f.admits(e.Time, e.Address) {
-		f.leftOut.Add(1)
+// recordEvent queues an event without blocking.
+func (f *auditFile) recordEvent(e httpapi.AuditEvent) {
+	if (e.Event == httpapi.AuditRefused || e.Principal == "") && !f.isWithinRate(e.Time, e.Address) {
+		f.suppressed.Add(1)
 		return
 	}
 	select {
@@ -99,56 +101,56 @@ func (f *auditFile) record(e httpapi.AuditEvent) {
 	}
 }
 
-func (f *auditFile) admits(now time.Time, from netip.Addr) bool {
-	return f.fromOne.Admit(now, f.callers.At(from)) == 0 && f.fromAll.Admit(now, 0) == 0
+func (f *auditFile) isWithinRate(now time.Time, from netip.Addr) bool {
+	return f.perAddr.Admit(now, f.callers.At(from)) == 0 && f.total.Admit(now, 0) == 0
 }
 
-// write is the goroutine.
-func (f *auditFile) write() {
+// writeLoop runs in the writer goroutine.
+func (f *auditFile) writeLoop() {
 	defer close(f.done)
-	tick := time.NewTicker(leftOutInterval)
+	tick := time.NewTicker(suppressedInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case e := <-f.events:
-			f.line(e)
+			f.writeLine(e)
 		case <-tick.C:
-			f.tellLeftOut()
+			f.writeSuppressedCount()
 		case <-f.reopens:
 			before := f.out
 			if err := f.open(); err != nil {
-				f.logger.Error("the audit file cannot be opened again, so the one before it goes on", "file", f.name, "error", err)
+				f.logger.Error("cannot reopen audit file; continuing with the old one", "file", f.name, "error", err)
 				continue
 			}
 			_ = before.Close()
 		case <-f.stop:
 			for range len(f.events) {
-				f.line(<-f.events)
+				f.writeLine(<-f.events)
 			}
-			f.tellLeftOut()
-			_ = f.out.Close() // each line was written when it came
+			f.writeSuppressedCount()
+			_ = f.out.Close() // writes are unbuffered
 			return
 		}
 	}
 }
 
-// tellLeftOut writes how many requests have no line of their own.
-func (f *auditFile) tellLeftOut() {
-	n := f.leftOut.Swap(0)
+// writeSuppressedCount writes the number of lines suppressed since the last report.
+func (f *auditFile) writeSuppressedCount() {
+	n := f.suppressed.Swap(0)
 	if n == 0 {
 		return
 	}
-	f.line(struct {
+	f.writeLine(struct {
 		Time  time.Time `json:"time"`
 		Event string    `json:"event"`
 		Count int64     `json:"count"`
 	}{time.Now().UTC(), "left_out", n})
 }
 
-func (f *auditFile) line(event any) {
+func (f *auditFile) writeLine(event any) {
 	line, err := json.Marshal(event)
 	if err != nil {
-		f.fail(err)
+		f.recordWriteError(err)
 		return
 	}
 	if f.torn {
@@ -157,17 +159,17 @@ func (f *auditFile) line(event any) {
 	n, err := f.out.Write(append(line, '\n'))
 	if err != nil {
 		f.torn = f.torn || n > 0
-		f.fail(err)
+		f.recordWriteError(err)
 		return
 	}
 	f.torn = false
 	if f.problem.Swap(nil) != nil {
-		f.logger.Info("the audit file is written again", "file", f.name)
+		f.logger.Info("audit file is writable again", "file", f.name)
 	}
 }
 
-// fail counts a line that could not be written. The first of several is logged.
-func (f *auditFile) fail(err error) {
+// recordWriteError counts a lost line. It logs only the first of consecutive failures.
+func (f *auditFile) recordWriteError(err error) {
 	f.lost.Inc()
 	text := "the audit file cannot be written: " + err.Error()
 	if f.problem.Swap(&text) == nil {
@@ -175,8 +177,8 @@ func (f *auditFile) fail(err error) {
 	}
 }
 
-// tell is what /health says of it; empty while all is well.
-func (f *auditFile) tell() string {
+// healthMessage returns the current write error for /health, or "".
+func (f *auditFile) healthMessage() string {
 	if f == nil {
 		return ""
 	}
@@ -186,18 +188,19 @@ func (f *auditFile) tell() string {
 	return ""
 }
 
-// reopen goes on in a new file when another program has renamed the old one.
+// reopen switches to a new file after external log rotation.
 func (f *auditFile) reopen() {
 	if f == nil {
 		return
 	}
 	select {
 	case f.reopens <- struct{}{}:
-	default: // one is on its way
+	default: // a reopen is already pending
 	}
 }
 
-// close writes what waits. What a request that was cut off records later is not written.
+// close writes the queued events and stops the writer. Events that aborted requests record later
+// are lost.
 func (f *auditFile) close() {
 	if f != nil {
 		close(f.stop)

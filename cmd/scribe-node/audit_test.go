@@ -26,7 +26,7 @@ func newAudit(t *testing.T, name string) *auditFile {
 	return f
 }
 
-// auditLine is a line as programs read it.
+// auditLine is a parsed line of the audit file.
 type auditLine struct {
 	Event     string `json:"event"`
 	RequestID string `json:"request_id"`
@@ -51,16 +51,17 @@ func auditLines(t *testing.T, name string) (lines []auditLine) {
 	return lines
 }
 
-func soon(t *testing.T, what string, holds func() bool) {
+func waitUntil(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); !holds(); <-time.After(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("it never came to pass that %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
-// TestAuditFile: what was there stays, the file is its owner's alone, and one that was renamed is followed by another.
+// TestAuditFile checks that existing content is kept, the file is private, and reopen follows a
+// rename.
 func TestAuditFile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "logs", "audit.log")
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
@@ -70,14 +71,14 @@ func TestAuditFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := newAudit(t, name)
-	f.record(httpapi.AuditEvent{Event: httpapi.AuditKey, Principal: "op", RequestID: "one\ntwo \"three\"", Address: netip.MustParseAddr("10.0.0.1")})
-	soon(t, "the line is written", func() bool { return len(auditLines(t, name)) == 2 })
+	f.recordEvent(httpapi.AuditEvent{Event: httpapi.AuditKey, Principal: "op", RequestID: "one\ntwo \"three\"", Address: netip.MustParseAddr("10.0.0.1")})
+	waitUntil(t, "the line is written", func() bool { return len(auditLines(t, name)) == 2 })
 	if err := os.Rename(name, name+".old"); err != nil {
 		t.Fatal(err)
 	}
 	f.reopen()
-	soon(t, "there is a new file", func() bool { _, err := os.Stat(name); return err == nil })
-	f.record(httpapi.AuditEvent{Event: httpapi.AuditAdmin, Principal: "op"})
+	waitUntil(t, "there is a new file", func() bool { _, err := os.Stat(name); return err == nil })
+	f.recordEvent(httpapi.AuditEvent{Event: httpapi.AuditAdmin, Principal: "op"})
 	f.close()
 	old, fresh := auditLines(t, name+".old"), auditLines(t, name)
 	if len(old) != 2 || old[0].Event != "before" || old[1] != (auditLine{"key", "one\ntwo \"three\"", "10.0.0.1", 0}) {
@@ -93,22 +94,23 @@ func TestAuditFile(t *testing.T) {
 	}
 }
 
-// TestAuditFlood: refusals beyond what a file can take are counted there, and hide neither those of others nor what operators do.
+// TestAuditFlood checks that excess rejections are counted, and crowd out neither other addresses
+// nor operator actions.
 func TestAuditFlood(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "audit.log")
 	f := newAudit(t, name)
 	now := time.Now()
 	refused := func(from string) {
-		f.record(httpapi.AuditEvent{Time: now, Event: httpapi.AuditRefused, Address: netip.MustParseAddr(from)})
+		f.recordEvent(httpapi.AuditEvent{Time: now, Event: httpapi.AuditRefused, Address: netip.MustParseAddr(from)})
 	}
 	for range 100_000 {
 		refused("10.0.0.1")
 	}
 	refused("10.0.0.2")
-	for range 500 { // in an open ledger
-		f.record(httpapi.AuditEvent{Time: now, Event: httpapi.AuditAdmin, Address: netip.MustParseAddr("10.0.0.1")})
+	for range 500 { // as in an unprotected ledger
+		f.recordEvent(httpapi.AuditEvent{Time: now, Event: httpapi.AuditAdmin, Address: netip.MustParseAddr("10.0.0.1")})
 	}
-	f.record(httpapi.AuditEvent{Event: httpapi.AuditMember, Principal: "op"})
+	f.recordEvent(httpapi.AuditEvent{Event: httpapi.AuditMember, Principal: "op"})
 	f.close()
 	counted, others := 0, 0
 	lines := auditLines(t, name)
@@ -123,24 +125,25 @@ func TestAuditFlood(t *testing.T) {
 	}
 }
 
-// TestAuditRotation: old files are bounded in number, and where no new one can be made, that is told, and nobody waits for it.
+// TestAuditRotation checks that rotated files are limited in number, and that a failed rotation is
+// reported without blocking callers.
 func TestAuditRotation(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, "logs", "audit.log")
 	f := newAudit(t, name)
 	defer f.close()
-	fill := func() { // more than a file takes
+	fill := func() { // writes more than one file holds
 		for range 12 {
 			for range 300 {
-				f.record(httpapi.AuditEvent{Event: httpapi.AuditAdmin, Principal: "op", RequestID: strings.Repeat("x", 200)})
+				f.recordEvent(httpapi.AuditEvent{Event: httpapi.AuditAdmin, Principal: "op", RequestID: strings.Repeat("x", 200)})
 			}
-			soon(t, "all is written", func() bool { return len(f.events) == 0 })
+			waitUntil(t, "all is written", func() bool { return len(f.events) == 0 })
 		}
 	}
 	for range auditFiles + 3 {
 		fill()
 	}
-	soon(t, "the oldest files are gone", func() bool {
+	waitUntil(t, "the oldest files are gone", func() bool {
 		files, err := filepath.Glob(filepath.Join(dir, "logs", "*"))
 		return err == nil && len(files) == auditFiles+1
 	})
@@ -151,18 +154,18 @@ func TestAuditRotation(t *testing.T) {
 		t.Fatal(err)
 	}
 	fill()
-	soon(t, "the fault is told", func() bool { return strings.Contains(f.tell(), "cannot be written") })
+	waitUntil(t, "the fault is reported", func() bool { return strings.Contains(f.healthMessage(), "cannot be written") })
 	if lost := testutil.ToFloat64(f.lost); lost == 0 {
 		t.Error("no line is counted as lost")
 	}
 	if err := os.Remove(filepath.Dir(name)); err != nil {
 		t.Fatal(err)
 	}
-	f.record(httpapi.AuditEvent{Event: httpapi.AuditAdmin, Principal: "op"})
-	soon(t, "the fault is over", func() bool { return f.tell() == "" })
+	f.recordEvent(httpapi.AuditEvent{Event: httpapi.AuditAdmin, Principal: "op"})
+	waitUntil(t, "the fault is over", func() bool { return f.healthMessage() == "" })
 }
 
-func TestAuditRefused(t *testing.T) {
+func TestAuditRejectsUnwritableFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -173,7 +176,7 @@ func TestAuditRefused(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if f, err := openAudit("", 1, nil, nil); f != nil || err != nil || f.tell() != "" {
-		t.Error("no file is no fault")
+	if f, err := openAudit("", 1, nil, nil); f != nil || err != nil || f.healthMessage() != "" {
+		t.Error("an empty file name must not be an error")
 	}
 }

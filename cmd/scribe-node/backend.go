@@ -13,53 +13,57 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// opened joins the writes and barriers of a node with the reads of its ledger.
-type opened struct {
+// nodeBackend is the HTTP backend of an open node. It combines the node's writes and barriers with
+// its ledger's reads.
+type nodeBackend struct {
 	httpapi.Reader
 	*node.Node
 	awaitsKey bool              // access.admin_key_file is set
-	witnesses *cosigning        // nil for none
+	witnesses *cosigning        // nil without witnesses
 	finder    *discovery.Finder // nil without discovery
 	rejoin    *recovery.RejoinService
 }
 
 // OpenSnapshot implements httpapi.Snapshots.
-func (o opened) OpenSnapshot(ctx context.Context) (httpapi.Snapshot, error) {
+func (o nodeBackend) OpenSnapshot(ctx context.Context) (httpapi.Snapshot, error) {
 	return backup.Open(ctx, o.Node)
 }
 
-// slot holds what the HTTP API serves, for the life of the process: a node or, while it joins, is opened or is rebuilt, an
-// absent one. A request takes out what is in it when it comes, and goes on with that.
-type slot struct {
-	id  uint64
-	now atomic.Pointer[httpapi.Backend]
+// A backendSlot holds the current HTTP backend for the lifetime of the process: a node, or a
+// placeholder while the node joins, opens or is rebuilt. A request loads the backend once and uses
+// it throughout.
+type backendSlot struct {
+	id      uint64
+	current atomic.Pointer[httpapi.Backend]
 }
 
-func newSlot(id uint64) *slot {
-	s := &slot{id: id}
-	s.empty(starting("this node is starting"))
+func newSlot(id uint64) *backendSlot {
+	s := &backendSlot{id: id}
+	s.setPlaceholder(startingPlaceholder("this node is starting"))
 	return s
 }
 
-// awaitKeys says, before there is a node, that its ledger is protected: until then nobody can show a key.
-func (s *slot) awaitKeys() {
-	s.fill(&absent{id: s.id, why: "this node is starting", code: condition.Starting,
+// awaitKeys marks the ledger as protected before the node is open. No request can authenticate
+// until then.
+func (s *backendSlot) awaitKeys() {
+	s.setBackend(&placeholder{id: s.id, reason: "this node is starting", code: condition.Starting,
 		keysErr: &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-			Detail: "the ledger is protected, and this node is starting and does not have its keys yet"}})
+			Detail: "the ledger is protected, and this node is starting and has not loaded the access keys yet"}})
 }
 
-// backend is what a request that comes now is served by.
-func (s *slot) backend() httpapi.Backend { return *s.now.Load() }
+// backend returns the backend for a new request.
+func (s *backendSlot) backend() httpapi.Backend { return *s.current.Load() }
 
-// fill puts a node in. One that takes the place of another in the same process must be ready: whoever was answered by the
-// one before must not be shown a state that is older.
-func (s *slot) fill(b httpapi.Backend) { s.now.Store(&b) }
+// setBackend installs b. A node that replaces another in the same process must be ready first, so
+// that clients never see an older state than they saw before.
+func (s *backendSlot) setBackend(b httpapi.Backend) { s.current.Store(&b) }
 
-// empty takes the node out. Its keys stay: a protected ledger is never open because its node is not there.
-func (s *slot) empty(a *absent) {
+// setPlaceholder replaces the backend with a. The key table carries over, so that a protected
+// ledger never becomes unprotected while its node is closed.
+func (s *backendSlot) setPlaceholder(a *placeholder) {
 	a.id = s.id
-	if before := s.now.Load(); before != nil {
+	if before := s.current.Load(); before != nil {
 		a.keys, a.keysErr = (*before).Access()
 	}
-	s.fill(a)
+	s.setBackend(a)
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-func TestAnEmptySlotAnswers(t *testing.T) {
+func TestPlaceholderResponses(t *testing.T) {
 	s := newSlot(7)
 	registry := prometheus.NewRegistry()
 	handler := httpapi.New(httpapi.Options{Backend: s.backend, Registerer: registry, Gatherer: registry})
@@ -45,7 +45,7 @@ func TestAnEmptySlotAnswers(t *testing.T) {
 		return w.Code, doc
 	}
 	for _, failed := range []bool{false, true} {
-		s.empty(&absent{why: "the reason", failed: failed})
+		s.setPlaceholder(&placeholder{reason: "the reason", failed: failed})
 		for _, target := range []string{"PUT /v1/kv/a", "GET /v1/kv/a", "GET /v1/kv/a?consistency=stale", "DELETE /v1/kv/a",
 			"GET /v1/range", "GET /v1/range?consistency=stale", "GET /v1/entries", "GET /v1/entries?consistency=stale",
 			"GET /v1/history/a", "GET /v1/history/a?consistency=stale", "GET /verify/a", "GET /verify/a?consistency=stale",
@@ -77,12 +77,12 @@ func TestAnEmptySlotAnswers(t *testing.T) {
 	}
 }
 
-// A node that takes another's place tells how it is, and serves nothing before it is put in.
-func TestSlotChangesHands(t *testing.T) {
+// A replacement node reports its status, but serves nothing until it is installed.
+func TestSlotReplacesNode(t *testing.T) {
 	c := config.Default()
 	c.Node.DataDir = t.TempDir()
 	c.Network.ListenAddr, c.Network.RaftAddr = "127.0.0.1:0", "127.0.0.1:0"
-	a, err := listen(c)
+	a, err := listenAll(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,15 +99,15 @@ func TestSlotChangesHands(t *testing.T) {
 		_, err := s.backend().Write(context.Background(), &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("a")}}})
 		return err
 	}
-	s.empty(&absent{why: "rebuilt", failed: true, rebuilt: m.Node})
+	s.setPlaceholder(&placeholder{reason: "rebuilt", failed: true, next: m.Node})
 	var unavailable *nodeapi.Unavailable
 	if err := write(); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NotReady {
-		t.Errorf("a write before its time: %v", err)
+		t.Errorf("write before the node is installed: %v", err)
 	}
 	if st := s.backend().Status(); st.Fault != "rebuilt" || st.Ready || st.ClusterID == "" || st.Leader != 1 {
 		t.Errorf("%+v", st)
 	}
-	s.fill(opened{m.Ledger(), m.Node, false, nil, nil, nil})
+	s.setBackend(nodeBackend{m.Ledger(), m.Node, false, nil, nil, nil})
 	if err := write(); err != nil || s.backend().NextSeq() != 1 {
 		t.Errorf("%v, %d entries", err, s.backend().NextSeq())
 	}
@@ -128,22 +128,22 @@ func TestSlotChangesHands(t *testing.T) {
 	}
 }
 
-// protected is a node whose ledger has keys.
-type protected struct {
+// protectedBackend is a backend whose ledger has access keys.
+type protectedBackend struct {
 	httpapi.Backend
 	keys *access.Table
 }
 
-func (b *protected) AwaitLeader(context.Context) {}
+func (b *protectedBackend) AwaitLeader(context.Context) {}
 
-func (b *protected) Access() (*access.Table, error) { return b.keys, nil }
+func (b *protectedBackend) Access() (*access.Table, error) { return b.keys, nil }
 
-// TestAnEmptySlotStaysProtected: what a node without its node tells is for those who have a key, as before.
-func TestAnEmptySlotStaysProtected(t *testing.T) {
+// The placeholder's status requires an access key if the previous node's did.
+func TestPlaceholderStaysProtected(t *testing.T) {
 	s := newSlot(1)
-	s.fill(&protected{keys: (*access.Table)(nil).With(access.DefaultPrefix, 0, []byte(access.DefaultPrefix+"keys/a"), []byte("{}"))})
-	for range 2 { // an absent one hands them on to the next
-		s.empty(&absent{why: "the reason", failed: true})
+	s.setBackend(&protectedBackend{keys: (*access.Table)(nil).With(access.DefaultPrefix, 0, []byte(access.DefaultPrefix+"keys/a"), []byte("{}"))})
+	for range 2 { // each placeholder passes the keys on to the next
+		s.setPlaceholder(&placeholder{reason: "the reason", failed: true})
 	}
 	handler := httpapi.New(httpapi.Options{Backend: s.backend})
 	for target, want := range map[string]int{"/metrics": 401, "/cluster/status": 401, "/v1/kv/a": 401, "/health": 503, "/livez": 200} {
@@ -155,8 +155,8 @@ func TestAnEmptySlotStaysProtected(t *testing.T) {
 	}
 }
 
-// TestAStartingNodeIsProtected: a node that has yet to read its directory is open to nobody, whatever it is busy with.
-func TestAStartingNodeIsProtected(t *testing.T) {
+// A starting node of a protected ledger serves no one, whichever placeholder is installed.
+func TestStartingNodeIsProtected(t *testing.T) {
 	s := newSlot(1)
 	s.awaitKeys()
 	handler := httpapi.New(httpapi.Options{Backend: s.backend})
@@ -168,40 +168,40 @@ func TestAStartingNodeIsProtected(t *testing.T) {
 				t.Errorf("%s: %d %s", target, w.Code, w.Body)
 			}
 		}
-		s.empty(&absent{why: "the reason"})
+		s.setPlaceholder(&placeholder{reason: "the reason"})
 	}
 }
 
-// served is a node with one key, or without.
-type served struct {
+// singleKeyBackend is a backend that holds one entry or none.
+type singleKeyBackend struct {
 	httpapi.Backend
 	has     bool
 	barrier func()
 }
 
-func (b *served) Barrier(context.Context) error {
+func (b *singleKeyBackend) Barrier(context.Context) error {
 	b.barrier()
 	return nil
 }
 
-func (b *served) AwaitLeader(context.Context) {}
+func (b *singleKeyBackend) AwaitLeader(context.Context) {}
 
-func (b *served) Access() (*access.Table, error) { return nil, nil }
+func (b *singleKeyBackend) Access() (*access.Table, error) { return nil, nil }
 
-func (b *served) Peek(key []byte, _ ledger.Selector) (*ledger.Entry, error) {
+func (b *singleKeyBackend) Peek(key []byte, _ ledger.Selector) (*ledger.Entry, error) {
 	if !b.has {
 		return nil, &ledger.NotFoundError{}
 	}
 	return &ledger.Entry{Record: tlog.Record{Op: tlog.OpPut, Key: key}}, nil
 }
 
-// TestBarrierAndReadMeetOneNode: a request that has passed the barrier of one node does not read from the one that takes its place
-// meanwhile, which may know less.
-func TestBarrierAndReadMeetOneNode(t *testing.T) {
+// A request that passed one node's read barrier must not read from a replacement node, which may be
+// behind.
+func TestBarrierAndReadUseSameNode(t *testing.T) {
 	s := newSlot(1)
-	behind := &served{}
-	before := &served{has: true, barrier: func() { s.fill(behind) }}
-	s.fill(before)
+	behind := &singleKeyBackend{}
+	before := &singleKeyBackend{has: true, barrier: func() { s.setBackend(behind) }}
+	s.setBackend(before)
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest("GET", "/v1/kv/a", nil)
 	httpapi.New(httpapi.Options{Backend: s.backend}).ServeHTTP(w, r)

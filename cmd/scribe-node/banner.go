@@ -6,9 +6,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// banner tells a person at a terminal where things are and what to try.
-func (p *process) banner() {
-	url, try := p.url(config.Dialable(p.addrs.http.Addr().String())), "Try:"
+// printBanner prints the node's addresses and example commands.
+func (p *process) printBanner() {
+	url, try := p.apiURL(config.Dialable(p.addrs.http.Addr().String())), "Try:"
 	fmt.Fprintf(p.stderr, `
   Scribe Ledger, node %d
   API      %s/
@@ -20,7 +20,7 @@ func (p *process) banner() {
 			fmt.Fprintf(p.stderr, "  key      %s\n", key)
 		}
 	}
-	p.bannerOpen()
+	p.printOpenPorts()
 	if p.config.TLS.On() {
 		try = "Try, with --cacert FILE for a private CA:"
 	}
@@ -28,7 +28,7 @@ func (p *process) banner() {
 		try = "Try, with --cacert FILE for a private CA, and --cert FILE --key FILE:"
 	}
 	key := ""
-	if p.protected() {
+	if p.isProtected() {
 		key = "-u NAME:KEY "
 	}
 	fmt.Fprintf(p.stderr, `
@@ -39,8 +39,8 @@ func (p *process) banner() {
 `, try, key, url)
 }
 
-// bannerOpen names the ports that are open to everyone.
-func (p *process) bannerOpen() {
+// printOpenPorts lists the unprotected ports.
+func (p *process) printOpenPorts() {
 	if open := p.access.exposure.String(); open != "" {
 		fmt.Fprintf(p.stderr, "  open     %s\n", open)
 	}

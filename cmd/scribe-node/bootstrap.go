@@ -18,204 +18,208 @@ import (
 )
 
 const (
-	// aloneWait is how long a new directory that is to found a cluster alone waits for members that look for this node. They do
-	// so twice a second.
-	aloneWait = 600 * time.Millisecond
-	// The waits between two questions to a founder. News of any bring the next question forward.
-	askMinWait = 20 * time.Millisecond
-	askMaxWait = 500 * time.Millisecond
-	// askBackPart is the part of the wait that passes in any case before a founder that has asked is asked back: two that wait for
-	// a third would else ask each other without a pause.
-	askBackPart = 4
-	// foundWait is how long founders may take before the log says for whom they wait, and foundLogs how often it says so.
-	foundWait = time.Second
-	foundLogs = 10 * time.Second
-	// maxCallers bounds the nodes whose question waits to be answered with one.
+	// soloWait is how long a new directory waits, before bootstrapping alone, for members of an
+	// existing cluster to contact it. They try twice a second.
+	soloWait = 600 * time.Millisecond
+	// Backoff between probes of an initial member. Any change in a response triggers the next probe
+	// early.
+	probeMinWait = 20 * time.Millisecond
+	probeMaxWait = 500 * time.Millisecond
+	// A probe from a peer triggers a probe in return, but only after 1/probeBackDivisor of the
+	// backoff. Otherwise two nodes waiting for a third would probe each other in a tight loop.
+	probeBackDivisor = 4
+	// bootstrapLogDelay is how long bootstrap may take before it logs the missing members.
+	// bootstrapLogInterval is the time between such logs.
+	bootstrapLogDelay    = time.Second
+	bootstrapLogInterval = 10 * time.Second
+	// maxCallers limits the callers queued for a probe in return.
 	maxCallers = 16
 )
 
-// founder sees to it that a new directory speaks for no ledger that exists: before there is a node, it asks the others on the
-// list, and whoever looks for this node, what they are.
-type founder struct {
+// A bootstrapper prevents a new directory from impersonating an existing ledger. Before the node is
+// opened, it probes the other initial members and every node that contacts this one.
+type bootstrapper struct {
 	self      bootstrap.Founder
-	directory *bootstrap.Directory // nil for one that founds alone
+	directory *bootstrap.Directory // nil when bootstrapping alone
 	others    []bootstrap.Founder
-	slot      *slot
+	slot      *backendSlot
 	logger    *slog.Logger
 
-	lobby   *transport.Lobby
-	callers chan transport.Presence
-	answers chan answered
-	asking  map[uint64]prompts // by founder
+	lobby    *transport.Lobby
+	callers  chan transport.Presence
+	results  chan probeResult
+	triggers map[uint64]probeTriggers // by node ID
 
-	heard   map[uint64]bootstrap.Answer
-	at      map[uint64]string // where they were asked
-	trouble map[uint64]error  // of the last question
+	responses map[uint64]bootstrap.Answer
+	addrs     map[uint64]string // the address at which each node was probed
+	probeErrs map[uint64]error  // the error of each node's last probe
 
 	began, logged time.Time
-	told          string
+	lastReason    string
 }
 
-// prompts bring the next question to a founder forward. Their capacity is 1.
-type prompts struct {
-	news   chan struct{} // something has changed: it is asked at once
-	called chan struct{} // it has asked itself
+// probeTriggers bring the next probe of an initial member forward. Both channels have capacity 1.
+type probeTriggers struct {
+	changed chan struct{} // something changed: probe immediately
+	called  chan struct{} // the member probed this node
 }
 
-// prompt sends one, unless it waits there already.
-func prompt(c chan struct{}) {
+// trySignal signals c unless a signal is already pending.
+func trySignal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
 	}
 }
 
-// answered is what came of a question.
-type answered struct {
-	by  bootstrap.Founder
-	is  transport.Presence
-	err error
+// probeResult is the outcome of a probe.
+type probeResult struct {
+	peer     bootstrap.Founder
+	presence transport.Presence
+	err      error
 }
 
-// found has a new directory found its cluster, as far as that takes other nodes: it returns when its node can be opened.
-func (p *process) found(opts *node.Options) error {
+// bootstrapCluster runs the bootstrap handshake for a new directory. It returns when the node can
+// be opened.
+func (p *process) bootstrapCluster(opts *node.Options) error {
 	had, err := identity.ClusterOf(opts.FS, opts.Dir)
 	if had != "" || err != nil {
 		return err
 	}
 	if len(opts.Initial) < 2 && strings.HasSuffix(p.config.Network.RaftAddr, ":0") {
-		return nil // nobody can know the port
+		return nil // no peer can know an ephemeral port
 	}
-	lock, err := lockNew(opts)
+	lock, err := lockNewDir(opts)
 	if err != nil {
-		return explain(p.config, err)
+		return explainOpenError(p.config, err)
 	}
 	defer lock.Close()
-	f := &founder{self: bootstrap.Founder{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr}, slot: p.slot, logger: p.logs.Logger,
-		callers: make(chan transport.Presence, maxCallers), answers: make(chan answered), asking: map[uint64]prompts{},
-		heard: map[uint64]bootstrap.Answer{}, at: map[uint64]string{}, trouble: map[uint64]error{}, began: time.Now()}
+	f := &bootstrapper{self: bootstrap.Founder{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr}, slot: p.slot, logger: p.logs.Logger,
+		callers: make(chan transport.Presence, maxCallers), results: make(chan probeResult), triggers: map[uint64]probeTriggers{},
+		responses: map[uint64]bootstrap.Answer{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{}, began: time.Now()}
 	plan := opts.Plan()
 	instance := rand.Uint64()
 	if len(plan.Founders) > 1 {
 		if f.directory, err = bootstrap.OpenDirectory(opts.FS, opts.Dir, plan, opts.NodeID, rand.Uint64); err != nil {
-			return explain(p.config, err)
+			return explainOpenError(p.config, err)
 		}
 		instance = f.directory.State().Instance
 		f.others = slices.DeleteFunc(slices.Clone(plan.Founders), func(o bootstrap.Founder) bool { return o.NodeID == opts.NodeID })
 	}
-	f.lobby = p.openLobby(transport.LobbyOptions{ID: opts.NodeID, Instance: instance, Cluster: plan.ID(), Heard: f.called})
-	err = p.during(f.run)
+	f.lobby = p.openLobby(transport.LobbyOptions{ID: opts.NodeID, Instance: instance, Cluster: plan.ID(), Heard: f.noteCaller})
+	err = p.runInterruptible(f.run)
 	return errors.Join(err, f.lobby.Close())
 }
 
-// called notes who looks for this node.
-func (f *founder) called(by transport.Presence) {
+// noteCaller queues a node that contacted this one.
+func (f *bootstrapper) noteCaller(by transport.Presence) {
 	select {
 	case f.callers <- by:
-	default: // it calls again
+	default: // the caller will retry
 	}
 }
 
-// run returns when the node can be opened, or ctx ends.
-func (f *founder) run(ctx context.Context) error {
+// run returns when the node can be opened or ctx is done.
+func (f *bootstrapper) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	f.say()
+	f.publishAgreement()
 	for _, o := range f.others {
-		p := prompts{make(chan struct{}, 1), make(chan struct{}, 1)}
-		f.asking[o.NodeID] = p
-		go f.keepAsking(ctx, o, p)
+		p := probeTriggers{make(chan struct{}, 1), make(chan struct{}, 1)}
+		f.triggers[o.NodeID] = p
+		go f.probeLoop(ctx, o, p)
 	}
-	go f.askBack(ctx)
-	var over <-chan time.Time // for one that founds alone
+	go f.probeCallers(ctx)
+	var over <-chan time.Time // set only when bootstrapping alone
 	if f.directory == nil {
-		over = time.After(aloneWait)
+		over = time.After(soloWait)
 	}
 	for {
-		step, err := f.next()
+		step, err := f.nextStep()
 		if step.Begin || err != nil {
 			return err
 		}
-		if f.tell(step); step.Member != 0 {
+		if f.reportStep(step); step.Member != 0 {
 			over = nil
 		}
 		select {
-		case a := <-f.answers:
-			f.hear(a)
+		case a := <-f.results:
+			f.handleProbeResult(a)
 		case <-over:
 			return nil
-		case <-time.After(foundWait):
+		case <-time.After(bootstrapLogDelay):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
 }
 
-// next says what is to be done by what was heard.
-func (f *founder) next() (bootstrap.Step, error) {
+// nextStep decides the next step from the responses so far.
+func (f *bootstrapper) nextStep() (bootstrap.Step, error) {
 	agreed := f.directory != nil && f.directory.State().Agreed != nil
-	for id, a := range f.heard { // beside the founders: who looks for this node as a member of its cluster
-		if _, founder := f.asking[id]; a.Member && !founder && !agreed {
+	for id, a := range f.responses { // a caller outside the list may be a member of an existing cluster
+		if _, founder := f.triggers[id]; a.Member && !founder && !agreed {
 			return bootstrap.Step{Member: id}, nil
 		}
 	}
 	if f.directory == nil {
 		return bootstrap.Step{}, nil
 	}
-	step, err := f.directory.Next(f.heard)
+	step, err := f.directory.Next(f.responses)
 	if !agreed && f.directory.State().Agreed != nil {
-		f.say()
-		f.hurry()
+		f.publishAgreement()
+		f.probeAllNow()
 	}
 	return step, err
 }
 
-// say tells the others what this one has agreed to.
-func (f *founder) say() {
+// publishAgreement includes this node's agreement in its responses to probes.
+func (f *bootstrapper) publishAgreement() {
 	if f.directory != nil {
 		f.lobby.Say(bootstrap.FormatAgreed(f.directory.State().Agreed))
 	}
 }
 
-// hurry has every founder asked at once.
-func (f *founder) hurry() {
-	for _, p := range f.asking {
-		prompt(p.news)
+// probeAllNow triggers an immediate probe of every initial member.
+func (f *bootstrapper) probeAllNow() {
+	for _, p := range f.triggers {
+		trySignal(p.changed)
 	}
 }
 
-func (f *founder) hear(a answered) {
-	id := a.by.NodeID
-	f.trouble[id], f.at[id] = a.err, a.by.RaftAddr
+func (f *bootstrapper) handleProbeResult(a probeResult) {
+	id := a.peer.NodeID
+	f.probeErrs[id], f.addrs[id] = a.err, a.peer.RaftAddr
 	if a.err != nil {
 		return
 	}
-	agreed, err := bootstrap.ParseAgreed(a.is.Agreed)
+	agreed, err := bootstrap.ParseAgreed(a.presence.Agreed)
 	if err != nil {
-		f.trouble[id] = err
+		f.probeErrs[id] = err
 		return
 	}
-	was, known := f.heard[id]
-	is := bootstrap.Answer{Instance: a.is.Instance, Member: !a.is.Founding, Cluster: a.is.Cluster, Agreed: agreed}
-	f.heard[id] = is
+	was, known := f.responses[id]
+	is := bootstrap.Answer{Instance: a.presence.Instance, Member: !a.presence.Founding, Cluster: a.presence.Cluster, Agreed: agreed}
+	f.responses[id] = is
 	if !known || was.Instance != is.Instance || was.Member != is.Member || was.Cluster != is.Cluster || len(was.Agreed) != len(agreed) {
-		f.hurry()
+		f.probeAllNow()
 	}
 }
 
-// keepAsking asks a founder again and again.
-func (f *founder) keepAsking(ctx context.Context, who bootstrap.Founder, p prompts) {
-	for wait := askMinWait; f.ask(ctx, who) && ctx.Err() == nil; wait = min(2*wait, askMaxWait) {
-		if p.await(ctx, wait) {
-			wait = askMinWait / 2
+// probeLoop probes an initial member until ctx is done.
+func (f *bootstrapper) probeLoop(ctx context.Context, who bootstrap.Founder, p probeTriggers) {
+	for wait := probeMinWait; f.probeNode(ctx, who) && ctx.Err() == nil; wait = min(2*wait, probeMaxWait) {
+		if p.waitForProbe(ctx, wait) {
+			wait = probeMinWait / 2
 		}
 	}
 }
 
-// await returns when the next question is due, and whether there are news.
-func (p prompts) await(ctx context.Context, wait time.Duration) (news bool) {
-	least, next := time.After(wait/askBackPart), time.After(wait)
-	var called chan struct{} // nil until it counts
+// waitForProbe blocks until the next probe should be sent, and reports whether a change triggered
+// it.
+func (p probeTriggers) waitForProbe(ctx context.Context, wait time.Duration) (news bool) {
+	least, next := time.After(wait/probeBackDivisor), time.After(wait)
+	var called chan struct{} // nil until the minimum wait has passed
 	for {
 		select {
 		case <-least:
@@ -224,7 +228,7 @@ func (p prompts) await(ctx context.Context, wait time.Duration) (news bool) {
 			return false
 		case <-next:
 			return false
-		case <-p.news:
+		case <-p.changed:
 			return true
 		case <-ctx.Done():
 			return false
@@ -232,26 +236,26 @@ func (p prompts) await(ctx context.Context, wait time.Duration) (news bool) {
 	}
 }
 
-// ask asks a node once; false: ctx has ended.
-func (f *founder) ask(ctx context.Context, who bootstrap.Founder) bool {
+// probeNode probes a node once. It returns false if ctx is done.
+func (f *bootstrapper) probeNode(ctx context.Context, who bootstrap.Founder) bool {
 	is, err := f.lobby.Ask(ctx, who.NodeID, who.RaftAddr)
 	select {
-	case f.answers <- answered{who, is, err}:
+	case f.results <- probeResult{who, is, err}:
 		return true
 	case <-ctx.Done():
 		return false
 	}
 }
 
-// askBack asks those that look for this node what they are.
-func (f *founder) askBack(ctx context.Context) {
+// probeCallers probes the nodes that contact this one.
+func (f *bootstrapper) probeCallers(ctx context.Context) {
 	for {
 		select {
 		case by := <-f.callers:
-			if p, founder := f.asking[by.ID]; founder {
-				prompt(p.called)
+			if p, founder := f.triggers[by.ID]; founder {
+				trySignal(p.called)
 			} else if by.Addr != "" && by.ID != f.self.NodeID {
-				f.ask(ctx, bootstrap.Founder{NodeID: by.ID, RaftAddr: by.Addr})
+				f.probeNode(ctx, bootstrap.Founder{NodeID: by.ID, RaftAddr: by.Addr})
 			}
 		case <-ctx.Done():
 			return
@@ -259,52 +263,54 @@ func (f *founder) askBack(ctx context.Context) {
 	}
 }
 
-// tell says why there is no node yet: to whoever asks this one, and in the log.
-func (f *founder) tell(step bootstrap.Step) {
-	why, refused := f.why(step)
+// reportStep reports why the node is not open yet, in its status and in the log.
+func (f *bootstrapper) reportStep(step bootstrap.Step) {
+	why, refused := f.describeStep(step)
 	code := condition.Starting
 	if step.Member != 0 {
 		code = condition.Rejected
 	}
-	f.slot.empty(&absent{why: why, code: code, failed: refused})
+	f.slot.setPlaceholder(&placeholder{reason: why, code: code, failed: refused})
 	now := time.Now()
 	switch {
-	case refused && why != f.told:
-		f.logger.Error("this node founds nothing: " + why)
-	case !refused && now.Sub(f.began) >= foundWait && now.Sub(f.logged) >= foundLogs:
+	case refused && why != f.lastReason:
+		f.logger.Error("cannot bootstrap cluster: " + why)
+	case !refused && now.Sub(f.began) >= bootstrapLogDelay && now.Sub(f.logged) >= bootstrapLogInterval:
 		f.logger.Warn("still waiting: " + why)
 		f.logged = now
 	}
-	f.told = why
+	f.lastReason = why
 }
 
-func (f *founder) why(step bootstrap.Step) (why string, refused bool) {
+func (f *bootstrapper) describeStep(step bootstrap.Step) (why string, refused bool) {
 	switch {
 	case step.Member != 0:
-		return fmt.Sprintf("its data directory is new, and node %d at %s belongs to cluster %s already. If this node was a member "+
-			"of that, have the cluster forget it (scribe leave %d), and start it with --join in place of the list of founders; for "+
-			"another ledger, use other addresses. If a majority of the members has lost its data, no leader comes any more: see scribe "+
-			"recover", step.Member, f.at[step.Member], f.heard[step.Member].Cluster, f.self.NodeID), true
+		return fmt.Sprintf("its data directory is new, and node %d at %s already belongs to cluster %s. If this "+
+			"node was a member of that cluster, remove it (scribe leave %d) and start it with --join "+
+			"instead of the list of initial members. For a separate ledger, use other addresses. If "+
+			"a majority of the members have lost their data, no leader can be elected: see scribe recover", step.Member, f.addrs[step.Member], f.responses[step.Member].Cluster, f.self.NodeID), true
 	case len(step.Replaced) > 0:
-		return fmt.Sprintf("it has agreed to found a cluster with nodes whose data directories are gone since: %s. Nothing was ever "+
-			"written here: remove this data directory too, and start all founders again", nodes(step.Replaced)), true
+		return fmt.Sprintf("it agreed to bootstrap a cluster with nodes whose data directories have since been "+
+			"lost: %s. Nothing was written here: remove this data directory too, and restart all "+
+			"initial members", formatNodes(step.Replaced)), true
 	case f.directory == nil:
-		return "this node looks whether a cluster knows it already", false
+		return "this node is starting: checking whether it belongs to an existing cluster", false
 	}
 	lacks := make([]string, len(step.Waits))
 	for i, id := range step.Waits {
 		lacks[i] = fmt.Sprintf("node %d", id)
-		if err := f.trouble[id]; err != nil {
+		if err := f.probeErrs[id]; err != nil {
 			lacks[i] += fmt.Sprintf(" (%v)", err)
-		} else if a, ok := f.heard[id]; ok && !a.Member && a.Cluster != f.directory.Plan().ID() {
-			lacks[i] += " (it has another list of founders, or begins with another published state)"
+		} else if a, ok := f.responses[id]; ok && !a.Member && a.Cluster != f.directory.Plan().ID() {
+			lacks[i] += " (it has a different list of initial members, or restores a different archive publication)"
 		}
 	}
-	return fmt.Sprintf("this node founds a cluster, once every founder has said that it is new; missing: %s. Who is not to be waited "+
-		"for is named by --initial-absent, on each of the others", strings.Join(lacks, ", ")), false
+	return fmt.Sprintf("this node is starting: it bootstraps the cluster once every initial member confirms "+
+		"that it is new; missing: %s. To skip a member, name it with --initial-absent on each of "+
+		"the others", strings.Join(lacks, ", ")), false
 }
 
-func nodes(ids []uint64) string {
+func formatNodes(ids []uint64) string {
 	text := make([]string, len(ids))
 	for i, id := range ids {
 		text[i] = fmt.Sprintf("node %d", id)

@@ -6,11 +6,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/diag"
 )
 
-// buildMetric tells in its labels what this program was built from; its value is always 1.
+// buildMetric returns a gauge whose labels describe the build. Its value is always 1.
 func buildMetric() prometheus.Collector {
 	b := diag.ReadBuildInfo()
 	metric := prometheus.NewGauge(prometheus.GaugeOpts{Name: "scribe_build_info",
-		Help:        "1, with the version, the commit and the Go version that this program was built from.",
+		Help:        "Always 1. The labels give the version, commit and Go version of the binary.",
 		ConstLabels: prometheus.Labels{"version": b.Version, "revision": b.Revision, "goversion": b.Go}})
 	metric.Set(1)
 	return metric

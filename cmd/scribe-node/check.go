@@ -15,14 +15,14 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// checkConfig finds what a start would refuse beyond config.Load. It writes nothing, takes no port and asks nobody, so it may run
-// beside the node.
+// checkConfig runs the startup checks that config.Load does not. It writes no files, binds no ports
+// and sends no requests, so it is safe to run next to a live node.
 func checkConfig(c config.Config) error { return cmp.Or(checkPaths(c), checkFiles(c), checkJoin(c)) }
 
-// checkPaths looks at the places that the node writes to.
+// checkPaths checks that the paths the node writes to are writable.
 func checkPaths(c config.Config) error {
 	if c.Archive.ReadOnly {
-		c.Node.DataDir = "" // a reader does without
+		c.Node.DataDir = "" // a reader needs no data directory
 	}
 	for _, p := range []struct {
 		key, name, kind string
@@ -35,22 +35,22 @@ func checkPaths(c config.Config) error {
 		if p.name == "" {
 			continue
 		}
-		err := writable(p.name)
+		err := checkWritable(p.name)
 		if info, serr := os.Stat(p.name); serr == nil && !p.is(info.Mode()) {
-			err = fmt.Errorf("%s is no %s", p.name, p.kind)
+			err = fmt.Errorf("%s is not a %s", p.name, p.kind)
 		}
 		if err != nil {
-			return &config.Error{Source: "configuration", Key: p.key, Problem: fmt.Sprintf("cannot be written: %v; name a %s that can", err, p.kind)}
+			return &config.Error{Source: "configuration", Key: p.key, Problem: fmt.Sprintf("cannot be written: %v; specify a writable %s", err, p.kind)}
 		}
 	}
 	return nil
 }
 
-// writable says why name can be neither written nor made.
-func writable(name string) error {
+// checkWritable returns an error if name can be neither written nor created.
+func checkWritable(name string) error {
 	err := unix.Access(name, unix.W_OK)
 	if parent := filepath.Dir(name); errors.Is(err, fs.ErrNotExist) && parent != name {
-		return writable(parent)
+		return checkWritable(parent)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -58,7 +58,7 @@ func writable(name string) error {
 	return nil
 }
 
-// checkJoin makes the client that a start would join with.
+// checkJoin validates the join settings by building the clients that startup would use.
 func checkJoin(c config.Config) error {
 	if c.Cluster.Join == "" {
 		return nil
@@ -67,19 +67,20 @@ func checkJoin(c config.Config) error {
 		return err
 	}
 	if cluster, err := identity.ClusterOf(vfs.NewOS(), c.Node.DataDir); err == nil && cluster == "" {
-		return joinsItself()
+		return selfJoinError()
 	}
 	return nil
 }
 
-func joinsItself() error {
-	return &config.Error{Source: "configuration", Key: "cluster.join", Problem: "names this node itself; name a member of the cluster to join"}
+func selfJoinError() error {
+	return &config.Error{Source: "configuration", Key: "cluster.join", Problem: "names this node itself; specify a member of the cluster to join"}
 }
 
-// warnOfWeakSync tells when acknowledged writes may not outlast a power cut.
+// warnOfWeakSync logs a warning if acknowledged writes may not survive power loss.
 func (p *process) warnOfWeakSync() {
 	if dir := p.config.Node.DataDir; !vfs.NewOS().SyncReachesDisk(dir) {
-		p.logs.Warn("this file system has no F_FULLFSYNC, so a power cut may lose acknowledged writes; put node.data_dir on a local disk",
+		p.logs.Warn("file system does not support F_FULLFSYNC, so power loss may lose acknowledged writes; "+
+			"put node.data_dir on a local disk",
 			"dir", dir)
 	}
 }

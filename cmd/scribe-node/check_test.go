@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestCheckConfigRefusesWhatCannotStart(t *testing.T) {
+func TestCheckConfigRejectsUnusableSettings(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {

@@ -6,38 +6,41 @@ import (
 	"time"
 )
 
-// refusalInterval is the least time between two lines about connections that were refused: anyone can cause them.
-const refusalInterval = 5 * time.Second
+// connFailureInterval is the minimum time between log lines about failed connections, which anyone
+// can cause.
+const connFailureInterval = 5 * time.Second
 
-// refusedLog takes what the HTTP server says of connections on which no request came about, such as those of clients that do not
-// trust its certificate. The first one in an interval is logged, with how many there were since the one before.
-type refusedLog struct {
+// connFailureLog logs connections that failed before their first request, for example because the
+// client does not trust the certificate. It logs the first failure in each interval, with the
+// number suppressed since the previous line.
+type connFailureLog struct {
 	logger *slog.Logger
 	now    func() time.Time
-	// certificate is what the node shows: a client that does not like it seldom says why. nil for none.
+	// certificate describes the node's certificate, because a client that rejects it rarely gives a
+	// reason. It may be nil.
 	certificate func() string
 
-	mu   sync.Mutex
-	last time.Time // of the last line; guarded by mu
-	more int       // that were not logged since; guarded by mu
+	mu         sync.Mutex
+	last       time.Time // time of the last line; guarded by mu
+	suppressed int       // failures not logged since then; guarded by mu
 }
 
-func refusals(logger *slog.Logger, certificate func() string) *refusedLog {
-	return &refusedLog{logger: logger, now: time.Now, certificate: certificate}
+func newConnFailureLog(logger *slog.Logger, certificate func() string) *connFailureLog {
+	return &connFailureLog{logger: logger, now: time.Now, certificate: certificate}
 }
 
-func (r *refusedLog) note(reason string) {
+func (r *connFailureLog) logFailure(reason string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.now()
-	if !r.last.IsZero() && now.Sub(r.last) < refusalInterval {
-		r.more++
+	if !r.last.IsZero() && now.Sub(r.last) < connFailureInterval {
+		r.suppressed++
 		return
 	}
 	log := r.logger
 	if r.certificate != nil {
 		log = log.With("our_certificate", r.certificate())
 	}
-	log.Warn("a connection failed", "reason", reason, "more_before", r.more)
-	r.last, r.more = now, 0
+	log.Warn("a connection failed", "reason", reason, "more_before", r.suppressed)
+	r.last, r.suppressed = now, 0
 }

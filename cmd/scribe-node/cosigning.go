@@ -12,14 +12,14 @@ import (
 	"github.com/scribe-ledger/scribe/witness"
 )
 
-// cosigning has witnesses sign the ledger's checkpoints, for all lives of the node.
+// cosigning collects witness cosignatures. It is kept when the node is reopened.
 type cosigning struct {
 	*witness.Cosigner
 	required bool
-	ledger   atomic.Pointer[ledger.Ledger] // of the node that lives now; nil before the first
+	ledger   atomic.Pointer[ledger.Ledger] // the current node's ledger; nil until the first is open
 }
 
-// openCosigning has the node ask the witnesses of the policy, if there is one.
+// openCosigning configures the node to use the witnesses of the policy, if there is one.
 func (p *process) openCosigning(opts *node.Options) error {
 	if p.policy == nil {
 		return nil
@@ -29,13 +29,13 @@ func (p *process) openCosigning(opts *node.Options) error {
 	}
 	c := &cosigning{required: p.config.Witness.Required}
 	c.Cosigner = witness.New(witness.Options{Policy: p.policy, Timeout: p.config.Witness.Timeout, Required: c.required,
-		Proof: c.prove, Published: c.published, Logger: p.logs.Logger, Registerer: p.registry})
+		Proof: c.proveConsistency, Published: c.publishedCheckpoint, Logger: p.logs.Logger, Registerer: p.registry})
 	opts.Signing.Cosign, opts.Signing.CosignRequired, opts.Signing.Objection = c.Cosign, c.required, c.Objection
 	p.witnesses = c
 	return nil
 }
 
-func (c *cosigning) prove(from, to uint64) ([]merkle.Hash, error) {
+func (c *cosigning) proveConsistency(from, to uint64) ([]merkle.Hash, error) {
 	l := c.ledger.Load()
 	if l == nil {
 		return nil, errors.New("the ledger is not open yet")
@@ -44,7 +44,7 @@ func (c *cosigning) prove(from, to uint64) ([]merkle.Hash, error) {
 	return proof, err
 }
 
-func (c *cosigning) published() sign.Signed {
+func (c *cosigning) publishedCheckpoint() sign.Signed {
 	if l := c.ledger.Load(); l != nil {
 		if s := l.Signing(); s != nil {
 			return s.Shown
@@ -53,22 +53,22 @@ func (c *cosigning) published() sign.Signed {
 	return sign.Signed{}
 }
 
-// attend goes on with the ledger of a node that was opened.
-func (c *cosigning) attend(l *ledger.Ledger) {
+// setLedger switches to the ledger of a newly opened node.
+func (c *cosigning) setLedger(l *ledger.Ledger) {
 	if c != nil {
 		c.ledger.Store(l)
 	}
 }
 
-// close gives up what the witnesses are asked. The node is closed before.
+// close cancels requests to witnesses. The node must be closed first.
 func (c *cosigning) close() {
 	if c != nil {
 		c.Close()
 	}
 }
 
-// tell adds to a node's status how the witnesses are.
-func (c *cosigning) tell(s *nodeapi.SigningStatus) {
+// addStatus adds the witnesses' status to s.
+func (c *cosigning) addStatus(s *nodeapi.SigningStatus) {
 	if c == nil {
 		return
 	}
@@ -80,9 +80,9 @@ func (c *cosigning) tell(s *nodeapi.SigningStatus) {
 	}
 }
 
-// SigningStatus is the node's, with the witnesses.
-func (o opened) SigningStatus() nodeapi.SigningStatus {
+// SigningStatus returns the node's signing status, including the witnesses.
+func (o nodeBackend) SigningStatus() nodeapi.SigningStatus {
 	s := o.Node.SigningStatus()
-	o.witnesses.tell(&s)
+	o.witnesses.addStatus(&s)
 	return s
 }

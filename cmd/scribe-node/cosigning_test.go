@@ -28,31 +28,31 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// willing is a witness that cosigns whatever it is sent, or nothing.
-type willing struct {
+// fakeWitness cosigns every checkpoint unless it is down.
+type fakeWitness struct {
 	id   []byte
 	key  ed25519.PrivateKey
-	away atomic.Bool
+	down atomic.Bool
 }
 
-func newWilling() *willing {
-	w := &willing{key: ed25519.NewKeyFromSeed(bytes.Repeat([]byte{9}, ed25519.SeedSize))}
+func newFakeWitness() *fakeWitness {
+	w := &fakeWitness{key: ed25519.NewKeyFromSeed(bytes.Repeat([]byte{9}, ed25519.SeedSize))}
 	id := sha256.Sum256(append([]byte("w.example\n\x04"), w.public()...))
 	w.id = id[:4]
 	return w
 }
 
-func (w *willing) public() []byte { return w.key.Public().(ed25519.PublicKey) }
+func (w *fakeWitness) public() []byte { return w.key.Public().(ed25519.PublicKey) }
 
-func (w *willing) verifier() string {
+func (w *fakeWitness) verifier() string {
 	return fmt.Sprintf("w.example+%x+%s", w.id, base64.StdEncoding.EncodeToString(append([]byte{4}, w.public()...)))
 }
 
-func (w *willing) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
+func (w *fakeWitness) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	_, note, _ := bytes.Cut(body, []byte("\n\n"))
 	text, _, ok := bytes.Cut(note, []byte("\n\n"))
-	if w.away.Load() || err != nil || !ok {
+	if w.down.Load() || err != nil || !ok {
 		rw.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
@@ -62,11 +62,12 @@ func (w *willing) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(rw, "— w.example %s\n", base64.StdEncoding.EncodeToString(append(signature, ed25519.Sign(w.key, signed)...)))
 }
 
-// Without a witness that is required nothing new is published, and the node says why. All goes on once it is back.
+// While a required witness is down, nothing new is published and the node reports why. Publishing
+// resumes when it returns.
 func TestRequiredWitness(t *testing.T) {
 	t.Parallel()
-	w, dir := newWilling(), t.TempDir()
-	w.away.Store(true)
+	w, dir := newFakeWitness(), t.TempDir()
+	w.down.Store(true)
 	server := httptest.NewServer(w)
 	defer server.Close()
 	c := config.Default()
@@ -80,7 +81,7 @@ func TestRequiredWitness(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := listen(c)
+	a, err := listenAll(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,21 +99,21 @@ func TestRequiredWitness(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.node.close()
-	p.witnesses.attend(p.node.Ledger())
+	p.witnesses.setLedger(p.node.Ledger())
 	<-p.node.Ready()
-	now := p.opened()
+	now := p.newBackend()
 	if _, err := now.Write(t.Context(), &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("a")}}}); err != nil {
 		t.Fatal(err)
 	}
 	if s, err := now.Covering(t.Context(), 1); err == nil {
-		t.Errorf("shown without its witness: %+v", s)
+		t.Errorf("served without a cosignature: %+v", s)
 	}
 	await := func(what string, holds func(s nodeapi.SigningStatus) bool) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
 		for !holds(now.SigningStatus()) {
-			if pause(ctx, 10*time.Millisecond) != nil {
+			if sleepContext(ctx, 10*time.Millisecond) != nil {
 				t.Fatalf("%s: %+v", what, now.SigningStatus())
 			}
 		}
@@ -121,7 +122,7 @@ func TestRequiredWitness(t *testing.T) {
 		return strings.Contains(s.Warning, "no newer checkpoint is published: too few witnesses have signed: w has not signed") &&
 			s.Shown == 0 && s.Signed == 1 && s.Witnesses[0].Cosigned == 0
 	})
-	w.away.Store(false)
+	w.down.Store(false)
 	await("its cosignature", func(s nodeapi.SigningStatus) bool {
 		return s.Warning == "" && s.Shown == 1 && s.Witnesses[0].Cosigned == 1 && s.Witnesses[0].Problem == ""
 	})
@@ -130,7 +131,7 @@ func TestRequiredWitness(t *testing.T) {
 	}
 }
 
-// A policy for another log is refused at the start, where files tell that it is.
+// A policy for another log is rejected at startup if the configuration reveals the mismatch.
 func TestPolicyOfAnotherLedger(t *testing.T) {
 	c, other := config.Default(), ledgerKey(t, "example.com/other", 3)
 	c.Witness.PolicyFile = filepath.Join(t.TempDir(), "policy")
@@ -139,7 +140,7 @@ func TestPolicyOfAnotherLedger(t *testing.T) {
 	}
 	c.Node.DataDir = filepath.Join(t.TempDir(), "none")
 	if err := checkFiles(c); err != nil {
-		t.Errorf("nothing is known of the ledger: %v", err)
+		t.Errorf("with unknown origin: %v", err)
 	}
 	c.Signing.Origin = "example.com/ledger"
 	if err := checkFiles(c); err == nil || !strings.Contains(err.Error(), `policy:1: witness.policy_file: the policy is for the log "example.com/other"`) {

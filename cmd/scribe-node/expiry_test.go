@@ -23,7 +23,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// cuttable is a listener whose connections can be ended.
+// cuttable is a listener whose accepted connections can be closed on demand.
 type cuttable struct {
 	*net.TCPListener
 	mu    sync.Mutex
@@ -49,10 +49,11 @@ func (c *cuttable) cut() {
 	c.conns = nil
 }
 
-// TestAllCertificatesExpire: three nodes whose certificates name none of them found a cluster. While the certificates of all members are out of date, no connection between them is made. With new files
-// in place the same nodes go on.
+// TestAllCertificatesExpire bootstraps three nodes whose certificates carry no node ID. While all
+// certificates are expired, the nodes cannot connect. They recover without a restart once the files
+// are renewed.
 func TestAllCertificatesExpire(t *testing.T) {
-	var late atomic.Int64 // how far the clock of the certificates is ahead
+	var late atomic.Int64 // offset of the clock used for certificates
 	now := func() time.Time { return time.Now().Add(time.Duration(late.Load())) }
 	dir := t.TempDir()
 	if _, err := certs.NewAuthority(dir, "test", 1000*time.Hour, now(), false); err != nil {
@@ -79,7 +80,7 @@ func TestAllCertificatesExpire(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		tcp, _ := l.(*net.TCPListener) // what net.Listen makes of "tcp"
+		tcp, _ := l.(*net.TCPListener) // always true for "tcp"
 		listeners = append(listeners, &cuttable{TCPListener: tcp})
 		c.Cluster.Initial = append(c.Cluster.Initial, config.Peer{ID: id, RaftAddr: l.Addr().String()})
 	}
@@ -96,11 +97,11 @@ func TestAllCertificatesExpire(t *testing.T) {
 		}
 		members[i] = m
 		p := &process{config: c, logs: &logging{Logger: slog.New(slog.DiscardHandler)}, slot: newSlot(c.Node.ID), access: protection{members: m},
-			addrs: &addresses{raft: l, tellRaft: l.Addr().String(), tellHTTP: "127.0.0.1:1"}}
+			addrs: &addresses{raft: l, advertiseRaft: l.Addr().String(), advertiseHTTP: "127.0.0.1:1"}}
 		opts := nodeOptions(c, p.addrs, p.logs.Logger, prometheus.NewRegistry())
 		opts.FS = vfs.NewMem()
 		founding.Go(func() {
-			err := p.found(&opts)
+			err := p.bootstrapCluster(&opts)
 			if err == nil {
 				nodes[i], err = openConnected(opts, transport.Regions{}, l, m, nil, p.logs.Logger, nil)
 			}

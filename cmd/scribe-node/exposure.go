@@ -8,43 +8,47 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// exposure is who reaches the ports of this process beside those who should. The HTTP port closes by itself when the ledger gets its
-// first key, so that everything here is asked anew each time.
+// exposure determines which ports are unprotected. The HTTP port becomes protected when the ledger
+// gets its first access key, so no result is cached.
 type exposure struct {
-	http, raft net.Listener // raft is nil for a reader
-	encrypted  bool         // the HTTP port has TLS
-	certified  bool         // it lets in only clients with a certificate
-	between    string       // cluster.tls
-	protected  func() bool  // whether the ledger takes a key with every request
+	http, raft  net.Listener // raft is nil for a reader
+	encrypted   bool         // the HTTP port uses TLS
+	clientCerts bool         // the HTTP port requires client certificates
+	clusterTLS  string       // cluster.tls
+	isProtected func() bool  // reports whether every request requires an access key
 }
 
-// openHTTP says that everyone who reaches the HTTP port is served, and that other machines may reach it.
-func (e *exposure) openHTTP() bool { return beyondLoopback(e.http) && !e.certified && !e.protected() }
+// isHTTPOpen reports whether the HTTP port is reachable from other machines without authentication.
+func (e *exposure) isHTTPOpen() bool {
+	return isBeyondLoopback(e.http) && !e.clientCerts && !e.isProtected()
+}
 
-// openRaft says the same of the raft port. Keys do not close it: they are for clients.
-func (e *exposure) openRaft() bool { return beyondLoopback(e.raft) && e.between != "require" }
+// isRaftOpen reports the same for the raft port, which access keys do not protect.
+func (e *exposure) isRaftOpen() bool { return isBeyondLoopback(e.raft) && e.clusterTLS != "require" }
 
-// inClear says that keys cross a network without TLS.
-func (e *exposure) inClear() bool { return beyondLoopback(e.http) && !e.encrypted && e.protected() }
+// hasCleartextKeys reports whether access keys cross the network without TLS.
+func (e *exposure) hasCleartextKeys() bool {
+	return isBeyondLoopback(e.http) && !e.encrypted && e.isProtected()
+}
 
-// String names the ports that are not protected as they should be; empty for none.
+// String describes the insufficiently protected ports, or returns "" if there are none.
 func (e *exposure) String() string {
 	var ports []string
 	switch {
-	case e.openHTTP() && e.encrypted:
-		ports = append(ports, fmt.Sprintf("the HTTP port %s is encrypted, and open to everyone who reaches it (the ledger has no keys, and "+
-			"tls.client_ca_file is not set)", e.http.Addr()))
-	case e.openHTTP():
-		ports = append(ports, fmt.Sprintf("the HTTP port %s has no TLS, and is open to everyone who reaches it", e.http.Addr()))
-	case e.inClear():
-		ports = append(ports, fmt.Sprintf("the HTTP port %s has no TLS, so that keys and values can be read on the way", e.http.Addr()))
+	case e.isHTTPOpen() && e.encrypted:
+		ports = append(ports, fmt.Sprintf("the HTTP port %s is encrypted, but open to anyone who can reach it (the ledger has no "+
+			"access keys and tls.client_ca_file is not set)", e.http.Addr()))
+	case e.isHTTPOpen():
+		ports = append(ports, fmt.Sprintf("the HTTP port %s has no TLS and is open to anyone who can reach it", e.http.Addr()))
+	case e.hasCleartextKeys():
+		ports = append(ports, fmt.Sprintf("the HTTP port %s has no TLS, so access keys and values can be read in transit", e.http.Addr()))
 	}
-	if e.openRaft() {
+	if e.isRaftOpen() {
 		lacks := "has no TLS"
-		if e.between == "accept" {
-			lacks = "takes connections without TLS too"
+		if e.clusterTLS == "accept" {
+			lacks = "also accepts connections without TLS"
 		}
-		ports = append(ports, fmt.Sprintf("the raft port %s %s, and is open to everyone who reaches it", e.raft.Addr(), lacks))
+		ports = append(ports, fmt.Sprintf("the raft port %s %s and is open to anyone who can reach it", e.raft.Addr(), lacks))
 	}
 	return strings.Join(ports, "; ")
 }
@@ -52,18 +56,18 @@ func (e *exposure) String() string {
 func (e *exposure) metrics() []prometheus.Collector {
 	gauge := func(port string, open func() bool) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_open_port", ConstLabels: prometheus.Labels{"port": port},
-			Help: "1 for a port that is open to everyone who reaches it, and that other machines may reach."}, func() float64 {
+			Help: "1 if the port requires no authentication and may be reachable from other machines."}, func() float64 {
 			if open() {
 				return 1
 			}
 			return 0
 		})
 	}
-	return []prometheus.Collector{gauge("http", e.openHTTP), gauge("raft", e.openRaft)}
+	return []prometheus.Collector{gauge("http", e.isHTTPOpen), gauge("raft", e.isRaftOpen)}
 }
 
-// beyondLoopback says that other machines may reach a port.
-func beyondLoopback(l net.Listener) bool {
+// isBeyondLoopback reports whether other machines may be able to reach l.
+func isBeyondLoopback(l net.Listener) bool {
 	if l == nil {
 		return false
 	}

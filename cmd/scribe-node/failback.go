@@ -11,35 +11,36 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// errFailback ends the life of a fenced node that has taken the order to return.
-var errFailback = errors.New("this node returns to its ledger after a fail-over, and copies it from the other members")
+// errFailback stops a fenced node that has accepted a request to rejoin.
+var errFailback = errors.New("this node is rejoining its ledger after a failover and copying it from the other members")
 
-// Rejoiner gives httpapi the node's part of a fail-back.
-func (o opened) Rejoiner() httpapi.Rejoiner { return o.rejoin }
+// Rejoiner returns the node's failback service for httpapi.
+func (o nodeBackend) Rejoiner() httpapi.Rejoiner { return o.rejoin }
 
 func newRejoin(n *node.Node, o node.Options) *recovery.RejoinService {
 	return recovery.NewRejoinService(recovery.RejoinOptions{FS: o.FS, Dir: o.Dir, Private: o.Tier != nil && o.Tier.Private, Ledger: n.Ledger(),
 		Status: n.Status, LogEnd: n.LogEnd})
 }
 
-// finishFailback carries out the fail-back that the directory has begun, if any. There is no node meanwhile.
+// finishFailback completes the failback that was started in the data directory, if any. The node
+// must be closed.
 func (p *process) finishFailback() error {
 	aside, err := recovery.FinishRejoin(vfs.NewOS(), p.config.Node.DataDir, nodeOptions(p.config, p.addrs, nil, nil).WAL)
 	if err != nil {
-		return fmt.Errorf("the fail-back is not finished, and the next start goes on with it: %w", explain(p.config, err))
+		return fmt.Errorf("failback is incomplete and resumes at the next start: %w", explainOpenError(p.config, err))
 	}
 	if aside != "" {
-		p.logs.Info("fail-back: the tail is saved, and the former state is set aside and can be removed", "folder", aside)
+		p.logs.Info("failback: unreplicated writes saved; the previous state was moved aside and can be deleted", "folder", aside)
 	}
 	return nil
 }
 
-// failBack closes a fenced node, and makes its directory that of a new learner.
+// failBack closes a fenced node and resets its directory to that of a new learner.
 func (p *process) failBack(opts *node.Options) error {
-	p.closeNode(&absent{why: errFailback.Error(), code: condition.FailoverSwitch})
-	if opts.Tier != nil && opts.Tier.Private { // its objects are set aside
+	p.closeNode(&placeholder{reason: errFailback.Error(), code: condition.FailoverSwitch})
+	if opts.Tier != nil && opts.Tier.Private { // its objects are moved aside too
 		if err := p.tier.close(); err != nil {
-			p.logs.Warn("closing the cold tier", "error", err)
+			p.logs.Warn("cannot close cold tier", "error", err)
 		}
 		p.tier, opts.Tier = nil, nil
 	}

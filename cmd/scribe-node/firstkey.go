@@ -17,22 +17,23 @@ import (
 )
 
 const (
-	// protectionInterval is the time between two looks whether the ledger is protected.
+	// protectionInterval is the time between checks of whether the ledger is protected.
 	protectionInterval = time.Second
-	// firstKeyName is that of the key in access.admin_key_file.
-	firstKeyName = "admin"
-	firstKeyWait = 200 * time.Millisecond // between two tries to make it
-	firstKeyLogs = 10 * time.Second
+	// firstKeyName is the name of the access key in access.admin_key_file.
+	firstKeyName        = "admin"
+	firstKeyRetry       = 200 * time.Millisecond // time between attempts to create the key
+	firstKeyLogInterval = 10 * time.Second
 )
 
-// errHasKeys says that a ledger needs no first key.
-var errHasKeys = errors.New("the ledger has keys already")
+// errHasKeys indicates that the ledger needs no first access key.
+var errHasKeys = errors.New("the ledger already has access keys")
 
-// adminKey reads access.admin_key_file, and gives what the ledger knows the key by; nil for none. A node whose ledger has keys starts
-// without the file too: whoever takes an admin's key off the machine does right.
+// adminKey reads access.admin_key_file and returns the key's hash, or nil if no file is configured.
+// The file may be missing once the ledger is protected, because removing the admin key from the
+// machine is good practice.
 func adminKey(c config.Config) (*access.Secret, error) {
 	file := c.Access.AdminKeyFile
-	if file == "" || isGone(file) && ofProtected(c.Node.DataDir) {
+	if file == "" || isMissing(file) && isProtectedDir(c.Node.DataDir) {
 		return nil, nil
 	}
 	text, err := client.ReadKey(file)
@@ -45,17 +46,18 @@ func adminKey(c config.Config) (*access.Secret, error) {
 	return nil, &config.Error{Source: "configuration", Key: "access.admin_key_file", Problem: err.Error()}
 }
 
-func isGone(file string) bool {
+func isMissing(file string) bool {
 	_, err := os.Stat(file)
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// ofProtected says that a data directory is of a node that knows its ledger to be protected, and serves nobody without a key.
-func ofProtected(dir string) bool {
+// isProtectedDir reports whether a data directory records that its ledger requires access keys.
+func isProtectedDir(dir string) bool {
 	return identity.HasKeys(vfs.NewOS(), dir)
 }
 
-// makeFirstKey protects an open ledger with the key from the file. Any member may do it, and one of them does.
+// makeFirstKey protects an unprotected ledger with the key from the file. Every member may try; one
+// succeeds.
 func (p *process) makeFirstKey(ctx context.Context, secret access.Secret) {
 	var logged time.Time
 	for {
@@ -72,46 +74,47 @@ func (p *process) makeFirstKey(ctx context.Context, secret access.Secret) {
 			return
 		case errors.Is(err, errHasKeys), ctx.Err() != nil:
 			return
-		case time.Since(logged) >= firstKeyLogs:
+		case time.Since(logged) >= firstKeyLogInterval:
 			logged = time.Now()
-			p.logs.Warn("the ledger cannot be protected yet, trying again", "error", err)
+			p.logs.Warn("cannot create first access key; retrying", "error", err)
 		}
-		if pause(ctx, firstKeyWait) != nil {
+		if sleepContext(ctx, firstKeyRetry) != nil {
 			return
 		}
 	}
 }
 
-// watchProtection tells when an open ledger gets its first key.
+// watchProtection logs when an unprotected ledger gets its first access key.
 func (p *process) watchProtection(ctx context.Context) {
 	if p.hasKeys() {
 		return
 	}
 	for !p.hasKeys() {
-		if pause(ctx, protectionInterval) != nil {
+		if sleepContext(ctx, protectionInterval) != nil {
 			return
 		}
 	}
-	p.logs.Info("the ledger is protected: every request takes a key")
-	if p.access.inClear() {
+	p.logs.Info("the ledger is protected: every request requires an access key")
+	if p.access.hasCleartextKeys() {
 		p.logs.Warn(p.access.exposure.String(), "see", "docs/operations/security.md")
 	}
 }
 
-// protected says whether the ledger takes a key with every request, as far as this node knows.
-func (p *process) protected() bool { return httpapi.Protected(p.slot.backend()) }
+// isProtected reports whether, as far as this node knows, every request requires an access key.
+func (p *process) isProtected() bool { return httpapi.Protected(p.slot.backend()) }
 
-// hasKeys says that this node knows keys of the ledger.
+// hasKeys reports whether this node knows of any access keys.
 func (p *process) hasKeys() bool {
 	keys, err := p.slot.backend().Access()
 	return err == nil && keys.Protected()
 }
 
-// Access is that of the node. A ledger that waits for its first key serves nobody while it is empty: nothing gets in before the key.
-func (o opened) Access() (*access.Table, error) {
+// Access returns the node's key table. An empty ledger that is waiting for its first access key
+// rejects all requests, so that nothing is written before it is protected.
+func (o nodeBackend) Access() (*access.Table, error) {
 	keys, err := o.Node.Access()
 	if o.awaitsKey && err == nil && keys == nil && o.NextSeq() == 0 {
-		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the ledger is about to be protected with its first key"}
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the ledger is waiting for its first access key"}
 	}
 	return keys, err
 }

@@ -18,16 +18,16 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// keyed changes its keys as a node does, after a few times at which it cannot.
-type keyed struct {
-	protected
-	unable int
-	tries  int
+// keyChangeBackend applies access key changes like a node, after failing a number of times.
+type keyChangeBackend struct {
+	protectedBackend
+	failures int
+	tries    int
 }
 
-func (k *keyed) ChangeKeys(_ context.Context, _ string, change func(*access.Table) (access.Change, error)) error {
+func (k *keyChangeBackend) ChangeKeys(_ context.Context, _ string, change func(*access.Table) (access.Change, error)) error {
 	k.tries++
-	if k.tries <= k.unable {
+	if k.tries <= k.failures {
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "node 2 runs an older version"}
 	}
 	c, err := change(k.keys)
@@ -37,7 +37,8 @@ func (k *keyed) ChangeKeys(_ context.Context, _ string, change func(*access.Tabl
 	return err
 }
 
-// TestFirstKey: the key in the file protects an open ledger as soon as that is possible, and changes a protected one no more.
+// TestFirstKey checks that the key in the file protects an unprotected ledger as soon as possible,
+// and leaves a protected one unchanged.
 func TestFirstKey(t *testing.T) {
 	file, secret := filepath.Join(t.TempDir(), "admin.key"), client.DrawSecret()
 	if err := os.WriteFile(file, []byte(secret+"\n"), 0o600); err != nil {
@@ -50,8 +51,8 @@ func TestFirstKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	k := &keyed{unable: 2}
-	p.slot.fill(k)
+	k := &keyChangeBackend{failures: 2}
+	p.slot.setBackend(k)
 	p.makeFirstKey(context.Background(), *hash)
 	who, err := k.keys.Authenticate(secret, time.Now())
 	if err != nil || who.Name != "admin" || who.Role != access.Admin || k.keys.Prefix() != "own/" || k.tries != 3 {
@@ -67,7 +68,7 @@ func TestFirstKey(t *testing.T) {
 	}
 }
 
-// TestKeyFiles: a file that cannot be used is named before the start, with its setting.
+// TestKeyFiles checks that an unusable key file is reported before startup, with its setting.
 func TestKeyFiles(t *testing.T) {
 	dir := t.TempDir()
 	for name, tc := range map[string]struct {
@@ -95,8 +96,8 @@ func TestKeyFiles(t *testing.T) {
 	}
 }
 
-// TestKeyFileGone: a node of a protected ledger starts without the file of its first key, and another one does not.
-func TestKeyFileGone(t *testing.T) {
+// Only a node of a protected ledger starts without its admin key file.
+func TestMissingAdminKeyFile(t *testing.T) {
 	c := config.Default()
 	c.Node.DataDir, c.Access.AdminKeyFile = t.TempDir(), filepath.Join(t.TempDir(), "gone")
 	for _, protected := range []bool{false, true} {

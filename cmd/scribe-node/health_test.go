@@ -21,7 +21,7 @@ func expectHealth(t *testing.T, args string, environ []string, code int, text st
 	}
 }
 
-func TestHealthTellsTheAnswer(t *testing.T) {
+func TestHealthPrintsResponse(t *testing.T) {
 	for _, c := range []struct {
 		args, path string
 		status     int
@@ -32,8 +32,8 @@ func TestHealthTellsTheAnswer(t *testing.T) {
 		{"health", "/health", 200, `{"status":"ok","node_id":2,"role":"leader"}`, 0, "ok (node 2, leader)\n"},
 		{"health", "/health", 200, `{"status":"degraded","detail":"the disk"}`, 0, "degraded: the disk"},
 		{"health", "/health", 503, `{"status":"failed"}`, 1, "failed: scribe doctor"},
-		{"health", "/health", 200, `<html>`, 1, "without a node's health"},
-		{"health", "/health", 200, `{"status":"UP"}`, 1, "without a node's health"},
+		{"health", "/health", 200, `<html>`, 1, "not a node's health report"},
+		{"health", "/health", 200, `{"status":"UP"}`, 1, "not a node's health report"},
 		{"health ready", "/readyz", 503, `{"status":503,"detail":"told to stop"}`, 1, "503 Service Unavailable: told to stop"},
 		{"health --log-level warn live", "/livez", 200, `{"status":"ok"}`, 0, "ok\n"},
 		{args: "live", code: 2, text: "health [ready|live]"},

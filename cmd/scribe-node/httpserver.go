@@ -14,11 +14,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
-// serveHTTP has requests answered until the server is shut down. p.served tells when that has ended.
+// serveHTTP starts the HTTP server. p.served receives the result when it stops.
 func (p *process) serveHTTP(l net.Listener) {
-	opt := httpserver.Options{MaxConns: p.maxConnections(), StopListening: stopListening, Failed: refusals(p.logs.Logger, nil).note}
+	opt := httpserver.Options{MaxConns: p.maxConnections(), StopListening: stopListening, Failed: newConnFailureLog(p.logs.Logger, nil).logFailure}
 	if server := p.access.server; server != nil {
-		opt.TLS, opt.Failed = server.Config(), refusals(p.logs.Logger, server.String).note
+		opt.TLS, opt.Failed = server.Config(), newConnFailureLog(p.logs.Logger, server.String).logFailure
 	}
 	api := p.apiOptions()
 	if api.Debug = p.logs.recent; api.Debug != nil {
@@ -29,8 +29,9 @@ func (p *process) serveHTTP(l net.Listener) {
 	p.notifier = p.notifySystemd()
 }
 
-// stopListening has the kernel refuse new connections, unless some wait to be accepted: it would reset those. The listener's Close
-// alone would leave the port open until a goroutine in Accept has woken.
+// stopListening makes the kernel refuse new connections, unless some are waiting to be accepted,
+// which it would reset. Closing the listener alone would leave the port open until the goroutine in
+// Accept wakes up.
 func stopListening(l net.Listener) bool {
 	socket, ok := l.(syscall.Conn)
 	if !ok {
@@ -41,16 +42,16 @@ func stopListening(l net.Listener) bool {
 		return true
 	}
 	backlog := false
-	_ = raw.Control(func(fd uintptr) { // a listener that is closed has no backlog
+	_ = raw.Control(func(fd uintptr) { // a closed listener has no backlog
 		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
 		if backlog = n > 0 || err != nil; !backlog {
-			_ = unix.Shutdown(int(fd), unix.SHUT_RD) // not every system has that for listeners
+			_ = unix.Shutdown(int(fd), unix.SHUT_RD) // not every system supports shutdown on a listener
 		}
 	})
 	return !backlog
 }
 
-// maxConnections is limits.max_connections, or less where the process may not open so many files.
+// maxConnections returns limits.max_connections, reduced to fit the open file limit.
 func (p *process) maxConnections() int {
 	want := p.config.Limits.MaxConnections
 	var files syscall.Rlimit
@@ -63,30 +64,34 @@ func (p *process) maxConnections() int {
 		if want == config.Default().Limits.MaxConnections {
 			say = p.logs.Info
 		}
-		say("the limit of open files allows fewer connections than limits.max_connections; for more, raise ulimit -n or LimitNOFILE",
+		say("the open file limit allows fewer connections than limits.max_connections; raise ulimit "+
+			"-n or LimitNOFILE for more",
 			"open_files", files.Cur, "connections", most, "configured", want)
 	}
 	return min(want, most)
 }
 
-// connectionsWithin leaves a reserve for the node's own files, its members and its object store: a quarter of the descriptors but at
-// least 512, or half of them where there are few.
+// connectionsWithin returns the connection limit for a number of file descriptors. It reserves a
+// quarter of them for the node's files, peers and object store: at least 512, but at most half.
 func connectionsWithin(files int) int {
 	return httpserver.SeatsFor(files - min(files/2, max(files/4, 512)))
 }
 
-// sameSignal is how long signals count as one when a drain begins: some senders signal both a process and its group.
-const sameSignal = 20 * time.Millisecond
+// duplicateSignalWindow is how long after the start of a drain further signals are ignored. Some
+// senders signal both the process and its group.
+const duplicateSignalWindow = 20 * time.Millisecond
 
-// drain sends clients elsewhere while all their requests are still answered, for http.drain_time or until another signal comes.
-func (p *process) drain() {
+// drainHTTP directs clients to other nodes while still serving their requests, for http.drain_time
+// or until another signal arrives.
+func (p *process) drainHTTP() {
 	p.server.Drain()
 	ctx, cancel := context.WithTimeout(context.Background(), p.config.HTTP.DrainTime)
 	defer cancel()
-	p.awaitSignal(ctx, time.Now().Add(sameSignal))
+	p.awaitSignal(ctx, time.Now().Add(duplicateSignalWindow))
 }
 
-// awaitSignal says whether a signal to stop has come after a time, and before ctx has ended.
+// awaitSignal waits for a stop signal that arrives later than after. It returns false if ctx is
+// done first.
 func (p *process) awaitSignal(ctx context.Context, after time.Time) bool {
 	for {
 		select {

@@ -18,9 +18,9 @@ import (
 
 const someCluster = "000102030405060708090a0b0c0d0e0f"
 
-// A node that has joined starts with the flag that it joined by, whether a member answers or not; but not where that is of
-// another cluster than the directory.
-func TestJoinedElsewhere(t *testing.T) {
+// A node that has joined restarts with the same --join flag whether or not the member responds,
+// unless that member belongs to another cluster.
+func TestCheckJoined(t *testing.T) {
 	root := strings.Repeat("0", 64)
 	for _, tc := range []struct {
 		name, answer string
@@ -58,14 +58,15 @@ func TestJoinedElsewhere(t *testing.T) {
 	}
 }
 
-// script answers joins one after another: "503", "200", "409", "301", "html", "odd id", "hang up". The last one repeats.
-type script struct {
+// joinScript serves join requests with scripted responses: "503", "200", "409", "301", "html", "odd
+// id" or "hang up". The last one repeats.
+type joinScript struct {
 	t       *testing.T
 	answers []string
 	bodies  []string
 }
 
-func (s *script) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *joinScript) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil || r.Method != http.MethodPost || r.URL.Path != "/cluster/join" {
 		s.t.Errorf("%s %s: %v", r.Method, r.URL, err)
@@ -97,7 +98,7 @@ func (s *script) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func TestOwnOnly(t *testing.T) {
+func TestLoopbackAddresses(t *testing.T) {
 	for addr, want := range map[string]bool{"127.0.0.1:9001": true, "[::1]:9001": true, "localhost:9001": true, "10.0.0.4:9001": false,
 		"node-4:9001": false, "[2001:db8::4]:9001": false, hostOf("http://127.0.0.1:8001"): true, hostOf("http://10.0.0.1:8001"): false} {
 		if got := config.Loopback(addr); got != want {
@@ -110,26 +111,26 @@ func TestJoin(t *testing.T) {
 	for _, tc := range []struct {
 		answers  string
 		attempts int
-		want     string // in the error; empty is taken in
+		want     string // expected in the error; empty for success
 	}{
 		{"200", 1, ""},
 		{"503,hang up,503,200", 4, ""},
-		{"503,409", 2, "refuses to let this node join as node 4"},
+		{"503,409", 2, "rejected the request to join as node 4"},
 		{"409", 1, "the reason"},
 		{"301", 1, "301"},
-		{"html", 1, "no member of a ledger's cluster"},
+		{"html", 1, "not a member of a ledger cluster"},
 		{"odd id", 1, `cluster id "x"`},
 	} {
-		s := &script{t: t, answers: strings.Split(tc.answers, ",")}
+		s := &joinScript{t: t, answers: strings.Split(tc.answers, ",")}
 		server := httptest.NewServer(s)
 		var slept []time.Duration
 		j := &joiner{endpoint: server.URL, logger: slog.New(slog.DiscardHandler), instance: 0xab,
-			as: client.NewMember{NodeID: 4, RaftAddr: "r:1", HTTPAddr: "h:1", Learner: true},
+			member: client.NewMember{NodeID: 4, RaftAddr: "r:1", HTTPAddr: "h:1", Learner: true},
 			sleep: func(_ context.Context, d time.Duration) error {
 				slept = append(slept, d)
 				return nil
 			}}
-		info, err := j.join(context.Background())
+		info, err := j.joinCluster(context.Background())
 		server.Close()
 		if tc.want == "" && (err != nil || info.ClusterID != someCluster || info.Instance != 0xab || len(info.Members) != 1 ||
 			info.Members[0].RaftAddr != "h:1") || tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)) {
@@ -149,13 +150,13 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// A member of an earlier version refuses a join that names an instance, and takes one that names none.
-func TestJoinAtAnEarlierVersion(t *testing.T) {
-	s := &script{t: t, answers: []string{"400", "200"}}
+// An older member rejects a join with an instance ID and accepts one without.
+func TestJoinOlderMember(t *testing.T) {
+	s := &joinScript{t: t, answers: []string{"400", "200"}}
 	server := httptest.NewServer(s)
 	defer server.Close()
-	j := &joiner{endpoint: server.URL, logger: slog.New(slog.DiscardHandler), instance: 0xab, as: client.NewMember{NodeID: 4}}
-	if _, err := j.join(context.Background()); err != nil {
+	j := &joiner{endpoint: server.URL, logger: slog.New(slog.DiscardHandler), instance: 0xab, member: client.NewMember{NodeID: 4}}
+	if _, err := j.joinCluster(context.Background()); err != nil {
 		t.Fatal(err)
 	}
 	if len(s.bodies) != 2 || !strings.Contains(s.bodies[0], "instance") || strings.Contains(s.bodies[1], "instance") {
@@ -163,8 +164,8 @@ func TestJoinAtAnEarlierVersion(t *testing.T) {
 	}
 }
 
-// A member that is not there is waited for, until a signal.
-func TestJoinWaits(t *testing.T) {
+// An unreachable member is retried until a signal arrives.
+func TestJoinRetriesUntilStopped(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	tries := 0
 	j := &joiner{endpoint: "http://127.0.0.1:1", logger: slog.New(slog.DiscardHandler),
@@ -174,7 +175,7 @@ func TestJoinWaits(t *testing.T) {
 			}
 			return context.Cause(ctx)
 		}}
-	if info, err := j.join(ctx); !errors.Is(err, errStop) || info != nil || tries != 10 {
+	if info, err := j.joinCluster(ctx); !errors.Is(err, errStop) || info != nil || tries != 10 {
 		t.Fatalf("%v, %v after %d tries", info, err, tries)
 	}
 }

@@ -17,11 +17,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// statusTimeout is how long the nodes of cluster.join have to say what they are.
+// statusTimeout limits status requests to the nodes in cluster.join.
 const statusTimeout = time.Second
 
-// joinEndpoints are the URLs of cluster.join, but for this node's own addresses: those of the configuration, and more. An address
-// alone is that of a member which serves as this node does.
+// joinEndpoints returns the URLs in cluster.join, excluding this node's configured addresses and
+// those in own. An address without a scheme gets the scheme that this node serves.
 func joinEndpoints(c config.Config, own ...string) (endpoints []string) {
 	own = append(own, c.Network.ListenAddr, c.Network.AdvertiseHTTP)
 	for _, endpoint := range c.Cluster.JoinList() {
@@ -39,7 +39,7 @@ func joinEndpoints(c config.Config, own ...string) (endpoints []string) {
 	return endpoints
 }
 
-// contact is a node of cluster.join, with its last answer.
+// A contact is a node in cluster.join and its last status response.
 type contact struct {
 	endpoint string
 	client   *client.Client
@@ -65,8 +65,8 @@ func joinContacts(c config.Config, own ...string) (contacts []*contact, err erro
 	return contacts, nil
 }
 
-// askAll asks all contacts for their status at once.
-func askAll(ctx context.Context, contacts []*contact) {
+// refreshContacts fetches the status of all contacts concurrently.
+func refreshContacts(ctx context.Context, contacts []*contact) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
@@ -79,45 +79,48 @@ func askAll(ctx context.Context, contacts []*contact) {
 	wg.Wait()
 }
 
-// checkJoined refuses a data directory of one cluster where only members of another are named to be joined. A start must not
-// depend on others, so one that does not say of which cluster it is passes.
+// checkJoined returns an error if every node in cluster.join belongs to a different cluster than
+// the data directory. Startup must not depend on other nodes, so the check passes if any contact
+// does not report its cluster.
 func checkJoined(of config.Config, cluster string, own ...string) (refusal error) {
-	if file := of.Cluster.JoinKeyFile; file != "" && isGone(file) { // a member needs it no more
+	if file := of.Cluster.JoinKeyFile; file != "" && isMissing(file) { // a member no longer needs the file
 		of.Cluster.JoinKeyFile = ""
 	}
 	contacts, err := joinContacts(of, own...)
 	if err != nil {
 		return err
 	}
-	askAll(context.Background(), contacts)
+	refreshContacts(context.Background(), contacts)
 	for _, c := range contacts {
 		if c.err != nil || c.status.ClusterID == "" || c.status.ClusterID == cluster {
 			return nil //nolint:nilerr // a member that is down is no reason not to start
 		}
-		refusal = &config.Error{Source: "configuration", Key: "cluster.join", Problem: fmt.Sprintf("%s is of cluster %s, and the data "+
-			"directory %s belongs to a node of cluster %s; use a directory of its own to join, or leave cluster.join out",
+		refusal = &config.Error{Source: "configuration", Key: "cluster.join", Problem: fmt.Sprintf("%s belongs to cluster %s, but the data directory %s belongs to a node of cluster %s; "+
+			"use a new directory to join, or unset cluster.join",
 			c.endpoint, c.status.ClusterID, of.Node.DataDir, cluster)}
 	}
 	return refusal
 }
 
-// joinListing makes seeds of cluster.join: each node there is asked for its raft address.
+// joinListing returns a discovery seed source that queries the nodes in cluster.join for their raft
+// addresses.
 func joinListing(of config.Config, raftPort uint16) (func(context.Context, *discovery.Listing), error) {
 	contacts, err := joinContacts(of)
 	return func(ctx context.Context, l *discovery.Listing) {
-		askAll(ctx, contacts)
+		refreshContacts(ctx, contacts)
 		for _, c := range contacts {
-			c.list(l, raftPort)
+			c.addToListing(l, raftPort)
 		}
 	}, err
 }
 
-// list adds what a contact has answered. One that asks for a key is a member, and most likely has this node's raft port.
-func (c *contact) list(l *discovery.Listing, raftPort uint16) {
+// addToListing adds the contact's response to l. A contact that requires an access key is a member,
+// and most likely uses the same raft port as this node.
+func (c *contact) addToListing(l *discovery.Listing, raftPort uint16) {
 	var refusal *client.Error
 	if errors.As(c.err, &refusal) {
-		l.Blind = fmt.Sprintf("%s of cluster.join does not tell its raft address (%v); name that in discovery.seeds, or set "+
-			"cluster.join_key_file", c.endpoint, c.err)
+		l.Blind = fmt.Sprintf("%s in cluster.join did not report its raft address (%v); add that address to "+
+			"discovery.seeds, or set cluster.join_key_file", c.endpoint, c.err)
 		if u, err := url.Parse(c.endpoint); err == nil {
 			l.Addrs = append(l.Addrs, net.JoinHostPort(u.Hostname(), strconv.Itoa(int(raftPort))))
 		}
@@ -128,8 +131,8 @@ func (c *contact) list(l *discovery.Listing, raftPort uint16) {
 		return
 	}
 	if c.status.ClusterID != "" {
-		l.Blind = fmt.Sprintf("%s of cluster.join belongs to cluster %s, and no member of this cluster.name has answered on its raft "+
-			"port; compare cluster.name and the secret", c.endpoint, c.status.ClusterID)
+		l.Blind = fmt.Sprintf("%s in cluster.join belongs to cluster %s, but no member with this cluster.name "+
+			"responded on its raft port; compare cluster.name and the secret", c.endpoint, c.status.ClusterID)
 	}
 	for _, m := range c.status.Members {
 		l.Addrs = append(l.Addrs, m.RaftAddr)

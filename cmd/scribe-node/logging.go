@@ -14,30 +14,32 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// logging is the process's logger, its level, which SIGHUP may change, and the file behind it, if any.
+// logging holds the process's logger, its level, which SIGHUP can change, and the optional log
+// file.
 type logging struct {
 	*slog.Logger
 	level  *slog.LevelVar
 	file   *logFile
-	recent *diag.Recorder // the last lines and the settings, for scribe debug
+	recent *diag.Recorder // recent lines and the settings, for scribe debug
 }
 
-// newLogging returns a *config.Error for a log file that cannot be written: later it would fail line by line, unseen.
+// newLogging sets up logging. It returns a *config.Error if the log file is not writable, because
+// later write errors would go unnoticed.
 func newLogging(all config.Config, stderr io.Writer) (*logging, error) {
 	c := all.Log
 	l := &logging{level: new(slog.LevelVar), recent: diag.NewRecorder()}
-	l.record(all)
+	l.recordSettings(all)
 	l.level.Set(c.SlogLevel())
 	out := stderr
 	if c.File != "" {
 		l.file = &logFile{settings: c}
 		if err := l.file.open(); err != nil {
 			return nil, &config.Error{Source: "configuration", Key: "log.file",
-				Problem: fmt.Sprintf("cannot be written: %v; name a file that can, or leave it empty for standard error", err)}
+				Problem: fmt.Sprintf("cannot be written: %v; specify a writable file, or leave it empty to log to standard error", err)}
 		}
 		out = l.file
 	}
-	out = io.MultiWriter(l.recent, out) // first, so that it has the lines that a full disk does not take
+	out = io.MultiWriter(l.recent, out) // first, so that it still gets lines when the disk is full
 	opts := &slog.HandlerOptions{Level: l.level}
 	if c.Format == "json" {
 		l.Logger = slog.New(slog.NewJSONHandler(out, opts))
@@ -47,12 +49,12 @@ func newLogging(all config.Config, stderr io.Writer) (*logging, error) {
 	return l, nil
 }
 
-// record notes the settings in effect, and their secrets.
-func (l *logging) record(c config.Config) {
+// recordSettings gives the recorder the effective settings and the secrets to redact.
+func (l *logging) recordSettings(c config.Config) {
 	l.recent.Configure(c.Shareable(), c.Secrets(os.Environ(), diag.ReadSecrets))
 }
 
-func tryFile(name string) error {
+func touchFile(name string) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
 	}
@@ -63,13 +65,13 @@ func tryFile(name string) error {
 	return f.Close()
 }
 
-// reopen goes on in a new file when another program has renamed the old one.
+// reopen switches to a new file after external log rotation.
 func (l *logging) reopen() {
 	if l.file == nil {
 		return
 	}
 	if err := l.file.open(); err != nil {
-		l.Error("log.file cannot be opened again, so the one before it goes on", "error", err)
+		l.Error("cannot reopen log.file; continuing with the old file", "error", err)
 	}
 }
 
@@ -80,18 +82,19 @@ func (l *logging) Close() error {
 	return l.file.out.Close()
 }
 
-// logFile is a file that rotates itself, and can be opened anew. One goroutine opens and closes it; all may write.
+// logFile is a self-rotating file that can be reopened. One goroutine opens and closes it; Write is
+// safe for concurrent use.
 type logFile struct {
 	settings config.Log
 
-	mu  sync.Mutex // held while out is written to or replaced
+	mu  sync.Mutex // held while writing to or replacing out
 	out *timberjack.Logger
 }
 
-// open begins with the file that has the name now.
+// open opens the file at the configured path, replacing the current one.
 func (f *logFile) open() error {
 	c := f.settings
-	if err := tryFile(c.File); err != nil {
+	if err := touchFile(c.File); err != nil {
 		return err
 	}
 	next := &timberjack.Logger{Filename: c.File, MaxSize: c.MaxSizeMB, MaxAge: c.MaxAgeDays, MaxBackups: c.MaxBackups, Compression: "none"}
@@ -101,7 +104,7 @@ func (f *logFile) open() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.out != nil {
-		_ = f.out.Close() // each line was written when it came
+		_ = f.out.Close() // writes are unbuffered
 	}
 	f.out = next
 	return nil

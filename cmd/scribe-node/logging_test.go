@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-func TestDebugLogLacksTheLinesOfTheSecretFile(t *testing.T) {
+func TestDebugLogRedactsSecretFile(t *testing.T) {
 	c := config.Default()
 	c.Cluster.SecretFile = filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(c.Cluster.SecretFile, []byte("the-new-one\r\n\nthe-old-one\n"), 0o600); err != nil {

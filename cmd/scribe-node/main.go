@@ -1,18 +1,19 @@
-// Command scribe-node runs one node of a Scribe Ledger.
+// Command scribe-node runs one node of a Scribe Ledger, or a read-only server for an archive.
 //
-// Exit codes: 0 after a clean end, 1 for a start that is refused or a node that failed, 2 for a configuration that is
-// wrong.
+// It loads the configuration, binds the HTTP and raft ports, joins or bootstraps a cluster if the
+// data directory is new, and opens the node (serve.go). The HTTP port is served throughout: while
+// the node is not open, a placeholder backend reports why. The node is reopened within the same
+// process after a failover, a failback or a rebuild.
 //
-// # Systemd
+// The exit status is 0 after a clean shutdown, 1 if startup is rejected or the node fails, and 2 if
+// the configuration is invalid.
 //
-// This part tells systemd how the process is, as sd_notify(3) describes: started, its status, alive, and stopping.
-//
-// "Started" does not mean that the node serves. The first node of a cluster waits for the others, and whoever starts the nodes one
-// after another must not wait with it. So a start ends when the node is ready or after a few seconds, and the status tells which.
-//
-// The watchdog is fed unless a loop stays in one step. A loop that waits for work, a leader or disk space is in no step.
-//
-// Start begins two goroutines, so that a slow status cannot starve the watchdog. Stop ends them.
+// Under systemd, the process reports startup, status, liveness and shutdown with sd_notify(3).
+// READY=1 does not mean that the node is serving: the first node of a cluster waits for the others,
+// which must not block an operator who starts them one at a time. It is therefore sent when the
+// node is ready or after a few seconds, and the status line shows which. The watchdog is fed unless
+// a loop is stuck in one step. A loop that is waiting for work, a leader or disk space is not in a
+// step.
 package main
 
 import (
@@ -37,7 +38,7 @@ func main() {
 	os.Exit(run(os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }
 
-// run is main with its surroundings handed in.
+// run is main with its arguments, environment and output passed in.
 func run(args, environ []string, stdout, stderr io.Writer) int {
 	c, err := config.Load(args, environ, os.ReadFile)
 	if err != nil {
@@ -57,7 +58,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 		}
 		return 0
 	case config.AskHealth, config.AskReady, config.AskLive:
-		return health(c, environ, stdout, stderr)
+		return runHealth(c, environ, stdout, stderr)
 	case config.CheckConfig:
 		if err := checkConfig(c); err != nil {
 			fmt.Fprintln(stderr, "scribe-node:", err)
@@ -69,9 +70,9 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stdout, "configuration is good")
 		return 0
 	}
-	// A collector of the log that has gone costs lines, and not the process.
+	// If the log collector exits, lose log lines instead of the process.
 	signal.Ignore(syscall.SIGPIPE)
-	run := serve
+	run := serveNode
 	if c.Archive.ReadOnly {
 		run = serveArchive
 	}
@@ -86,5 +87,5 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-// version is the module's, for the log and the API.
+// version returns the module version, for the log and the API.
 func version() string { return diag.ReadBuildInfo().Version }

@@ -13,12 +13,13 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// collectorPercent lets the heap grow to five times what is live before the collector runs, as long as that stays below
-// the limit. A request leaves a few kilobytes of garbage and nothing else, so it is the frequency that costs.
+// collectorPercent lets the heap grow to five times the live size between collections, subject to
+// the memory limit. A request leaves only a few kilobytes of garbage, so collection frequency
+// dominates the cost.
 const collectorPercent = 400
 
-// tuneCollector sets the garbage collector for the configured sizes, and sees to it that it has room, until stop is called.
-// The Go runtime's own variables win.
+// tuneCollector configures the garbage collector for the configured sizes and keeps adjusting it
+// until stop is called. GOGC and GOMEMLIMIT take precedence.
 func tuneCollector(c config.Config, getenv func(string) string) (stop func()) {
 	if getenv("GOGC") == "" {
 		debug.SetGCPercent(collectorPercent)
@@ -39,7 +40,7 @@ func tuneCollector(c config.Config, getenv func(string) string) (stop func()) {
 				if getenv("GOGC") == "" {
 					collectSmallHeap()
 				}
-				leaveRoom(least, most)
+				adjustMemoryLimit(least, most)
 			case <-stopped:
 				return
 			}
@@ -51,15 +52,17 @@ func tuneCollector(c config.Config, getenv func(string) string) (stop func()) {
 	}
 }
 
-// memoryLimit is where the garbage collector begins to work harder, rather than let the heap grow to a multiple of what
-// is live: five memtables, the cache, what is read ahead of the object store, and a part of what requests may hold, which
-// they seldom do all at once, or what a node has besides. It is a soft limit and refuses nothing.
+// memoryLimit returns the soft limit at which the collector starts to run more often. It is the sum
+// of five memtables, the block cache, object store read-ahead, and a quarter of the in-flight
+// request budget, which is rarely fully used, or at least 64 MiB of general overhead. Exceeding the
+// limit rejects no requests.
 func memoryLimit(c config.Config) int64 {
 	sum := 5*c.Storage.SealBytes + c.Storage.BlockCacheBytes + c.Memory.Scale(objstore.ReadAheadBytes) + max(c.Limits.MaxInflightBytes/4, 64<<20)
 	return min(sum, memoryCeiling(c.Memory))
 }
 
-// memoryCeiling leaves a quarter of the memory for the program, the kernel's buffers, and what is allocated while the collector runs.
+// memoryCeiling reserves a quarter of the memory for the binary, kernel buffers and allocations
+// during a collection.
 func memoryCeiling(m config.Memory) int64 {
 	if m.Bytes == 0 {
 		return math.MaxInt64
@@ -67,23 +70,23 @@ func memoryCeiling(m config.Memory) int64 {
 	return m.Bytes / 4 * 3
 }
 
-// fitNode scales the bounds that have no setting.
-func fitNode(o *node.Options, m config.Memory) {
+// scaleNodeLimits scales the limits that have no setting to a small machine.
+func scaleNodeLimits(o *node.Options, m config.Memory) {
 	if !m.Small() {
 		return
 	}
 	o.MaxQueueBytes, o.MaxInboxBytes, o.MaxPendingBytes = m.Scale(256<<20), m.Scale(256<<20), uint64(m.Scale(64<<20))
 	o.Ledger.MemtableBytes = 5 * o.Ledger.SealBytes
-	o.Ledger.ResidentBytes = m.Scale(8 << 20) // of each of some dozen segments
+	o.Ledger.ResidentBytes = m.Scale(8 << 20) // per segment, for a few dozen segments
 }
 
-// sayMemory logs what a small memory has changed, and what does not fit.
-func (p *process) sayMemory() {
+// reportMemory registers the memory metric, and logs scaled sizes and settings that do not fit.
+func (p *process) reportMemory() {
 	c := &p.config
 	p.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_memory_limit_bytes",
-		Help: "Memory that the node plans with; 0 when it is not known."}, func() float64 { return float64(c.Memory.Bytes) }))
+		Help: "Memory that the node is sized for; 0 if unknown."}, func() float64 { return float64(c.Memory.Bytes) }))
 	if c.Memory.Small() {
-		p.logs.Info("sizes that are not set are scaled to "+c.Memory.String(), "max_value_bytes", config.FormatSize(c.Limits.MaxValueBytes),
+		p.logs.Info("unset sizes are scaled to "+c.Memory.String(), "max_value_bytes", config.FormatSize(c.Limits.MaxValueBytes),
 			"max_batch_bytes", config.FormatSize(c.Limits.MaxBatchBytes), "see", "scribe-node config print")
 	}
 	if warning := c.MemoryWarning(); warning != "" {
@@ -91,19 +94,21 @@ func (p *process) sayMemory() {
 	}
 }
 
-// leaveRoom sets the limit to least, or so far above what is live that the collector can rest: with a limit at what is
-// live or below it, it would run all the time and take up to half of the processors, to free nothing. That is still better than
-// to be killed, so the limit never passes most.
-func leaveRoom(least, most int64) {
-	limit := min(max(least, needed()/4*5), most)
-	// A little more or less is not worth a new pace of the collector.
+// adjustMemoryLimit sets the limit to least, or higher to leave headroom above the live heap. With
+// a limit at or below the live size, the collector would run constantly and use up to half of the
+// CPU without freeing anything. That is still better than being killed, so the limit never exceeds
+// most.
+func adjustMemoryLimit(least, most int64) {
+	limit := min(max(least, liveMemoryBytes()/4*5), most)
+	// Ignore small decreases, which are not worth repacing the collector.
 	if now := debug.SetMemoryLimit(-1); limit > now || limit == least || limit < now-now/8 {
 		debug.SetMemoryLimit(limit)
 	}
 }
 
-// needed is what was live when the collector ran last, and what the runtime has besides the heap.
-func needed() int64 {
+// liveMemoryBytes returns the live heap after the last collection plus the runtime's non-heap
+// memory.
+func liveMemoryBytes() int64 {
 	const live, total = "/gc/heap/live:bytes", "/memory/classes/total:bytes"
 	heap := []string{"/memory/classes/heap/objects:bytes", "/memory/classes/heap/unused:bytes",
 		"/memory/classes/heap/free:bytes", "/memory/classes/heap/released:bytes"}

@@ -9,37 +9,37 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// TestCollectorHasRoom: what is live beyond the limit moves the limit, and no longer than it lives.
-func TestCollectorHasRoom(t *testing.T) {
+// The memory limit rises with the live heap and drops again afterwards.
+func TestMemoryLimitFollowsLiveHeap(t *testing.T) {
 	runtime.GC()
-	least := 2*needed() + 16<<20 // other tests may have left something
+	least := 2*liveMemoryBytes() + 16<<20 // other tests may have left live data
 	big := 4 * least
 	before := debug.SetMemoryLimit(least)
 	t.Cleanup(func() { debug.SetMemoryLimit(before) })
-	leaveRoom(least, math.MaxInt64)
+	adjustMemoryLimit(least, math.MaxInt64)
 	if got := debug.SetMemoryLimit(-1); got != least {
-		t.Errorf("with little that is live the limit is %d MiB, not %d", got>>20, least>>20)
+		t.Errorf("small live heap: limit is %d MiB, want %d", got>>20, least>>20)
 	}
 	live := make([]byte, big)
 	runtime.GC()
-	leaveRoom(least, math.MaxInt64)
+	adjustMemoryLimit(least, math.MaxInt64)
 	if got := debug.SetMemoryLimit(-1); got < big/4*5 || got > big/4*5+least {
-		t.Errorf("with %d MiB that are live the limit is %d MiB", big>>20, got>>20)
+		t.Errorf("%d MiB live: limit is %d MiB", big>>20, got>>20)
 	}
-	leaveRoom(least, big)
+	adjustMemoryLimit(least, big)
 	if got := debug.SetMemoryLimit(-1); got != big {
 		t.Errorf("under a ceiling of %d MiB the limit is %d MiB", big>>20, got>>20)
 	}
 	runtime.KeepAlive(live)
 	live = nil
 	runtime.GC()
-	leaveRoom(least, math.MaxInt64)
+	adjustMemoryLimit(least, math.MaxInt64)
 	if got := debug.SetMemoryLimit(-1); got != least {
-		t.Errorf("once it is gone the limit is %d MiB, not %d", got>>20, least>>20)
+		t.Errorf("after freeing: limit is %d MiB, want %d", got>>20, least>>20)
 	}
 }
 
-// TestCollectorIsTuned: for the sizes that are configured, unless the runtime's own variables say otherwise.
+// The collector is tuned for the configured sizes unless GOGC and GOMEMLIMIT are set.
 func TestCollectorIsTuned(t *testing.T) {
 	limit, percent := debug.SetMemoryLimit(-1), debug.SetGCPercent(100)
 	t.Cleanup(func() {
@@ -50,7 +50,7 @@ func TestCollectorIsTuned(t *testing.T) {
 	variables := map[string]string{"GOGC": "50", "GOMEMLIMIT": "1GiB"}
 	tuneCollector(c, func(name string) string { return variables[name] })()
 	if l, p := debug.SetMemoryLimit(-1), debug.SetGCPercent(100); l != limit || p != 100 {
-		t.Errorf("the variables do not win: limit %d, percent %d", l, p)
+		t.Errorf("environment was overridden: limit %d, percent %d", l, p)
 	}
 	tuneCollector(c, func(string) string { return "" })()
 	if l, p := debug.SetMemoryLimit(-1), debug.SetGCPercent(100); l != memoryLimit(c) || p != collectorPercent {

@@ -5,13 +5,13 @@ import (
 	"fmt"
 )
 
-// notifySystemd reports on what is in the slot, if systemd has started this process.
+// notifySystemd starts reporting the current backend's status, if systemd started this process.
 func (p *process) notifySystemd() *systemdNotifier {
-	return startNotifier(notifierOptions{Status: p.slot.summary, Steps: p.slot.steps, Logger: p.logs.Logger})
+	return startNotifier(notifierOptions{Status: p.slot.statusSummary, Steps: p.slot.activeSteps, Logger: p.logs.Logger})
 }
 
-// summary is the line of systemctl status.
-func (s *slot) summary() (text string, ready bool) {
+// statusSummary returns the line shown by systemctl status.
+func (s *backendSlot) statusSummary() (text string, ready bool) {
 	st := s.backend().Status()
 	trouble := cmp.Or(st.Fault, st.Warning, st.WritesFault)
 	switch {
@@ -27,9 +27,9 @@ func (s *slot) summary() (text string, ready bool) {
 	return fmt.Sprintf("node %d, %s", st.NodeID, st.Role), true
 }
 
-// steps are those of the node that serves. There are none while it waits for others, is opened or is rebuilt.
-func (s *slot) steps() map[string]uint64 {
-	if o, ok := s.backend().(opened); ok {
+// activeSteps returns the steps in progress on the serving node, or nil if no node is serving.
+func (s *backendSlot) activeSteps() map[string]uint64 {
+	if o, ok := s.backend().(nodeBackend); ok {
 		return o.Steps()
 	}
 	return nil

@@ -19,14 +19,15 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// openNode is a node with the transport that connects it to the others.
+// openNode is an open node and its transport.
 type openNode struct {
 	*node.Node
 	transport *transport.Transport
 	rejoin    *recovery.RejoinService
 }
 
-// openNode opens a node of the process. One that follows another takes the raft port anew, and waits out a want of file descriptors.
+// openNode opens the process's node. When reopening, it binds the raft port again and retries while
+// file descriptors are exhausted.
 func (p *process) openNode(o node.Options, first bool) (n *openNode, err error) {
 	regions := transport.Regions{Own: o.Region, Compress: p.config.Regions.Compress, BytesPerSecond: p.config.Regions.BytesPerSecond}
 	for {
@@ -34,23 +35,24 @@ func (p *process) openNode(o node.Options, first bool) (n *openNode, err error) 
 			err = p.addrs.relistenRaft()
 		}
 		if err == nil {
-			if n, err = openConnected(o, regions, p.addrs.raft, p.access.members, p.guest(), p.logs.Logger, p.registry); err != nil {
-				err = explain(p.config, err)
+			if n, err = openConnected(o, regions, p.addrs.raft, p.access.members, p.discoveryHandler(), p.logs.Logger, p.registry); err != nil {
+				err = explainOpenError(p.config, err)
 			}
 		}
 		if first || !vfs.IsNoDescriptor(err) {
 			return n, err
 		}
-		p.logs.Error("the node cannot be opened now; it is tried again", "error", err)
-		p.slot.empty(failedWith(err))
-		if err := p.during(func(ctx context.Context) error { return pause(ctx, time.Second) }); err != nil {
+		p.logs.Error("cannot open node; retrying", "error", err)
+		p.slot.setPlaceholder(failedPlaceholder(err))
+		if err := p.runInterruptible(func(ctx context.Context) error { return sleepContext(ctx, time.Second) }); err != nil {
 			return nil, err
 		}
 	}
 }
 
-// maxStrangers bounds the connections to the raft port that have not said hello: a sixteenth of the file descriptors.
-func maxStrangers() int {
+// maxUnidentifiedConns limits the raft connections that have not completed the handshake to a
+// sixteenth of the file descriptors.
+func maxUnidentifiedConns() int {
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {
 		return 0
@@ -58,8 +60,8 @@ func maxStrangers() int {
 	return int(min(max(files.Cur/16, 16), 256))
 }
 
-// openConnected opens the node first: only its data knows its cluster and instance, which the transport tells its peers. The
-// listener is the member's from now on, in failure too.
+// openConnected opens the node and then its transport, which needs the cluster and instance IDs
+// from the node's data. It takes ownership of the listener, even on failure.
 func openConnected(o node.Options, regions transport.Regions, listener net.Listener, members *certs.Members,
 	guest transport.Guest, logger *slog.Logger, reg prometheus.Registerer) (*openNode, error) {
 	n, err := node.Open(o)
@@ -85,16 +87,16 @@ func newTransport(n *node.Node, o node.Options, regions transport.Regions, liste
 	}
 	opts := transport.Options{ID: o.NodeID, Cluster: cluster, Instance: n.Instance(), Level: identity.Level,
 		Listener: listener, Advertise: o.RaftAddr, Admit: n.Admit, Refused: n.Refused, Broken: n.Broken, Moving: n.Moving,
-		Guest: guest, Regions: regions, MaxStrangers: maxStrangers(), QueueBytes: int(o.MaxPendingBytes),
+		Guest: guest, Regions: regions, MaxStrangers: maxUnidentifiedConns(), QueueBytes: int(o.MaxPendingBytes),
 		Logger: logger, Registerer: reg}
 	if members != nil {
 		opts.Dial, opts.Secure, opts.VerifyPeer = members.Dial, members.Secure, members.Verify
-		opts.DialTimeout = 3 * time.Second // the handshake is a part of it
+		opts.DialTimeout = 3 * time.Second // includes the TLS handshake
 	}
 	return transport.New(opts)
 }
 
-// close ends the connections, then the node.
+// close closes the transport, then the node.
 func (m *openNode) close() error {
 	return errors.Join(m.transport.Close(), m.Node.Close())
 }

@@ -21,10 +21,10 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// nodeOptions are the configuration as the node takes it.
+// nodeOptions converts the configuration to node.Options.
 func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry prometheus.Registerer) node.Options {
 	opts := node.Options{
-		FS: vfs.NewOS(), Dir: c.Node.DataDir, NodeID: c.Node.ID, RaftAddr: a.tellRaft, HTTPAddr: a.tellHTTP, Region: c.Node.Region,
+		FS: vfs.NewOS(), Dir: c.Node.DataDir, NodeID: c.Node.ID, RaftAddr: a.advertiseRaft, HTTPAddr: a.advertiseHTTP, Region: c.Node.Region,
 		Bootstrap: c.Cluster.Bootstrap,
 		Roster:    membership.Policy{Voters: c.Cluster.Voters, ReplaceAfter: c.Cluster.ReplaceAfter, AutoConfirm: c.Cluster.AutoConfirm},
 		Regions:   regions.Options{Preferred: c.Regions.Preferred, ReturnAfter: c.Regions.ReturnAfter},
@@ -44,7 +44,7 @@ func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry pr
 		Failover:               failover.Options{FenceAfter: c.Regions.FenceAfter},
 		Logger:                 logger, Registerer: registry,
 	}
-	fitNode(&opts, c.Memory)
+	scaleNodeLimits(&opts, c.Memory)
 	opts.ElectionTicks, opts.ElectionMaxTicks = electionTicks(c.Raft)
 	for _, p := range c.Cluster.Founders() {
 		opts.Initial = append(opts.Initial, node.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
@@ -65,14 +65,16 @@ func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry pr
 	return opts
 }
 
-// electionTicks are the election timeouts in heartbeats, rounded up; there are always two to draw from.
+// electionTicks converts the election timeouts to heartbeats, rounding up. The range always has at
+// least two values.
 func electionTicks(c config.Raft) (least, most int) {
 	up := func(d time.Duration) int { return int((d + c.Heartbeat - 1) / c.Heartbeat) }
 	least = up(c.ElectionMin)
 	return least, max(up(c.ElectionMax), least+2)
 }
 
-// orNone is v where options take a negative value for none, and zero for their default.
+// orNone maps 0 to -1, for options in which zero selects the default and a negative value disables
+// the feature.
 func orNone[T ~int | ~int64](v T) T {
 	if v == 0 {
 		return -1
@@ -80,12 +82,12 @@ func orNone[T ~int | ~int64](v T) T {
 	return v
 }
 
-// apiOptions are the configuration as the HTTP layer takes it.
+// apiOptions converts the configuration to httpapi.Options.
 func (p *process) apiOptions() httpapi.Options {
 	c := p.config
 	opts := httpapi.Options{
 		Backend: p.slot.backend, Logger: p.logs.Logger, Registerer: p.registry, Gatherer: p.registry, Version: version(),
-		Access: p.access.tell, Region: c.Node.Region,
+		Access: p.access.healthReport, Region: c.Node.Region,
 		MaxKeyBytes: int(c.Limits.MaxKeyBytes), MaxValueBytes: int(c.Limits.MaxValueBytes),
 		MaxBatchOps: c.Limits.MaxBatchOps, MaxBatchBytes: int(c.Limits.MaxBatchBytes),
 		MaxInflightBytes: c.Limits.MaxInflightBytes, MaxHeaderBytes: int(c.Limits.MaxHeaderBytes),
@@ -95,13 +97,14 @@ func (p *process) apiOptions() httpapi.Options {
 		TrustedProxies: c.Access.TrustedProxies, Origins: c.Access.CORSOrigins,
 	}
 	if p.access.audit != nil {
-		opts.Audit = p.access.audit.record
+		opts.Audit = p.access.audit.recordEvent
 	}
 	return opts
 }
 
-// explain says what to do about an error of the start, in one line.
-func explain(c config.Config, err error) error {
+// explainOpenError adds a one-line explanation and remedy to an error from opening the data
+// directory.
+func explainOpenError(c config.Config, err error) error {
 	var refused *identity.RefusedError
 	var corrupt *vfs.CorruptError
 	switch {
@@ -110,7 +113,7 @@ func explain(c config.Config, err error) error {
 	case errors.As(err, &refused):
 		return err
 	case errors.As(err, &corrupt):
-		return fmt.Errorf("refusing to start on damaged data: %w", err)
+		return fmt.Errorf("refusing to start on corrupt data: %w", err)
 	case vfs.IsNoDescriptor(err):
 		return fmt.Errorf("cannot open data directory %s: %w; raise the limit (ulimit -n, LimitNOFILE, fs.file-max)", c.Node.DataDir, err)
 	case vfs.IsNoSpace(err):

@@ -26,8 +26,8 @@ func TestElectionTicks(t *testing.T) {
 	}
 }
 
-// What a configuration says with 0 the node takes as a negative number: 0 is its default.
-func TestNothingIsNoDefault(t *testing.T) {
+// A configured 0 becomes a negative option, because a zero option selects the default.
+func TestZeroDisablesInsteadOfDefault(t *testing.T) {
 	c := config.Default()
 	c.Storage.KeepLogBytes, c.Storage.KeepLogAge, c.Storage.SealAge, c.Raft.SnapshotBytesPerSecond = 0, 0, 0, 0
 	c.Tier.ScrubBytesPerSecond = 0
@@ -48,8 +48,8 @@ func TestScrubInterval(t *testing.T) {
 	}
 }
 
-// TestBlockBytes: the configuration, its limit and what segments are written with are one truth. What once could be configured
-// is still taken, and means the most.
+// TestBlockBytes checks that the configuration and the segment writer agree on the limit. Larger
+// values that were once valid are still accepted and are clamped.
 func TestBlockBytes(t *testing.T) {
 	for text, want := range map[string]int{"": sstable.DefaultBlockBytes, "1KiB": 1 << 10, "64KiB": sstable.MaxBlockBytes,
 		"65KiB": sstable.MaxBlockBytes, "1MiB": sstable.MaxBlockBytes} {
@@ -67,6 +67,6 @@ func TestBlockBytes(t *testing.T) {
 	}
 	if _, err := config.Load(nil, []string{"SCRIBE_STORAGE_BLOCK_BYTES=1025KiB"}, nil); err == nil ||
 		!strings.Contains(err.Error(), "from 1KiB to 64KiB") {
-		t.Errorf("more than was ever taken: %v", err)
+		t.Errorf("value above the historical limit: %v", err)
 	}
 }

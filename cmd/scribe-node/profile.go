@@ -11,18 +11,19 @@ import (
 	"syscall"
 )
 
-// offerProfiles takes a CPU profile from each SIGUSR1 to the next SIGUSR2, if CPU_PROFILE names a file. The file has the suffix
-// .part until it is complete. Only a build with the tag profile has this: bench/peers makes one.
+// offerProfiles records a CPU profile from each SIGUSR1 to the next SIGUSR2, if CPU_PROFILE names a
+// file. The file has the suffix .part until it is complete. It requires the profile build tag,
+// which bench/peers uses.
 func offerProfiles() {
 	file := os.Getenv("CPU_PROFILE")
 	if file == "" {
 		return
 	}
-	start, stop := make(chan os.Signal, 1), make(chan os.Signal, 1)
-	signal.Notify(start, syscall.SIGUSR1)
+	startNotifierWith, stop := make(chan os.Signal, 1), make(chan os.Signal, 1)
+	signal.Notify(startNotifierWith, syscall.SIGUSR1)
 	signal.Notify(stop, syscall.SIGUSR2)
 	go func() {
-		for range start {
+		for range startNotifierWith {
 			if err := profileUntil(stop, file); err != nil {
 				fmt.Fprintln(os.Stderr, "scribe-node: CPU profile:", err)
 			}

@@ -20,22 +20,22 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// certificateInterval is the time between two looks at the files of the certificate.
+// certificateInterval is the time between checks of the certificate files.
 const certificateInterval = time.Second
 
-// protection is how the ports of this process are protected.
+// protection holds the process's TLS, access key and audit state.
 type protection struct {
-	server  *certs.Server  // of the HTTP port; nil without TLS
-	members *certs.Members // of the raft port; nil without TLS
+	server  *certs.Server  // for the HTTP port; nil without TLS
+	members *certs.Members // for the raft port; nil without TLS
 	exposure
-	firstKey *access.Secret  // of access.admin_key_file; nil for none
-	ctx      context.Context // of the watches
+	firstKey *access.Secret  // from access.admin_key_file; may be nil
+	ctx      context.Context // context of the watcher goroutines
 	watches  *sync.WaitGroup
-	audit    *auditFile // nil for none
-	stop     func()     // ends the watches, and the audit file
+	audit    *auditFile // may be nil
+	stop     func()     // stops the watchers and closes the audit file
 }
 
-// serverOptions are the settings as a server's certificate takes them.
+// serverOptions converts the TLS settings to certs.ServerOptions.
 func serverOptions(c config.TLS) certs.ServerOptions {
 	opt := certs.ServerOptions{Files: certs.Files{Cert: c.CertFile, Key: c.KeyFile, CA: c.ClientCAFile},
 		Protocols: []string{"h2", "http/1.1"}}
@@ -45,11 +45,11 @@ func serverOptions(c config.TLS) certs.ServerOptions {
 	return opt
 }
 
-// checkFiles says what is wrong with the files of certificates and keys that the configuration names.
+// checkFiles validates the certificate and key files in the configuration.
 func checkFiles(c config.Config) error {
 	if c.TLS.On() {
 		if _, err := certs.NewServer(serverOptions(c.TLS)); err != nil {
-			return blameFile(err, "tls.cert_file", "tls.key_file", "tls.client_ca_file")
+			return fileSettingError(err, "tls.cert_file", "tls.key_file", "tls.client_ca_file")
 		}
 	}
 	if c.Cluster.TLS != "off" {
@@ -78,7 +78,7 @@ func checkFiles(c config.Config) error {
 	return err
 }
 
-// newMembers reads the certificate that this node shows to the other members.
+// newMembers loads the certificate that this node presents to other members.
 func newMembers(c config.Config, logger *slog.Logger) (*certs.Members, error) {
 	files := certs.Files{Cert: c.Cluster.TLSCertFile, Key: c.Cluster.TLSKeyFile, CA: c.Cluster.TLSCAFile, Secret: c.Cluster.SecretFile}
 	if c.Node.AnyID {
@@ -87,13 +87,14 @@ func newMembers(c config.Config, logger *slog.Logger) (*certs.Members, error) {
 	m, err := certs.NewMembers(certs.MembersOptions{ServerOptions: certs.ServerOptions{Files: files, Logger: logger}, ID: c.Node.ID,
 		Name: c.Cluster.TLSServerName, Plain: c.Cluster.TLS == "accept", Secret: c.Cluster.Secret.Reveal()})
 	if err != nil {
-		return nil, blameFile(err, "cluster.tls_cert_file", "cluster.tls_key_file", "cluster.tls_ca_file")
+		return nil, fileSettingError(err, "cluster.tls_cert_file", "cluster.tls_key_file", "cluster.tls_ca_file")
 	}
 	return m, nil
 }
 
-// blameFile says which setting names a file that cannot be used.
-func blameFile(err error, cert, key, ca string) error {
+// fileSettingError converts a *certs.Error to a configuration error for the setting that names the
+// file.
+func fileSettingError(err error, cert, key, ca string) error {
 	var wrong *certs.Error
 	if !errors.As(err, &wrong) {
 		return err
@@ -103,9 +104,9 @@ func blameFile(err error, cert, key, ca string) error {
 	return &config.Error{Source: "configuration", Key: setting, Problem: wrong.Error()}
 }
 
-// protect reads the certificate and the first key, watches the certificate's files, and finds out which ports are open to everyone.
-// raft is nil for a reader.
-func (p *process) protect(http, raft net.Listener) (err error) {
+// setUpProtection loads the certificates and the first access key, starts watching the certificate
+// files, and opens the audit file. raft is nil for a reader.
+func (p *process) setUpProtection(http, raft net.Listener) (err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	watches := &sync.WaitGroup{}
 	p.access.ctx, p.access.watches = ctx, watches
@@ -118,7 +119,7 @@ func (p *process) protect(http, raft net.Listener) (err error) {
 		opt.Logger = p.logs.Logger
 		server, err := certs.NewServer(opt)
 		if err != nil {
-			return blameFile(err, "tls.cert_file", "tls.key_file", "tls.client_ca_file")
+			return fileSettingError(err, "tls.cert_file", "tls.key_file", "tls.client_ca_file")
 		}
 		p.access.server = server
 	}
@@ -133,8 +134,8 @@ func (p *process) protect(http, raft net.Listener) (err error) {
 	if server := p.access.server; server != nil {
 		watches.Go(func() { server.Watch(ctx, certificateInterval) })
 	}
-	p.access.exposure = exposure{http: http, raft: raft, encrypted: p.config.TLS.On(), certified: p.config.TLS.ClientCAFile != "",
-		between: p.config.Cluster.TLS, protected: p.protected}
+	p.access.exposure = exposure{http: http, raft: raft, encrypted: p.config.TLS.On(), clientCerts: p.config.TLS.ClientCAFile != "",
+		clusterTLS: p.config.Cluster.TLS, isProtected: p.isProtected}
 	p.registry.MustRegister(p.access.metrics()...)
 	if p.access.audit, err = openAudit(p.config.Access.AuditFile, auditFileMB, p.logs.Logger, p.registry); err != nil {
 		p.access.stop()
@@ -142,8 +143,9 @@ func (p *process) protect(http, raft net.Listener) (err error) {
 	return err
 }
 
-// sayOpen logs what is open, once it is known whether the ledger has keys, and then what changes of it.
-func (p *process) sayOpen() {
+// logExposure logs the unprotected ports and later changes to them. It is called once it is known
+// whether the ledger has access keys.
+func (p *process) logExposure() {
 	if open := p.access.exposure.String(); open != "" {
 		p.logs.Warn(open, "see", "docs/operations/security.md")
 	}
@@ -158,18 +160,18 @@ func (a *protection) metrics() []prometheus.Collector {
 	}
 	if a.server != nil {
 		expires("scribe_tls_certificate_expires_timestamp_seconds",
-			"When the certificate of the HTTP API expires, in seconds since 1970.", a.server)
+			"Expiry time of the HTTP API's certificate, in seconds since the Unix epoch.", a.server)
 	}
 	if a.members != nil && !a.members.SecretAlone() {
 		expires("scribe_cluster_certificate_expires_timestamp_seconds",
-			"When the certificate that other members are shown expires, in seconds since 1970.", a.members.Server)
+			"Expiry time of the certificate presented to other members, in seconds since the Unix epoch.", a.members.Server)
 	}
 	return all
 }
 
-// tell is what /health says.
-func (a *protection) tell() httpapi.Access {
-	out := httpapi.Access{Open: a.exposure.String(), Audit: a.audit.tell()}
+// healthReport returns the access section of /health.
+func (a *protection) healthReport() httpapi.Access {
+	out := httpapi.Access{Open: a.exposure.String(), Audit: a.audit.healthMessage()}
 	if a.server != nil {
 		out.Client = describeCertificate(a.server)
 	}
@@ -190,23 +192,23 @@ func describeCertificate(s *certs.Server) httpapi.Certificate {
 	return c
 }
 
-// url is that of the HTTP API at an address.
-func (p *process) url(addr string) string {
+// apiURL returns the URL of the HTTP API at addr.
+func (p *process) apiURL(addr string) string {
 	if p.config.TLS.On() {
 		return "https://" + addr
 	}
 	return "http://" + addr
 }
 
-// joinTLS is for the https connection to the member that is to be joined; nil where the system's CAs will do. This node shows its own
-// certificate if it is asked for one.
+// joinTLS returns the TLS configuration for join requests, or nil if no endpoint uses https. The
+// node presents its own certificate on request.
 func joinTLS(c config.Config) (*tls.Config, error) {
 	if !slices.ContainsFunc(joinEndpoints(c), func(url string) bool { return strings.HasPrefix(url, "https://") }) {
 		return nil, nil
 	}
 	secure, err := certs.ClientConfig(certs.Files{CA: c.Cluster.TLSCAFile})
 	if err != nil {
-		return nil, blameFile(err, "tls.cert_file", "tls.key_file", "cluster.tls_ca_file")
+		return nil, fileSettingError(err, "tls.cert_file", "tls.key_file", "cluster.tls_ca_file")
 	}
 	if !c.TLS.On() {
 		return secure, nil

@@ -21,21 +21,22 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// someKeys is the table of a ledger that has a key.
+// someKeys returns a key table with one access key.
 func someKeys() *access.Table {
 	return (*access.Table)(nil).With(access.DefaultPrefix, 0, []byte(access.DefaultPrefix+"keys/a"), []byte("{}"))
 }
 
-// at is a listener that says where it is, and does no more.
-type at string
+// fakeListener only reports an address.
+type fakeListener string
 
-func (a at) Accept() (net.Conn, error) { return nil, net.ErrClosed }
-func (a at) Close() error              { return nil }
-func (a at) Addr() net.Addr {
+func (a fakeListener) Accept() (net.Conn, error) { return nil, net.ErrClosed }
+func (a fakeListener) Close() error              { return nil }
+func (a fakeListener) Addr() net.Addr {
 	return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(string(a)))
 }
 
-// TestOpenPorts: banner, log, /health and a metric name a port that everyone can use, and say nothing of others.
+// TestOpenPorts checks that the banner, log, /health and metrics report exactly the unprotected
+// ports.
 func TestOpenPorts(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := certs.NewAuthority(dir, "test", time.Hour, time.Now(), false); err != nil {
@@ -53,21 +54,21 @@ func TestOpenPorts(t *testing.T) {
 	closed := encrypted
 	closed.ClientCAFile = in("ca.pem")
 	for name, tc := range map[string]struct {
-		http, raft at
+		http, raft fakeListener
 		tls        config.TLS
-		between    string   // cluster.tls; empty is off
-		says       []string // none: nothing is open
+		between    string   // cluster.tls; empty for off
+		says       []string // nil if no port is open
 		metrics    []string
 		keys       *access.Table
 	}{
 		"loopback":           {"127.0.0.1:8001", "[::1]:9001", config.TLS{}, "", nil, []string{`{port="http"} 0`, `{port="raft"} 0`}, nil},
-		"every interface":    {"[::]:8001", "127.0.0.1:9001", config.TLS{}, "", []string{"HTTP port [::]:8001 has no TLS", "everyone"}, []string{`{port="http"} 1`, `{port="raft"} 0`}, nil},
-		"encrypted":          {"10.0.0.1:8001", "127.0.0.1:9001", encrypted, "", []string{"10.0.0.1:8001 is encrypted, and open to everyone"}, []string{`{port="http"} 1`, "scribe_tls_certificate_expires_timestamp_seconds "}, nil},
+		"every interface":    {"[::]:8001", "127.0.0.1:9001", config.TLS{}, "", []string{"HTTP port [::]:8001 has no TLS", "anyone"}, []string{`{port="http"} 1`, `{port="raft"} 0`}, nil},
+		"encrypted":          {"10.0.0.1:8001", "127.0.0.1:9001", encrypted, "", []string{"10.0.0.1:8001 is encrypted, but open to anyone"}, []string{`{port="http"} 1`, "scribe_tls_certificate_expires_timestamp_seconds "}, nil},
 		"with certificates":  {"10.0.0.1:8001", "127.0.0.1:9001", closed, "", nil, []string{`{port="http"} 0`}, nil},
-		"raft that accepts":  {"10.0.0.1:8001", "10.0.0.1:9001", closed, "accept", []string{"raft port 10.0.0.1:9001 takes connections without TLS"}, []string{`{port="raft"} 1`}, nil},
+		"raft that accepts":  {"10.0.0.1:8001", "10.0.0.1:9001", closed, "accept", []string{"raft port 10.0.0.1:9001 also accepts connections without TLS"}, []string{`{port="raft"} 1`}, nil},
 		"raft that requires": {"10.0.0.1:8001", "10.0.0.1:9001", closed, "require", nil, []string{`{port="raft"} 0`, "scribe_cluster_certificate_expires_timestamp_seconds "}, nil},
 		"raft":               {"10.0.0.1:8001", "10.0.0.1:9001", closed, "", []string{"raft port 10.0.0.1:9001 has no TLS"}, []string{`{port="http"} 0`, `{port="raft"} 1`}, nil},
-		"keys, and no TLS":   {"10.0.0.1:8001", "127.0.0.1:9001", config.TLS{}, "", []string{"10.0.0.1:8001 has no TLS, so that keys"}, []string{`{port="http"} 0`}, someKeys()},
+		"keys, and no TLS":   {"10.0.0.1:8001", "127.0.0.1:9001", config.TLS{}, "", []string{"10.0.0.1:8001 has no TLS, so access keys"}, []string{`{port="http"} 0`}, someKeys()},
 		"keys":               {"10.0.0.1:8001", "127.0.0.1:9001", encrypted, "", nil, []string{`{port="http"} 0`}, someKeys()},
 		"keys on loopback":   {"127.0.0.1:8001", "127.0.0.1:9001", config.TLS{}, "", nil, []string{`{port="http"} 0`}, someKeys()},
 	} {
@@ -80,14 +81,14 @@ func TestOpenPorts(t *testing.T) {
 		p := &process{config: c, logs: &logging{Logger: slog.New(slog.NewTextHandler(&log, nil))}, stderr: &terminal,
 			registry: prometheus.NewRegistry(), slot: newSlot(1), addrs: &addresses{http: tc.http, raft: tc.raft}}
 		if tc.keys != nil {
-			p.slot.fill(&protected{keys: tc.keys})
-			p.slot.empty(&absent{why: "a test"})
+			p.slot.setBackend(&protectedBackend{keys: tc.keys})
+			p.slot.setPlaceholder(&placeholder{reason: "a test"})
 		}
-		if err := p.protect(tc.http, tc.raft); err != nil {
+		if err := p.setUpProtection(tc.http, tc.raft); err != nil {
 			t.Fatal(err)
 		}
-		p.sayOpen()
-		p.banner()
+		p.logExposure()
+		p.printBanner()
 		p.access.stop()
 		api := httpapi.New(p.apiOptions())
 		ask := func(path string) string {
@@ -96,8 +97,8 @@ func TestOpenPorts(t *testing.T) {
 			return w.Body.String()
 		}
 		health, metrics := ask("/health"), ask("/metrics/prometheus")
-		if tc.keys != nil { // they are told to those who have one
-			b, err := json.Marshal(p.access.tell())
+		if tc.keys != nil { // the details require an access key
+			b, err := json.Marshal(p.access.healthReport())
 			if err != nil || health != `{"status":"not_ready","node_id":1,"role":"none","leader":0}`+"\n" {
 				t.Errorf("%s: /health tells everyone %s (%v)", name, health, err)
 			}
@@ -106,7 +107,7 @@ func TestOpenPorts(t *testing.T) {
 			health, metrics = string(b), w.Body.String()
 		}
 		for where, text := range map[string]string{"log": log.String(), "banner": terminal.String(), "health": health} {
-			if tc.says == nil && strings.Contains(text, "everyone") {
+			if tc.says == nil && strings.Contains(text, "anyone") {
 				t.Errorf("%s: the %s says that something is open: %s", name, where, text)
 			}
 			for _, says := range tc.says {
@@ -132,19 +133,19 @@ func TestOpenPorts(t *testing.T) {
 	}
 }
 
-// TestRefusals: however many connections fail, the log has a line in five seconds, and says how many there were.
-func TestRefusals(t *testing.T) {
+// Failed connections are logged at most once every five seconds, with a count.
+func TestConnFailureLog(t *testing.T) {
 	var log bytes.Buffer
 	now := time.Unix(1000, 0)
-	r := &refusedLog{logger: slog.New(slog.NewTextHandler(&log, nil)), now: func() time.Time { return now }}
+	r := &connFailureLog{logger: slog.New(slog.NewTextHandler(&log, nil)), now: func() time.Time { return now }}
 	for range 10 {
-		r.note("bad certificate")
+		r.logFailure("bad certificate")
 	}
 	if strings.Count(log.String(), "\n") != 1 {
 		t.Errorf("ten at once: %s", log.String())
 	}
-	now = now.Add(refusalInterval)
-	r.note("bad certificate")
+	now = now.Add(connFailureInterval)
+	r.logFailure("bad certificate")
 	if strings.Count(log.String(), "\n") != 2 || !strings.Contains(log.String(), "more_before=9") {
 		t.Errorf("later: %s", log.String())
 	}

@@ -19,8 +19,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 )
 
-// serveArchive runs a reader until a signal ends it: what is published in a bucket, over HTTP. It is no member of a
-// cluster and has no data directory. Ranges that it keeps on disk are in one that it was given, or in a temporary one.
+// serveArchive serves a published archive over HTTP until a signal stops it. A reader is not a
+// cluster member and stores no ledger data. It caches object ranges in the configured directory or
+// a temporary one.
 func serveArchive(c config.Config, stderr io.Writer) error {
 	logs, err := newLogging(c, stderr)
 	if err != nil {
@@ -31,7 +32,7 @@ func serveArchive(c config.Config, stderr io.Writer) error {
 		served: make(chan error, 1)}
 	p.registry.MustRegister(buildMetric(), collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	p.sayMemory()
+	p.reportMemory()
 	defer tuneCollector(c, os.Getenv)()
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
@@ -43,11 +44,11 @@ func serveArchive(c config.Config, stderr io.Writer) error {
 		return fmt.Errorf("cannot listen on %s (network.listen_addr): %w", c.Network.ListenAddr, err)
 	}
 	defer listener.Close()
-	if err = p.protect(listener, nil); err != nil {
+	if err = p.setUpProtection(listener, nil); err != nil {
 		return err
 	}
 	defer p.access.stop()
-	remove, err := p.placeCache()
+	remove, err := p.prepareCacheDir()
 	if err != nil {
 		return err
 	}
@@ -56,47 +57,47 @@ func serveArchive(c config.Config, stderr io.Writer) error {
 		return err
 	}
 	p.serveHTTP(listener)
-	if err = p.read(listener.Addr().String()); errors.Is(err, errStop) {
+	if err = p.runReader(listener.Addr().String()); errors.Is(err, errStop) {
 		err = nil
 	}
 	return errors.Join(err, p.shutdown(err == nil && p.reader != nil))
 }
 
-// placeCache makes a temporary directory for the cache when no directory was named.
-func (p *process) placeCache() (remove func(), err error) {
+// prepareCacheDir creates a temporary cache directory if none is configured.
+func (p *process) prepareCacheDir() (remove func(), err error) {
 	if p.config.Node.DataDir != config.Default().Node.DataDir || p.config.Tier.CacheBytes == 0 {
 		return func() {}, nil
 	}
 	dir, err := os.MkdirTemp("", "scribe-reader-")
 	if err != nil {
-		return nil, fmt.Errorf("make a directory for the cache: %w; name one with --data-dir, or set tier.cache_bytes = 0", err)
+		return nil, fmt.Errorf("create cache directory: %w; specify one with --data-dir, or set tier.cache_bytes = 0", err)
 	}
 	p.config.Node.DataDir = dir
-	return func() { _ = os.RemoveAll(dir) }, nil // of use to nobody, and temporary by its place
+	return func() { _ = os.RemoveAll(dir) }, nil // best effort: it is only a cache in the temp directory
 }
 
-// read opens the archive, as often as it takes, and serves it until a signal comes.
-func (p *process) read(addr string) error {
-	err := p.during(func(ctx context.Context) (err error) {
+// runReader opens the archive and serves it until a signal arrives.
+func (p *process) runReader(addr string) error {
+	err := p.runInterruptible(func(ctx context.Context) (err error) {
 		p.reader, err = p.openArchive(ctx)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	p.slot.fill(p.reader)
+	p.slot.setBackend(p.reader)
 	at := p.reader.Published()
-	p.logs.Info("serving an archive", "url", p.url(addr), "store", p.tier.store.Name(), "ledger", at.Identity.LedgerID,
+	p.logs.Info("serving an archive", "url", p.apiURL(addr), "store", p.tier.store.Name(), "ledger", at.Identity.LedgerID,
 		"entries", at.Checkpoint.Size, "root", at.Checkpoint.Root, "version", version())
 	fmt.Fprintf(p.stderr, "\n  Scribe Ledger, reader of %s\n  API      %s/\n  entries  %d, root %s\n",
-		p.tier.store.Name(), p.url(config.Dialable(addr)), at.Checkpoint.Size, at.Checkpoint.Root)
-	p.sayOpen()
-	p.bannerOpen()
+		p.tier.store.Name(), p.apiURL(config.Dialable(addr)), at.Checkpoint.Size, at.Checkpoint.Root)
+	p.logExposure()
+	p.printOpenPorts()
 	fmt.Fprintln(p.stderr)
 	for {
 		select {
 		case s := <-p.signals:
-			if err := p.signalled(s); err != nil {
+			if err := p.handleSignal(s); err != nil {
 				return err
 			}
 		case err := <-p.served:
@@ -105,7 +106,8 @@ func (p *process) read(addr string) error {
 	}
 }
 
-// openArchive opens the archive. While that fails, /health says why: the store may be away, or nothing published yet.
+// openArchive opens the archive, retrying on failure. Meanwhile /health reports the cause, such as
+// an unavailable store or an empty archive.
 func (p *process) openArchive(ctx context.Context) (*readonly.Archive, error) {
 	told := ""
 	for {
@@ -116,10 +118,10 @@ func (p *process) openArchive(ctx context.Context) (*readonly.Archive, error) {
 		}
 		if told != err.Error() {
 			told = err.Error()
-			p.logs.Error("the archive cannot be served; it is tried again", "store", p.tier.store.Name(), "error", err)
+			p.logs.Error("the archive cannot be served; retrying", "store", p.tier.store.Name(), "error", err)
 		}
-		p.slot.empty(&absent{why: "the archive cannot be served: " + told, code: condition.StoreUnavailable})
-		if err := pause(ctx, max(p.config.Archive.Refresh, time.Second)); err != nil {
+		p.slot.setPlaceholder(&placeholder{reason: "the archive cannot be served: " + told, code: condition.StoreUnavailable})
+		if err := sleepContext(ctx, max(p.config.Archive.Refresh, time.Second)); err != nil {
 			return nil, err
 		}
 	}

@@ -16,14 +16,15 @@ import (
 )
 
 const (
-	// restoreRetry is the wait between two tries to read an archive whose store is away.
+	// restoreRetry is the time between attempts to read from an unavailable store.
 	restoreRetry = time.Second
-	// restoredTimeout is how long a store has to say whose archive it is to a node that has a ledger already.
+	// restoredTimeout limits reading the archive's identity when the node already has a ledger.
 	restoredTimeout = time.Second
 )
 
-// prepareRestore has the options say what a new directory begins with: what the archive has published last, which no other
-// cluster adds to from then on. It leaves a directory that has an identity alone, and refuses one of another ledger.
+// prepareRestore configures a new directory to start from the archive's latest publication, to
+// which no other cluster adds from then on. It leaves an initialized directory unchanged, but
+// rejects one that holds a different ledger.
 func (p *process) prepareRestore(opts *node.Options) error {
 	if p.config.Archive.RestoreFrom == "" {
 		return nil
@@ -35,30 +36,31 @@ func (p *process) prepareRestore(opts *node.Options) error {
 	if cluster != "" && p.tier == nil {
 		return nil
 	}
-	if cluster != "" { // it is the cold tier all the same
+	if cluster != "" { // the archive is still the cold tier
 		return checkRestored(vfs.NewOS(), p.config.Node.DataDir, p.tier.store)
 	}
 	from := p.tier.store.Name()
-	p.slot.empty(starting("this node reads the archive in " + from))
+	p.slot.setPlaceholder(startingPlaceholder("this node is starting: reading the archive in " + from))
 	var refused *identity.RefusedError
-	err = p.during(func(ctx context.Context) error {
-		return takeArchive(ctx, opts, func(err error) {
-			p.logs.Warn("the archive cannot be read yet, trying again", "store", from, "problem", objstore.Trouble(err))
+	err = p.runInterruptible(func(ctx context.Context) error {
+		return takeOverArchive(ctx, opts, func(err error) {
+			p.logs.Warn("cannot read archive yet; retrying", "store", from, "problem", objstore.Trouble(err))
 		})
 	})
 	switch {
-	case err == nil: // whoever starts it again must not take the backup for its own
+	case err == nil: // a restart must not mistake the backup for its own store
 		return p.rememberStore()
 	case errors.Is(err, errStop), errors.As(err, &refused):
 		return err
 	case errors.Is(err, archive.ErrNothingPublished):
-		return fmt.Errorf("cannot restore from %s: nothing is published there; name the bucket and the prefix of a ledger", from)
+		return fmt.Errorf("cannot restore from %s: nothing is published there; specify the bucket and prefix of a ledger", from)
 	}
 	return fmt.Errorf("cannot restore from %s: %s", from, objstore.Trouble(err))
 }
 
-// checkRestored refuses a data directory that holds another ledger than the archive which it is to be restored from. A start must
-// not depend on the store, so one that does not say whose archive it is passes.
+// checkRestored rejects a data directory whose ledger differs from that of the archive to restore.
+// Startup must not depend on the store, so the check passes if the archive's identity cannot be
+// read.
 func checkRestored(fsys vfs.FS, dir string, from objstore.Store) error {
 	has, err := identity.Read(fsys, dir)
 	if err != nil || has == nil {
@@ -70,13 +72,13 @@ func checkRestored(fsys vfs.FS, dir string, from objstore.Store) error {
 	if err != nil || id.LedgerID == has.LedgerID() {
 		return nil //nolint:nilerr // a store that is away is no reason not to start
 	}
-	return &identity.RefusedError{Dir: dir, Reason: fmt.Sprintf("it holds ledger %s, and %s is the archive of ledger %s; restore into an "+
-		"empty directory, or leave archive.restore_from (--restore-from) out", has.LedgerID(), from.Name(), id.LedgerID)}
+	return &identity.RefusedError{Dir: dir, Reason: fmt.Sprintf("it holds ledger %s, but %s is the archive of ledger %s; restore into an empty "+
+		"directory, or unset archive.restore_from (--restore-from)", has.LedgerID(), from.Name(), id.LedgerID)}
 }
 
-// takeArchive reads and takes over what is published last, as often as it takes while the store is away only for a time;
-// retry is told why, once for each reason.
-func takeArchive(ctx context.Context, opts *node.Options, retry func(error)) (err error) {
+// takeOverArchive reads and takes over the latest publication, retrying temporary store errors. It
+// calls retry whenever the error changes.
+func takeOverArchive(ctx context.Context, opts *node.Options, retry func(error)) (err error) {
 	told := ""
 	for {
 		*opts, err = node.TakeArchive(ctx, *opts)
@@ -90,35 +92,36 @@ func takeArchive(ctx context.Context, opts *node.Options, retry func(error)) (er
 			told = text
 			retry(err)
 		}
-		if err := pause(ctx, restoreRetry); err != nil {
+		if err := sleepContext(ctx, restoreRetry); err != nil {
 			return err
 		}
 	}
 }
 
-// fetchAll brings every segment that is in the store only to this disk. The node takes part in its cluster meanwhile, and
-// serves nobody. Segments that are merged on the way come as the merged one.
+// fetchAll downloads every segment that exists only in the store. Meanwhile the node participates
+// in the cluster but serves no requests. If segments are compacted during the download, the result
+// of the compaction is fetched instead.
 func (p *process) fetchAll(ctx context.Context) error {
 	began := time.Now()
 	var at ledger.FetchProgress
 	for {
 		err := p.node.Ledger().FetchAll(ctx, 0, func(now ledger.FetchProgress) {
 			at = now
-			p.slot.empty(&absent{code: condition.Starting, why: fmt.Sprintf("this node is fetching its segments; %d of %d are here, %d of %d MiB",
+			p.slot.setPlaceholder(&placeholder{code: condition.Starting, reason: fmt.Sprintf("this node is fetching its segments; %d of %d done, %d of %d MiB",
 				now.SegmentsDone, now.Segments, now.BytesDone>>20, now.Bytes>>20)})
 		})
 		switch {
 		case err == nil:
-			p.logs.Info("every segment is fetched", "segments", at.SegmentsDone, "bytes", at.BytesDone,
+			p.logs.Info("fetched all segments", "segments", at.SegmentsDone, "bytes", at.BytesDone,
 				"took", time.Since(began).Round(time.Millisecond))
 			return nil
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case errors.As(err, new(*vfs.CorruptError)), vfs.IsNoSpace(err), !errors.Is(err, objstore.ErrUnavailable):
-			return fmt.Errorf("cannot fetch every segment: %w", err)
+			return fmt.Errorf("cannot fetch all segments: %w", err)
 		}
-		p.logs.Warn("a segment cannot be fetched yet, trying again", "problem", objstore.Trouble(err))
-		if err := pause(ctx, restoreRetry); err != nil {
+		p.logs.Warn("cannot fetch segment yet; retrying", "problem", objstore.Trouble(err))
+		if err := sleepContext(ctx, restoreRetry); err != nil {
 			return err
 		}
 	}

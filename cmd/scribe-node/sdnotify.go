@@ -11,27 +11,30 @@ import (
 )
 
 const (
-	// startPatience is how long a start waits for a node that is not ready. An election and a refused start take less.
-	startPatience = 5 * time.Second
-	// startInterval and statusInterval are the times between two looks at the status, during the start and after it.
+	// startTimeout is how long READY=1 is delayed for a node that is not ready. An election or a
+	// rejected startup takes less.
+	startTimeout = 5 * time.Second
+	// startInterval and statusInterval are the status polling intervals during and after startup.
 	startInterval  = 20 * time.Millisecond
 	statusInterval = time.Second
 	// maxStatusBytes keeps a message below the 4,096 bytes that systemd reads.
 	maxStatusBytes = 1024
-	// feedsPerTimeout is how often the watchdog is fed within WatchdogSec.
+	// feedsPerTimeout is the number of times the watchdog is fed per WatchdogSec.
 	feedsPerTimeout = 6
 )
 
-// notifierOptions are what a Notifier asks of the process. All are required.
+// notifierOptions configures a systemdNotifier. All fields are required.
 type notifierOptions struct {
 	// Status returns the line for systemctl status, and whether the node is ready.
 	Status func() (text string, ready bool)
-	// Steps returns the loops that are in a step, each with a number that differs from step to step. It must not block.
+	// Steps returns the loops that are executing a step, each with a number that identifies the
+	// step. It must not block.
 	Steps  func() map[string]uint64
 	Logger *slog.Logger
 }
 
-// systemdNotifier reports to systemd. A nil Notifier does nothing.
+// systemdNotifier reports to systemd. It uses two goroutines, so that a slow status call cannot
+// starve the watchdog. A nil notifier does nothing.
 type systemdNotifier struct {
 	opts       notifierOptions
 	send       func(message string)
@@ -39,25 +42,26 @@ type systemdNotifier struct {
 	goroutines sync.WaitGroup
 }
 
-// startNotifier begins to report. It returns nil when the environment has no NOTIFY_SOCKET.
+// startNotifier starts reporting. It returns nil if NOTIFY_SOCKET is not set.
 func startNotifier(opts notifierOptions) *systemdNotifier {
 	if sent, err := daemon.SdNotify(false, "STATUS=starting"); !sent && err == nil {
 		return nil
 	}
 	timeout, err := daemon.SdWatchdogEnabled(false)
 	if err != nil {
-		opts.Logger.Warn("systemd's watchdog is not fed", "error", err)
+		opts.Logger.Warn("cannot feed the systemd watchdog", "error", err)
 	}
 	var warned sync.Once
-	return start(opts, timeout, func(message string) {
+	return startNotifierWith(opts, timeout, func(message string) {
 		if _, err := daemon.SdNotify(false, message); err != nil {
-			warned.Do(func() { opts.Logger.Warn("systemd cannot be reached at NOTIFY_SOCKET", "error", err) })
+			warned.Do(func() { opts.Logger.Warn("cannot reach systemd at NOTIFY_SOCKET", "error", err) })
 		}
 	})
 }
 
-// start is Start with the watchdog's timeout, 0 for none, and the socket handed in.
-func start(opts notifierOptions, timeout time.Duration, send func(string)) *systemdNotifier {
+// startNotifierWith is like startNotifier with an explicit watchdog timeout (0 for none) and send
+// function.
+func startNotifierWith(opts notifierOptions, timeout time.Duration, send func(string)) *systemdNotifier {
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &systemdNotifier{opts: opts, send: send, cancel: cancel}
 	n.goroutines.Go(func() { n.reportStatus(ctx) })
@@ -67,7 +71,8 @@ func start(opts notifierOptions, timeout time.Duration, send func(string)) *syst
 	return n
 }
 
-// Stop says that the process is ending. From then on TimeoutStopSec takes the place of the watchdog.
+// Stop stops the goroutines and reports that the process is stopping. From then on, TimeoutStopSec
+// applies instead of the watchdog.
 func (n *systemdNotifier) Stop() {
 	if n == nil {
 		return
@@ -77,7 +82,7 @@ func (n *systemdNotifier) Stop() {
 	n.send(daemon.SdNotifyStopping + "\nSTATUS=")
 }
 
-// reportStatus sends each change of the status, and ends the start.
+// reportStatus sends every status change, and READY=1 when startup ends.
 func (n *systemdNotifier) reportStatus(ctx context.Context) {
 	began, sent := time.Now(), ""
 	for interval := startInterval; sleep(ctx, interval); {
@@ -86,20 +91,21 @@ func (n *systemdNotifier) reportStatus(ctx context.Context) {
 			n.send("STATUS=" + text)
 			sent = text
 		}
-		if interval == startInterval && (ready || time.Since(began) >= startPatience) {
+		if interval == startInterval && (ready || time.Since(began) >= startTimeout) {
 			n.send(daemon.SdNotifyReady)
 			interval = statusInterval
 		}
 	}
 }
 
-// statusLine makes one short line of UTF-8: systemd would take a second line for a message of its own.
+// statusLine converts text to one short line of UTF-8. systemd would parse a second line as a
+// separate message.
 func statusLine(text string) string {
 	text = strings.ReplaceAll(text[:min(len(text), maxStatusBytes)], "\x00", " ")
 	return strings.ToValidUTF8(strings.Join(strings.Fields(text), " "), "")
 }
 
-// feedWatchdog feeds the watchdog after each interval in which no loop has stayed in one step.
+// feedWatchdog feeds the watchdog after each interval in which no loop was stuck in one step.
 func (n *systemdNotifier) feedWatchdog(ctx context.Context, interval time.Duration) {
 	var before map[string]uint64
 	for sleep(ctx, interval) {
@@ -107,7 +113,7 @@ func (n *systemdNotifier) feedWatchdog(ctx context.Context, interval time.Durati
 		for loop, step := range now {
 			if last, busy := before[loop]; busy && last == step {
 				stalled = true
-				n.opts.Logger.Error("a loop has not finished its step; systemd ends this process if that lasts for WatchdogSec", "loop", loop)
+				n.opts.Logger.Error("a loop is stuck in one step; systemd kills this process if that lasts for WatchdogSec", "loop", loop)
 			}
 		}
 		if !stalled {
@@ -117,7 +123,7 @@ func (n *systemdNotifier) feedWatchdog(ctx context.Context, interval time.Durati
 	}
 }
 
-// sleep waits, and returns false when ctx ends first.
+// sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

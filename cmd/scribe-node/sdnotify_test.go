@@ -9,12 +9,13 @@ import (
 	"time"
 )
 
-// messages returns what a Notifier sends in a span of simulated time, without the message of Stop.
+// messages returns what a notifier sends during a span of simulated time, excluding the stop
+// message.
 func messages(t *testing.T, opts notifierOptions, timeout, span time.Duration) (sent []string) {
 	opts.Logger = slog.New(slog.DiscardHandler)
 	synctest.Test(t, func(*testing.T) {
 		socket := make(chan string, 100)
-		n := start(opts, timeout, func(m string) { socket <- m })
+		n := startNotifierWith(opts, timeout, func(m string) { socket <- m })
 		time.Sleep(span)
 		synctest.Wait()
 		n.Stop()
@@ -29,7 +30,7 @@ func messages(t *testing.T, opts notifierOptions, timeout, span time.Duration) (
 	return sent[:len(sent)-1]
 }
 
-func TestStartEndsWhenReadyOrAfterAWhile(t *testing.T) {
+func TestReadyIsSentWhenReadyOrOnTimeout(t *testing.T) {
 	for _, c := range []struct {
 		text  string
 		ready bool
@@ -49,7 +50,7 @@ func TestStartEndsWhenReadyOrAfterAWhile(t *testing.T) {
 	}
 }
 
-func TestWatchdogIsFedWhileLoopsMove(t *testing.T) {
+func TestWatchdogIsFedUnlessLoopStalls(t *testing.T) {
 	type steps = map[string]uint64
 	for name, c := range map[string]struct {
 		at    func(look uint64) steps

@@ -25,7 +25,7 @@ import (
 	"github.com/scribe-ledger/scribe/witness"
 )
 
-// process is the life of one scribe-node.
+// process holds the state of a running scribe-node.
 type process struct {
 	config   config.Config
 	logs     *logging
@@ -33,26 +33,26 @@ type process struct {
 	registry *prometheus.Registry
 	signals  <-chan os.Signal
 	addrs    *addresses
-	slot     *slot
+	slot     *backendSlot
 	access   protection
 	server   httpapi.Port
-	served   chan error        // what Serve returned
-	node     *openNode         // nil while there is none
-	reader   *readonly.Archive // in place of a member, of a process that reads an archive
+	served   chan error        // receives the result of Serve
+	node     *openNode         // nil while no node is open
+	reader   *readonly.Archive // set instead of node when serving an archive
 	finder   *discovery.Finder // nil without discovery
-	tier     *coldTier         // nil for none
+	tier     *coldTier         // nil without a cold tier
 
-	policy    *witness.Policy // of the witnesses; nil for none
-	witnesses *cosigning      // nil for none
+	policy    *witness.Policy // nil without witnesses
+	witnesses *cosigning      // nil without witnesses
 
-	notifier *systemdNotifier // nil unless systemd has started the process
+	notifier *systemdNotifier // nil unless started by systemd
 }
 
-// errStop ends the process by a signal.
+// errStop indicates that a signal stopped the process.
 var errStop = errors.New("stopped by a signal")
 
-// serve runs a node until a signal ends it or it fails.
-func serve(c config.Config, stderr io.Writer) error {
+// serveNode runs a node until a signal stops it or it fails.
+func serveNode(c config.Config, stderr io.Writer) error {
 	policy, err := witnessPolicy(c)
 	if err != nil {
 		return err
@@ -64,35 +64,36 @@ func serve(c config.Config, stderr io.Writer) error {
 	defer logs.Close()
 	p := &process{config: c, logs: logs, stderr: stderr, registry: prometheus.NewRegistry(), slot: newSlot(c.Node.ID),
 		served: make(chan error, 1), policy: policy}
-	if ofProtected(c.Node.DataDir) {
+	if isProtectedDir(c.Node.DataDir) {
 		p.slot.awaitKeys()
 	}
 	p.registry.MustRegister(buildMetric(), collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	p.sayMemory()
+	p.reportMemory()
 	defer tuneCollector(c, os.Getenv)()
-	// From here on no signal ends the process by itself; one that comes before the node is open waits in the channel.
+	// From here on, signals do not terminate the process directly. One that arrives before the node
+	// is open waits in the channel.
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	defer signal.Stop(signals)
 	p.signals = signals
 
-	if p.addrs, err = listen(c); err != nil {
+	if p.addrs, err = listenAll(c); err != nil {
 		return err
 	}
 	defer p.addrs.close()
-	if err = p.protect(p.addrs.http, p.addrs.raft); err != nil {
+	if err = p.setUpProtection(p.addrs.http, p.addrs.raft); err != nil {
 		return err
 	}
 	defer p.access.stop()
-	if host := p.addrs.raft.Addr().String(); raftByDefault(c) && host != c.Network.RaftAddr {
-		logs.Warn("the raft port is taken, so another one is used; set network.raft_addr where others are to join",
+	if host := p.addrs.raft.Addr().String(); isRaftPortUnneeded(c) && host != c.Network.RaftAddr {
+		logs.Warn("raft port is in use, so another was chosen; set network.raft_addr if other nodes will join",
 			"taken", c.Network.RaftAddr, "used", host)
 	}
 	if err = p.finishFailback(); err != nil {
 		return err
 	}
-	if err = p.recallID(); err != nil {
+	if err = p.resolveNodeID(); err != nil {
 		return err
 	}
 	join, err := p.prepareJoin()
@@ -107,13 +108,13 @@ func serve(c config.Config, stderr io.Writer) error {
 		err = nil
 	}
 	if err != nil {
-		p.slot.empty(failedWith(err)) // what failed answers nothing more, if it should be asked
+		p.slot.setPlaceholder(failedPlaceholder(err)) // a failed node must not serve further requests
 	}
 	return errors.Join(err, p.shutdown(err == nil && p.node != nil))
 }
 
-// prepareJoin returns what asks for membership, or nil when none is to be asked for: a directory that has an identity is
-// somebody already, and must be of the cluster that is to be joined, as far as that can be told.
+// prepareJoin returns a joiner, or nil if no join is needed. An initialized directory is already a
+// member; as far as can be checked, it must belong to the cluster in cluster.join.
 func (p *process) prepareJoin() (*joiner, error) {
 	if p.config.Cluster.Join == "" {
 		return nil, nil
@@ -123,9 +124,9 @@ func (p *process) prepareJoin() (*joiner, error) {
 		return nil, err
 	}
 	if cluster != "" {
-		err := checkJoined(p.config, cluster, p.addrs.tellHTTP)
+		err := checkJoined(p.config, cluster, p.addrs.advertiseHTTP)
 		if err != nil && p.config.Node.Region != "" {
-			p.logs.Warn("cluster.join is not used; after a fail-over it may name a node of the other side", "problem", err)
+			p.logs.Warn("ignoring cluster.join; after a failover it may name a node of the other cluster", "problem", err)
 			return nil, nil
 		}
 		return nil, err
@@ -136,11 +137,12 @@ func (p *process) prepareJoin() (*joiner, error) {
 	return newJoiner(p.config, p.addrs, p.logs.Logger)
 }
 
-// run joins, opens and watches the node, and opens it anew when it has to be rebuilt. It returns errStop for a signal.
+// run joins the cluster, then opens and supervises the node, reopening it after a failover, a
+// failback or a failure that needs a rebuild. It returns errStop on a signal.
 func (p *process) run(join *joiner) error {
 	opts := nodeOptions(p.config, p.addrs, p.logs.Logger, p.registry)
 	if want, used := p.config.Storage.BlockBytes, int64(opts.Ledger.BlockBytes); want > used {
-		p.logs.Warn("storage.block_bytes is more than a block can have, so the most is used", "configured", config.FormatSize(want),
+		p.logs.Warn("storage.block_bytes exceeds the maximum block size; using the maximum", "configured", config.FormatSize(want),
 			"used", config.FormatSize(used))
 	}
 	opts.Tier = p.tier.options(p.config)
@@ -169,27 +171,27 @@ func (p *process) run(join *joiner) error {
 		if p.node, err = p.openNode(opts, first); err != nil {
 			return err
 		}
-		p.witnesses.attend(p.node.Ledger())
+		p.witnesses.setLedger(p.node.Ledger())
 		if first && opts.Restore != nil && p.config.Archive.RestoreFetch {
-			if err := p.during(p.fetchAll); err != nil {
+			if err := p.runInterruptible(p.fetchAll); err != nil {
 				return err
 			}
 		}
-		p.announce(&opts)
+		p.announceMembership(&opts)
 		if first {
 			p.warnOfWeakSync()
 			if err := p.rememberStore(); err != nil {
-				p.logs.Warn("a start that names no object store will not find this one", "error", err)
+				p.logs.Warn("cannot record the object store's location; later starts must configure it", "error", err)
 			}
-			p.slot.fill(p.opened())
-			p.logs.record(p.config) // with what the start has added
-			p.logs.Info("serving", "url", p.url(p.addrs.http.Addr().String()), "node_id", p.config.Node.ID,
-				"data_dir", p.config.Node.DataDir, "raft_addr", p.addrs.tellRaft, "version", version())
+			p.slot.setBackend(p.newBackend())
+			p.logs.recordSettings(p.config) // include the settings resolved during startup
+			p.logs.Info("serving", "url", p.apiURL(p.addrs.http.Addr().String()), "node_id", p.config.Node.ID,
+				"data_dir", p.config.Node.DataDir, "raft_addr", p.addrs.advertiseRaft, "version", version())
 		}
 		opened := time.Now()
-		err = p.watch(first, failedOver)
+		err = p.superviseNode(first, failedOver)
 		if failedOver = errors.Is(err, failover.ErrReopen); failedOver {
-			p.closeNode(&absent{why: err.Error(), code: condition.FailoverSwitch})
+			p.closeNode(&placeholder{reason: err.Error(), code: condition.FailoverSwitch})
 			continue
 		}
 		if failedOver = errors.Is(err, errFailback); failedOver {
@@ -204,37 +206,38 @@ func (p *process) run(join *joiner) error {
 		if wait = min(2*wait, rebuildMaxWait); time.Since(opened) > rebuildMaxWait {
 			wait = rebuildMinWait
 		}
-		if err := p.takeOut(err, wait); err != nil {
+		if err := p.closeForRebuild(err, wait); err != nil {
 			return err
 		}
 	}
 }
 
-// opened is the node as the HTTP API serves it.
-func (p *process) opened() opened {
-	return opened{p.node.Ledger(), p.node.Node, p.access.firstKey != nil, p.witnesses, p.finder, p.node.rejoin}
+// newBackend returns the HTTP backend for the open node.
+func (p *process) newBackend() nodeBackend {
+	return nodeBackend{p.node.Ledger(), p.node.Node, p.access.firstKey != nil, p.witnesses, p.finder, p.node.rejoin}
 }
 
-// The waits before a node that failed is opened again; a first failure is followed by the least.
+// Backoff before a failed node is reopened.
 const (
 	rebuildMinWait = 250 * time.Millisecond
 	rebuildMaxWait = 30 * time.Second
 )
 
-// failoverWait is how long a survivor waits for its new leader before it answers as a restarted node does: an operator must reach it.
+// failoverWait is how long a survivor waits for a leader after a failover before it serves requests
+// without one, so that an operator can reach it.
 const failoverWait = 5 * time.Second
 
-// watch returns when the node's work ends: errStop for a signal, or why it failed. It tells when the node is ready; one
-// that is not the first of the process serves from then on.
-func (p *process) watch(first, failedOver bool) error {
+// superviseNode waits until the node stops, and returns the cause or errStop. When the node becomes
+// ready, it prints the banner or, if the node was reopened, starts serving it.
+func (p *process) superviseNode(first, failedOver bool) error {
 	var leaderless <-chan time.Time
 	if failedOver {
-		p.slot.empty(&absent{why: failover.ErrReopen.Error(), code: condition.FailoverSwitch,
-			rebuilt: p.node.Node})
+		p.slot.setPlaceholder(&placeholder{reason: failover.ErrReopen.Error(), code: condition.FailoverSwitch,
+			next: p.node.Node})
 		leaderless = time.After(failoverWait)
 	} else if !first {
-		p.slot.empty(&absent{why: "this node is being rebuilt from the other members",
-			code: condition.Corrupt, failed: true, rebuilt: p.node.Node})
+		p.slot.setPlaceholder(&placeholder{reason: "this node is being rebuilt from the other members",
+			code: condition.Corrupt, failed: true, next: p.node.Node})
 	}
 	ready := p.node.Ready()
 	var keyed <-chan struct{}
@@ -246,23 +249,23 @@ func (p *process) watch(first, failedOver bool) error {
 				if p.access.firstKey != nil {
 					p.access.watches.Go(func() { p.makeFirstKey(p.access.ctx, *p.access.firstKey) })
 				}
-				p.sayOpen()
+				p.logExposure()
 				keyed = p.awaitLedgerKey()
 				continue
 			}
-			p.slot.fill(p.opened())
+			p.slot.setBackend(p.newBackend())
 			if failedOver {
 				p.logs.Info("failed over: serving again")
 			} else {
 				p.logs.Info("rebuilt: serving again")
 			}
 		case <-leaderless:
-			p.slot.fill(p.opened())
+			p.slot.setBackend(p.newBackend())
 		case <-keyed:
 			keyed = nil
-			p.banner()
+			p.printBanner()
 		case s := <-p.signals:
-			if err := p.signalled(s); err != nil {
+			if err := p.handleSignal(s); err != nil {
 				return err
 			}
 		case <-p.node.rejoin.Begun():
@@ -275,25 +278,26 @@ func (p *process) watch(first, failedOver bool) error {
 	}
 }
 
-// takeOut closes a node that has failed and is to be opened again, after a wait.
-func (p *process) takeOut(why error, wait time.Duration) error {
-	p.logs.Error("this node is taken out and rebuilt from the other members", "reason", why)
-	p.closeNode(&absent{why: why.Error(), code: condition.Corrupt, failed: true})
-	return p.during(func(ctx context.Context) error { return pause(ctx, wait) })
+// closeForRebuild closes a failed node and waits before it is reopened.
+func (p *process) closeForRebuild(why error, wait time.Duration) error {
+	p.logs.Error("closing node to rebuild it from the other members", "reason", why)
+	p.closeNode(&placeholder{reason: why.Error(), code: condition.Corrupt, failed: true})
+	return p.runInterruptible(func(ctx context.Context) error { return sleepContext(ctx, wait) })
 }
 
-// closeNode closes a node that has ended, and has another answer in its place.
-func (p *process) closeNode(instead *absent) {
-	p.slot.empty(instead)
+// closeNode replaces the backend with a placeholder and closes the node.
+func (p *process) closeNode(instead *placeholder) {
+	p.slot.setPlaceholder(instead)
 	m := p.node
 	p.node = nil
 	if err := m.close(); err != nil {
-		p.logs.Warn("closing what failed", "error", err)
+		p.logs.Warn("cannot close node cleanly", "error", err)
 	}
 }
 
-// during does work that may take long, while signals are heard. A signal that ends the process ends the work first.
-func (p *process) during(work func(context.Context) error) error {
+// runInterruptible runs work while handling signals. A stop signal cancels work and waits for it to
+// return.
+func (p *process) runInterruptible(work func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)
 	done := make(chan error, 1)
@@ -303,7 +307,7 @@ func (p *process) during(work func(context.Context) error) error {
 		case err := <-done:
 			return err
 		case s := <-p.signals:
-			if err := p.signalled(s); err != nil {
+			if err := p.handleSignal(s); err != nil {
 				cancel(err)
 				return errors.Join(err, <-done)
 			}
@@ -315,8 +319,8 @@ func (p *process) during(work func(context.Context) error) error {
 	}
 }
 
-// signalled handles a signal: a reload, or errStop.
-func (p *process) signalled(s os.Signal) error {
+// handleSignal reloads on SIGHUP and returns errStop for other signals.
+func (p *process) handleSignal(s os.Signal) error {
 	if s == syscall.SIGHUP {
 		p.reloadSettings()
 		if p.access.server != nil {
@@ -335,10 +339,11 @@ func (p *process) signalled(s os.Signal) error {
 	return errStop
 }
 
-// leastStop is how long after the first signal another one does not cut requests off.
-const leastStop = time.Second
+// minStopGrace is how long after the first signal a second one does not abort requests.
+const minStopGrace = time.Second
 
-// shutdown drains a process that serves, hands the leadership over, ends the requests, then the node. A further signal ends the waits.
+// shutdown drains the HTTP server if it is serving, transfers leadership, finishes requests and
+// closes the node. A further signal cuts the waits short.
 func (p *process) shutdown(serves bool) error {
 	p.notifier.Stop()
 	began := time.Now()
@@ -346,13 +351,13 @@ func (p *process) shutdown(serves bool) error {
 		p.node.Drain()
 	}
 	if serves {
-		p.drain()
+		p.drainHTTP()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), p.config.HTTP.ShutdownTimeout)
 	defer cancel()
 	go func() {
-		if p.awaitSignal(ctx, began.Add(leastStop)) {
-			p.logs.Warn("stopping at once")
+		if p.awaitSignal(ctx, began.Add(minStopGrace)) {
+			p.logs.Warn("stopping immediately")
 			cancel()
 		}
 	}()
@@ -360,7 +365,7 @@ func (p *process) shutdown(serves bool) error {
 		p.node.Retire(ctx)
 	}
 	if err := p.server.Shutdown(ctx); err != nil {
-		p.logs.Warn("requests in flight were cut off", "error", err)
+		p.logs.Warn("aborted in-flight requests", "error", err)
 		p.server.Close()
 	}
 	if p.node != nil {
@@ -374,11 +379,11 @@ func (p *process) shutdown(serves bool) error {
 	p.witnesses.close()
 	if p.reader != nil {
 		if err := p.reader.Close(); err != nil {
-			p.logs.Warn("closing the archive", "error", err)
+			p.logs.Warn("cannot close archive", "error", err)
 		}
 	}
 	if err := p.tier.close(); err != nil {
-		p.logs.Warn("closing the cold tier", "error", err)
+		p.logs.Warn("cannot close cold tier", "error", err)
 	}
 	p.logs.Info("stopped")
 	return nil

@@ -17,7 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// signingOptions are what this node has to sign checkpoints with: the keys that an operator has given, and those in its data directory.
+// signingOptions loads this node's signing keys, from signing.key_file and from the data directory.
 func signingOptions(c config.Config) (o signer.Options, err error) {
 	fsys, wrong := vfs.NewOS(), func(key string, err error) error {
 		return &config.Error{Source: "configuration", Key: key, Problem: err.Error()}
@@ -28,7 +28,7 @@ func signingOptions(c config.Config) (o signer.Options, err error) {
 		}
 		ofOrigin := func(k *sign.Key) bool { return k.Origin() == c.Signing.Origin }
 		if origin := c.Signing.Origin; origin != "" && !slices.ContainsFunc(o.Keys, ofOrigin) {
-			return o, wrong("signing.key_file", fmt.Errorf("%s holds a key for the origin %q, and signing.origin is %q", file,
+			return o, wrong("signing.key_file", fmt.Errorf("%s holds a key for origin %q, but signing.origin is %q", file,
 				o.Keys[0].Origin(), origin))
 		}
 	}
@@ -43,19 +43,20 @@ func signingOptions(c config.Config) (o signer.Options, err error) {
 	return o, err
 }
 
-// readSigning is signingOptions for a node that may write to its directory.
+// readSigning is like signingOptions, but first fixes the mode of the node's own key file.
 func (p *process) readSigning() (signer.Options, error) {
 	changed, err := signer.RestrictKeyFile(vfs.NewOS(), p.config.Node.DataDir, os.Chmod)
 	if err != nil {
 		return signer.Options{}, err
 	}
 	if changed {
-		p.logs.Warn("the group could change the ledger's private key; its mode is 0600 again", "file", signer.KeyFileName)
+		p.logs.Warn("signing key file was group-writable; reset its mode to 0600", "file", signer.KeyFileName)
 	}
 	return signingOptions(p.config)
 }
 
-// readCheckpoint reads a signed checkpoint that somebody has kept. Who has signed it is judged by the ledger's keys.
+// readCheckpoint reads a saved signed checkpoint. Its signatures are verified later, against the
+// ledger's keys.
 func readCheckpoint(fsys vfs.FS, file string) (string, error) {
 	b, err := vfs.ReadFile(fsys, file, tlog.MaxCheckpointBytes)
 	if err != nil {
@@ -63,49 +64,50 @@ func readCheckpoint(fsys vfs.FS, file string) (string, error) {
 	}
 	text := strings.ReplaceAll(strings.TrimPrefix(string(b), "\ufeff"), "\r\n", "\n")
 	if _, signatures, err := tlog.ParseCheckpoint(text); err != nil || signatures == "" {
-		return "", fmt.Errorf("%s must hold a signed checkpoint, as GET /checkpoint answers", file)
+		return "", fmt.Errorf("%s must hold a signed checkpoint, as returned by GET /checkpoint", file)
 	}
 	return text, nil
 }
 
-// prepareSigning has the options say what the node signs with, and which origin a new ledger has: the one that is chosen, else that of
-// the key that is given.
+// prepareSigning sets the signing options and the origin of a new ledger: signing.origin, or
+// otherwise the origin of the configured key.
 func (p *process) prepareSigning(opts *node.Options) (err error) {
 	if opts.Signing, err = p.readSigning(); err != nil {
 		return err
 	}
 	opts.Ledger.Origin = p.config.Signing.Origin
 	cluster, err := identity.ClusterOf(opts.FS, opts.Dir)
-	founds := cluster == "" && err == nil && (p.config.Cluster.Join == "" || p.config.Seeks()) && p.config.Archive.RestoreFrom == ""
-	if founds && p.config.Signing.KeyFile != "" {
+	bootstraps := cluster == "" && err == nil && (p.config.Cluster.Join == "" || p.config.Seeks()) && p.config.Archive.RestoreFrom == ""
+	if bootstraps && p.config.Signing.KeyFile != "" {
 		opts.Ledger.Origin = cmp.Or(opts.Ledger.Origin, opts.Signing.Keys[0].Origin())
 	}
-	return nil // what is wrong with a directory shows when the node is opened
+	return nil // directory errors surface when the node is opened
 }
 
-// rereadKeys returns the private keys that this node has by now. Files that are wrong by now change nothing.
+// rereadKeys reloads this node's private keys. If the files are now invalid, it returns before.
 func (p *process) rereadKeys(before []*sign.Key) []*sign.Key {
 	now, err := p.readSigning()
 	if err != nil {
-		p.logs.Error("the ledger's keys cannot be read again, so those before stay", "error", err)
+		p.logs.Error("cannot reload signing keys; keeping the current ones", "error", err)
 		return before
 	}
 	return now.Keys
 }
 
 const (
-	// keyPatience is how long the banner waits for the key of a new ledger.
-	keyPatience = 2 * time.Second
-	keyPoll     = 5 * time.Millisecond
+	// bannerKeyTimeout is how long the banner waits for a new ledger's signing key.
+	bannerKeyTimeout = 2 * time.Second
+	keyPoll          = 5 * time.Millisecond
 )
 
-// awaitLedgerKey is closed once the ledger has a key, or takes long to get one.
+// awaitLedgerKey returns a channel that is closed when the ledger has a signing key or the wait
+// times out.
 func (p *process) awaitLedgerKey() <-chan struct{} {
 	there, n := make(chan struct{}), p.node
 	p.access.watches.Go(func() {
 		defer close(there)
-		for late := time.Now().Add(keyPatience); len(n.SigningStatus().Keys) == 0 && time.Now().Before(late); {
-			if pause(p.access.ctx, keyPoll) != nil {
+		for late := time.Now().Add(bannerKeyTimeout); len(n.SigningStatus().Keys) == 0 && time.Now().Before(late); {
+			if sleepContext(p.access.ctx, keyPoll) != nil {
 				return
 			}
 		}

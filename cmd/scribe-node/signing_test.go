@@ -26,7 +26,8 @@ func ledgerKey(t *testing.T, origin string, seed byte) *sign.Key {
 	return k
 }
 
-// TestSigningFiles: what is wrong with one is said before the start, under its setting, and has nothing of the key.
+// TestSigningFiles checks that a bad file is reported before startup, with its setting and without
+// revealing the key.
 func TestSigningFiles(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name, text string) string {
@@ -46,10 +47,10 @@ func TestSigningFiles(t *testing.T) {
 	for says, s := range map[string]config.Signing{
 		"":                                   {KeyFile: good, Origin: k.Origin(), LastCheckpoint: file("last", "\ufeff"+strings.ReplaceAll(note, "\n", "\r\n"))},
 		"signing.key_file: " + dir + "/none": {KeyFile: filepath.Join(dir, "none")},
-		`a key for the origin "example.com/ledger", and signing.origin is "other"`: {KeyFile: good, Origin: "other"},
-		"signing.last_checkpoint: " + good + " must hold a signed checkpoint":      {LastCheckpoint: good},
-		"signing.last_checkpoint: " + dir + "/bare must hold":                      {LastCheckpoint: file("bare", bare)},
-		"signing.last_checkpoint: open":                                            {LastCheckpoint: filepath.Join(dir, "nothing")},
+		`a key for origin "example.com/ledger", but signing.origin is "other"`: {KeyFile: good, Origin: "other"},
+		"signing.last_checkpoint: " + good + " must hold a signed checkpoint":  {LastCheckpoint: good},
+		"signing.last_checkpoint: " + dir + "/bare must hold":                  {LastCheckpoint: file("bare", bare)},
+		"signing.last_checkpoint: open":                                        {LastCheckpoint: filepath.Join(dir, "nothing")},
 	} {
 		c := config.Default()
 		c.Node.DataDir, c.Signing = filepath.Join(dir, "data"), s
@@ -60,8 +61,9 @@ func TestSigningFiles(t *testing.T) {
 	}
 }
 
-// TestKeysOfANode: the key that is given comes before those that the node keeps, names a new ledger, and is never written.
-func TestKeysOfANode(t *testing.T) {
+// The configured key precedes the node's own keys and sets a new ledger's origin. Its file is never
+// written.
+func TestConfiguredAndOwnKeys(t *testing.T) {
 	dir, fsys := t.TempDir(), vfs.NewOS()
 	c := config.Default()
 	c.Node.DataDir, c.Signing.KeyFile = filepath.Join(dir, "data"), filepath.Join(dir, "given")
@@ -88,8 +90,9 @@ func TestKeysOfANode(t *testing.T) {
 	}
 }
 
-// TestOwnKeyIsTightened: a start mends what fsGroup does, a check passes it unchanged, and both refuse a key that everybody could read.
-func TestOwnKeyIsTightened(t *testing.T) {
+// Startup fixes the mode that fsGroup sets, a configuration check leaves it unchanged, and both
+// reject a world-readable key.
+func TestOwnKeyFileModeIsRestricted(t *testing.T) {
 	p := &process{config: config.Default(), logs: &logging{Logger: slog.New(slog.DiscardHandler)}}
 	p.config.Node.DataDir = t.TempDir()
 	name := filepath.Join(p.config.Node.DataDir, signer.KeyFileName)

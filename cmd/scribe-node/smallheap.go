@@ -6,14 +6,15 @@ import (
 )
 
 const (
-	// smallHeapBytes is the live heap up to which a collection costs a few milliseconds.
+	// smallHeapBytes is the largest live heap for which a collection takes only a few milliseconds.
 	smallHeapBytes = 96 << 20
-	// spareGarbageBytes is how far a small heap grows before a collection is worth that.
+	// spareGarbageBytes is the amount of garbage that makes collecting a small heap worthwhile.
 	spareGarbageBytes = 12 << 20
 )
 
-// collectSmallHeap runs the collector if the heap is small and has grown. It is called once a second. Else what a few requests held for a
-// moment would set the next collection at five times as much, and the garbage of a quiet node would slowly fill all of that.
+// collectSmallHeap forces a collection if the heap is small and has grown. It is called once a
+// second. Without it, a brief spike would set the next collection at five times the spike, and an
+// idle node would slowly fill all of that with garbage.
 func collectSmallHeap() {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(s)

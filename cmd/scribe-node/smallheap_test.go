@@ -10,9 +10,9 @@ import (
 func TestGarbageOfASmallHeapIsCollected(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	runtime.GC()
-	runtime.GC() // pools are empty behind the second one
+	runtime.GC() // the second collection empties sync.Pools
 	garbage := weak.Make(new([2 * spareGarbageBytes]byte))
 	if collectSmallHeap(); garbage.Value() != nil {
-		t.Error("the garbage stays")
+		t.Error("garbage was not collected")
 	}
 }

@@ -14,26 +14,28 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// storeName is the file in a data directory that says where the ledger's object store is. Segments may be there alone, so a start
-// that names no store goes on with that one. It holds no credentials.
+// storeName is the file in the data directory that records the location of the ledger's object
+// store. Segments may exist only there, so a node started without store settings uses the recorded
+// store. The file holds no credentials.
 const (
 	storeName     = "STORE"
 	maxStoreBytes = 64 << 10
 )
 
-// knownStore is what the file says.
-type knownStore struct {
-	Store     string `json:"store"` // a URL as config.Tier.At takes it
+// storeRecord is the content of the storeName file.
+type storeRecord struct {
+	Store     string `json:"store"` // a URL accepted by config.Tier.At
 	Endpoint  string `json:"endpoint,omitempty"`
 	Region    string `json:"region,omitempty"`
 	PathStyle bool   `json:"path_style,omitempty"`
-	Backup    bool   `json:"backup,omitempty"` // the ledger was restored from it, and only reads it
+	Backup    bool   `json:"backup,omitempty"` // the ledger was restored from this store and only reads it
 
-	Claim tier.Claim `json:"claim,omitempty"` // until this node has seen the ledger's claim there
+	Claim tier.Claim `json:"claim,omitempty"` // kept until this node has seen the ledger's claim in the store
 }
 
-// storeOf describes the store of a configuration; false for one that every start finds by itself, and for none.
-func storeOf(t config.Tier) (s knownStore, ok bool) {
+// storeOf describes the configured store. It returns false if there is none, or if it is the
+// private one in the data directory, which needs no record.
+func storeOf(t config.Tier) (s storeRecord, ok bool) {
 	switch {
 	case t.Private() || t.Backend == "none":
 		return s, false
@@ -52,8 +54,8 @@ func storeOf(t config.Tier) (s knownStore, ok bool) {
 	return s, true
 }
 
-// in is a configuration's tier with this store in it.
-func (s *knownStore) in(t config.Tier) (config.Tier, error) {
+// applyTo returns t configured to use the recorded store.
+func (s *storeRecord) applyTo(t config.Tier) (config.Tier, error) {
 	t, err := t.At(s.Store)
 	if err == nil && t.Backend == "s3" && t.S3.Endpoint == "" {
 		t.S3.Endpoint, t.S3.Region, t.S3.PathStyle = s.Endpoint, s.Region, s.PathStyle
@@ -61,7 +63,7 @@ func (s *knownStore) in(t config.Tier) (config.Tier, error) {
 	return t, err
 }
 
-func readStore(dir string) (s *knownStore, err error) {
+func readStore(dir string) (s *storeRecord, err error) {
 	name := filepath.Join(dir, storeName)
 	b, err := vfs.ReadFile(vfs.NewOS(), name, maxStoreBytes)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -71,14 +73,12 @@ func readStore(dir string) (s *knownStore, err error) {
 		err = json.Unmarshal(b, &s)
 	}
 	if err != nil || s == nil {
-		return nil, fmt.Errorf("%s does not say where the object store is: %v; name the store, by tier.dir or tier.s3.bucket, and "+
-			"remove that file", name, err)
+		return nil, fmt.Errorf("cannot read the object store's location from %s: %v; set tier.dir or tier.s3.bucket, and remove that file", name, err)
 	}
 	return s, nil
 }
 
-// openStore opens the object store that the ledger's segments are in: the one that the configuration names, else the one that the
-// directory remembers.
+// openStore opens the configured object store, or otherwise the one recorded in the data directory.
 func (p *process) openStore() error {
 	backup, moved, err := p.findStore()
 	if err != nil {
@@ -87,55 +87,57 @@ func (p *process) openStore() error {
 	if p.tier, err = openTier(p.config, p.logs.Logger, p.registry); err == nil && p.tier != nil {
 		p.tier.backup, p.tier.moved = backup, moved
 		p.tier.claimed = p.rememberClaim
-		if known, _ := readStore(p.config.Node.DataDir); known != nil && !moved { // findStore has reported an error that matters
+		// findStore already reported any relevant error
+		if known, _ := readStore(p.config.Node.DataDir); known != nil && !moved {
 			p.tier.claim = known.Claim
 		}
 	}
 	return err
 }
 
-// findStore has the configuration name the store. It says whether that is a backup, which is only read, and whether it may be
-// another one than the directory's.
+// findStore fills in the store settings from the record if needed. It reports whether the store is
+// a read-only backup, and whether it may differ from the recorded one.
 func (p *process) findStore() (backup, moved bool, err error) {
 	c := &p.config
-	restores, goesOn := c.Archive.RestoreFrom != "", c.Archive.GoOnThere
+	restores, takesOver := c.Archive.RestoreFrom != "", c.Archive.GoOnThere
 	cluster, err := identity.ClusterOf(vfs.NewOS(), c.Node.DataDir)
-	if errors.As(err, new(*identity.RefusedError)) { // before a folder is made in it
+	if errors.As(err, new(*identity.RefusedError)) { // fail before creating anything in the directory
 		return false, false, err
 	}
-	if err != nil || cluster == "" { // what else is wrong with a directory shows when the node is opened
-		return restores && !goesOn, false, nil
+	if err != nil || cluster == "" { // other directory errors surface when the node is opened
+		return restores && !takesOver, false, nil
 	}
 	known, err := readStore(c.Node.DataDir)
 	if err != nil {
 		return false, false, err
 	}
-	if known == nil { // it is from before there was such a file: who restored it took the archive over
+	if known == nil { // the directory predates the record, when a restore always took over the archive
 		return false, true, nil
 	}
 	if !restores && !c.Tier.Named() {
-		if c.Tier, err = known.in(c.Tier); err != nil {
+		if c.Tier, err = known.applyTo(c.Tier); err != nil {
 			return false, false, fmt.Errorf("%s: %w", filepath.Join(c.Node.DataDir, storeName), err)
 		}
 		if known.Backup {
 			c.Archive.RestoreFrom = known.Store
 		}
-		p.logs.Info("the configuration names no object store, so the one that the ledger is in is used", "store", known.Store)
+		p.logs.Info("no object store configured; using the one recorded in the data directory", "store", known.Store)
 		return known.Backup, false, nil
 	}
 	now, _ := storeOf(c.Tier)
-	return known.Backup && restores && !goesOn, now.Store != known.Store, nil
+	return known.Backup && restores && !takesOver, now.Store != known.Store, nil
 }
 
-// rememberClaim notes that the store has the ledger's claim. A failure does not stop the tier, which may be what frees a full disk.
+// rememberClaim records that the store holds the ledger's claim. A failure does not stop tiering,
+// which may be needed to free a full disk.
 func (p *process) rememberClaim() {
 	p.tier.setClaim(tier.ClaimMade)
 	if err := p.rememberStore(); err != nil {
-		p.logs.Warn("the next start cannot tell an empty mount point from a new store", "error", err)
+		p.logs.Warn("cannot record the store claim; the next start cannot distinguish an empty mount point from a new store", "error", err)
 	}
 }
 
-// rememberStore notes which store the ledger is in.
+// rememberStore records the ledger's store in the data directory.
 func (p *process) rememberStore() error {
 	now, ok := storeOf(p.config.Tier)
 	if !ok || p.tier == nil {
@@ -156,7 +158,7 @@ func (p *process) rememberStore() error {
 		err = vfs.WriteFileAtomic(fsys, dir, storeName, append(b, '\n'))
 	}
 	if err != nil {
-		return fmt.Errorf("note which object store the ledger is in: %w", err)
+		return fmt.Errorf("record the object store's location: %w", err)
 	}
 	return nil
 }

@@ -18,17 +18,18 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// coldTier is the object store of the process, with what reads it: for all lives of its node, and closed behind the last.
+// coldTier is the process's object store and its range reader. It is kept when the node is
+// reopened, and closed last.
 type coldTier struct {
 	store  objstore.Store
 	ranges *objstore.Ranges
-	cache  *objstore.RangeCache // nil for none
-	lock   io.Closer            // of the cache's folder; nil without a cache
+	cache  *objstore.RangeCache // may be nil
+	lock   io.Closer            // locks the cache directory; nil without a cache
 
 	backup, moved bool   // see tier.Options
-	claimed       func() // nil where no data directory remembers the store
+	claimed       func() // nil if no data directory records the store
 
-	mu    sync.Mutex // guards claim, and the file storeName
+	mu    sync.Mutex // guards claim and the storeName file
 	claim tier.Claim
 }
 
@@ -44,15 +45,17 @@ func (t *coldTier) currentClaim() tier.Claim {
 	return t.claim
 }
 
-// openTier opens the store that the configuration names, without a word to it; nil for none. What is wrong with the
-// store shows later, and costs nothing but what is in it.
+// openTier opens the configured store without contacting it, or returns nil if there is none. Store
+// problems surface later and affect only the data in the store.
 func openTier(c config.Config, logger *slog.Logger, registry prometheus.Registerer) (*coldTier, error) {
-	if c.Tier.Private() && !mayKeepFolder(c) {
-		logger.Info("this member of a cluster has no cold tier: name a store all members reach: tier.backend, tier.dir or tier.s3")
+	if c.Tier.Private() && !canUsePrivateStore(c) {
+		logger.Info("this cluster member has no cold tier: configure a store that all members can reach with " +
+			"tier.backend, tier.dir or tier.s3")
 		return nil, nil
 	}
 	store, err := objopen.Store(c.Tier, objopen.Options{DataDir: c.Node.DataDir,
-		Found: c.Archive.ReadOnly || c.Archive.RestoreFrom != ""}) // an archive is not where there is no folder
+		// an archive's directory must already exist
+		Found: c.Archive.ReadOnly || c.Archive.RestoreFrom != ""})
 	if err != nil {
 		return nil, &config.Error{Source: "configuration", Key: "tier." + c.Tier.Backend, Problem: err.Error()}
 	}
@@ -62,7 +65,7 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 	t := &coldTier{store: store, claim: tier.ClaimNew}
 	if c.Tier.CacheBytes > 0 {
 		if err := t.openCache(c, logger, registry); err != nil {
-			logger.Warn("what is read of the object store is not kept on disk", "error", err)
+			logger.Warn("cannot open range cache; object store reads are not cached on disk", "error", err)
 		}
 	}
 	t.ranges = objstore.NewRanges(store, objstore.RangesOptions{Deadline: c.Tier.ReadTimeout, Cache: t.cache, Registerer: registry,
@@ -70,22 +73,22 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 	return t, nil
 }
 
-// mayKeepFolder says whether a node may have the folder in its data directory for a cold tier: one that founded its ledger
-// alone; what comes of that when others join is the node's affair. A node that has the folder keeps it, since it may have
-// segments nowhere else.
-func mayKeepFolder(c config.Config) bool {
+// canUsePrivateStore reports whether the node may keep its cold tier inside its data directory.
+// That requires that it bootstrapped the ledger alone; package node handles later joins. A node
+// that already has the directory keeps it, because it may hold the only copy of some segments.
+func canUsePrivateStore(c config.Config) bool {
 	fsys := vfs.NewOS()
 	if _, err := fsys.Stat(objopen.ColdDir(c.Node.DataDir)); !errors.Is(err, fs.ErrNotExist) {
 		return true
 	}
 	if id, err := identity.Read(fsys, c.Node.DataDir); err == nil && id != nil {
 		return len(id.Founding) == 1
-	} // what is wrong with an identity shows when the node is opened
+	} // identity errors surface when the node is opened
 	return len(c.Cluster.Initial) <= 1 && c.Cluster.Join == "" && !c.Seeks()
 }
 
-// openCache opens the folder for ranges of objects. It has a lock of its own, because it is opened before the node takes
-// that of the data directory, which another process may have.
+// openCache opens the range cache. The cache has its own lock because it is opened before the node
+// locks the data directory, which another process may be using.
 func (t *coldTier) openCache(c config.Config, logger *slog.Logger, registry prometheus.Registerer) error {
 	dir, fsys := filepath.Join(c.Node.DataDir, "cache"), vfs.NewOS()
 	if err := fsys.MkdirAll(dir); err != nil {
@@ -104,8 +107,8 @@ func (t *coldTier) openCache(c config.Config, logger *slog.Logger, registry prom
 	return nil
 }
 
-// cacheReserve is the disk space that the cache leaves free: twice what the node keeps for itself, and what the memtables
-// will take, so that no write is ever refused for the sake of the cache.
+// cacheReserve returns the disk space that the cache leaves free: twice the node's own reserve plus
+// space for the memtables, so that the cache never causes a write to be rejected.
 func cacheReserve(c config.Config, fsys vfs.FS) int64 {
 	reserve := c.Storage.DiskReserveBytes
 	if reserve == 0 {
@@ -117,7 +120,7 @@ func cacheReserve(c config.Config, fsys vfs.FS) int64 {
 	return 2*reserve + 4*c.Storage.SealBytes
 }
 
-// options are the tier's, as the node takes them.
+// options converts the configuration to tier.Options.
 func (t *coldTier) options(c config.Config) *tier.Options {
 	if t == nil {
 		return nil
@@ -138,7 +141,8 @@ func (t *coldTier) options(c config.Config) *tier.Options {
 	return o
 }
 
-// close ends the reads that are left, then gives the cache and the store up. The node is closed before.
+// close cancels outstanding reads and closes the cache and the store. The node must be closed
+// first.
 func (t *coldTier) close() error {
 	if t == nil {
 		return nil

@@ -41,7 +41,7 @@ func TestTierOptions(t *testing.T) {
 	if got := cold.options(c); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
 	}
-	// What a configuration says with 0 is no default, and Object Lock is wanted of S3 alone.
+	// A configured 0 disables instead of selecting the default. Object Lock applies only to S3.
 	c.Tier.Policy.FetchReads, c.Tier.S3.ObjectLock = 0, true
 	if got := cold.options(c); got.FetchReads >= 0 || got.LockWanted {
 		t.Errorf("%+v", got)
@@ -55,9 +55,9 @@ func TestTierOptions(t *testing.T) {
 	}
 }
 
-// TestFolderOfItsOwn: the folder in its data directory is the cold tier of a node that founds its ledger alone, whatever it
-// is told later, and of one that has it; other members have none, unless a store is named.
-func TestFolderOfItsOwn(t *testing.T) {
+// A node keeps its cold tier in the data directory if it bootstrapped alone, regardless of later
+// flags, or if that tier already exists. Other members have none unless a store is configured.
+func TestPrivateStore(t *testing.T) {
 	peers := []config.Peer{{ID: 1, RaftAddr: "127.0.0.1:9001"}, {ID: 2, RaftAddr: "127.0.0.1:9002"}}
 	identity := func(founders string) func(*config.Config) {
 		return func(c *config.Config) {
@@ -76,17 +76,17 @@ func TestFolderOfItsOwn(t *testing.T) {
 		change func(*config.Config)
 		has    bool
 	}{
-		"alone":                              {func(*config.Config) {}, true},
-		"founder":                            {func(c *config.Config) { c.Cluster.Initial = peers }, false},
-		"joins":                              {func(c *config.Config) { c.Cluster.Join = "127.0.0.1:8001" }, false},
-		"shared":                             {func(c *config.Config) { c.Cluster.Initial, c.Tier.Dir = peers, t.TempDir() }, true},
-		"in S3":                              {func(c *config.Config) { c.Cluster.Initial, c.Tier.Backend, c.Tier.S3.Bucket = peers, "s3", "b" }, true},
-		"no tier":                            {func(c *config.Config) { c.Tier.Backend = "none" }, false},
-		"list of 1":                          {func(c *config.Config) { c.Cluster.Initial = peers[:1] }, true},
-		"bootstrap":                          {func(c *config.Config) { c.Cluster.Bootstrap = true }, true},
-		"founded alone, the flag is ignored": {func(c *config.Config) { founded(c); c.Cluster.Join = "127.0.0.1:8001" }, true},
-		"joined, the flag is gone":           {joined, false},
-		"founded with others":                {identity(`{"node_id":1},{"node_id":2}`), false},
+		"alone":                                 {func(*config.Config) {}, true},
+		"founder":                               {func(c *config.Config) { c.Cluster.Initial = peers }, false},
+		"joins":                                 {func(c *config.Config) { c.Cluster.Join = "127.0.0.1:8001" }, false},
+		"shared":                                {func(c *config.Config) { c.Cluster.Initial, c.Tier.Dir = peers, t.TempDir() }, true},
+		"in S3":                                 {func(c *config.Config) { c.Cluster.Initial, c.Tier.Backend, c.Tier.S3.Bucket = peers, "s3", "b" }, true},
+		"no tier":                               {func(c *config.Config) { c.Tier.Backend = "none" }, false},
+		"list of 1":                             {func(c *config.Config) { c.Cluster.Initial = peers[:1] }, true},
+		"bootstrap":                             {func(c *config.Config) { c.Cluster.Bootstrap = true }, true},
+		"bootstrapped alone, join flag ignored": {func(c *config.Config) { founded(c); c.Cluster.Join = "127.0.0.1:8001" }, true},
+		"joined, the flag is gone":              {joined, false},
+		"bootstrapped with others":              {identity(`{"node_id":1},{"node_id":2}`), false},
 		"has one": {func(c *config.Config) {
 			joined(c)
 			if err := os.Mkdir(filepath.Join(c.Node.DataDir, "cold"), 0o755); err != nil {
@@ -107,7 +107,7 @@ func TestFolderOfItsOwn(t *testing.T) {
 		said := strings.Count(log.String(), "\n") == 1 && strings.Contains(log.String(), "level=INFO") &&
 			strings.Contains(log.String(), "tier.dir")
 		if want := !tc.has && c.Tier.Backend == "dir"; said != want || !said && log.Len() > 0 {
-			t.Errorf("%s: it said %s", what, &log)
+			t.Errorf("%s: logged %s", what, &log)
 		}
 		if err := cold.close(); err != nil {
 			t.Error(err)
@@ -115,8 +115,8 @@ func TestFolderOfItsOwn(t *testing.T) {
 	}
 }
 
-// TestArchiveIsNotMade: whoever reads an archive that is not there leaves no folder behind.
-func TestArchiveIsNotMade(t *testing.T) {
+// Reading a missing archive does not create its directory.
+func TestMissingArchiveIsNotCreated(t *testing.T) {
 	for _, flag := range []string{"--bucket", "--restore-from"} {
 		dir := filepath.Join(t.TempDir(), "archive")
 		args := []string{flag, dir}
@@ -144,8 +144,8 @@ func TestArchiveIsNotMade(t *testing.T) {
 	}
 }
 
-// TestOpenTier: nothing is asked of the store and nothing but the cache is made; what can never work is a mistake in the
-// configuration; the metrics go with the tier.
+// TestOpenTier checks that opening sends no request and creates only the cache, that invalid
+// settings are configuration errors, and that closing unregisters the metrics.
 func TestOpenTier(t *testing.T) {
 	c := tierConfig(t)
 	registry := prometheus.NewRegistry()
@@ -168,7 +168,7 @@ func TestOpenTier(t *testing.T) {
 			t.Error(err)
 		}
 		if families, err = registry.Gather(); err != nil || len(families) != 0 {
-			t.Errorf("behind its end the tier has %d metrics, %v", len(families), err)
+			t.Errorf("closed tier has %d metrics, %v", len(families), err)
 		}
 	}
 	c.Tier.Backend, c.Tier.S3.Bucket, c.Tier.S3.Prefix = "s3", "b", "a//b"
@@ -181,12 +181,12 @@ func TestOpenTier(t *testing.T) {
 		t.Errorf("%v, %v", cold, err)
 	}
 	if log.Len() > 0 {
-		t.Errorf("it said %s", &log)
+		t.Errorf("logged %s", &log)
 	}
 }
 
-// TestCacheOfAnother: the cache of a directory that another process uses is left alone, and none is needed.
-func TestCacheOfAnother(t *testing.T) {
+// A cache that another process has locked is left alone, and the tier works without it.
+func TestCacheLockedByAnotherProcess(t *testing.T) {
 	c := tierConfig(t)
 	var log bytes.Buffer
 	logger := slog.New(slog.NewTextHandler(&log, nil))
@@ -199,8 +199,8 @@ func TestCacheOfAnother(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if second.cache != nil || !strings.Contains(log.String(), "not kept on disk") {
-		t.Errorf("cache %v; it said %s", second.cache, &log)
+	if second.cache != nil || !strings.Contains(log.String(), "not cached on disk") {
+		t.Errorf("cache %v; logged %s", second.cache, &log)
 	}
 	if err := second.close(); err != nil {
 		t.Error(err)
@@ -224,13 +224,13 @@ func TestCacheReserve(t *testing.T) {
 	}
 }
 
-// flaky is a store that fails at first.
-type flaky struct {
+// flakyStore fails its first reads.
+type flakyStore struct {
 	objstore.Store
 	errs []error
 }
 
-func (f *flaky) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
+func (f *flakyStore) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
 	if len(f.errs) > 0 {
 		err := f.errs[0]
 		f.errs = f.errs[1:]
@@ -239,9 +239,9 @@ func (f *flaky) Get(ctx context.Context, key string, off, n int64) (*objstore.Re
 	return f.Store.Get(ctx, key, off, n)
 }
 
-// TestRestoredElsewhere: a node that was restored starts with the flag that it was restored by, whether the store answers or not;
-// but not where that is the archive of another ledger than the directory's.
-func TestRestoredElsewhere(t *testing.T) {
+// A restored node restarts with the same --restore-from flag whether or not the store responds,
+// unless the archive belongs to another ledger.
+func TestCheckRestored(t *testing.T) {
 	fsys := vfs.NewMem()
 	if err := fsys.MkdirAll("data"); err != nil {
 		t.Fatal(err)
@@ -252,7 +252,7 @@ func TestRestoredElsewhere(t *testing.T) {
 	}
 	other := strings.Repeat("f", 32)
 	for ledger, refused := range map[string]bool{"": false, someCluster: false, other: true} {
-		store := &flaky{Store: objstore.NewMem(objstore.MemOptions{})}
+		store := &flakyStore{Store: objstore.NewMem(objstore.MemOptions{})}
 		if ledger != "" {
 			if err := archive.Claim(t.Context(), store, archive.Identity{LedgerID: ledger, Origin: "scribe/" + ledger}); err != nil {
 				t.Fatal(err)
@@ -269,17 +269,17 @@ func TestRestoredElsewhere(t *testing.T) {
 	}
 }
 
-// TestTakeArchive: a store that is away is asked again, and what it says is passed on once; what no waiting mends is not.
-func TestTakeArchive(t *testing.T) {
+// Temporary store errors are retried and reported once. Permanent errors are returned.
+func TestTakeOverArchive(t *testing.T) {
 	away := &objstore.Error{Op: "get", Key: "latest", Temporary: true, Err: errors.New("slow down")}
 	told := 0
-	store := &flaky{Store: objstore.NewMem(objstore.MemOptions{}), errs: []error{away, away}}
+	store := &flakyStore{Store: objstore.NewMem(objstore.MemOptions{}), errs: []error{away, away}}
 	take := func(ctx context.Context, retry func(error)) error {
-		return takeArchive(ctx, &node.Options{Tier: &tier.Options{Store: store}}, retry)
+		return takeOverArchive(ctx, &node.Options{Tier: &tier.Options{Store: store}}, retry)
 	}
 	err := take(t.Context(), func(error) { told++ })
 	if !errors.Is(err, archive.ErrNothingPublished) || told != 1 || len(store.errs) != 0 {
-		t.Errorf("%v, told %d times", err, told)
+		t.Errorf("%v, reported %d times", err, told)
 	}
 	store.errs = []error{&objstore.Error{Op: "get", Key: "latest", Err: objstore.ErrRefused}}
 	if err := take(t.Context(), func(error) { told++ }); !errors.Is(err, objstore.ErrRefused) || told != 1 {

@@ -13,7 +13,8 @@ import (
 	"github.com/scribe-ledger/scribe/witness"
 )
 
-// witnessPolicy reads witness.policy_file; nil for none. What is wrong with it is a *config.Error that names file and line.
+// witnessPolicy reads witness.policy_file, or returns nil if it is unset. Errors are of type
+// *config.Error and name the file and line.
 func witnessPolicy(c config.Config) (*witness.Policy, error) {
 	file := c.Witness.PolicyFile
 	if file == "" {
@@ -28,12 +29,13 @@ func witnessPolicy(c config.Config) (*witness.Policy, error) {
 		err = policy.Askable()
 	}
 	if err != nil {
-		return nil, blamePolicy(file, err)
+		return nil, policyConfigError(file, err)
 	}
 	return policy, nil
 }
 
-// checkPolicyOrigin says so when a policy is for another log than this ledger, as far as configuration and keys tell who that is.
+// checkPolicyOrigin returns an error if the configuration and signing keys show that the policy is
+// for a different log.
 func checkPolicyOrigin(c config.Config, policy *witness.Policy, keys []*sign.Key) error {
 	if policy == nil {
 		return nil
@@ -46,13 +48,13 @@ func checkPolicyOrigin(c config.Config, policy *witness.Policy, keys []*sign.Key
 		origins = append(origins, k.Origin())
 	}
 	if err := policy.Names(origins...); err != nil {
-		return blamePolicy(c.Witness.PolicyFile, err)
+		return policyConfigError(c.Witness.PolicyFile, err)
 	}
 	return nil
 }
 
-// blamePolicy says where in the file the mistake is.
-func blamePolicy(file string, err error) error {
+// policyConfigError converts a policy error to a configuration error with the file and line.
+func policyConfigError(file string, err error) error {
 	var wrong *witness.PolicyError
 	if !errors.As(err, &wrong) {
 		return err
@@ -64,11 +66,12 @@ func blamePolicy(file string, err error) error {
 	return &config.Error{Source: where, Key: "witness.policy_file", Problem: problem}
 }
 
-// readPolicy reads a policy that nobody else can write: who can decides which checkpoints count.
+// readPolicy reads a policy file. It rejects one that others can write, because the policy
+// determines which checkpoints are trusted.
 func readPolicy(file string) ([]byte, error) {
 	f, err := os.Open(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errors.New("is not there")
+		return nil, errors.New("does not exist")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot be read: %w", errors.Unwrap(err))
@@ -81,8 +84,8 @@ func readPolicy(file string) ([]byte, error) {
 	case info.IsDir():
 		return nil, errors.New("is a directory")
 	case runtime.GOOS != "windows" && info.Mode().Perm()&0o022 != 0:
-		return nil, fmt.Errorf("can be changed by others (mode %04o), who would decide whose word counts: chmod go-w it, and see that it is "+
-			"as you wrote it", info.Mode().Perm())
+		return nil, fmt.Errorf("can be changed by others (mode %04o), who could then choose the trusted witnesses: run "+
+			"chmod go-w on it, and check its contents", info.Mode().Perm())
 	}
 	b, err := io.ReadAll(io.LimitReader(f, witness.MaxPolicyBytes+1))
 	if err != nil {

@@ -8,22 +8,22 @@ import (
 	"testing"
 )
 
-// TestPoliciesAtTheStart: --check-config and a start refuse the same files, with words that say where the mistake is.
-func TestPoliciesAtTheStart(t *testing.T) {
-	// A key that C2SP tlog-witness implementations have in their tests; it is nobody's.
+// Startup and --check-config reject the same policy files, and report where the error is.
+func TestPolicyIsCheckedAtStartup(t *testing.T) {
+	// A test key from C2SP tlog-witness implementations.
 	const key = "example.com/witness+aa8d17b7+BOkzcH4ONsMPAdlLXYHnQto3NnnYjrD4X5Wcz4C4O5kq"
 	dir := t.TempDir()
 	for name, c := range map[string]struct {
 		text string
 		mode os.FileMode
-		want string // empty: it is good
+		want string // empty for a valid policy
 	}{
 		"good":        {"quorum none\n", 0o644, ""},
 		"writable":    {"quorum none\n", 0o664, "can be changed by others (mode 0664)"},
 		"no quorum":   {"# nothing\n", 0o600, "no quorum: witness.policy_file: the policy has no quorum line"},
 		"a bad line":  {"\nquorum all\n", 0o600, `a bad line:2: witness.policy_file: no line before this one names a witness or a group "all"`},
 		"key of none": {"witness w " + key + "\nquorum w\n", 0o600, "key of none:1: witness.policy_file: witness \"w\": the name, the id and the key do not belong together"},
-		"missing":     {"", 0, "missing is not there"},
+		"missing":     {"", 0, "missing does not exist"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(dir, name)
@@ -31,7 +31,7 @@ func TestPoliciesAtTheStart(t *testing.T) {
 				if err := os.WriteFile(file, []byte(c.text), c.mode); err != nil {
 					t.Fatal(err)
 				}
-				if err := os.Chmod(file, c.mode); err != nil { // whatever the umask is
+				if err := os.Chmod(file, c.mode); err != nil { // override the umask
 					t.Fatal(err)
 				}
 			}
@@ -49,7 +49,7 @@ func TestPoliciesAtTheStart(t *testing.T) {
 				}
 			}
 			if _, err := os.Stat(filepath.Join(dir, "data")); err == nil {
-				t.Error("a start that was refused has made a data directory")
+				t.Error("rejected startup created a data directory")
 			}
 		})
 	}

@@ -6,56 +6,59 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// State is what a founder must not forget. It is durable before anybody is told.
+// State is an initial member's durable state. It must be persisted before it is announced.
 type State struct {
-	// Instance tells this directory from any other that was under its id.
+	// Instance distinguishes this directory from any other with the same node ID.
 	Instance uint64
-	// Agreed has the instance of every founder, in the order of the plan; nil until there is an agreement.
+	// Agreed lists the instance ID of every initial member in plan order. It is nil until there is
+	// an agreement.
 	Agreed []uint64
 }
 
-// Answer is what a node last said of itself.
+// A Response is the state that a node last reported.
 type Answer struct {
 	Instance uint64
-	// Member says that it belongs to a cluster, Cluster. Otherwise it is a founder, and Cluster the id of its plan.
+	// Member indicates that the node already belongs to Cluster. Otherwise it is bootstrapping, and
+	// Cluster is the ID of its plan.
 	Member  bool
 	Cluster raft.ClusterID
-	// Agreed is the agreement that a founder has recorded; nil while it has none.
+	// Agreed is the agreement that a bootstrapping node has recorded, or nil.
 	Agreed []uint64
 }
 
-// Step is what a founder is to do. At most one of Record, Begin, Member and Replaced is set; when none is, it has to wait for
-// the nodes in Waits.
+// A Step is an initial member's next action. At most one of Record, Begin, Member and Replaced is
+// set. If none is, the member must wait for the nodes in Waits.
 type Step struct {
-	// Record is the agreement to make durable. After that, Decide has more to say.
+	// Record is an agreement to persist. Call Decide again afterwards.
 	Record []uint64
-	// Begin says that the cluster of the recorded agreement begins.
+	// Begin indicates that the cluster of the recorded agreement may start.
 	Begin bool
-	// Member is a node that belongs to a cluster already, which this directory does not know: nothing can be founded here.
+	// Member is a node that already belongs to a cluster unknown to this directory, which must
+	// therefore not bootstrap.
 	Member uint64
-	// Replaced are the founders whose directories have agreed and are gone, too many for the others to begin.
+	// Replaced lists the members whose agreed directories are gone, if too few remain to start.
 	Replaced []uint64
-	// Waits are the founders that have not said what is needed: that they are empty, or that they agree.
+	// Waits lists the members that have not yet confirmed that they are empty, or that they agree.
 	Waits []uint64
 }
 
-// Decide says what a founder of the plan is to do, from what it has recorded and what the others last said. No answer of
-// another is ever too old: what is concluded from it stays true.
-func Decide(p Plan, self uint64, s State, heard map[uint64]Answer) Step {
+// Decide returns an initial member's next step, given its recorded state and the others' last
+// responses. Responses never go stale: conclusions drawn from them remain true.
+func Decide(p Plan, self uint64, s State, responses map[uint64]Answer) Step {
 	if s.Agreed != nil {
-		return p.begin(self, s, heard)
+		return p.checkStart(self, s, responses)
 	}
-	return p.agree(self, s, heard)
+	return p.findAgreement(self, s, responses)
 }
 
-// agree looks for an agreement to record.
-func (p Plan) agree(self uint64, s State, heard map[uint64]Answer) (step Step) {
-	own := p.at(self)
+// findAgreement looks for an agreement to record.
+func (p Plan) findAgreement(self uint64, s State, responses map[uint64]Answer) (step Step) {
+	own := p.indexOf(self)
 	instances := make([]uint64, len(p.Founders))
 	instances[own] = s.Instance
 	var offered []uint64
 	for i, f := range p.Founders {
-		a, ok := heard[f.NodeID]
+		a, ok := responses[f.NodeID]
 		switch {
 		case i == own:
 		case ok && a.Member:
@@ -66,7 +69,7 @@ func (p Plan) agree(self uint64, s State, heard map[uint64]Answer) (step Step) {
 			instances[i] = a.Instance
 		case a.Agreed[own] == s.Instance:
 			offered = a.Agreed
-		default: // it goes on without this directory, or waits for somebody to remove its own
+		default: // its agreement excludes this directory: it starts without it, or must be wiped
 			step.Waits = append(step.Waits, f.NodeID)
 		}
 	}
@@ -81,18 +84,18 @@ func (p Plan) agree(self uint64, s State, heard map[uint64]Answer) (step Step) {
 	return step
 }
 
-// begin says whether the cluster that was agreed on may begin.
-func (p Plan) begin(self uint64, s State, heard map[uint64]Answer) (step Step) {
+// checkStart decides whether the agreed cluster may start.
+func (p Plan) checkStart(self uint64, s State, responses map[uint64]Answer) (step Step) {
 	cluster := p.Cluster(s.Agreed)
 	var replaced []uint64
 	for i, f := range p.Founders {
-		a, ok := heard[f.NodeID]
+		a, ok := responses[f.NodeID]
 		switch {
 		case f.NodeID == self:
 		case !ok:
 			step.Waits = append(step.Waits, f.NodeID)
 		case a.Member && a.Cluster == cluster:
-			return Step{Begin: true} // it would not have begun, did not all know
+			return Step{Begin: true} // it started only after all members knew the agreement
 		case a.Instance != s.Agreed[i]:
 			replaced = append(replaced, f.NodeID)
 		case !slices.Equal(a.Agreed, s.Agreed):

@@ -18,22 +18,23 @@ func planOf(n int) Plan {
 	return NewPlan(founders, [32]byte{})
 }
 
-// machine is a founder in a world where answers arrive late, processes die and directories are removed.
+// machine is a simulated initial member. Responses arrive late, processes crash and directories are
+// wiped.
 type machine struct {
-	id     uint64
-	state  State
-	begun  raft.ClusterID // zero while it founds
-	heard  map[uint64]Answer
-	last   Step
-	mailed []mail // answers on their way to it
+	id       uint64
+	state    State
+	begun    raft.ClusterID // zero while bootstrapping
+	heard    map[uint64]Answer
+	last     Step
+	inFlight []response // responses in flight to it
 }
 
-type mail struct {
+type response struct {
 	from uint64
 	a    Answer
 }
 
-func (m *machine) says(p Plan) Answer {
+func (m *machine) report(p Plan) Answer {
 	if m.begun != (raft.ClusterID{}) {
 		return Answer{Instance: m.state.Instance, Member: true, Cluster: m.begun}
 	}
@@ -45,9 +46,9 @@ type world struct {
 	p        Plan
 	r        *rand.Rand
 	machines []*machine
-	// knew has, by cluster, the directories that agreed on it.
+	// knew maps each cluster to the directories that agreed on it.
 	knew map[raft.ClusterID][]uint64
-	// ever has, by cluster, the directories in which it has begun.
+	// ever maps each cluster to the directories in which it has started.
 	ever map[raft.ClusterID]map[uint64]bool
 }
 
@@ -66,7 +67,7 @@ func (w *world) wipe(m *machine) {
 	*m = machine{id: m.id, state: State{Instance: w.r.Uint64() | 1}, heard: map[uint64]Answer{}}
 }
 
-// step has a machine decide, and holds what it does against the promise.
+// step runs Decide on a machine and checks the safety property.
 func (w *world) step(m *machine) {
 	if m.begun != (raft.ClusterID{}) {
 		return
@@ -87,8 +88,8 @@ func (w *world) step(m *machine) {
 		w.ever[m.begun] = map[uint64]bool{}
 	}
 	w.ever[m.begun][m.state.Instance] = true
-	// A cluster in which a majority has begun may hold a ledger. While any of its founders' directories is there, no other
-	// cluster of the same list may come to a majority.
+	// A cluster that started on a majority may hold a ledger. While any of its initial directories
+	// exists, no other cluster of the same plan may reach a majority.
 	var able []raft.ClusterID
 	for cluster, begun := range w.ever {
 		if len(begun) <= len(w.p.Founders)/2 {
@@ -102,12 +103,12 @@ func (w *world) step(m *machine) {
 		}
 	}
 	if len(able) > 1 {
-		w.t.Fatalf("%d founders: two ledgers of one list: %v", len(w.p.Founders), able)
+		w.t.Fatalf("%d members: two ledgers from one plan: %v", len(w.p.Founders), able)
 	}
 }
 
-// TestOneLedger plays foundings in which answers are late or lost, processes restart and directories are removed at any
-// moment: a list of founders never makes a second ledger while a directory of the first is left.
+// TestOneLedger simulates late and lost responses, restarts and wiped directories. A plan must
+// never produce a second ledger while a directory of the first remains.
 func TestOneLedger(t *testing.T) {
 	seeds := 2000
 	if testing.Short() {
@@ -119,18 +120,18 @@ func TestOneLedger(t *testing.T) {
 		for range 80 * len(w.machines) {
 			m := w.machines[w.r.IntN(len(w.machines))]
 			switch k := w.r.IntN(100); {
-			case k < 45: // it asks another, whose answer is on its way from then on
+			case k < 45: // probe another machine; the response is now in flight
 				of := w.machines[w.r.IntN(len(w.machines))]
 				if of != m {
-					m.mailed = append(m.mailed, mail{of.id, of.says(w.p)})
+					m.inFlight = append(m.inFlight, response{of.id, of.report(w.p)})
 				}
-			case k < 80 && len(m.mailed) > 0:
-				i := w.r.IntN(len(m.mailed))
-				m.heard[m.mailed[i].from] = m.mailed[i].a
-				m.mailed = slices.Delete(m.mailed, i, i+1)
+			case k < 80 && len(m.inFlight) > 0:
+				i := w.r.IntN(len(m.inFlight))
+				m.heard[m.inFlight[i].from] = m.inFlight[i].a
+				m.inFlight = slices.Delete(m.inFlight, i, i+1)
 				w.step(m)
-			case k < 82: // its process ends, and starts again
-				m.heard, m.mailed = map[uint64]Answer{}, nil
+			case k < 82: // restart the process
+				m.heard, m.inFlight = map[uint64]Answer{}, nil
 			case k < 83:
 				w.wipe(m)
 			}
@@ -138,12 +139,12 @@ func TestOneLedger(t *testing.T) {
 		founded += len(w.ever)
 	}
 	if founded < seeds/2 {
-		t.Errorf("%d foundings in %d worlds: the test shows little", founded, seeds)
+		t.Errorf("only %d bootstraps in %d runs: coverage is too low", founded, seeds)
 	}
 }
 
-// TestFoundingEnds: once nobody removes anything, each founder begins, or says why it cannot.
-func TestFoundingEnds(t *testing.T) {
+// Once directories are no longer wiped, each member starts or reports why it cannot.
+func TestBootstrapTerminates(t *testing.T) {
 	for seed := range 500 {
 		w := newWorld(t, 1+seed%5, uint64(seed))
 		wipes := w.r.IntN(3)
@@ -156,7 +157,7 @@ func TestFoundingEnds(t *testing.T) {
 				}
 				for _, of := range w.machines {
 					if of != m {
-						m.heard[of.id] = of.says(w.p)
+						m.heard[of.id] = of.report(w.p)
 					}
 				}
 				w.step(m)
@@ -181,26 +182,26 @@ func TestDecide(t *testing.T) {
 		heard map[uint64]Answer
 		want  Step
 	}{
-		"nobody answers":          {1, State{11, nil}, nil, Step{Waits: []uint64{2, 3}}},
-		"one is missing":          {1, State{11, nil}, map[uint64]Answer{2: empty(22)}, Step{Waits: []uint64{3}}},
-		"all are empty":           {1, State{11, nil}, map[uint64]Answer{2: empty(22), 3: empty(33)}, Step{Record: []uint64{11, 22, 33}}},
-		"the first is to agree":   {2, State{22, nil}, map[uint64]Answer{1: empty(11), 3: empty(33)}, Step{Waits: []uint64{1}}},
-		"taken over from another": {3, State{33, nil}, map[uint64]Answer{2: agreed(22, 11, 22, 33)}, Step{Record: []uint64{11, 22, 33}}},
-		"not of this directory":   {3, State{34, nil}, map[uint64]Answer{1: empty(11), 2: agreed(22, 11, 22, 33)}, Step{Waits: []uint64{2}}},
-		"another list":            {1, State{11, nil}, map[uint64]Answer{2: {Instance: 22}, 3: empty(33)}, Step{Waits: []uint64{2}}},
-		"a member":                {1, State{11, nil}, map[uint64]Answer{3: member(33, p.ID())}, Step{Member: 3}},
-		"not all know":            {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: agreed(22, 11, 22, 33), 3: empty(33)}, Step{Waits: []uint64{3}}},
-		"all know":                {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: agreed(22, 11, 22, 33), 3: agreed(33, 11, 22, 33)}, Step{Begin: true}},
-		"one was replaced":        {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: agreed(22, 11, 22, 33), 3: empty(34)}, Step{Begin: true}},
-		"two were replaced":       {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: empty(23), 3: empty(34)}, Step{Replaced: []uint64{2, 3}}},
-		"it has begun elsewhere":  {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{3: member(33, p.Cluster([]uint64{11, 22, 33}))}, Step{Begin: true}},
+		"no responses":                      {1, State{11, nil}, nil, Step{Waits: []uint64{2, 3}}},
+		"one is missing":                    {1, State{11, nil}, map[uint64]Answer{2: empty(22)}, Step{Waits: []uint64{3}}},
+		"all are empty":                     {1, State{11, nil}, map[uint64]Answer{2: empty(22), 3: empty(33)}, Step{Record: []uint64{11, 22, 33}}},
+		"lowest ID creates the agreement":   {2, State{22, nil}, map[uint64]Answer{1: empty(11), 3: empty(33)}, Step{Waits: []uint64{1}}},
+		"adopted from another member":       {3, State{33, nil}, map[uint64]Answer{2: agreed(22, 11, 22, 33)}, Step{Record: []uint64{11, 22, 33}}},
+		"agreement names another directory": {3, State{34, nil}, map[uint64]Answer{1: empty(11), 2: agreed(22, 11, 22, 33)}, Step{Waits: []uint64{2}}},
+		"another list":                      {1, State{11, nil}, map[uint64]Answer{2: {Instance: 22}, 3: empty(33)}, Step{Waits: []uint64{2}}},
+		"a member":                          {1, State{11, nil}, map[uint64]Answer{3: member(33, p.ID())}, Step{Member: 3}},
+		"not all know":                      {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: agreed(22, 11, 22, 33), 3: empty(33)}, Step{Waits: []uint64{3}}},
+		"all know":                          {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: agreed(22, 11, 22, 33), 3: agreed(33, 11, 22, 33)}, Step{Begin: true}},
+		"one was replaced":                  {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: agreed(22, 11, 22, 33), 3: empty(34)}, Step{Begin: true}},
+		"two were replaced":                 {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: empty(23), 3: empty(34)}, Step{Replaced: []uint64{2, 3}}},
+		"already started elsewhere":         {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{3: member(33, p.Cluster([]uint64{11, 22, 33}))}, Step{Begin: true}},
 	} {
 		before := maps.Clone(c.heard)
 		if got := Decide(p, c.self, c.state, c.heard); fmt.Sprint(got) != fmt.Sprint(c.want) {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
 		if !maps.EqualFunc(before, c.heard, func(a, b Answer) bool { return fmt.Sprint(a) == fmt.Sprint(b) }) {
-			t.Errorf("%s: what was heard is changed", name)
+			t.Errorf("%s: Decide modified the responses", name)
 		}
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Directory is a new data directory of a founder, from its first start until the cluster begins.
+// A Directory is an initial member's new data directory, from its first start until the cluster
+// starts.
 type Directory struct {
 	fsys  vfs.FS
 	dir   string
@@ -15,14 +16,14 @@ type Directory struct {
 	state State
 }
 
-// OpenDirectory goes on with what the directory has recorded, or records that it is new; draw is where its instance comes
-// from then. A record that is on another plan is an error.
+// OpenDirectory loads the directory's record, or creates one with an instance ID from draw. It
+// returns an error if the record belongs to a different plan.
 func OpenDirectory(fsys vfs.FS, dir string, p Plan, self uint64, draw func() uint64) (*Directory, error) {
-	if p.at(self) < 0 {
-		return nil, fmt.Errorf("node %d is not among the founders %s", self, List(p.Founders))
+	if p.indexOf(self) < 0 {
+		return nil, fmt.Errorf("node %d is not among the initial members %s", self, List(p.Founders))
 	}
 	if len(p.Founders) > MaxFounders {
-		return nil, fmt.Errorf("%d founders; at most %d found a cluster, others join it", len(p.Founders), MaxFounders)
+		return nil, fmt.Errorf("%d initial members, but the limit is %d; add the others by joining", len(p.Founders), MaxFounders)
 	}
 	d := &Directory{fsys: fsys, dir: dir, plan: p, self: self}
 	r, err := ReadRecord(fsys, dir)
@@ -44,13 +45,14 @@ func OpenDirectory(fsys vfs.FS, dir string, p Plan, self uint64, draw func() uin
 	return d, nil
 }
 
-// Plan is what the directory takes part in.
+// Plan returns the directory's plan.
 func (d *Directory) Plan() Plan { return d.plan }
 
-// State is what the others may be told.
+// State returns the persisted state, which may be announced to other members.
 func (d *Directory) State() State { return d.state }
 
-// Next says what comes of the answers of others. An agreement is recorded before it returns, so Step.Record is never set.
+// Next returns the next step for the given responses. It persists an agreement itself, so
+// Step.Record is never set.
 func (d *Directory) Next(heard map[uint64]Answer) (Step, error) {
 	step := Decide(d.plan, d.self, d.state, heard)
 	if step.Record == nil {

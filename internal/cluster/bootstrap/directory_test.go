@@ -7,8 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestDirectoryRemembers: what a founder has told is there after a power cut: who it is, and what it has agreed to.
-func TestDirectoryRemembers(t *testing.T) {
+// The instance ID and the agreement survive power loss.
+func TestDirectoryIsDurable(t *testing.T) {
 	disk, p := vfs.NewMem(), planOf(3)
 	drawn := uint64(0)
 	open := func() *Directory {

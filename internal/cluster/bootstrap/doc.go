@@ -1,22 +1,27 @@
-// Package bootstrap says how several new data directories become one cluster: the rule, and what each directory keeps of it.
+// Package bootstrap implements the protocol by which several new data directories form one cluster,
+// and the state that each directory persists for it.
 //
-// An empty directory must never speak for a ledger that exists. So the founders on a list found a cluster only when each of
-// them has said that it is empty, and no two foundings make the same cluster:
+// An empty directory must never impersonate an existing ledger. The initial members (a Plan)
+// therefore bootstrap only after each has confirmed that it is empty, and no two bootstraps produce
+// the same cluster ID:
 //
-//   - A new directory draws its instance, a random number, and keeps it before it tells anybody (State).
-//   - The founder with the lowest id, once it has heard of every other that it is empty, records the instances of all. That is
-//     the agreement. The others take it over from whoever has it, if it names their own directory.
-//   - The cluster's id is the hash of the list and the agreement, so it is as random as the instances.
-//   - A founder begins, which means that its node may vote and store entries, once every founder of the agreement has
-//     recorded it or has lost the directory that agreed, and enough are left for a majority.
+//   - A new directory picks a random instance ID and persists it before announcing it (State).
+//   - Once the member with the lowest node ID has seen that all others are empty, it records every
+//     member's instance ID. This list is the agreement. The others adopt it from any member that
+//     has it, provided that it names their own directory.
+//   - The cluster ID is the hash of the plan and the agreement, so it is as random as the instance
+//     IDs.
+//   - A member starts voting and storing entries once every initial member has either recorded the
+//     agreement or lost the directory that it names, and a majority remains.
 //
-// Two things follow. Where any node of a cluster has begun, every founder's directory that is still there knows the cluster,
-// and refuses to found another one. And a founder whose directory was replaced meets one that knows better, for as long as
-// any is left.
+// As a result, once any node has started, every surviving initial directory knows the cluster and
+// refuses to bootstrap another. A member whose directory was replaced learns of the cluster as long
+// as one such directory remains.
 //
-// An agreement is never given up, so that what a founder has heard of another stays true, however old it is. A founding in
-// which a majority of the directories are replaced before it is over ends with a refusal, which says what to do.
+// An agreement is never abandoned, so conclusions drawn from a response stay valid however old it
+// is. If a majority of the directories are replaced before the bootstrap completes, it fails with
+// an error that explains what to do.
 //
-// Decide does no I/O. Its caller asks the other founders again and again, makes durable what Decide wants recorded, and only
-// then says it to the others.
+// Decide performs no I/O. The caller polls the other members, persists what Decide returns, and
+// only then announces it.
 package bootstrap

@@ -11,32 +11,34 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// MaxFounders bounds a list of founders: an agreement fits into what a node says of itself. More members can join.
+// MaxInitialMembers limits a plan so that its agreement fits in a handshake. More members can join
+// later.
 const MaxFounders = 40
 
-// Founder is one founding member of a cluster.
+// An InitialMember is a member that takes part in bootstrapping a cluster.
 type Founder struct {
 	NodeID   uint64
 	RaftAddr string
 }
 
-// Plan is what every founder was told, the same on each of them.
+// A Plan is the bootstrap configuration. It must be identical on every initial member.
 type Plan struct {
-	Founders []Founder // ascending by id, each id once
-	// Restored is the SHA-256 of the published state that the ledger begins with; zero for an empty ledger.
+	Founders []Founder // sorted by ID, without duplicates
+	// Restored is the SHA-256 of the archive publication that the ledger starts from, or zero for
+	// an empty ledger.
 	Restored [32]byte
 }
 
-// NewPlan orders the founders.
+// NewPlan returns a plan with the members sorted by ID.
 func NewPlan(founders []Founder, restored [32]byte) Plan {
 	byID := func(a, b Founder) int { return cmp.Compare(a.NodeID, b.NodeID) }
 	return Plan{Founders: slices.SortedFunc(slices.Values(founders), byID), Restored: restored}
 }
 
-// ID names the plan. It stands in place of a cluster's id while there is no cluster.
+// ID identifies the plan. It serves as the cluster ID until the cluster exists.
 func (p Plan) ID() raft.ClusterID { return p.hash("scribe founding", nil) }
 
-// Cluster is the id of the cluster that an agreement makes.
+// Cluster returns the ID of the cluster that results from an agreement.
 func (p Plan) Cluster(agreed []uint64) raft.ClusterID {
 	return p.hash("scribe founded cluster", agreed)
 }
@@ -50,12 +52,12 @@ func (p Plan) hash(what string, instances []uint64) raft.ClusterID {
 	return raft.ClusterID(sum[:16])
 }
 
-// at is the place of a founder in the list; -1 for none.
-func (p Plan) at(id uint64) int {
+// indexOf returns the position of a member in the plan, or -1.
+func (p Plan) indexOf(id uint64) int {
 	return slices.IndexFunc(p.Founders, func(f Founder) bool { return f.NodeID == id })
 }
 
-// List writes founders as a configuration does: 1=host:port,2=…
+// List formats members in configuration syntax: 1=host:port,2=…
 func List(founders []Founder) string {
 	parts := make([]string, len(founders))
 	for i, f := range founders {

@@ -11,8 +11,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// RecordName is the file of a data directory in which a founder keeps its State (docs/reference/format/identity.md). It stays when the
-// cluster has begun: it says which directories founded it.
+// RecordName is the file in the data directory that holds the State
+// (docs/reference/format/identity.md). It is kept after the cluster starts, as a record of which
+// directories bootstrapped it.
 const RecordName = "FOUNDING"
 
 const (
@@ -20,18 +21,19 @@ const (
 	maxRecordBytes = 16 << 10
 )
 
-// Record is the content of the file.
+// Record is the content of the RecordName file.
 type Record struct {
 	State
-	// Cluster is the id of the cluster that was agreed on; empty without an agreement.
+	// Cluster is the ID of the agreed cluster, or empty if there is no agreement.
 	Cluster string
 }
 
-// OtherPlan is why a directory whose record is on another plan is refused.
-const OtherPlan = "it has agreed to found a cluster with another list of founders, or to begin with another published state; " +
-	"start it as before, or empty the directories of all its founders"
+// OtherPlan is the reason for rejecting a directory whose record belongs to a different plan.
+const OtherPlan = "it has agreed to bootstrap a cluster with a different list of initial members or a " +
+	"different archive publication; start it as before, or empty the data directories of all " +
+	"initial members"
 
-// Founds says whether the agreement, if there is one, is on this plan.
+// MatchesPlan reports whether the record has no agreement or one for p.
 func (r *Record) Founds(p Plan) bool {
 	return r.Agreed == nil || len(r.Agreed) == len(p.Founders) && r.Cluster == p.Cluster(r.Agreed).String()
 }
@@ -43,7 +45,7 @@ type recordFile struct {
 	Agreed   string `json:"agreed,omitempty"`
 }
 
-// ReadRecord returns what a directory has recorded; nil when it has nothing.
+// ReadRecord returns the directory's record, or nil if there is none.
 func ReadRecord(fsys vfs.FS, dir string) (*Record, error) {
 	name := path.Join(dir, RecordName)
 	b, err := vfs.ReadFile(fsys, name, maxRecordBytes)
@@ -54,14 +56,14 @@ func ReadRecord(fsys vfs.FS, dir string) (*Record, error) {
 		return nil, err
 	}
 	bad := func(format string, args ...any) error {
-		return &vfs.CorruptError{File: name, Reason: "no record of a founding: " + fmt.Sprintf(format, args...)}
+		return &vfs.CorruptError{File: name, Reason: "invalid bootstrap record: " + fmt.Sprintf(format, args...)}
 	}
 	var f recordFile
 	if err := json.Unmarshal(b, &f); err != nil {
 		return nil, bad("%v", err)
 	}
 	if f.Format != recordFormat {
-		return nil, fmt.Errorf("%s has format %d, this program knows %d; start the version that wrote it", name, f.Format, recordFormat)
+		return nil, fmt.Errorf("%s has format %d, but this binary supports %d; run the version that wrote it", name, f.Format, recordFormat)
 	}
 	r := &Record{Cluster: f.Cluster}
 	if r.Instance, err = strconv.ParseUint(f.Instance, 16, 64); err != nil || r.Instance == 0 {
@@ -71,12 +73,12 @@ func ReadRecord(fsys vfs.FS, dir string) (*Record, error) {
 		return nil, bad("%v", err)
 	}
 	if (r.Agreed == nil) != (r.Cluster == "") {
-		return nil, bad("it has a cluster or an agreement, and not both")
+		return nil, bad("it must have both a cluster ID and an agreement, or neither")
 	}
 	return r, nil
 }
 
-// WriteRecord makes a founder's state durable.
+// WriteRecord persists s.
 func WriteRecord(fsys vfs.FS, dir string, p Plan, s State) error {
 	f := recordFile{Format: recordFormat, Instance: fmt.Sprintf("%016x", s.Instance), Agreed: FormatAgreed(s.Agreed)}
 	if s.Agreed != nil {

@@ -6,32 +6,33 @@ import (
 )
 
 const (
-	// An age is too low by at most grain, or by one part in precision. It is never too high.
+	// An age is underestimated by at most grain or one part in precision, and never overestimated.
 	grain     = 100 * time.Millisecond
 	precision = 32
-	// maxMarks is more than that precision needs for a century.
+	// maxMarks is enough for a century at that precision.
 	maxMarks = 2048
 )
 
-// Ages knows since when a ledger has had its entries, by the monotonic clock. The zero value knows of no entry.
+// Ages tracks, by the monotonic clock, when entries were added to the ledger. The zero value knows
+// no entries.
 //
-// Entries from before this process are inherited. Only their times can tell how long they were there before it, and without that a
-// member that restarts often would never find anything old.
+// Entries that predate the process are inherited, and their age is estimated from their timestamps.
+// Otherwise a member that restarts often would never consider an entry old.
 type Ages struct {
-	marks     []mark // by size and by time
-	inherited uint64 // how many entries are
+	marks     []mark // sorted by size and by time
+	inherited uint64 // number of inherited entries
 }
 
-// mark says that the ledger had this size at this time.
+// A mark records the ledger's size at a point in time.
 type mark struct {
 	size uint64
 	at   time.Duration
 }
 
-// Inherit says that the first size entries are from before this process.
+// Inherit records that the first size entries predate this process.
 func (a *Ages) Inherit(size uint64) { a.inherited = size }
 
-// Note takes the size of the ledger.
+// Note records the current size of the ledger.
 func (a *Ages) Note(size uint64, now time.Duration) {
 	if n := len(a.marks); n > 0 {
 		last := &a.marks[n-1]
@@ -44,13 +45,13 @@ func (a *Ages) Note(size uint64, now time.Duration) {
 		}
 	}
 	if len(a.marks) >= maxMarks {
-		a.thin(now)
+		a.thinMarks(now)
 	}
 	a.marks = append(a.marks, mark{size, now})
 }
 
-// thin drops each mark whose neighbours are close together for their age.
-func (a *Ages) thin(now time.Duration) {
+// thinMarks drops each mark whose neighbors are close together relative to their age.
+func (a *Ages) thinMarks(now time.Duration) {
 	kept, last := a.marks[:1], len(a.marks)-1
 	for i := 1; i < last; i++ {
 		if next := a.marks[i+1].at; next-kept[len(kept)-1].at > (now-next)/precision {
@@ -60,8 +61,9 @@ func (a *Ages) thin(now time.Duration) {
 	a.marks = append(kept, a.marks[last])
 }
 
-// Overdue is how long ago an entry reached an age; negative while it has not. The entry carries the time written, and now.Wall is the
-// cluster's time. An inherited entry with a time to come may be of any age, and counts as old enough.
+// Overdue returns how long ago an entry reached the given age, or a negative duration if it has
+// not. written is the entry's timestamp and now.Wall is the cluster time. An inherited entry with a
+// future timestamp could be of any age, and is treated as old enough.
 func (a *Ages) Overdue(seq uint64, written time.Time, age time.Duration, now Reading) time.Duration {
 	var here time.Duration
 	if i := sort.Search(len(a.marks), func(i int) bool { return a.marks[i].size > seq }); i < len(a.marks) {

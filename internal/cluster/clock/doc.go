@@ -1,30 +1,34 @@
-// Package clock decides what time it is in a cluster whose members' clocks may be wrong, and how old entries are. It is pure: the
-// caller reads the clocks and carries the messages.
+// Package clock determines the time in a cluster whose members' clocks may be wrong, the age of
+// entries, and the staleness of a replica. It performs no I/O: the caller reads the clocks and
+// delivers the messages. No type is safe for concurrent modification, and consensus does not depend
+// on this package.
 //
-// A machine has two clocks. The monotonic one measures durations, and may stand still while the machine sleeps. The wall clock tells
-// the time of day, and may be set to anything at any moment. A [Reading] has both.
+// A [Reading] holds both of a machine's clocks. The monotonic clock measures durations, but may
+// stop while the machine sleeps. The wall clock gives the time of day, but may be set to any value
+// at any moment.
 //
-//   - [Survey] asks the other members for their wall clocks, and carries the answers forward by the monotonic clock.
-//   - Its [Verdict] gives the cluster's time: this member's wall clock while that is near the median, and else the median.
-//   - [Report] says how the wall clock, the cluster's time and the time of the newest entry differ, and what follows for reads.
-//   - [Ages] measures how long entries have been in the ledger, whatever times they carry.
+// # Cluster time
 //
-// Entry times never decrease, so a time that is too late stays in the ledger, and one that is too early does not. Where clocks leave a
-// choice, the earlier one is taken. No rule of consensus depends on this package.
+//   - [Survey] polls the other members' wall clocks and extrapolates them with the monotonic clock.
+//   - Its [Verdict] gives the cluster time: the local wall clock if it is close to the median, and
+//     otherwise the median.
+//   - [Report] compares the wall clock, the cluster time and the newest entry's time, and derives
+//     the consequences for reads.
+//   - [Ages] measures how long entries have been in the ledger, regardless of their timestamps.
 //
-// Survey and Ages have no locks. Verdict and Report are values.
+// Entry timestamps never decrease, so a time that is too late has a lasting effect and one that is
+// too early does not. When the clocks are ambiguous, the earlier time is used.
 //
-// # Replica freshness
+// # Replica staleness
 //
-// This part knows how old the state of a replica is.
+// A member queries the leader and records the local time of the query. The leader reads the time,
+// confirms its leadership with a quorum, and responds with the ledger's size and root and a signed
+// timestamp (sign.Time). Once the member has applied that many entries, it has every write from
+// before its query. Its staleness is therefore the time since the query, and no clocks of different
+// machines are compared. [FreshnessTracker] holds this state; package signer sends the messages.
 //
-// A member asks the leader, and notes by its own clocks when it did. The leader then takes the time, has a quorum confirm that it still
-// leads, and answers with the ledger's size and root, and with a signed time (sign.Time). Once the member has applied that much, it has
-// all writes from before its question. So its age is the time since that question, and no two machines' clocks are compared.
-//
-// Invariants:
-//   - An age is never too small. It goes by the monotonic clock, or by the wall clock where that shows more, as after a machine has slept.
-//   - A signed time is shown only beside a checkpoint that covers it, so a quorum has agreed on its root.
-//
-// The package is pure, and nothing in it is safe for concurrent use. Package signer sends the messages.
+//   - Staleness is never underestimated. It uses the monotonic clock, or the wall clock if that has
+//     advanced more, as it does after the machine has slept.
+//   - A signed timestamp is served only with a checkpoint that covers it, so a quorum has agreed on
+//     its root.
 package clock

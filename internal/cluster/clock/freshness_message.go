@@ -10,35 +10,38 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// The first byte of a message is its kind. The numbers are of one range with the other requests between members.
+// The first byte of a message is its kind. Kinds share a number space with the other peer requests.
 const (
-	KindFreshnessQuery    byte = 27 // to the leader: how large is the ledger now?
+	KindFreshnessQuery    byte = 27 // asks the leader for the current tree size
 	KindFreshnessResponse byte = 28
-	KindSignature         byte = 29 // to a leader without the key: its answer, signed
+	KindSignature         byte = 29 // returns a signed response to a leader that has no signing key
 )
 
 var errMessage = errors.New("freshness: malformed message")
 
-// FreshnessQuery says who has asked when. The answer repeats it.
+// A FreshnessQuery identifies the querying process and the time of the query. The response echoes
+// it.
 type FreshnessQuery struct {
-	Life  uint64 // tells the process from earlier ones, whose monotonic clocks began at other times
+	Life  uint64 // distinguishes the process from earlier ones, whose monotonic clocks differ
 	Asked Reading
 }
 
-// FreshnessMessage is any of the three. docs/reference/format/signed-time.md has the bytes.
+// FreshnessMessage is the union of the three kinds. See docs/reference/format/signed-time.md for
+// the encoding.
 type FreshnessMessage struct {
 	Kind           byte
-	FreshnessQuery // not of a signature
+	FreshnessQuery // unset for KindSignature
 
-	// The leader had taken At, after the question came and before a quorum confirmed it. Then the ledger had Size and Root.
+	// The leader read At after receiving the query and before a quorum confirmed its leadership.
+	// Size and Root are from after the confirmation.
 	At   time.Time
 	Size uint64
 	Root merkle.Hash
 
-	Note string // the sender's newest signed time, which is of an earlier answer where the leader has no key; empty for none
+	Note string // the sender's newest signed timestamp, if any; from an earlier response if it has no key
 }
 
-// Encode returns the message's bytes.
+// Encode returns the encoded message.
 func (m *FreshnessMessage) Encode() []byte {
 	b := []byte{m.Kind}
 	if m.Kind != KindSignature {
@@ -54,10 +57,10 @@ func (m *FreshnessMessage) Encode() []byte {
 	return append(b, m.Note...)
 }
 
-// IsFreshnessKind says whether a request between members is of this package.
+// IsFreshnessKind reports whether kind is a freshness message kind.
 func IsFreshnessKind(kind byte) bool { return kind >= KindFreshnessQuery && kind <= KindSignature }
 
-// ParseFreshnessMessage reads what Encode returns.
+// ParseFreshnessMessage decodes the output of Encode.
 func ParseFreshnessMessage(b []byte) (*FreshnessMessage, error) {
 	r := wire.NewDecoder(b)
 	m := &FreshnessMessage{Kind: r.U8()}

@@ -7,17 +7,18 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// Bounds of a Tracker's lists. A full list loses every second element of its older half, which makes ages larger and never wrong.
+// Limits of the tracker's lists. A full list drops every second element of its older half, which
+// can only overestimate staleness.
 const (
 	maxWaiting        = 64
 	maxNotes          = 64
 	maxFreshnessMarks = 4096
 )
 
-// FreshnessTracker holds the leader's answers to one member. The zero Tracker has none.
+// A FreshnessTracker holds the leader's responses to one member. The zero value is empty.
 type FreshnessTracker struct {
-	waiting []*FreshnessMessage // for entries that are not applied yet; in the order of their questions, as are the other lists
-	reached *FreshnessMessage   // the newest answer whose entries are applied; nil for none
+	waiting []*FreshnessMessage // responses whose entries are not applied yet; all lists are in query order
+	reached *FreshnessMessage   // the newest response whose entries are applied, or nil
 	notes   []heldNote
 	marks   []freshnessMark
 }
@@ -25,12 +26,12 @@ type FreshnessTracker struct {
 type heldNote struct {
 	text   string
 	size   uint64
-	keys   uint64 // sign.State.Changes when it was checked
+	keys   uint64 // sign.State.Changes at the time of verification
 	asked  Reading
-	before time.Duration // how much older it is than the answer that it came with
+	before time.Duration // how much older the note is than the response that carried it
 }
 
-// freshnessMark is the last time at which the ledger was seen to have a size.
+// freshnessMark is the last time at which the ledger was seen at a size.
 type freshnessMark struct {
 	size uint64
 	at   time.Time
@@ -46,25 +47,27 @@ func appendThinned[T any](list []T, v T, limit int) []T {
 	return append(list, v)
 }
 
-// newest returns the answer to the latest question; nil for none.
-func (t *FreshnessTracker) newest() *FreshnessMessage {
+// newestResponse returns the response to the latest query, or nil.
+func (t *FreshnessTracker) newestResponse() *FreshnessMessage {
 	if n := len(t.waiting); n > 0 {
 		return t.waiting[n-1]
 	}
 	return t.reached
 }
 
-// Take keeps an answer until its entries are applied. It drops one that was overtaken, or is meant for another process than life.
-func (t *FreshnessTracker) Take(m *FreshnessMessage, life uint64) {
-	if last := t.newest(); m.Life == life && (last == nil || m.Asked.Elapsed > last.Asked.Elapsed) {
+// AddResponse queues a response until its entries are applied. It drops one that is out of order or
+// addressed to another incarnation.
+func (t *FreshnessTracker) Take(m *FreshnessMessage, incarnation uint64) {
+	if last := t.newestResponse(); m.Life == incarnation && (last == nil || m.Asked.Elapsed > last.Asked.Elapsed) {
 		t.waiting = appendThinned(t.waiting, m, maxWaiting)
 	}
 }
 
-// Waits says whether an answer waits for entries.
+// HasPending reports whether a response is waiting for entries.
 func (t *FreshnessTracker) Waits() bool { return len(t.waiting) > 0 }
 
-// Next takes out the answers that a state of size entries has reached, and returns the newest; nil for none. The caller compares its root.
+// Next removes the responses that size entries satisfy and returns the newest, or nil. The caller
+// must verify its root.
 func (t *FreshnessTracker) Next(size uint64) (m *FreshnessMessage) {
 	for len(t.waiting) > 0 && t.waiting[0].Size <= size {
 		m, t.waiting = t.waiting[0], t.waiting[1:]
@@ -72,7 +75,7 @@ func (t *FreshnessTracker) Next(size uint64) (m *FreshnessMessage) {
 	return m
 }
 
-// Reach records that the state has the entries of an answer.
+// MarkReached records that the entries of a response are applied.
 func (t *FreshnessTracker) Reach(m *FreshnessMessage) {
 	t.reached = m
 	if n := len(t.marks); n > 0 && t.marks[n-1].size == m.Size {
@@ -81,7 +84,8 @@ func (t *FreshnessTracker) Reach(m *FreshnessMessage) {
 	t.marks = appendThinned(t.marks, freshnessMark{m.Size, m.At}, maxFreshnessMarks)
 }
 
-// Hold keeps the note of an answer that was reached. It says signed, and was checked after so many changes of the ledger's keys.
+// StoreNote stores the note of a reached response. signed is its parsed content, and keys is the
+// number of key changes at the time of verification.
 func (t *FreshnessTracker) Hold(m *FreshnessMessage, signed sign.Time, keys uint64) {
 	if n := len(t.notes); n > 0 && t.notes[n-1].text == m.Note {
 		return
@@ -89,19 +93,20 @@ func (t *FreshnessTracker) Hold(m *FreshnessMessage, signed sign.Time, keys uint
 	t.notes = appendThinned(t.notes, heldNote{m.Note, signed.Checkpoint.Size, keys, m.Asked, m.At.Sub(signed.At).Abs()}, maxNotes)
 }
 
-// Age returns the age of the member's state, which has size entries.
+// Age returns the staleness of a state with size entries.
 func (t *FreshnessTracker) Age(size uint64, now Reading) Staleness {
 	a := Staleness{Measured: true}
 	if t.reached != nil && t.reached.Size <= size {
 		a = StalenessSince(t.reached.Asked, now)
 	}
-	if m := t.newest(); m != nil && m.Size > size {
+	if m := t.newestResponse(); m != nil && m.Size > size {
 		a.Behind = m.Size - size
 	}
 	return a
 }
 
-// Signed returns the newest signed time of the present keys that a checkpoint of size entries covers.
+// Signed returns the newest timestamp that is signed with the current keys and covered by a
+// checkpoint of size entries.
 func (t *FreshnessTracker) Signed(size, keys uint64, now Reading) SignedTime {
 	for _, n := range slices.Backward(t.notes) {
 		if n.size <= size && n.keys == keys {
@@ -113,7 +118,7 @@ func (t *FreshnessTracker) Signed(size, keys uint64, now Reading) SignedTime {
 	return SignedTime{}
 }
 
-// LastWithin returns the last known time at which the ledger had no more than size entries.
+// LastWithin returns the last known time at which the ledger had at most size entries.
 func (t *FreshnessTracker) LastWithin(size uint64) (at time.Time, ok bool) {
 	for _, m := range slices.Backward(t.marks) {
 		if m.size <= size {

@@ -5,23 +5,24 @@ import (
 	"time"
 )
 
-// Staleness says how old a state is at most. The zero Age is that of a ledger without signed times.
+// Staleness is an upper bound on the age of a state. The zero value describes a ledger without
+// signed timestamps.
 type Staleness struct {
-	Measured bool          // the ledger has signed times
+	Measured bool          // the ledger uses signed timestamps
 	Known    bool          // AtMost is valid
-	AtMost   time.Duration // every write that was acknowledged longer ago is in the state
+	AtMost   time.Duration // the state includes every write acknowledged longer ago than this
 	Behind   uint64        // entries that the state is known to lack
 }
 
-// StalenessSince returns the age of a state that was complete at an earlier reading of this machine's clocks.
+// StalenessSince returns the staleness of a state that was complete at an earlier local reading.
 func StalenessSince(then, now Reading) Staleness {
 	return Staleness{Measured: true, Known: now.Elapsed >= then.Elapsed, AtMost: max(now.Elapsed-then.Elapsed, now.Wall.Sub(then.Wall))}
 }
 
-// Within says whether the state is known to keep a bound.
+// Within reports whether the state is known to be no older than bound.
 func (a Staleness) Within(bound time.Duration) bool { return a.Known && a.AtMost <= bound }
 
-// Seconds is AtMost, rounded up to milliseconds.
+// Seconds returns AtMost in seconds, rounded up to milliseconds.
 func (a Staleness) Seconds() float64 {
 	ms := a.AtMost.Milliseconds()
 	if a.AtMost%time.Millisecond > 0 {
@@ -30,7 +31,7 @@ func (a Staleness) Seconds() float64 {
 	return float64(ms) / 1000
 }
 
-// Gauge is Seconds, or -1 for an age that is not known.
+// Gauge returns Seconds, or -1 if the staleness is unknown.
 func (a Staleness) Gauge() float64 {
 	if !a.Known {
 		return -1
@@ -38,7 +39,7 @@ func (a Staleness) Gauge() float64 {
 	return a.Seconds()
 }
 
-// String ends a sentence that begins with "the state is".
+// String returns a phrase that completes "the state is".
 func (a Staleness) String() string {
 	text := "of unknown age"
 	if a.Known {
@@ -50,15 +51,15 @@ func (a Staleness) String() string {
 	return text
 }
 
-// SignedTime is a signed time that a replica holds. The zero Signed is none.
+// SignedTime is a signed timestamp held by a replica. The zero value means none.
 type SignedTime struct {
 	Note string
 	Size uint64
 	Age  Staleness
 }
 
-// Name and help of the metric that members and readers of an archive both have.
+// Name and help text of the metric that members and archive readers share.
 const (
 	StalenessMetricName = "scribe_staleness_seconds"
-	StalenessMetricHelp = "How old the state that this node serves is at most; -1 while that is not known, as in a ledger without regions."
+	StalenessMetricHelp = "Upper bound on the age of the state that this node serves; -1 if unknown, as in a ledger without regions."
 )

@@ -8,27 +8,29 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Failover says how a ledger went on in a new cluster when a region was lost (package failover). Both sides record the same:
-// the survivors in Record.Failover, and the others, once they learn of it, in Record.Fenced. It does not change once it is made.
+// Failover describes how a ledger moved to a new cluster after the loss of a region (package
+// failover). The survivors store it in Record.Failover. The other members store the same value in
+// Record.Fenced once they learn of it. It is immutable.
 type Failover struct {
 	Former  string    `json:"former_cluster"`
-	Cluster string    `json:"cluster"` // the new one
-	Region  string    `json:"region"`  // whose members vote in it
-	Time    time.Time `json:"time"`    // of the decision, by the clock of the member that made it
+	Cluster string    `json:"cluster"` // the new cluster
+	Region  string    `json:"region"`  // the region whose members vote in the new cluster
+	Time    time.Time `json:"time"`    // time of the decision, by the deciding member's clock
 
-	// Size and Root are those of the ledger that the new cluster began with. Behind it the histories part.
+	// Size and Root identify the ledger that the new cluster started with. The histories diverge
+	// after that point.
 	Size uint64      `json:"tree_size"`
 	Root merkle.Hash `json:"-"`
-	// Index is the last entry of the raft log that the new cluster took over.
+	// Index is the last raft entry that the new cluster took over.
 	Index uint64 `json:"index"`
-	Term  uint64 `json:"term"` // of the entry behind it, higher than any survivor had
-	Head  uint64 `json:"head"` // the member whose log that was
+	Term  uint64 `json:"term"` // term of the next entry; higher than any survivor's
+	Head  uint64 `json:"head"` // the member whose log was taken over
 
-	Members []RegionMember `json:"members"` // of the new cluster, with the roles that they were given
-	Lost    []RegionMember `json:"lost"`    // the other members of the former cluster, with the roles that they had
+	Members []RegionMember `json:"members"` // the new cluster's members, with their new roles
+	Lost    []RegionMember `json:"lost"`    // the former cluster's other members, with their old roles
 }
 
-// RegionMember is a member with its place and role.
+// RegionMember is a member with its region and role.
 type RegionMember struct {
 	Member
 	Region string `json:"region,omitempty"`
@@ -43,12 +45,12 @@ type failoverJSON struct {
 	Root string `json:"root"`
 }
 
-// MarshalJSON writes the root in hex.
+// MarshalJSON encodes the root in hex.
 func (f Failover) MarshalJSON() ([]byte, error) {
 	return json.Marshal(failoverJSON{(*failoverFields)(&f), f.Root.String()})
 }
 
-// UnmarshalJSON reads what MarshalJSON writes, and refuses ids of clusters that are none.
+// UnmarshalJSON decodes the output of MarshalJSON and rejects invalid cluster IDs.
 func (f *Failover) UnmarshalJSON(b []byte) (err error) {
 	w := failoverJSON{failoverFields: (*failoverFields)(f)}
 	if err := json.Unmarshal(b, &w); err != nil {

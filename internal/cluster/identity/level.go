@@ -1,27 +1,27 @@
 package identity
 
-// Level is what this program understands: of what other members may send, and of what a directory may hold. Members tell
-// each other theirs, so that what is new goes only to those that can read it (docs/reference/format/levels.md). Each level includes the
-// ones below:
+// Level is the feature level of this binary. It determines which peer messages and directory
+// contents the binary can read. Members exchange their levels so that new formats are sent only to
+// peers that support them (docs/reference/format/levels.md). Each level includes the previous ones:
 //
-//	0  everything up to version 1 of the wire between members; programs that tell no level
-//	1  takes connections for entries, and tells its level; a directory that was recovered
-//	2  reads the keys of clients, and the commands and manifests that have them
-//	3  reads signed checkpoints and the keys that sign, and answers the members that make them
-//	4  reads the regions of members
+//	0  wire protocol version 1; binaries that report no level
+//	1  connections for entries, level reporting, recovered directories
+//	2  access keys, and the commands and manifests that contain them
+//	3  signed checkpoints, signing keys and the signing protocol
+//	4  member regions
 const Level = 4
 
-// LevelRegions is the level from which on the membership says where each member stands.
+// LevelRegions is the feature level that adds regions to the membership.
 const LevelRegions = 4
 
-// LevelSigned is the level from which on a program can have checkpoints signed, and the origin of a ledger chosen.
+// LevelSigned is the feature level that adds signed checkpoints and configurable origins.
 const LevelSigned = 3
 
-// levelRecovered is the level from which on a program can open a directory that was recovered.
+// levelRecovered is the feature level required to open a recovered directory.
 const levelRecovered = 1
 
-// FormatOf is the format of IDENTITY in a directory that may hold something of a level, and of nothing above it.
+// FormatOf returns the IDENTITY format of a directory that may hold data up to a feature level.
 func FormatOf(level uint16) int { return 1 + int(level) }
 
-// Level is the highest level that the directory may hold something of.
+// Level returns the highest feature level of the data that the directory may hold.
 func (r *Record) Level() uint16 { return uint16(r.Format - FormatOf(0)) }

@@ -8,18 +8,18 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Promise is a member's word in the agreement on a fail-over: the state of an acceptor of Paxos.
+// A Promise is a member's Paxos acceptor state for a failover.
 type Promise struct {
-	Ballot   Ballot    `json:"ballot"`             // nothing is accepted under a lower one
-	Halted   bool      `json:"halted"`             // the member follows no leader; false after an abort
-	Accepted Ballot    `json:"accepted,omitzero"`  // under which Decision was accepted
-	Decision *Decision `json:"decision,omitempty"` // nil before, and after an abort
+	Ballot   Ballot    `json:"ballot"`             // lower ballots are rejected
+	Halted   bool      `json:"halted"`             // the member follows no leader; cleared by an abort
+	Accepted Ballot    `json:"accepted,omitzero"`  // the ballot in which Decision was accepted
+	Decision *Decision `json:"decision,omitempty"` // nil until accepted, and after an abort
 }
 
-// Ballot names an attempt at a fail-over.
+// A Ballot identifies a failover attempt.
 type Ballot struct {
 	Round uint64 `json:"round"`
-	Node  uint64 `json:"node"` // that runs it
+	Node  uint64 `json:"node"` // the proposer
 }
 
 // Compare orders ballots.
@@ -27,7 +27,8 @@ func (b Ballot) Compare(o Ballot) int {
 	return cmp.Or(cmp.Compare(b.Round, o.Round), cmp.Compare(b.Node, o.Node))
 }
 
-// Decision is what the survivors agree on. Its head makes a Failover of it, whose fields of the same names say the same.
+// A Decision is the value that the survivors agree on. The head member turns it into a Failover,
+// where the fields are documented.
 type Decision struct {
 	Cluster string    `json:"cluster"`
 	Region  string    `json:"region"`
@@ -38,7 +39,7 @@ type Decision struct {
 	Members []uint64  `json:"members"`
 }
 
-// WellFormed says whether a decision can be carried out, or is nil.
+// WellFormed reports whether d is nil or valid.
 func (d *Decision) WellFormed() bool {
 	if d == nil {
 		return true
@@ -48,10 +49,10 @@ func (d *Decision) WellFormed() bool {
 		len(d.Members) <= raft.MaxMembers && slices.Contains(d.Members, d.Head)
 }
 
-// maxEarlierFailovers bounds Record.EarlierFailovers.
+// maxEarlierFailovers limits Record.EarlierFailovers.
 const maxEarlierFailovers = 4
 
-// FailOver is the identity that a fail-over gives a survivor's directory. Only the head's log has an entry due.
+// FailOver returns a survivor's identity after failover f. Only the head has a pending entry, due.
 func (r *Record) FailOver(f *Failover, due *MembersEntry) *Record {
 	next := r.Recover(f.Cluster, nil, due)
 	next.Format, next.Failover = max(next.Format, FormatOf(LevelRegions)), f
@@ -61,8 +62,8 @@ func (r *Record) FailOver(f *Failover, due *MembersEntry) *Record {
 	return next
 }
 
-// leaveFailovers drops what holds for the present cluster only.
-func (r *Record) leaveFailovers() {
+// resetFailoverState clears the failover state that applies only to the current cluster.
+func (r *Record) resetFailoverState() {
 	if r.Failover != nil {
 		r.EarlierFailovers = append([]*Failover{r.Failover}, r.EarlierFailovers[:min(len(r.EarlierFailovers), maxEarlierFailovers-1)]...)
 	}

@@ -17,7 +17,7 @@ const (
 	second = "00000000000000000000000000000002"
 )
 
-// newDir is a file system with an empty directory d.
+// newDir returns a file system with an empty directory d.
 func newDir(t testing.TB) *vfs.Mem {
 	t.Helper()
 	fsys := vfs.NewMem()
@@ -34,7 +34,7 @@ func put(t testing.TB, fsys vfs.FS, name, text string) {
 	}
 }
 
-// TestFormat holds the text of the file, which every later version must read and each earlier one has written.
+// TestFormat pins the file's encoding, which earlier versions wrote and later ones must read.
 func TestFormat(t *testing.T) {
 	const text = `{
   "format": 2,
@@ -94,8 +94,9 @@ func TestFormat(t *testing.T) {
 	}
 }
 
-// TestIdentityOfTheFuture: a newer program's directory is refused as that, whatever stands in it, and not called damaged.
-func TestIdentityOfTheFuture(t *testing.T) {
+// A directory from a newer binary is rejected as such, whatever its fields, and not reported as
+// corrupt.
+func TestNewerFormatIsRejected(t *testing.T) {
 	fsys := newDir(t)
 	for text, future := range map[string]bool{
 		`{"format": 99, "node_id": 1, "moon": "full"}`: true,
@@ -116,8 +117,8 @@ func TestIdentityOfTheFuture(t *testing.T) {
 	}
 }
 
-// TestAgreedIsOfThisCluster: the instances in FOUNDING count for the cluster that the founders agreed on, and for no other.
-func TestAgreedIsOfThisCluster(t *testing.T) {
+// The instance IDs in FOUNDING apply only to the cluster that was agreed on.
+func TestAgreementMustMatchCluster(t *testing.T) {
 	fsys := newDir(t)
 	plan := bootstrap.NewPlan([]bootstrap.Founder{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: 2, RaftAddr: "b:1"}}, [32]byte{})
 	agreed := []uint64{5, 6}
@@ -136,7 +137,7 @@ func TestAgreedIsOfThisCluster(t *testing.T) {
 	}
 }
 
-// FuzzRead: whatever stands in the file, it is refused or read, and what was read can be written and read again.
+// FuzzRead checks that any content is either rejected or survives a round trip.
 func FuzzRead(f *testing.F) {
 	f.Add([]byte(`{"format":1,"node_id":1,"cluster_id":"` + first + `","instance":"01","founding_members":[]}`))
 	f.Add([]byte(`{"format":2,"node_id":1,"cluster_id":"` + second + `","instance":"01","founding_members":[],"recovered":{"former_clusters":["` +
@@ -151,7 +152,7 @@ func FuzzRead(f *testing.F) {
 		}
 		_, _ = r.LogCluster(), r.Listed()
 		if r.Instance == 0 {
-			return // of a version that drew none; it is drawn before the file is written again
+			return // from a version without instance IDs; one is assigned before the next write
 		}
 		if err := r.Write(fsys, "d"); err != nil {
 			t.Fatal(err)

@@ -9,70 +9,73 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// Recovered stands in the IDENTITY of a directory that a recovery has given another cluster (package recovery). Writing it
-// decides the recovery. If the log still has to get an entry then, that is in Entry, and whoever opens the directory next, a
-// node or another recovery, adds it (FinishRecovery).
+// Recovered is stored in IDENTITY when a recovery moves the directory to another cluster (package
+// recovery). Writing it commits the recovery. If the log still needs an entry, that is kept in
+// Entry, and the next node or recovery to open the directory appends it (FinishRecovery).
 type Recovered struct {
-	// Former are the clusters that the directory belonged to before, the oldest first; at least one. The log's files name the
-	// first of them for good. The archive may still belong to any of them, and this cluster goes on with it.
+	// Former lists the directory's previous clusters, oldest first; there is at least one. The log
+	// files permanently carry the first. The archive may still belong to any of them, and this
+	// cluster takes it over.
 	Former []string `json:"former_clusters"`
-	// Members have the addresses that the recovery was given; empty for none.
+	// Members holds the addresses that were passed to the recovery, if any.
 	Members []MovedMember `json:"members,omitempty"`
-	// Entry must be in the log before the node takes part in anything; nil when the log has it, or needs none.
+	// Entry must be appended to the log before the node participates in the cluster. It is nil once
+	// appended, or if none is needed.
 	Entry *MembersEntry `json:"entry,omitempty"`
 }
 
-// MovedMember is a member that a recovery has given an address.
+// A MovedMember is a member whose address a recovery has set.
 type MovedMember struct {
 	NodeID   uint64 `json:"node_id"`
 	RaftAddr string `json:"raft_addr"`
-	// Was is the address that the log had for the member at the time of the recovery. It is empty when the address has not
-	// changed, when the log had none, and once the log has the new one.
+	// Was is the member's address in the log at the time of the recovery. It is empty if the
+	// address did not change, if the log had none, or once the log has the new one.
 	Was string `json:"was,omitempty"`
 }
 
-// MembersEntry is the entry behind the log's last one that leaves the node as the only member.
+// MembersEntry is the entry, after the end of the log, that makes the node the only member.
 type MembersEntry struct {
 	Index   uint64 `json:"index"`
 	Term    uint64 `json:"term"`
 	Members []byte `json:"members"` // raft.AppendMembership
 }
 
-// wellFormed says whether the former clusters have names.
-func (r *Recovered) wellFormed() bool {
+// isWellFormed reports whether r is nil or lists only valid former clusters, and at least one.
+func (r *Recovered) isWellFormed() bool {
 	return r == nil || len(r.Former) > 0 && !slices.ContainsFunc(r.Former, func(id string) bool {
 		_, err := raft.ParseClusterID(id)
 		return err != nil
 	})
 }
 
-// Moved returns a member of the log's configuration with the address at which it is to be dialled: the one that the recovery
-// gave it, as long as the log has the address from before. r may be nil.
+// Moved returns m with the address to dial: the one set by the recovery, as long as the log still
+// has the old address. r may be nil.
 func (r *Recovered) Moved(m raft.Member) raft.Member {
 	if r == nil {
 		return m
 	}
 	for _, to := range r.Members {
-		if to.isBefore(m) {
+		if to.hasOldAddr(m) {
 			m.RaftAddr = to.RaftAddr
 		}
 	}
 	return m
 }
 
-// isBefore says whether the log has the member at its address from before the recovery.
-func (to *MovedMember) isBefore(m raft.Member) bool {
+// hasOldAddr reports whether m is this member at its address from before the recovery.
+func (to *MovedMember) hasOldAddr(m raft.Member) bool {
 	return to.NodeID == m.ID && to.Was != "" && to.Was == m.RaftAddr
 }
 
-// Settled forgets the former address of each member for which a committed configuration has another one: from then on the
-// log is right, even if the member goes back to where it was. It returns r itself when there is nothing to forget.
+// Settled forgets the old address of each member for which the committed configuration has a
+// different one. From then on the log is authoritative, even if the member moves back. It returns r
+// itself if nothing changes.
 func (r *Recovered) Settled(committed raft.Membership) *Recovered {
 	next := *r
 	next.Members = slices.Clone(r.Members)
 	for i := range next.Members {
 		to := &next.Members[i]
-		if m, ok := committed.Get(to.NodeID); ok && !to.isBefore(m) {
+		if m, ok := committed.Get(to.NodeID); ok && !to.hasOldAddr(m) {
 			to.Was = ""
 		}
 	}
@@ -82,11 +85,12 @@ func (r *Recovered) Settled(committed raft.Membership) *Recovered {
 	return &next
 }
 
-// Recover is the identity that a recovery gives the directory: that of the same node and ledger in another cluster. Without
-// members, those of an earlier recovery stay, so that the node starts with the list that it had.
+// Recover returns the identity after a recovery: the same node and ledger in another cluster. If
+// members is empty, those of an earlier recovery are kept, so that the node can start with the same
+// list.
 func (r *Record) Recover(cluster string, members []MovedMember, due *MembersEntry) *Record {
 	next := *r
-	next.leaveFailovers()
+	next.resetFailoverState()
 	next.Format = max(r.Format, FormatOf(levelRecovered))
 	next.FirstCluster, next.ClusterID = r.LedgerID(), cluster
 	next.Recovered = &Recovered{Former: []string{r.ClusterID}, Entry: due, Members: members}
@@ -99,9 +103,9 @@ func (r *Record) Recover(cluster string, members []MovedMember, due *MembersEntr
 	return &next
 }
 
-// Former are the clusters that the directory belonged to before it was recovered, the oldest first; none if it never was.
+// Former returns the clusters that the directory belonged to before any recovery, oldest first.
 func (r *Record) Former() []string {
-	if r.Recovered == nil && r.Failover != nil { // it has failed back
+	if r.Recovered == nil && r.Failover != nil { // after a failback
 		return []string{r.Failover.Former}
 	}
 	if r.Recovered == nil {
@@ -110,12 +114,14 @@ func (r *Record) Former() []string {
 	return r.Recovered.Former
 }
 
-// Unfinished says that a recovery was cut short: the log may lack its entry. FinishRecovery helps.
+// Unfinished reports whether an interrupted recovery may still need its log entry. See
+// FinishRecovery.
 func (r *Record) Unfinished() bool { return r.Recovered != nil && r.Recovered.Entry != nil }
 
-// FinishRecovery adds the entry of an unfinished recovery to the log, unless the log has it, and notes that in the file. It
-// does nothing when no recovery is unfinished. It may be cut short anywhere, and called again: the entry and the vote for its
-// term are one batch of the log, which is there whole or not at all.
+// FinishRecovery appends the pending entry of an unfinished recovery, unless the log already has
+// it, and records that in IDENTITY. It does nothing if no recovery is unfinished. It is safe to
+// repeat after a crash, because the entry and the vote for its term are written in one atomic
+// batch.
 func (r *Record) FinishRecovery(fsys vfs.FS, dir string, log *wal.Log) error {
 	if !r.Unfinished() {
 		return nil
@@ -123,8 +129,8 @@ func (r *Record) FinishRecovery(fsys vfs.FS, dir string, log *wal.Log) error {
 	e := r.Recovered.Entry
 	if term, err := log.Term(e.Index); err != nil || term != e.Term {
 		if log.LastIndex()+1 != e.Index {
-			return &RefusedError{Dir: dir, Reason: fmt.Sprintf("its recovery was cut short, and is to go on behind entry %d of the "+
-				"log, which ends at %d; restore the log that was recovered", e.Index-1, log.LastIndex())}
+			return &RefusedError{Dir: dir, Reason: fmt.Sprintf("its interrupted recovery must resume after log entry %d, but the log ends at %d; "+
+				"restore the log that was recovered", e.Index-1, log.LastIndex())}
 		}
 		hs := raft.HardState{Term: e.Term, Vote: r.NodeID, Commit: e.Index}
 		entry := raft.Entry{Index: e.Index, Term: e.Term, Kind: raft.EntryMembers, Data: e.Members}

@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestRecoverKeepsNodeAndLedger over two recoveries: the log's files name the first cluster for good.
+// Across two recoveries, the log files keep the first cluster's ID.
 func TestRecoverKeepsNodeAndLedger(t *testing.T) {
 	const third = "00000000000000000000000000000003"
 	r := &Record{Format: 1, NodeID: 1, ClusterID: first, Instance: 5}
@@ -27,8 +27,9 @@ func TestRecoverKeepsNodeAndLedger(t *testing.T) {
 	}
 }
 
-// TestFinishRecoveryCut cuts the power at every step: the next one finishes, and the log has the entry once.
-func TestFinishRecoveryCut(t *testing.T) {
+// After power loss at any step, the next call finishes the recovery and the log has the entry
+// exactly once.
+func TestFinishRecoveryAfterCrash(t *testing.T) {
 	mem := newDir(t)
 	log := openLog(t, mem, first)
 	if err := errors.Join(log.Append(&raft.HardState{Term: 2}, []raft.Entry{{Index: 1, Term: 1}, {Index: 2, Term: 2}}), log.Close()); err != nil {
@@ -74,11 +75,11 @@ func TestFinishRecoveryCut(t *testing.T) {
 		finish(disk)
 	}
 	if between == 0 || between == len(disks) {
-		t.Errorf("of %d disks %d were in between", len(disks), between)
+		t.Errorf("of %d crash images, %d were unfinished", len(disks), between)
 	}
 }
 
-// TestFinishRecoveryOfAnotherLog: a log that ends elsewhere is not the one that was recovered.
+// A log that ends at another index is not the one that was recovered.
 func TestFinishRecoveryOfAnotherLog(t *testing.T) {
 	fsys := newDir(t)
 	log := openLog(t, fsys, first)
@@ -89,8 +90,8 @@ func TestFinishRecoveryOfAnotherLog(t *testing.T) {
 	}
 }
 
-// TestMovedUntilSettled: a member is dialled at its new address until the log has another one than before; then the log is
-// right, even when it has the old address again.
+// A member is dialed at its new address until the log's address changes. After that the log is
+// authoritative, even if it returns to the old address.
 func TestMovedUntilSettled(t *testing.T) {
 	at := func(addr string) raft.Member { return raft.Member{ID: 1, Role: raft.Voter, RaftAddr: addr} }
 	committed := func(addr string) raft.Membership {

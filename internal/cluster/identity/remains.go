@@ -12,48 +12,52 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// The files and folders by which a data directory is judged. What is in them is the business of other packages.
+// The files and directories that determine the state of a data directory. Other packages own their
+// contents.
 const (
 	FileName     = "IDENTITY"
-	LockName     = "LOCK" // held by the process that uses the directory
+	LockName     = "LOCK" // locked by the process that uses the directory
 	ManifestName = "MANIFEST"
-	RebuildName  = "REBUILD" // there while the node's state is not to be trusted; it holds the reason
-	// KeysName is there from before the directory holds keys of clients, and says so whatever becomes of the state. It is a file of
-	// its own because programs of level 0 take a field of IDENTITY that they do not know for damage.
+	RebuildName  = "REBUILD" // exists while the node's state is untrusted; contains the reason
+	// KeysName is created before the directory holds any access keys, and marks the ledger as
+	// protected even if its state is lost. It is a separate file because level 0 binaries treat an
+	// unknown IDENTITY field as corruption.
 	KeysName   = "PROTECTED"
 	LogDir     = "wal"
 	SegmentDir = "segments"
-	// A fail-back (package rejoin) has a file while it is under way, and leaves the tail and the former state in folders.
+	// A failback (package recovery) keeps a file while in progress, and saves the unreplicated
+	// writes and the previous state in two directories.
 	FailbackName = "FAILBACK"
 	TailDir      = "tails"
 	FormerDir    = "former"
 )
 
-// HasKeys says whether a directory is that of a protected ledger, so far as it knows.
+// HasKeys reports whether the directory is marked as belonging to a protected ledger.
 func HasKeys(fsys vfs.FS, dir string) bool {
 	_, err := fsys.Stat(path.Join(dir, KeysName))
 	return err == nil
 }
 
-// MarkKeys notes that a directory is about to hold keys of clients. That is durable when it returns.
+// MarkKeys durably records that the directory is about to hold access keys.
 func MarkKeys(fsys vfs.FS, dir string) error {
 	return vfs.WriteFileAtomic(fsys, dir, KeysName, []byte("The ledger has keys, or is about to. A node without them is open to nobody.\n"))
 }
 
-// folders of a data directory. None of them can be a data directory itself.
-var folders = []string{LogDir, SegmentDir, "cold", "cache", "incoming", "damaged"}
+// subdirs are the subdirectories of a data directory. None may be used as a data directory itself.
+var subdirs = []string{LogDir, SegmentDir, "cold", "cache", "incoming", "damaged"}
 
-// Remains are what a directory without IDENTITY holds of a ledger.
+// Remains describes the ledger data in a directory without IDENTITY.
 type Remains struct {
-	// Found names them, for people. Empty: nothing of a ledger was ever written, and the directory is new, or its first start was
-	// cut short.
+	// Found is a human-readable description. It is empty if no ledger data was ever written: the
+	// directory is new, or its first start was interrupted.
 	Found string
-	// LogDamaged says that the log is damaged. If nothing else was found it may have held something. Who opens the log is told
-	// what is wrong with it.
+	// LogDamaged indicates that the log is corrupt, so it may have held data even if Found is
+	// empty. Opening the log reports the details.
 	LogDamaged bool
 }
 
-// FindRemains judges a directory without IDENTITY, and changes nothing in it. An error says that it could not be read.
+// FindRemains inspects a directory without IDENTITY and does not modify it. It returns an error if
+// the directory cannot be read.
 func FindRemains(fsys vfs.FS, dir string) (Remains, error) {
 	switch _, err := fsys.Stat(path.Join(dir, ManifestName)); {
 	case err == nil:
@@ -82,10 +86,11 @@ func FindRemains(fsys vfs.FS, dir string) (Remains, error) {
 	return r, nil
 }
 
-// CheckNew refuses a directory without IDENTITY that must not become a new node's: it has remains of a ledger, or is a part of
-// another data directory. Errors: *RefusedError, and the file system's.
+// CheckNew returns a *RefusedError if a directory without IDENTITY must not be used for a new node,
+// because it holds ledger data or is inside another data directory. It also returns file system
+// errors.
 func CheckNew(fsys vfs.FS, dir string) error {
-	if whole, part := path.Split(path.Clean(dir)); slices.Contains(folders, part) {
+	if whole, part := path.Split(path.Clean(dir)); slices.Contains(subdirs, part) {
 		if _, err := fsys.Stat(path.Join(whole, FileName)); err == nil {
 			return &RefusedError{Dir: dir, Reason: fmt.Sprintf("it is a part of the data directory %s; use that, or an empty directory "+
 				"elsewhere", path.Clean(whole))}
@@ -99,8 +104,8 @@ func CheckNew(fsys vfs.FS, dir string) error {
 	return err
 }
 
-// ClusterOf names the cluster that a directory's node belongs to. It is empty for a directory that may become a new node's;
-// errors are those of Read and CheckNew.
+// ClusterOf returns the ID of the directory's cluster, or "" if the directory may be used for a new
+// node. It returns the errors of Read and CheckNew.
 func ClusterOf(fsys vfs.FS, dir string) (cluster string, err error) {
 	r, err := Read(fsys, dir)
 	switch {

@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// openLog opens the log of node 1 of a cluster in d.
+// openLog opens the log of node 1 in directory d.
 func openLog(t testing.TB, fsys vfs.FS, cluster string) *wal.Log {
 	t.Helper()
 	id, err := raft.ParseClusterID(cluster)
@@ -25,7 +25,7 @@ func openLog(t testing.TB, fsys vfs.FS, cluster string) *wal.Log {
 	return log
 }
 
-// withLog gives the directory a log, in which use writes.
+// withLog creates a log in the directory and passes it to use.
 func withLog(use func(*wal.Log) error) func(testing.TB, vfs.FS) {
 	return func(t testing.TB, fsys vfs.FS) {
 		log := openLog(t, fsys, first)
@@ -37,8 +37,8 @@ func withLog(use func(*wal.Log) error) func(testing.TB, vfs.FS) {
 
 func nothing(*wal.Log) error { return nil }
 
-// TestRemains judges directories without IDENTITY: what a first start leaves that was cut short is none of a ledger's remains,
-// and all else is refused, in words that name it.
+// TestRemains checks directories without IDENTITY. Leftovers of an interrupted first start are
+// accepted; ledger data is rejected and described.
 func TestRemains(t *testing.T) {
 	folder := func(name string) func(testing.TB, vfs.FS) {
 		return func(t testing.TB, fsys vfs.FS) {
@@ -49,7 +49,7 @@ func TestRemains(t *testing.T) {
 	}
 	for name, tc := range map[string]struct {
 		make  func(testing.TB, vfs.FS)
-		found string // empty: the directory is new
+		found string // empty for a new directory
 	}{
 		"empty":          {make: func(testing.TB, vfs.FS) {}},
 		"other files":    {make: func(t testing.TB, fsys vfs.FS) { put(t, fsys, "FOUNDING", "{}") }},
@@ -78,8 +78,8 @@ func TestRemains(t *testing.T) {
 	}
 }
 
-// TestDamagedLogMayHaveHeldSomething: a log whose only file has a damaged header seems to be empty.
-func TestDamagedLogMayHaveHeldSomething(t *testing.T) {
+// A log whose only file has a corrupt header looks empty, so it is flagged.
+func TestCorruptLogIsFlagged(t *testing.T) {
 	fsys := newDir(t)
 	withLog(nothing)(t, fsys)
 	names, err := fsys.List("d/" + LogDir)
@@ -96,7 +96,7 @@ func TestDamagedLogMayHaveHeldSomething(t *testing.T) {
 	}
 }
 
-// TestUnreadableIsNotNew: a directory is new when there is nothing, not when nobody can tell what there is.
+// An unreadable directory is not treated as new.
 func TestUnreadableIsNotNew(t *testing.T) {
 	mem := newDir(t)
 	withLog(nothing)(t, mem)
@@ -113,8 +113,8 @@ func TestUnreadableIsNotNew(t *testing.T) {
 	}
 }
 
-// TestPartOfADirectory: a folder of a node's data is no place for another node's.
-func TestPartOfADirectory(t *testing.T) {
+// A subdirectory of one node's data cannot hold another node's.
+func TestNestedDataDirIsRejected(t *testing.T) {
 	fsys := newDir(t)
 	put(t, fsys, FileName, "{}")
 	for dir, part := range map[string]bool{"d/wal": true, "d/segments/": true, "d/cold": true, "d/node-2": false, "wal": false} {

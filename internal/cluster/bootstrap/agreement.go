@@ -7,11 +7,11 @@ import (
 	"fmt"
 )
 
-// An agreement travels as text (docs/reference/format/transport.md): the instances in the order of the plan, each of 8 bytes
-// big-endian, in base64url without padding. Empty is no agreement.
+// An agreement is encoded as the instance IDs in plan order, 8 big-endian bytes each, in unpadded
+// base64url (docs/reference/format/transport.md). The empty string means no agreement.
 var agreedText = base64.RawURLEncoding
 
-// FormatAgreed writes an agreement.
+// FormatAgreed encodes an agreement.
 func FormatAgreed(agreed []uint64) string {
 	b := make([]byte, 0, 8*len(agreed))
 	for _, i := range agreed {
@@ -20,15 +20,15 @@ func FormatAgreed(agreed []uint64) string {
 	return agreedText.EncodeToString(b)
 }
 
-var errAgreed = errors.New("founding: malformed agreement")
+var errAgreed = errors.New("bootstrap: malformed agreement")
 
-// ParseAgreed reads what FormatAgreed writes.
+// ParseAgreed decodes the output of FormatAgreed.
 func ParseAgreed(text string) ([]uint64, error) {
 	if text == "" {
 		return nil, nil
 	}
 	if len(text) > agreedText.EncodedLen(8*MaxFounders) {
-		return nil, fmt.Errorf("%w: of more than %d founders", errAgreed, MaxFounders)
+		return nil, fmt.Errorf("%w: more than %d initial members", errAgreed, MaxFounders)
 	}
 	b, err := agreedText.Strict().DecodeString(text)
 	if err != nil || len(b)%8 != 0 {

@@ -23,22 +23,22 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// book is a log that can be read while it is written.
-type book struct {
+// logBuffer is a log that can be read while it is being written.
+type logBuffer struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
 }
 
-func (b *book) Write(p []byte) (int, error) {
+func (b *logBuffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.buf.Write(p)
 }
 
-func (b *book) logger() *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
+func (b *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
 
-// await waits for a line with a text.
-func (b *book) await(t *testing.T, text string) {
+// await waits until the log contains text.
+func (b *logBuffer) await(t *testing.T, text string) {
 	t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
 		b.mu.Lock()
@@ -53,16 +53,16 @@ func (b *book) await(t *testing.T, text string) {
 	}
 }
 
-// office makes certificates in a directory of its own.
-type office struct {
+// testCA issues certificates in its own directory.
+type testCA struct {
 	t   *testing.T
 	dir string
 	ca  *certs.Authority
 }
 
-func newOffice(t *testing.T) *office {
+func newTestCA(t *testing.T) *testCA {
 	t.Helper()
-	o := &office{t: t, dir: t.TempDir()}
+	o := &testCA{t: t, dir: t.TempDir()}
 	_, err := certs.NewAuthority(o.dir, "test", 1000*time.Hour, time.Now().Add(-100*time.Hour), false)
 	if err == nil {
 		o.ca, err = certs.OpenAuthority(o.dir, time.Now())
@@ -73,10 +73,10 @@ func newOffice(t *testing.T) *office {
 	return o
 }
 
-func (o *office) file(name string) string { return filepath.Join(o.dir, name) }
+func (o *testCA) file(name string) string { return filepath.Join(o.dir, name) }
 
-// issue makes a certificate that is valid for an hour from now on.
-func (o *office) issue(role certs.Role, name string, from time.Duration, hosts ...string) certs.Files {
+// issue creates a certificate that is valid for an hour, starting at now plus from.
+func (o *testCA) issue(role certs.Role, name string, from time.Duration, hosts ...string) certs.Files {
 	o.t.Helper()
 	if _, err := o.ca.Issue(role, name, hosts, time.Hour, time.Now().Add(from), true); err != nil {
 		o.t.Fatal(err)
@@ -84,7 +84,7 @@ func (o *office) issue(role certs.Role, name string, from time.Duration, hosts .
 	return certs.Files{Cert: o.file(name + ".pem"), Key: o.file(name + "-key.pem"), CA: o.file("ca.pem")}
 }
 
-func (o *office) secret(name, text string) string {
+func (o *testCA) secret(name, text string) string {
 	o.t.Helper()
 	if err := os.WriteFile(o.file(name), []byte(strings.Repeat(text, 16)), 0o600); err != nil {
 		o.t.Fatal(err)
@@ -92,9 +92,9 @@ func (o *office) secret(name, text string) string {
 	return o.file(name)
 }
 
-// TestRefusedMembers: whatever keeps two members apart, both logs name it.
-func TestRefusedMembers(t *testing.T) {
-	here, other := newOffice(t), newOffice(t)
+// Both members log the reason for a failed TLS handshake.
+func TestRejectedMemberConnections(t *testing.T) {
+	here, other := newTestCA(t), newTestCA(t)
 	one := here.issue(certs.Node, "one", 0, "127.0.0.1", "scribe://test/node/1")
 	with := func(f certs.Files, secret string) certs.Files { f.Secret = secret; return f }
 	foreign := other.issue(certs.Node, "two", 0, "127.0.0.1", "scribe://test/node/2")
@@ -103,11 +103,11 @@ func TestRefusedMembers(t *testing.T) {
 	common := here.issue(certs.Node, "common", 0, "ledger.test")
 	first, second := here.secret("first", "0a"), here.secret("second", "0b")
 	for name, tc := range map[string]struct {
-		accepts, dials    *certs.Files  // nil: without TLS
-		clock             time.Duration // of the node that dials, when it reads its files
-		is                uint64        // the node in its certificate, when not 2
+		accepts, dials    *certs.Files  // nil for no TLS
+		clock             time.Duration // clock offset of the dialing node while it loads its files
+		is                uint64        // node ID in the certificate, if not 2
 		common            bool
-		says, saysDialler string // empty: the same
+		says, saysDialler string // saysDialler defaults to says
 	}{
 		"another CA":         {accepts: &one, dials: &foreign, says: "certificate of the node that dials: x509: certificate signed by unknown authority"},
 		"another name":       {accepts: ptr(here.issue(certs.Node, "else", 0, "10.0.0.1", "scribe://test/node/1")), dials: &good, says: "certificate of the node that was dialled: x509: certificate is valid for 10.0.0.1, not 127.0.0.1"},
@@ -121,12 +121,12 @@ func TestRefusedMembers(t *testing.T) {
 		"TLS to one without": {accepts: nil, dials: &good, says: "it speaks TLS, we do not", saysDialler: "it hangs up on TLS, which this node requires"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			open := func(id uint64, files *certs.Files, clock time.Duration, log *book) *transport.Transport {
+			open := func(id uint64, files *certs.Files, clock time.Duration, log *logBuffer) *transport.Transport {
 				l, err := net.Listen("tcp", "127.0.0.1:0")
 				if err != nil {
 					t.Fatal(err)
 				}
-				o := transport.Options{ID: id, Cluster: raft.ClusterID{1}, Instance: id, Listener: l, Logger: log.logger(), Handler: deaf{}}
+				o := transport.Options{ID: id, Cluster: raft.ClusterID{1}, Instance: id, Listener: l, Logger: log.logger(), Handler: nopHandler{}}
 				if files != nil {
 					var started atomic.Bool
 					opt := certs.MembersOptions{ID: id, ServerOptions: certs.ServerOptions{Files: *files, Now: func() time.Time {
@@ -155,7 +155,7 @@ func TestRefusedMembers(t *testing.T) {
 				t.Cleanup(func() { tr.Close() })
 				return tr
 			}
-			var logs [2]book
+			var logs [2]logBuffer
 			a := open(1, tc.accepts, 0, &logs[0])
 			b := open(2, tc.dials, tc.clock, &logs[1])
 			b.SetPeers([]raft.Member{{ID: 1, RaftAddr: a.Addr().String()}})
@@ -168,9 +168,9 @@ func TestRefusedMembers(t *testing.T) {
 	}
 }
 
-// TestOldTLSBetweenMembers: who speaks TLS 1.2 at the raft port is told so, and the log says it.
+// A TLS 1.2 client on the raft port is rejected, and the log says why.
 func TestOldTLSBetweenMembers(t *testing.T) {
-	here := newOffice(t)
+	here := newTestCA(t)
 	m, err := certs.NewMembers(certs.MembersOptions{ID: 1, ServerOptions: certs.ServerOptions{
 		Files: here.issue(certs.Node, "one", 0, "127.0.0.1", "scribe://test/node/1")}})
 	if err != nil {
@@ -180,8 +180,8 @@ func TestOldTLSBetweenMembers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var log book
-	tr, err := transport.New(transport.Options{ID: 1, Cluster: raft.ClusterID{1}, Listener: l, Logger: log.logger(), Handler: deaf{},
+	var log logBuffer
+	tr, err := transport.New(transport.Options{ID: 1, Cluster: raft.ClusterID{1}, Listener: l, Logger: log.logger(), Handler: nopHandler{},
 		Dial: m.Dial, Secure: m.Secure, VerifyPeer: m.Verify})
 	if err != nil {
 		t.Fatal(err)
@@ -197,16 +197,16 @@ func TestOldTLSBetweenMembers(t *testing.T) {
 
 func ptr(f certs.Files) *certs.Files { return &f }
 
-// deaf is a member that nothing reaches.
-type deaf struct{}
+// nopHandler discards all messages.
+type nopHandler struct{}
 
-func (deaf) Receive(raft.Message)          {}
-func (deaf) ReceiveRequest(uint64, []byte) {}
-func (deaf) ReceiveBulk(uint64, []byte)    {}
+func (nopHandler) Receive(raft.Message)          {}
+func (nopHandler) ReceiveRequest(uint64, []byte) {}
+func (nopHandler) ReceiveBulk(uint64, []byte)    {}
 
-// TestRefusedClients: whatever keeps a client from the HTTP port, the client and the node's log name it.
-func TestRefusedClients(t *testing.T) {
-	here, other := newOffice(t), newOffice(t)
+// Both the client and the node's log report why a connection to the HTTP port failed.
+func TestRejectedClientConnections(t *testing.T) {
+	here, other := newTestCA(t), newTestCA(t)
 	node := here.issue(certs.Node, "node", 0, "127.0.0.1")
 	elsewhere := here.issue(certs.Node, "elsewhere", 0, "10.0.0.1")
 	expired := here.issue(certs.Node, "late", -2*time.Hour, "127.0.0.1")
@@ -215,10 +215,10 @@ func TestRefusedClients(t *testing.T) {
 	foreign := other.issue(certs.Client, "known", 0)
 	lapsed := here.issue(certs.Client, "lapsed", -2*time.Hour)
 	for name, tc := range map[string]struct {
-		node           *certs.Files  // nil: without TLS
-		clock          time.Duration // of the node, when it reads its files
+		node           *certs.Files  // nil for no TLS
+		clock          time.Duration // the node's clock offset while it loads its files
 		client         certs.Files
-		plain, old     bool // the client speaks no TLS, or 1.2
+		plain, old     bool // the client uses no TLS, or TLS 1.2
 		says, saysNode string
 	}{
 		"another CA":            {node: &node, client: foreign, says: "certificate signed by unknown authority", saysNode: "from CN=test"},
@@ -233,7 +233,7 @@ func TestRefusedClients(t *testing.T) {
 		"an old protocol":       {node: &node, client: known, old: true, says: "protocol version not supported", saysNode: "client offered only unsupported versions"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var log book
+			var log logBuffer
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			if err != nil {
 				t.Fatal(err)
@@ -270,7 +270,7 @@ func TestRefusedClients(t *testing.T) {
 	}
 }
 
-// secureClient has a certificate as it is, even one that has expired.
+// secureClient returns a client configuration that presents the certificate even if it has expired.
 func secureClient(t *testing.T, f certs.Files) *tls.Config {
 	t.Helper()
 	c, err := certs.ClientConfig(certs.Files{CA: f.CA})
@@ -287,9 +287,9 @@ func secureClient(t *testing.T, f certs.Files) *tls.Config {
 	return c
 }
 
-// TestWrongFiles: a file that cannot be used is named with its setting, in one line, and nothing starts without it.
-func TestWrongFiles(t *testing.T) {
-	here := newOffice(t)
+// An unusable file prevents startup and is reported on one line, with its setting.
+func TestUnusableTLSFiles(t *testing.T) {
+	here := newTestCA(t)
 	good := here.issue(certs.Node, "good", 0, "127.0.0.1", "scribe://test/node/1")
 	another := here.issue(certs.Node, "another", 0, "127.0.0.1")
 	readable := here.file("readable")

@@ -9,16 +9,17 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 )
 
-// RefusedError says that a data directory must not be used as asked: it is another node's, or parts of it are missing.
+// A RefusedError reports that a data directory cannot be used as requested, for example because it
+// belongs to another node or is incomplete.
 type RefusedError struct {
 	Dir    string
-	Reason string // what is wrong and what to do
+	Reason string // the problem and its remedy
 }
 
 func (e *RefusedError) Error() string { return fmt.Sprintf("data directory %s: %s", e.Dir, e.Reason) }
 
-// Check refuses a directory, dir, that is another node's than that with the id node, or of another cluster than the one that a
-// configuration lists. No founders in the configuration fit every cluster. The error is a *RefusedError.
+// Check returns a *RefusedError if dir belongs to another node, or to a cluster with other initial
+// members than those configured. An empty list matches every cluster.
 func (r *Record) Check(dir string, node uint64, configured []bootstrap.Founder) error {
 	refuse := func(format string, args ...any) error {
 		return &RefusedError{Dir: dir, Reason: fmt.Sprintf(format, args...)}
@@ -29,23 +30,23 @@ func (r *Record) Check(dir string, node uint64, configured []bootstrap.Founder) 
 	switch own := r.Listed(); {
 	case len(configured) == 0 || slices.Equal(bootstrap.NewPlan(configured, [32]byte{}).Founders, own):
 	case len(own) == 0:
-		return refuse("it belongs to a node that joined its cluster, %s, and the configuration says that %s found one; use "+
-			"another directory, or leave the list away", r.ClusterID, bootstrap.List(configured))
+		return refuse("it belongs to a node that joined cluster %s, but the configuration lists the initial "+
+			"members %s; use another directory, or remove the list", r.ClusterID, bootstrap.List(configured))
 	case r.Recovered != nil && len(r.Recovered.Members) > 0:
-		return refuse("it was recovered with the members %s, and the configuration says %s; use that list, or none",
+		return refuse("it was recovered with the members %s, but the configuration lists %s; use the former list, or none",
 			bootstrap.List(own), bootstrap.List(configured))
 	default:
-		return refuse("its cluster was founded by %s, and the configuration says %s; use another directory, or the list it "+
-			"was founded with%s", bootstrap.List(own), bootstrap.List(configured), absentAgain(configured, own))
+		return refuse("its cluster was bootstrapped by %s, but the configuration lists %s; use another "+
+			"directory, or the original list%s", bootstrap.List(own), bootstrap.List(configured), initialAbsentHint(configured, own))
 	}
 	return nil
 }
 
-// Listed are the members that a configuration may list for this directory: those that it was recovered with, else the
-// founders.
+// Listed returns the members that the configuration may list for this directory: those set by a
+// recovery, or otherwise the initial members.
 func (r *Record) Listed() []bootstrap.Founder {
 	if r.Recovered == nil || len(r.Recovered.Members) == 0 {
-		return append(r.Founders(), foundersOf(r.FormerFounders)...) // at most one of them has any
+		return append(r.Founders(), toInitialMembers(r.FormerFounders)...) // at most one of the two is non-empty
 	}
 	out := make([]bootstrap.Founder, len(r.Recovered.Members))
 	for i, m := range r.Recovered.Members {
@@ -54,9 +55,9 @@ func (r *Record) Listed() []bootstrap.Founder {
 	return out
 }
 
-// absentAgain is the flag that is missing beside a list of founders that names all who founded the cluster, and some who were
-// declared absent then. Empty: that is not what is wrong with the list.
-func absentAgain(configured, founded []bootstrap.Founder) string {
+// initialAbsentHint returns the missing --initial-absent flag if configured consists of the actual
+// initial members plus some that were declared absent. Otherwise it returns "".
+func initialAbsentHint(configured, founded []bootstrap.Founder) string {
 	var absent []string
 	for _, f := range configured {
 		if !slices.Contains(founded, f) {

@@ -8,7 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 )
 
-// TestCheck holds a directory against what a configuration says of its node and cluster. Each refusal names what to do.
+// TestCheck compares a directory with the configured node and initial members. Each rejection gives
+// a remedy.
 func TestCheck(t *testing.T) {
 	a, b, c := bootstrap.Founder{NodeID: 1, RaftAddr: "a:1"}, bootstrap.Founder{NodeID: 2, RaftAddr: "b:1"}, bootstrap.Founder{NodeID: 3, RaftAddr: "c:1"}
 	founded := &Record{NodeID: 1, ClusterID: first, Founding: []Member{{1, "a:1", ""}, {2, "b:1", ""}}}
@@ -19,16 +20,16 @@ func TestCheck(t *testing.T) {
 		has    *Record
 		node   uint64
 		listed list
-		says   string // empty: it is this node's
+		says   string // empty if accepted
 	}{
-		"no list":                 {has: founded, node: 1},
-		"another node's":          {founded, 2, nil, "it belongs to node 1, and this is node 2"},
-		"its founders, any order": {has: founded, node: 1, listed: list{b, a}},
-		"one founder only":        {founded, 1, list{a}, "the list it was founded with"},
-		"one was absent":          {founded, 1, list{a, b, c}, "--initial-absent 3"},
-		"a node that joined":      {joined, 1, list{a}, "leave the list away"},
-		"recovered, old list":     {moved, 1, list{a, b}, "it was recovered with the members 1=c:1"},
-		"recovered, new list":     {has: moved, node: 1, listed: list{{NodeID: 1, RaftAddr: "c:1"}}},
+		"no list":                      {has: founded, node: 1},
+		"another node's":               {founded, 2, nil, "it belongs to node 1, and this is node 2"},
+		"initial members in any order": {has: founded, node: 1, listed: list{b, a}},
+		"one initial member only":      {founded, 1, list{a}, "the original list"},
+		"one was absent":               {founded, 1, list{a, b, c}, "--initial-absent 3"},
+		"a node that joined":           {joined, 1, list{a}, "remove the list"},
+		"recovered, old list":          {moved, 1, list{a, b}, "it was recovered with the members 1=c:1"},
+		"recovered, new list":          {has: moved, node: 1, listed: list{{NodeID: 1, RaftAddr: "c:1"}}},
 	} {
 		err := tc.has.Check("d", tc.node, tc.listed)
 		if tc.says == "" && err != nil || tc.says != "" && (!errors.As(err, new(*RefusedError)) || !strings.Contains(err.Error(), tc.says)) {

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestStopListening: not while the kernel has a connection that was not accepted.
+// stopListening must not stop while a connection is waiting to be accepted.
 func TestStopListening(t *testing.T) {
 	must := func(err error) {
 		t.Helper()
@@ -23,7 +23,7 @@ func TestStopListening(t *testing.T) {
 	defer client.Close()
 	raw, err := l.SyscallConn()
 	must(err)
-	must(raw.Control(func(fd uintptr) { // the handshake may end a moment later on this side
+	must(raw.Control(func(fd uintptr) { // the handshake may complete slightly later on this side
 		for n := 0; n <= 0; {
 			n, _ = unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, -1)
 		}
