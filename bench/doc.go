@@ -1,7 +1,11 @@
-// Package bench holds what measures the whole: the HTTP load side by side with a bare handler (bench/load, bench/bare),
-// nodes side by side with etcd and Redis (bench/peers, a module of its own), the storage engine side by side
-// with Pebble (bench/peers/engine), the cold tier side by side with its own store (bench/cold, a module of its own), an hour
-// of mixed load (bench/soak), and honest clients with and without a flood of wrong keys (bench/wrongkeys).
-// What they share stands in bench/dataset and bench/phase.
-// Benchmarks of single packages stand in the packages.
+// Package bench contains the whole-system benchmarks. Benchmarks of a single package are in that
+// package.
+//
+//   - load compares a node with a bare HTTP handler (bare).
+//   - peers, a separate module, compares nodes with etcd and Redis, and the storage engine with
+//     Pebble.
+//   - cold, a separate module, compares the cold tier with direct use of its object store.
+//   - audit and proofs measure auditing and proofs in a large ledger.
+//   - soak runs an hour of mixed load.
+//   - wrongkeys measures the effect of a flood of invalid access keys on valid clients.
 package bench

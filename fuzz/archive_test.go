@@ -20,8 +20,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// archiveFiles are the objects of an archive taken apart, as docs/reference/format/archive.md has them: the manifest into its pieces,
-// and of texts one piece each. Segments and tiles stay whole.
+// archiveFiles holds the objects of an archive, split according to
+// docs/reference/format/archive.md: the manifest into its pieces, and each text object as one
+// piece. Segments and tiles stay whole.
 type archiveFiles struct {
 	manifestFile
 	others []image
@@ -36,7 +37,7 @@ var validArchive = sync.OnceValue(func() []image {
 	return files
 })
 
-// publish makes an archive of a ledger, as its leader does, and returns the objects by name.
+// publish archives a ledger as its leader would, and returns the objects by name.
 func publish(w *wholeLedger) (files []image, err error) {
 	ctx, store := context.Background(), objstore.NewMem(objstore.MemOptions{})
 	l, err := w.open(w.state.Encode())
@@ -104,7 +105,7 @@ func takeArchiveApart(files []image) (*archiveFiles, error) {
 
 var textValue = regexp.MustCompile(`(?m)^(?:  "(\w+)": )?"?(.*?)"?,?$`)
 
-// textFields are the values of an object that is JSON, or the lines of a checkpoint.
+// textFields returns the values of a JSON object, or the lines of a checkpoint.
 func textFields(b []byte) (fields []field) {
 	for i, at := range textValue.FindAllSubmatchIndex(b, -1) {
 		f := field{name: "line", at: at[4], size: at[5] - at[4], as: octets, row: i + 1}
@@ -119,7 +120,7 @@ func textFields(b []byte) (fields []field) {
 	return fields
 }
 
-// join is the objects. The manifest comes first.
+// join returns the objects, the manifest first.
 func (a *archiveFiles) join() []image {
 	files := a.manifestFile.join()
 	for i := range a.parts {
@@ -130,8 +131,8 @@ func (a *archiveFiles) join() []image {
 	return append(files, a.others...)
 }
 
-// seal makes the manifest's checksum right, and has latest name the manifest that there is, by its size and hash. The names
-// of both, and of the checkpoint, say the size that latest says.
+// seal fixes the manifest's checksum, and makes latest refer to the edited manifest by size and
+// hash. It names the manifest and the checkpoint after the size in latest.
 func (a *archiveFiles) seal(files []image) {
 	a.manifestFile.seal(files[:1])
 	sum := merkle.Hash(sha256.Sum256(files[0].data))
@@ -143,7 +144,7 @@ func (a *archiveFiles) seal(files []image) {
 		var says struct {
 			Size uint64 `json:"tree_size"`
 		}
-		_ = json.Unmarshal(files[i].data, &says) // what is no JSON is tried as it is
+		_ = json.Unmarshal(files[i].data, &says) // Invalid JSON is tested as it is.
 		files[0].name = objstore.ManifestName(says.Size, sum)
 		files[i].data = []byte(strings.NewReplacer(a.was.Manifest, files[0].name,
 			hex.EncodeToString(a.was.ManifestSHA256[:]), sum.String(),

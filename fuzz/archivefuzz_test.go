@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// tryArchive runs a program on an archive, reads what is published there, and serves it.
+// tryArchive runs a program on an archive, then reads and serves the published state.
 func tryArchive(t testing.TB, code []byte) {
 	subject, err := takeArchiveApart(validArchive())
 	if err != nil {
@@ -29,13 +29,13 @@ func tryArchive(t testing.TB, code []byte) {
 	tr.bounded("Read", size, func() { published, err = archive.Read(t.Context(), store) })
 	if err != nil {
 		if !errors.Is(err, archive.ErrNothingPublished) && !errors.Is(err, archive.ErrFormat) {
-			tr.refused("Read", err)
+			tr.checkRejection("Read", err)
 		}
 		return
 	}
 	a, err := readonly.Open(t.Context(), store, readonly.Options{Interval: -1, BlockCacheBytes: -1})
 	if err != nil {
-		tr.refused("Open", err)
+		tr.checkRejection("Open", err)
 		return
 	}
 	defer a.Close()
@@ -43,7 +43,7 @@ func tryArchive(t testing.TB, code []byte) {
 	if published.Checkpoint.Root != valid.root {
 		tr.fail("what is served has root %s", published.Checkpoint.Root)
 	}
-	if !tr.done.damaged { // else a block may be refused when it is read
+	if !tr.done.corrupted { // Otherwise a block may be rejected when it is read.
 		tr.readAll(a, valid)
 	}
 }
@@ -62,7 +62,7 @@ func TestArchiveTakenApart(t *testing.T) {
 	tryArchive(t, nil)
 }
 
-// TestArchives is a short run of what FuzzArchive does for longer.
+// TestArchives is a short run of FuzzArchive.
 func TestArchives(t *testing.T) {
 	draw(1, 1000, func(_ uint8, code []byte) { tryArchive(t, code) })
 }

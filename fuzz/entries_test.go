@@ -13,9 +13,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// entries draws n entries of a ledger from a seed, in the order of seqs from first on. They have everything that a segment
-// stores in its own way: versions and tombstones of few keys, long common prefixes, large values, types and principals, and
-// the ledger's own records.
+// entries generates n entries from a seed, with seqs starting at first. They cover every case that
+// a segment stores specially: many versions and tombstones of a few keys, long common prefixes,
+// large values, content types and principals, and the ledger's own records.
 func entries(seed, first uint64, n, largest int) []sstable.Entry {
 	random := rand.New(rand.NewPCG(seed, first))
 	out := make([]sstable.Entry, n)
@@ -49,7 +49,7 @@ func entries(seed, first uint64, n, largest int) []sstable.Entry {
 	return out
 }
 
-// segmentOrder sorts entries as a segment has them.
+// segmentOrder sorts entries in segment order.
 func segmentOrder(entries []sstable.Entry) []sstable.Entry {
 	out := slices.Clone(entries)
 	slices.SortFunc(out, func(a, b sstable.Entry) int {
@@ -63,7 +63,8 @@ func segmentOrder(entries []sstable.Entry) []sstable.Entry {
 	return out
 }
 
-// differs says in what a reader's entry is not the one wanted; empty when it is. Values count unless keysOnly.
+// differs describes how an entry differs from the expected one, or returns "". It ignores values if
+// keysOnly is set.
 func differs(got, want *sstable.Entry, keysOnly bool) string {
 	switch {
 	case got.Op != want.Op || got.Seq != want.Seq || got.Time != want.Time || !bytes.Equal(got.Key, want.Key) ||

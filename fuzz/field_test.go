@@ -7,13 +7,13 @@ import (
 	"strconv"
 )
 
-// A field is a place in a piece of a file that an edit can change.
+// A field is a location in a piece that an edit can change.
 type field struct {
 	name string
 	at   int
 	size int
 	as   encoding
-	row  int // which record of a table it belongs to, from 1 on; 0: none
+	row  int // the table record that it belongs to, from 1; 0 for none
 }
 
 type encoding uint8
@@ -23,11 +23,11 @@ const (
 	uvarint                 // as in encoding/binary; its length may change
 	varint
 	decimal // a number as text
-	octets  // a key, a hash, a value: changed byte by byte
-	counted // octets behind their length, u32, which follows them
+	octets  // a key, hash or value, changed byte by byte
+	counted // octets preceded by a u32 length, which is kept in sync
 )
 
-// number is what the field says. Of octets it is the first byte.
+// number returns the field's value. For octets, it is the first byte.
 func (f *field) number(b []byte) uint64 {
 	b = b[f.at : f.at+f.size]
 	switch f.as {
@@ -48,7 +48,7 @@ func (f *field) number(b []byte) uint64 {
 	return binary.LittleEndian.Uint64(word[:])
 }
 
-// put returns b with v in the field's place. Octets take its low bytes, as many as there are.
+// put returns b with the field set to v. Octets are set from the low bytes of v.
 func (f *field) put(b []byte, v uint64) []byte {
 	word := binary.LittleEndian.AppendUint64(nil, v)
 	switch f.as {
@@ -66,7 +66,7 @@ func (f *field) put(b []byte, v uint64) []byte {
 	return slices.Replace(b, f.at, f.at+f.size, word...)
 }
 
-// change returns b with the field changed: how says in which way, arg by how much.
+// change returns b with the field changed. how selects the kind of change, and arg its size.
 func (f *field) change(b []byte, how uint8, arg uint16, others []field) []byte {
 	switch f.as {
 	case octets:
@@ -79,11 +79,11 @@ func (f *field) change(b []byte, how uint8, arg uint16, others []field) []byte {
 	old, n := f.number(b), uint64(arg)
 	switch how % 12 {
 	case 0, 1, 2:
-		return f.put(b, old+1) // the bounds that are off by one
+		return f.put(b, old+1) // off by one
 	case 3:
 		return f.put(b, old-1)
 	case 4:
-		return f.put(b, uint64(len(b)-f.at)-n%32) // about as much as follows
+		return f.put(b, uint64(len(b)-f.at)-n%32) // about the remaining length
 	case 5:
 		return f.put(b, old+n)
 	case 6:
@@ -91,13 +91,13 @@ func (f *field) change(b []byte, how uint8, arg uint16, others []field) []byte {
 	case 7:
 		return f.put(b, n)
 	case 8:
-		return f.put(b, ^n) // the largest ones
+		return f.put(b, ^n) // near the maximum
 	case 9:
 		return f.put(b, 1<<(n%64))
 	case 10:
 		return f.put(b, old^1<<(n%uint64(8*max(f.size, 1))))
 	}
-	return f.put(b, others[int(arg)%len(others)].number(b)) // what another field says
+	return f.put(b, others[int(arg)%len(others)].number(b)) // the value of another field
 }
 
 func (f *field) changeOctets(b []byte, how uint8, arg int) []byte {
@@ -120,8 +120,8 @@ func (f *field) changeOctets(b []byte, how uint8, arg int) []byte {
 	return b
 }
 
-// layout finds the fields of a piece front to back. An edit before may have left the piece so that it ends within one: then
-// there are no more.
+// A layout finds the fields of a piece in order. If an earlier edit has truncated the piece, the
+// fields end there.
 type layout struct {
 	b      []byte
 	at     int
@@ -162,7 +162,7 @@ func (l *layout) counted(name string) {
 	}
 }
 
-// rest takes what is left as octets.
+// rest treats the remaining bytes as octets.
 func (l *layout) rest(name string) { l.add(name, len(l.b)-l.at, octets) }
 
 func (l *layout) done() bool { return l.at == len(l.b) }

@@ -17,7 +17,7 @@ const (
 	clusterID = "0123456789abcdef0123456789abcdef"
 )
 
-// wholeLedger is a ledger of three segments.
+// A wholeLedger is a ledger with three segments.
 type wholeLedger struct {
 	entries  []sstable.Entry // by seq
 	state    *manifest.State
@@ -29,7 +29,7 @@ var validLedger = sync.OnceValue(func() *wholeLedger {
 	w := &wholeLedger{entries: entries(3, 0, 45, 60), segments: map[string][]byte{}}
 	state, err := &manifest.State{ClusterID: clusterID}, error(nil)
 	var frontier tlog.Frontier
-	var recorded []manifest.Recorded // which lags
+	var recorded []manifest.Recorded // lags behind the segments
 	for i, first := 0, 0; i < 3; i++ {
 		part := w.entries[first:][:15]
 		file, info, berr := build(part, sstable.WriterOptions{BlockBytes: 300, Compression: segfile.NoCompression})
@@ -57,7 +57,7 @@ var validLedger = sync.OnceValue(func() *wholeLedger {
 	return w
 })
 
-// open opens the ledger as a node does when it starts, with these bytes for its manifest.
+// open opens the ledger as a starting node does, with the given manifest.
 func (w *wholeLedger) open(encoded []byte) (*ledger.Ledger, error) {
 	fs := vfs.NewMem()
 	if err := fs.MkdirAll(path.Join(ledgerDir, "segments")); err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// ledgerReader is what a ledger and a published archive have in common.
+// ledgerReader is the common interface of a ledger and a published archive.
 type ledgerReader interface {
 	NextSeq() uint64
 	Get(key []byte, sel ledger.Selector) (*ledger.Entry, error)
@@ -21,7 +21,8 @@ type ledgerReader interface {
 	Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error)
 }
 
-// readAll asks a ledger that has the right root for everything: each answer is what was written.
+// readAll reads everything from a ledger that has the correct root, and checks that it matches what
+// was written.
 func (tr *trial) readAll(l ledgerReader, valid *wholeLedger) {
 	if l.NextSeq() != uint64(len(valid.entries)) {
 		tr.fail("the ledger has %d entries, of %d", l.NextSeq(), len(valid.entries))
@@ -60,7 +61,7 @@ func (tr *trial) readAll(l ledgerReader, valid *wholeLedger) {
 	tr.walk("Scan back", live)(l.Scan(ledger.ScanOptions{AsOf: l.NextSeq() - 1, Reverse: true}))
 }
 
-// walk wants an iterator to give these entries.
+// walk checks that an iterator returns these entries.
 func (tr *trial) walk(how string, want []sstable.Entry) func(ledger.Iterator, error) {
 	return func(it ledger.Iterator, err error) {
 		if err != nil {

@@ -26,8 +26,9 @@ const (
 
 var logOwner = wal.Owner{Cluster: raft.ClusterID{1, 2, 3}, Node: 7}
 
-// logFiles is a log's directory taken apart, as docs/reference/format/wal.md has it: the header of a file is a piece, and so is every
-// record behind it, as type u8, kind u8 and payload. A marker's and a note's own checksum is sealed, not edited.
+// logFiles is a log directory, split according to docs/reference/format/wal.md. Each file header is
+// a piece, and so is each record after it (type u8, kind u8, payload). The checksums inside markers
+// and notes are recomputed, not edited.
 type logFiles struct {
 	parts  []piece
 	origin []byte
@@ -35,7 +36,7 @@ type logFiles struct {
 
 func (l *logFiles) pieces() *[]piece { return &l.parts }
 
-// writeLog has a log of some files written, with entries that replace others, and hard states between them.
+// writeLog writes a log of several files, with replaced entries and interleaved hard states.
 func writeLog() (fs vfs.FS, err error) {
 	fs = vfs.NewMem()
 	l, err := wal.Open(wal.Options{FS: fs, Dir: logDir, Owner: logOwner, FileBytes: logFileBytes, SpareFiles: -1})
@@ -55,7 +56,7 @@ func writeLog() (fs vfs.FS, err error) {
 			index++
 		}
 		if i == 4 || i == 9 {
-			index -= 2 // the next leader replaces it
+			index -= 2 // The next leader replaces it.
 		}
 		if err := l.Append(&raft.HardState{Term: term, Vote: 1 + term%3, Commit: batch[0].Index - 1}, batch); err != nil {
 			return nil, err
@@ -111,7 +112,7 @@ func recordFields(b []byte) []field {
 	l.fixed("kind", 1)
 	names := [...][]string{entryRecord: {"index", "term"}, hardRecord: {"term", "vote", "commit"}, markerRecord: {"start", "first", "last"},
 		noteRecord: {"through", "last"}}
-	for _, name := range names[min(kind, 5)%5] { // none of other types
+	for _, name := range names[min(kind, 5)%5] { // Other types have no fields.
 		l.fixed(name, 8)
 	}
 	if kind == entryRecord {
@@ -120,10 +121,11 @@ func recordFields(b []byte) []field {
 	return l.fields
 }
 
-// join puts the files together. Markers, notes and headers say where batches are now, unless an edit has them say else.
+// join assembles the files. Markers, notes and headers get the new batch offsets, unless an edit
+// has changed them.
 func (l *logFiles) join() (files []image) {
 	le := binary.LittleEndian
-	var moved map[uint64]uint64 // where records of the file ended, and end
+	var moved map[uint64]uint64 // old to new end offsets of the file's records
 	for i := range l.parts {
 		p := &l.parts[i]
 		if p.kind == "file" || len(files) == 0 {
@@ -198,10 +200,11 @@ func originHeads(b []byte) []field {
 	return l.fields
 }
 
-// seal makes all checksums right: records chain to their file's header, and headers to the batch before them.
+// seal fixes all checksums. Records chain to their file's header, and headers to the preceding
+// batch.
 func (l *logFiles) seal(files []image) {
 	le := binary.LittleEndian
-	sums := map[uint64]uint64{} // of the file before: of the record that ends at an offset
+	sums := map[uint64]uint64{} // the previous file's checksums, by record end offset
 	for _, f := range files {
 		b := f.data
 		if f.name == "origin" {

@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestLogTakenApart: without edits, the files that are joined are those that the log wrote.
+// Without edits, the reassembled files equal those that the log wrote.
 func TestLogTakenApart(t *testing.T) {
 	subject, err := takeLogApart(validLog())
 	if err != nil {
@@ -27,7 +27,7 @@ func TestLogTakenApart(t *testing.T) {
 	tryLog(t, nil)
 }
 
-// TestLogs is a short run of what FuzzLog does for longer.
+// TestLogs is a short run of FuzzLog.
 func TestLogs(t *testing.T) {
 	draw(1, 2000, func(_ uint8, code []byte) { tryLog(t, code) })
 }

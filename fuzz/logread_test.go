@@ -16,7 +16,7 @@ import (
 
 func logName(id uint64) string { return fmt.Sprintf("%016x.log", id) }
 
-// logState is what a log says: its entries, from the first to the last, and the hard state.
+// A logState is the content of a log: its entries and its hard state.
 type logState struct {
 	first   uint64
 	entries []raft.Entry
@@ -36,7 +36,8 @@ func (s logState) String() string {
 	return text
 }
 
-// ordered says whether terms go up along the log, to that of the hard state, and what is committed is there.
+// ordered reports whether terms never decrease up to the hard state's term, and all committed
+// entries exist.
 func (s logState) ordered() bool {
 	last := uint64(0)
 	for _, e := range s.entries {
@@ -52,7 +53,8 @@ func sameEntry(a, b raft.Entry) bool {
 	return a.Index == b.Index && a.Term == b.Term && a.Kind == b.Kind && bytes.Equal(a.Data, b.Data)
 }
 
-// used are the log files from the one on that the origin file names, by name. Of two with one name the later one is on disk.
+// used returns the log files by name, starting at the one that the origin file names. If two have
+// the same name, the later one is on disk.
 func used(files []image) []image {
 	origin, files := files[len(files)-1].data, files[:len(files)-1]
 	first := u64(origin[16:])
@@ -72,7 +74,7 @@ func used(files []image) []image {
 	return out
 }
 
-// replay tells the states of a log after each batch, from its files in order, whose checksums are taken to hold.
+// replay returns the state of a log after each batch, assuming that the checksums are valid.
 func replay(files []image) (states []logState) {
 	now := logState{first: 1}
 	states = append(states, now)
@@ -121,7 +123,7 @@ func replay(files []image) (states []logState) {
 	return states
 }
 
-// readLog asks an open log for everything, in every way.
+// readLog reads everything from an open log in every way.
 func (tr *trial) readLog(l *wal.Log) logState {
 	s := logState{first: l.FirstIndex(), hard: l.HardState()}
 	last := l.LastIndex()
@@ -147,7 +149,7 @@ func (tr *trial) readLog(l *wal.Log) logState {
 	return s
 }
 
-// validLog is a log to edit.
+// validLog is the log that programs edit.
 var validLog = sync.OnceValue(func() vfs.FS {
 	fs, err := writeLog()
 	if err != nil {
@@ -156,7 +158,7 @@ var validLog = sync.OnceValue(func() vfs.FS {
 	return fs
 })
 
-// tryLog runs a program on a valid log and opens what comes of it, as a node does when it starts.
+// tryLog runs a program on a valid log, and opens the result as a starting node does.
 func tryLog(t testing.TB, code []byte) {
 	subject, err := takeLogApart(validLog())
 	if err != nil {
@@ -184,7 +186,7 @@ func tryLog(t testing.TB, code []byte) {
 	})
 	if err != nil {
 		if !errors.As(err, new(*wal.OwnerError)) {
-			tr.refused("Open", err)
+			tr.checkRejection("Open", err)
 		}
 		if len(report.Faults) == 0 {
 			tr.fail("Open refuses the log and Inspect finds nothing: %v", err)
@@ -193,7 +195,7 @@ func tryLog(t testing.TB, code []byte) {
 	}
 	defer l.Close()
 	got := tr.readLog(l)
-	if !got.ordered() { // nothing writes that, so Open leaves it to Inspect to say so
+	if !got.ordered() { // No writer produces this, so Open leaves it to Inspect.
 		if len(report.Faults) == 0 {
 			tr.fail("Inspect takes terms for ordered that are not: %v", got)
 		}
@@ -202,13 +204,13 @@ func tryLog(t testing.TB, code []byte) {
 	if len(report.Faults) > 0 || report.First != got.first || report.Last != l.LastIndex() || report.Hard != got.hard {
 		tr.fail("Open takes the log with entries %d to %d, %v; Inspect says %+v", got.first, l.LastIndex(), got.hard, report)
 	}
-	if !tr.done.damaged {
+	if !tr.done.corrupted {
 		if states := replay(used(tr.done.files)); !got.equal(states[len(states)-1]) {
 			tr.fail("the log is %v, its records say %v", got, states[len(states)-1])
 		}
 	} else if !tr.done.sealed {
-		// What was the last file's may look like a torn tail, but not for one bit: its note proves a batch. All before it was
-		// durable.
+		// Corruption in the last file may look like a torn tail, except for a single bit, because
+		// its note proves a batch. Everything before that file was durable.
 		states := replay(written[:len(written)-1])
 		from := len(replay(written[:len(written)-2]))
 		if edits := program(code); len(edits) == 1 && edits[0].op == opFlip {

@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// manifestFile is a manifest taken apart, as docs/reference/format/manifest.md has it: what stands once, and each item of a list. How
-// many items a list has is a field outside of the pieces.
+// A manifestFile is a manifest, split according to docs/reference/format/manifest.md into its fixed
+// parts and the items of its lists. List lengths are fields outside the pieces.
 type manifestFile struct{ parts []piece }
 
 func (m *manifestFile) pieces() *[]piece { return &m.parts }
@@ -20,7 +20,7 @@ type manifestList struct {
 	fields func(*layout)
 }
 
-// manifestLists are the kinds of pieces in their order, and whether there are any number of them.
+// manifestLists gives the kinds of pieces in order, and whether each repeats.
 var manifestLists = []manifestList{
 	{"head", false, func(l *layout) {
 		l.fixed("version", 8)

@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// tryManifest runs a program on the manifest of a ledger, reads it, and opens the ledger with it.
+// tryManifest runs a program on a ledger's manifest, decodes it, and opens the ledger with it.
 func tryManifest(t testing.TB, code []byte) {
 	valid := validLedger()
 	tr := &trial{t: t, done: run(takeManifestApart(valid.state), program(code))}
@@ -58,7 +58,7 @@ func TestManifestTakenApart(t *testing.T) {
 	tryManifest(t, nil)
 }
 
-// TestManifests is a short run of what FuzzManifest does for longer.
+// TestManifests is a short run of FuzzManifest.
 func TestManifests(t *testing.T) {
 	draw(1, 2000, func(_ uint8, code []byte) { tryManifest(t, code) })
 }

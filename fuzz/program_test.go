@@ -6,35 +6,36 @@ import (
 	"slices"
 )
 
-// A piece is a part of a file that edits are about: what a block, a section or a record holds, without its head and its
-// checksum.
+// A piece is the part of a file that an edit changes: the content of a block, section or record,
+// without its header and checksum.
 type piece struct {
 	kind   string
 	body   []byte
-	head   []byte // of a block that is compressed: its method and raw length; nil: they follow from body
-	was    uint64 // where it began in the valid file, if it has a place
+	head   []byte // method and raw length of a compressed block; if nil, derived from body
+	was    uint64 // its offset in the valid file, if it has one
 	wasLen uint64
 	fields func([]byte) []field
 }
 
-// An image is the files that pieces were joined to.
+// An image is a file assembled from pieces.
 type image struct {
 	name string
 	data []byte
-	// heads are the fields that belong to no piece: heads of blocks, tables, footers. They have a fixed width.
+	// heads holds the fixed-width fields outside any piece: block headers, tables and footers.
 	heads []field
 }
 
-// A subject is something on disk that can be taken apart.
+// A subject is an on-disk structure that can be split into pieces.
 type subject interface {
 	pieces() *[]piece
-	// join puts the pieces together, with the lengths and references that follow from them.
+	// join assembles the pieces, and recomputes lengths and references.
 	join() []image
-	// seal makes the checksums right, whatever lies under them.
+	// seal recomputes the checksums.
 	seal([]image)
 }
 
-// editBytes is how long an edit is in a program: operation u8, how u8, piece u16, field u16, argument u16.
+// editBytes is the encoded size of an edit: operation u8, how u8, piece u16, field u16, argument
+// u16.
 const (
 	editBytes = 8
 	maxEdits  = 12
@@ -45,29 +46,29 @@ type edit struct {
 	piece, field, arg uint16
 }
 
-// The operations. Those on pieces come first, then those on heads; both are sealed over. What comes last is done to the
-// finished files, as an accident would, and checksums tell of it.
+// The operations. Those on pieces come first, then those on headers; checksums are recomputed after
+// both. The last ones corrupt the finished files, which the checksums must detect.
 const (
-	opSet      = iota // a field of a piece
-	opSetAgain        // the same: it is what finds most
-	opDropRow         // a record of a table within a piece
+	opSet      = iota // set a field of a piece
+	opSetAgain        // the same, weighted double because it finds the most bugs
+	opDropRow         // drop a table record within a piece
 	opCopyRow
 	opSwapRows
-	opDrop // a piece
+	opDrop // drop a piece
 	opRepeat
 	opSwap
-	opCopy // what one piece holds into another
-	opCut  // a piece short
+	opCopy // copy one piece over another
+	opCut  // truncate a piece
 	opHead
 	opHeadAgain
-	opFlip // a bit
+	opFlip // flip a bit
 	opTruncate
 	opExtend
-	opMisplace // bytes of one place written to another
+	opMisplace // copy bytes to the wrong offset
 	operations
 )
 
-// program reads edits from any bytes.
+// program decodes arbitrary bytes as edits.
 func program(b []byte) (edits []edit) {
 	le := binary.LittleEndian
 	for ; len(b) >= editBytes && len(edits) < maxEdits; b = b[editBytes:] {
@@ -77,14 +78,14 @@ func program(b []byte) (edits []edit) {
 	return edits
 }
 
-// outcome is what a program has made of a subject.
+// An outcome is the result of running a program on a subject.
 type outcome struct {
-	files   []image
-	sealed  bool            // something was changed under checksums that hold
-	heads   bool            // outside of all pieces
-	damaged bool            // something was changed that checksums tell
-	touched map[string]bool // kinds of pieces that were changed
-	log     []string        // what was done, for whoever reads a failure
+	files     []image
+	sealed    bool            // something changed under valid checksums
+	heads     bool            // something changed outside the pieces
+	corrupted bool            // something changed that checksums must detect
+	touched   map[string]bool // kinds of pieces that changed
+	log       []string        // the edits, for failure messages
 }
 
 // run applies edits to a subject.
@@ -104,7 +105,7 @@ func run(s subject, edits []edit) *outcome {
 	s.seal(out.files)
 	for i := range edits {
 		if edits[i].op > opHeadAgain {
-			out.damage(&edits[i])
+			out.corrupt(&edits[i])
 		}
 	}
 	return out
@@ -158,8 +159,8 @@ func (o *outcome) editPiece(all *[]piece, e *edit) {
 	}
 }
 
-// pick chooses one of n things: first its name, then which one of that name. So what there is one of is tried as often as what
-// there are hundreds of.
+// pick chooses one of n items by first choosing a name and then an item with that name, so that
+// rare kinds are tested as often as common ones.
 func pick(by uint16, n int, name func(int) string) int {
 	var names []string
 	for i := range n {
@@ -177,7 +178,7 @@ func pick(by uint16, n int, name func(int) string) int {
 	return all[nth%len(all)]
 }
 
-// editRows drops, repeats or swaps the records of a table. The fields of a record follow each other.
+// editRows drops, repeats or swaps table records. A record's fields are contiguous.
 func editRows(b []byte, fields []field, e *edit) []byte {
 	rows := map[int][2]int{}
 	for _, f := range fields {
@@ -211,18 +212,18 @@ func (o *outcome) editHead(e *edit) {
 	}
 	f := &file.heads[pick(e.field, len(file.heads), func(i int) string { return file.heads[i].name })]
 	before := f.number(file.data)
-	f.change(file.data, e.how, e.arg, file.heads) // in place: its width is fixed
+	f.change(file.data, e.how, e.arg, file.heads) // in place, because its width is fixed
 	o.sealed, o.heads = true, true
 	o.note("%s: %s at %d from %d to %d", file.name, f.name, f.at, before, f.number(file.data))
 }
 
-// damage changes a finished file.
-func (o *outcome) damage(e *edit) {
+// corrupt changes a finished file.
+func (o *outcome) corrupt(e *edit) {
 	file := &o.files[int(e.piece)%len(o.files)]
 	if len(file.data) == 0 {
 		return
 	}
-	o.damaged = true
+	o.corrupted = true
 	at := (int(e.field)<<8 | int(e.how)) % len(file.data)
 	switch e.op {
 	case opFlip:

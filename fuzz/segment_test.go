@@ -17,10 +17,11 @@ const (
 	footerBytes = 64
 )
 
-// segment is a segment file taken apart. It reads docs/reference/format/segment.md for itself, not through the packages under test.
+// A segment is a segment file split into pieces. It implements docs/reference/format/segment.md
+// independently of the packages under test.
 type segment struct {
-	parts  []piece // blocks in their order, then sections
-	blocks []span  // after join
+	parts  []piece // blocks in order, then sections
+	blocks []span  // set by join
 }
 
 func (s *segment) pieces() *[]piece { return &s.parts }
@@ -31,7 +32,7 @@ var sectionFields = [...]func([]byte) []field{1: topFields, 2: hashFields, 3: ha
 
 const properties = "section 4"
 
-// takeApart cuts a valid file into its pieces.
+// takeApart splits a valid file into its pieces.
 func takeApart(file []byte) *segment {
 	foot := file[len(file)-footerBytes:]
 	table := span{int(u64(foot)), len(file) - footerBytes}.of(file)
@@ -74,7 +75,7 @@ func takeApart(file []byte) *segment {
 	return s
 }
 
-// name finds out, from the index, which blocks are partitions, and which are data.
+// name uses the index to classify blocks as partitions or data.
 func (s *segment) name(top []byte) {
 	at := slices.IndexFunc(s.parts, func(p piece) bool { return p.kind == "filter" })
 	for i := range u32(top) {
@@ -94,12 +95,13 @@ func (s *segment) name(top []byte) {
 	for i := range s.parts {
 		p := &s.parts[i]
 		if before := i - len(p.body)/4; p.kind == "value" && len(p.body) >= 8 && before >= 0 && u32(p.body) == s.parts[before].wasLen {
-			p.kind, p.fields = "directory", directoryFields // of the pieces before it
+			p.kind, p.fields = "directory", directoryFields // describes the preceding pieces
 		}
 	}
 }
 
-// join puts the file together. References to blocks that have moved are made right; those that an edit has changed stay.
+// join assembles the file. It updates references to blocks that have moved, but keeps those that an
+// edit changed.
 func (s *segment) join() []image {
 	var file []byte
 	s.blocks = nil
@@ -143,7 +145,7 @@ func (s *segment) join() []image {
 	return []image{s.finish(file, meta, sections)}
 }
 
-// isData says whether a kind of piece holds entries, or parts of them.
+// isData reports whether a kind of piece holds entries or parts of them.
 func isData(kind string) bool { return kind == "data block" || kind == "value" || kind == "directory" }
 
 func appendBlock(file []byte, p *piece) []byte {
@@ -156,8 +158,8 @@ func appendBlock(file []byte, p *piece) []byte {
 	return append(append(file, make([]byte, 8)...), p.body...)
 }
 
-// refer moves the references of a data block to large values of one piece: offset and length, where they take no more room
-// than before.
+// refer updates a data block's references (offset and length) to single-piece large values, if the
+// new encoding fits.
 func refer(block []byte, moved, lengths map[uint64]uint64) {
 	for old, now := range moved {
 		from := binary.AppendUvarint(binary.AppendUvarint(nil, old), lengths[old]>>32)
@@ -168,7 +170,7 @@ func refer(block []byte, moved, lengths map[uint64]uint64) {
 	}
 }
 
-// follow moves the offset at the beginning of each record of a table.
+// follow updates the offset at the start of each table record.
 func follow(table []byte, record int, moved map[uint64]uint64, then func(rec []byte, old uint64)) {
 	for at := 4; at+record <= len(table) && uint64(at) < 4+u32(table)*uint64(record); at += record {
 		old := u64(table[at:])
@@ -179,7 +181,7 @@ func follow(table []byte, record int, moved map[uint64]uint64, then func(rec []b
 	}
 }
 
-// followPartitions has the top level say how long partitions and filters are now.
+// followPartitions updates the partition and filter lengths in the top-level index.
 func (s *segment) followPartitions(top []byte, lengths map[uint64]uint64) {
 	at := 4 - 28
 	for i := range s.parts {
@@ -194,7 +196,7 @@ func (s *segment) followPartitions(top []byte, lengths map[uint64]uint64) {
 	}
 }
 
-// finish appends sections, their table and the footer.
+// finish appends the sections, their table and the footer.
 func (s *segment) finish(file []byte, meta int, sections []*piece) image {
 	le := binary.LittleEndian
 	var table []byte
@@ -231,7 +233,8 @@ func seeded(seed uint64, parts ...[]byte) uint64 {
 	return d.Sum64()
 }
 
-// seal makes the checksums right: of what lies where the heads say, as far as that is in the file.
+// seal recomputes the checksum of each range that a header refers to, as far as it is within the
+// file.
 func (s *segment) seal(files []image) {
 	le, file := binary.LittleEndian, files[0].data
 	foot := file[len(file)-footerBytes:]

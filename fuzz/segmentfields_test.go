@@ -2,7 +2,7 @@ package fuzz
 
 import "encoding/binary"
 
-// The fields of a segment's pieces, as docs/reference/format/segment.md has them.
+// This file lists the fields of a segment's pieces, as in docs/reference/format/segment.md.
 
 func dataBlockFields(b []byte) []field {
 	l := &layout{b: b}
@@ -52,7 +52,7 @@ func rawFields(b []byte) []field {
 	return l.fields
 }
 
-// hashFields are those of leaf tiles and of the upper tree.
+// hashFields returns the fields of leaf tiles and of the upper tree.
 func hashFields(b []byte) []field {
 	l := &layout{b: b}
 	for l.row = 1; len(b)-l.at >= 32; l.row++ {
@@ -71,7 +71,7 @@ func ordinalFields(width int) func([]byte) []field {
 	}
 }
 
-// directoryFields are those of what stands behind the pieces of a large value.
+// directoryFields returns the fields of the directory after the pieces of a large value.
 func directoryFields(b []byte) []field { return ordinalFields(4)(b) }
 
 func partitionFields(b []byte) []field {
@@ -124,8 +124,8 @@ func propertyFields(b []byte) []field {
 	return l.fields
 }
 
-// headFields are those outside of all pieces: the heads of blocks, the section table and the footer. Checksums are none:
-// seal makes them.
+// headFields returns the fields outside all pieces: block headers, the section table and the
+// footer. Checksums are excluded, because seal recomputes them.
 func headFields(file []byte, blocks []span, table span) []field {
 	l := &layout{b: file}
 	for _, b := range blocks {
@@ -150,7 +150,7 @@ func headFields(file []byte, blocks []span, table span) []field {
 	return l.fields
 }
 
-// span is a range of a file.
+// A span is a byte range of a file.
 type span struct{ at, end int }
 
 func (s span) of(file []byte) []byte { return file[s.at:s.end] }

@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// validSegment is a segment to edit, and what it holds.
+// A validSegment is a segment to edit, and its entries.
 type validSegment struct {
 	name    string
 	file    []byte
@@ -26,8 +26,8 @@ func (v *validSegment) bySeq(seq uint64) *sstable.Entry {
 	return &sstable.Entry{}
 }
 
-// validSegments are written once: a few entries in many small blocks, the same compressed, more of them than a tile has,
-// and a value in several pieces.
+// validSegments are built once: a few entries in many small blocks, the same compressed, more
+// entries than fit a tile, and a value in several pieces.
 var validSegments = sync.OnceValue(func() (out []*validSegment) {
 	for _, v := range []struct {
 		name       string
@@ -51,27 +51,28 @@ var validSegments = sync.OnceValue(func() (out []*validSegment) {
 	return out
 })
 
-// trySegment runs a program on a valid segment and reads what comes of it: for its own sake, and as the ledger does, against
-// what the manifest has recorded.
+// trySegment runs a program on a valid segment and reads the result twice: on its own, and against
+// the manifest's record as the ledger does.
 func trySegment(t testing.TB, which uint8, code []byte) {
 	all := validSegments()
-	valid := all[[16]uint8{0, 1, 2, 3, 4, 5, 0, 0, 0, 0, 0, 0, 0, 1, 1, 2}[which%16]] // the large ones take long
+	// The large ones are slow.
+	valid := all[[16]uint8{0, 1, 2, 3, 4, 5, 0, 0, 0, 0, 0, 0, 0, 1, 1, 2}[which%16]]
 	tr := &trial{t: t, done: run(takeApart(valid.file), program(code))}
 	file := tr.done.files[0].data
 	recorded := valid.info
-	recorded.Bytes = 0 // files of one segment may differ in length
+	recorded.Bytes = 0 // Files of the same segment may differ in length.
 	for _, opts := range []sstable.Options{{ResidentBytes: -1}, {Expect: &recorded, Cache: sstable.NewBlockCache(1 << 20)}} {
 		var table *sstable.Table
 		var err error
 		tr.bounded("Open", len(file), func() { table, err = sstable.Open(source(file), opts) })
-		if tr.refused("Open", err); err == nil {
-			tr.read(table).judge(valid, opts.Expect != nil)
+		if tr.checkRejection("Open", err); err == nil {
+			tr.read(table).checkAgainstWritten(valid, opts.Expect != nil)
 		}
 	}
 }
 
-// TestSegmentsTakenApart: without edits, what is joined is the file that the writer wrote. So the pieces are what the format
-// says, and edits change nothing else.
+// Without edits, the reassembled file equals the writer's. This shows that the pieces follow the
+// format, and that edits change nothing else.
 func TestSegmentsTakenApart(t *testing.T) {
 	for i, v := range validSegments() {
 		if again := run(takeApart(v.file), nil).files[0].data; !bytes.Equal(again, v.file) {
@@ -86,7 +87,7 @@ func FuzzSegment(f *testing.F) {
 	f.Fuzz(func(t *testing.T, which uint8, code []byte) { trySegment(t, which, code) })
 }
 
-// TestSegments is a short run of what FuzzSegment does for longer.
+// TestSegments is a short run of FuzzSegment.
 func TestSegments(t *testing.T) {
 	draw(1, 2000, func(which uint8, code []byte) { trySegment(t, which, code) })
 }

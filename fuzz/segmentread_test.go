@@ -11,20 +11,20 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// reading asks an open segment for everything in every way. The answers must agree with each other, and what is refused must
-// be damage.
+// A reading reads everything from an open segment in every way. The results must agree, and every
+// error must be a corruption error.
 type reading struct {
 	*trial
-	table   *sstable.Table
-	entries []*sstable.Entry // by ordinal, with their values; nil: refused
-	keyed   int              // ordinal of the first put or delete
-	denied  bool             // Get does not find what a scan gives
-	damage  error            // that was told of last
+	table      *sstable.Table
+	entries    []*sstable.Entry // by ordinal, with values; nil if rejected
+	keyed      int              // ordinal of the first put or delete
+	denied     bool             // Get misses an entry that a scan returns
+	corruption error            // the last corruption error
 }
 
-func (r *reading) refused(what string, err error) {
-	if r.trial.refused(what, err); err != nil {
-		r.damage = err
+func (r *reading) checkRejection(what string, err error) {
+	if r.trial.checkRejection(what, err); err != nil {
+		r.corruption = err
 	}
 }
 
@@ -32,7 +32,7 @@ func (tr *trial) read(table *sstable.Table) *reading {
 	r := &reading{trial: tr, table: table, keyed: int(table.SegmentEntries())}
 	for o := range table.Info().Entries {
 		e, err := table.At(o, false)
-		r.refused("At", err)
+		r.checkRejection("At", err)
 		if r.entries = append(r.entries, &e); err != nil {
 			r.entries[o] = nil
 		}
@@ -47,7 +47,7 @@ func (tr *trial) read(table *sstable.Table) *reading {
 	return r
 }
 
-// same holds an answer against the entry at an ordinal.
+// same compares a result with the entry at an ordinal.
 func (r *reading) same(how string, o uint64, got *sstable.Entry) {
 	if o >= uint64(len(r.entries)) || r.entries[o] == nil {
 		r.fail("%s gives entry %d at ordinal %d, which At refuses", how, got.Seq, o)
@@ -57,10 +57,11 @@ func (r *reading) same(how string, o uint64, got *sstable.Entry) {
 	}
 }
 
-// scans walks in all orders. A walk ends at the first entry that cannot be read, and with all of them otherwise.
+// scans iterates in every order. Each scan must return all entries, or stop at the first unreadable
+// one.
 func (r *reading) scans() {
 	end := func(how string, o int, err error) {
-		r.refused(how, err)
+		r.checkRejection(how, err)
 		if inside := o >= 0 && o < len(r.entries); inside && (err == nil || r.entries[o] != nil) || !inside && err != nil {
 			r.fail("%s ends at ordinal %d of %d: %v", how, o, len(r.entries), err)
 		}
@@ -91,7 +92,7 @@ func (r *reading) scans() {
 	end("Iter back", o, keys.Err())
 }
 
-// byKey looks for an entry that is there.
+// byKey looks up an existing entry.
 func (r *reading) byKey(o uint64, e *sstable.Entry) {
 	got, at, found, err := r.table.Find(e.Key, e.Seq)
 	if err != nil || !found || at != o || differs(&got, e, true) != "" {
@@ -109,12 +110,12 @@ func (r *reading) byKey(o uint64, e *sstable.Entry) {
 		r.same("Versions", at, versions.Entry())
 		found = false
 	}
-	if r.refused("Versions", versions.Err()); found && versions.Err() == nil {
+	if r.checkRejection("Versions", versions.Err()); found && versions.Err() == nil {
 		r.fail("Versions(%q, %d) has none, and Get has one", e.Key, e.Seq)
 	}
-	next := append(bytes.Clone(e.Key), 0) // the next possible key, which nobody has written
+	next := append(bytes.Clone(e.Key), 0) // the next possible key, which was never written
 	_, at, found, err = r.table.Find(next, math.MaxUint64)
-	if r.refused("Find", err); err != nil {
+	if r.checkRejection("Find", err); err != nil {
 		return
 	}
 	before, behind := r.entries[at-1], (*sstable.Entry)(nil)
@@ -133,7 +134,7 @@ func (r *reading) bySeq() {
 	for seq := info.FirstSeq; seq-info.FirstSeq < info.Entries; seq++ {
 		next := scan.Next()
 		e, err := r.table.GetBySeq(seq, false)
-		if r.refused("GetBySeq", err); err != nil {
+		if r.checkRejection("GetBySeq", err); err != nil {
 			if next {
 				r.fail("BySeq gives entry %d, GetBySeq refuses it: %v", seq, err)
 			}
@@ -149,10 +150,11 @@ func (r *reading) bySeq() {
 	}
 }
 
-// proven says whether the segment proves its entry at an ordinal under a root. The value counts by its bytes.
+// proven reports whether the segment proves its entry at an ordinal under root, including the
+// value's bytes.
 func (r *reading) proven(o uint64, root merkle.Hash) bool {
 	proof, err := r.table.Inclusion(o)
-	if r.refused("Inclusion", err); err != nil || r.entries[o] == nil {
+	if r.checkRejection("Inclusion", err); err != nil || r.entries[o] == nil {
 		return false
 	}
 	record := r.entries[o].Record
@@ -160,7 +162,7 @@ func (r *reading) proven(o uint64, root merkle.Hash) bool {
 	return merkle.VerifyInclusion(record.LeafHash(), o, uint64(len(r.entries)), proof, root) == nil
 }
 
-// root is that of the entries as they were read.
+// root computes the root of the entries as they were read.
 func (r *reading) root() merkle.Hash {
 	leaves := make([]merkle.Hash, len(r.entries))
 	for o, e := range r.entries {
@@ -171,7 +173,8 @@ func (r *reading) root() merkle.Hash {
 	return merkle.RootOf(leaves)
 }
 
-// merge copies the segment as a merge does, large values as they are stored, and returns the root of the copy.
+// merge copies the segment as a compaction does, with large values in their stored form, and
+// returns the root of the copy.
 func (r *reading) merge() (root merkle.Hash, err error) {
 	info := r.table.Info()
 	w, err := sstable.NewWriter(io.Discard, info.FirstSeq, info.LastSeq, sstable.WriterOptions{})
@@ -184,21 +187,21 @@ func (r *reading) merge() (root merkle.Hash, err error) {
 			return root, err
 		}
 	}
-	if r.refused("ByOrdinal", it.Err()); it.Err() != nil {
+	if r.checkRejection("ByOrdinal", it.Err()); it.Err() != nil {
 		return root, it.Err()
 	}
 	info, err = w.Finish()
 	return info.Root, err
 }
 
-// judge holds the answers against what was written.
-func (r *reading) judge(valid *validSegment, expected bool) {
+// checkAgainstWritten compares the results with the entries that were written.
+func (r *reading) checkAgainstWritten(valid *validSegment, expected bool) {
 	verified := r.table.Verify(r.t.Context(), nil)
-	r.trial.refused("Verify", verified)
+	r.trial.checkRejection("Verify", verified)
 	info := r.table.Info()
 	whole := verified == nil && info.Root == valid.info.Root
-	if verified == nil && (r.denied || r.damage != nil) {
-		r.fail("the segment verifies; Get denies an entry: %v; damage: %v", r.denied, r.damage)
+	if verified == nil && (r.denied || r.corruption != nil) {
+		r.fail("the segment verifies; Get denies an entry: %v; damage: %v", r.denied, r.corruption)
 	}
 	if root := r.root(); verified == nil && root != info.Root {
 		r.fail("the segment verifies with root %s, and its entries have %s", info.Root, root)
@@ -213,7 +216,7 @@ func (r *reading) judge(valid *validSegment, expected bool) {
 		info.LastTime != valid.info.LastTime || !bytes.Equal(info.MinKey, valid.info.MinKey) || !bytes.Equal(info.MaxKey, valid.info.MaxKey)) {
 		r.fail("the segment verifies as %+v, and was written as %+v", info, valid.info)
 	}
-	// What only entries can say, and those are as they were written: an index may deny one, and never invents one.
+	// If the data blocks are unchanged, an edited index may hide an entry but can never invent one.
 	genuine := expected && !r.done.heads && !r.done.touched["data block"] && !r.done.touched["value"] && !r.done.touched["directory"]
 	for o, e := range r.entries {
 		if e == nil {

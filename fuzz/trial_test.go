@@ -10,27 +10,28 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// trial is one program and what became of it.
+// A trial is one program and its outcome.
 type trial struct {
 	t    testing.TB
 	done *outcome
 }
 
-// fail ends the test and tells the program in words.
+// fail ends the test with a description of the program.
 func (tr *trial) fail(format string, args ...any) {
 	tr.t.Helper()
 	tr.t.Fatalf(format+"\nafter these edits:\n  %s", append(args, strings.Join(tr.done.log, "\n  "))...)
 }
 
-// refused holds an error of a reader to what it may be: damage.
-func (tr *trial) refused(what string, err error) {
+// checkRejection checks that a reader's error is a corruption error.
+func (tr *trial) checkRejection(what string, err error) {
 	tr.t.Helper()
 	if err != nil && !errors.As(err, new(*vfs.CorruptError)) {
 		tr.fail("%s: an error that is not of damage: %v", what, err)
 	}
 }
 
-// bounded runs f, which reads files of so many bytes, and fails when it allocates over that and 1 MiB.
+// bounded runs f, which reads files of the given size, and fails if it allocates more than that
+// plus 1 MiB.
 func (tr *trial) bounded(what string, size int, f func()) {
 	tr.t.Helper()
 	var before, after runtime.MemStats
@@ -42,7 +43,8 @@ func (tr *trial) bounded(what string, size int, f func()) {
 	}
 }
 
-// draw makes the programs of a short run: mostly of one or two edits, which get furthest.
+// draw generates the programs of a short run. Most have one or two edits, which get furthest into
+// the parser.
 func draw(seed uint64, n int, try func(which uint8, code []byte)) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	for range n {
@@ -50,7 +52,7 @@ func draw(seed uint64, n int, try func(which uint8, code []byte)) {
 		for i := range code {
 			code[i] = byte(random.Uint32())
 			if at := i % editBytes; (at == 0 || at == editBytes-1) && random.IntN(2) == 0 {
-				code[i] = 0 // a field is set, by a small argument
+				code[i] = 0 // Set a field with a small argument.
 			}
 		}
 		try(uint8(random.Uint32()), code)

@@ -13,11 +13,11 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// recordBytes is what is hashed for the leaf of a put.
+// recordBytes is the length of the hashed message for the leaf of a put.
 const recordBytes = 1 + 62 + dataset.KeyBytes
 
-// bare reads the files, and hashes as many messages as an audit has to.
-func bare(p plan) error {
+// runBaseline reads the files and hashes as many messages as an audit does.
+func runBaseline(p plan) error {
 	names, err := filepath.Glob(filepath.Join(p.Dir, segmentsName, "*.seg"))
 	if err != nil {
 		return err

@@ -19,7 +19,8 @@ import (
 
 const faultCount = 20
 
-// edit is a way to change an entry in its file. All but rotten make the checksums right.
+// An edit is a way to alter an entry in its file. Every edit except rotten also fixes the
+// checksums.
 type edit string
 
 const (
@@ -30,14 +31,14 @@ const (
 	rotten      edit = "bit flipped"
 )
 
-// fault is an edit and its place.
+// A fault is an edit and its location.
 type fault struct {
 	edit       edit
 	file       string
 	seq, block uint64
 }
 
-// namedBy says whether a finding has the place, as exactly as the files can still tell it.
+// namedBy reports whether a finding locates the fault as precisely as the files allow.
 func (f *fault) namedBy(x audit.Finding) bool {
 	switch {
 	case x.File != f.file:
@@ -48,7 +49,7 @@ func (f *fault) namedBy(x audit.Finding) bool {
 	return x.Offset != nil && *x.Offset == f.block && (f.edit == rotten || x.Seq != nil && *x.Seq == f.seq)
 }
 
-// findFaults plants faults in a copy of the ledger, and audits that.
+// findFaults injects faults into a copy of the ledger and audits the copy.
 func findFaults(p plan, out io.Writer) error {
 	dir, err := os.MkdirTemp("", "scribe-bench-faults-")
 	if err != nil {
@@ -68,7 +69,7 @@ func findFaults(p plan, out io.Writer) error {
 		faults[i] = fault{edit: edits[i%len(edits)], seq: p.Entries * uint64(2*i+1) / (2 * faultCount)}
 	}
 	for _, name := range names {
-		if err := plantIn(name, faults); err != nil {
+		if err := injectInto(name, faults); err != nil {
 			return err
 		}
 	}
@@ -95,8 +96,8 @@ func findFaults(p plan, out io.Writer) error {
 	return err
 }
 
-// plantIn plants the faults whose entries are in a file.
-func plantIn(name string, faults []fault) error {
+// injectInto injects the faults whose entries are in a file.
+func injectInto(name string, faults []fault) error {
 	file, err := os.OpenFile(name, os.O_RDWR, 0)
 	if err != nil {
 		return err
@@ -115,11 +116,11 @@ func plantIn(name string, faults []fault) error {
 	if err != nil {
 		return err
 	}
-	for _, late := range []bool{false, true} { // rotten ones last, or their checksums would be made right
+	for _, late := range []bool{false, true} { // Inject bit rot last, or its checksums would be fixed.
 		for i := range faults {
 			if f := &faults[i]; t.Info().FirstSeq <= f.seq && f.seq <= t.Info().LastSeq && late == (f.edit == rotten) {
 				f.file = name
-				for err = f.plant(t, data); errors.Is(err, errCompressed); err = f.plant(t, data) {
+				for err = f.inject(t, data); errors.Is(err, errCompressed); err = f.inject(t, data) {
 					f.seq++
 				}
 				if err != nil {
@@ -133,8 +134,8 @@ func plantIn(name string, faults []fault) error {
 
 var errCompressed = errors.New("the bytes to edit do not stand in the block as they are")
 
-// plant makes the edit in the bytes of a table.
-func (f *fault) plant(t *sstable.Table, data []byte) error {
+// inject applies the edit to the bytes of a table.
+func (f *fault) inject(t *sstable.Table, data []byte) error {
 	ordinal, err := t.Ordinal(f.seq)
 	if err != nil {
 		return err

@@ -5,12 +5,12 @@ import (
 	"testing"
 )
 
-// TestFaults is -faults with a small ledger. At this size no tile has both an unreadable entry and a forged leaf hash, of which the first
-// would hide the second.
+// TestFaults runs -faults on a small ledger. At this size, no tile has both an unreadable entry and
+// a forged leaf hash; the first would hide the second.
 func TestFaults(t *testing.T) {
 	p, err := makeLedger(t.TempDir(), 60_000)
 	if err == nil {
-		err = errors.Join(audited(p), bare(p), findFaults(p, t.Output()))
+		err = errors.Join(runAudit(p), runBaseline(p), findFaults(p, t.Output()))
 	}
 	if err != nil {
 		t.Fatal(err)

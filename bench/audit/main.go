@@ -19,20 +19,20 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// plan is a ledger to be audited, and what an audit of it has to hash.
+// A plan describes the ledger to audit and the amount of hashing that requires.
 type plan struct {
 	Dir     string
 	Entries uint64
-	Nodes   uint64 // of the ledger tree, and of the tree of each segment that it records
-	Bare    bool   // the turn is that of the bare side
-	Hasher  bool   // the bare side hashes with merkle.Hasher
+	Nodes   uint64 // in the ledger tree and in the trees of all recorded segments
+	Bare    bool   // this run is the baseline
+	Hasher  bool   // the baseline uses merkle.Hasher
 	Profile string
 }
 
-// figures are what one turn has taken.
+// figures holds the measurements of one run.
 type figures struct {
 	Wall, CPU time.Duration
-	HeapMiB   float64 // most memory at a time, beside mapped files
+	HeapMiB   float64 // peak memory, excluding mapped files
 }
 
 func main() {
@@ -46,7 +46,7 @@ func main() {
 	flag.Parse()
 	var err error
 	if *child != "" {
-		err = phase.Answer(*child, os.Stdout, turn)
+		err = phase.Answer(*child, os.Stdout, runOnce)
 	} else {
 		err = run(*dir, *entries, *rounds, *profile, *faults, *hasher)
 	}
@@ -81,14 +81,14 @@ func run(dir string, entries uint64, rounds int, profile string, faults, hasher 
 		fmt.Printf("made %d entries in %s\n", p.Entries, time.Since(began).Round(time.Second))
 	}
 	p.Dir, p.Hasher = dir, hasher
-	if err := compare(p, rounds, profile); err != nil || !faults {
+	if err := compareRuns(p, rounds, profile); err != nil || !faults {
 		return err
 	}
 	return findFaults(p, os.Stdout)
 }
 
-// compare has both sides take their turns.
-func compare(p plan, rounds int, profile string) error {
+// compareRuns alternates the audit and the baseline.
+func compareRuns(p plan, rounds int, profile string) error {
 	if rounds <= 0 {
 		return nil
 	}
@@ -120,13 +120,13 @@ func median(all []figures, of func(figures) time.Duration) float64 {
 	return v[len(v)/2]
 }
 
-// turn is one side's work, in a process of its own.
-func turn(p plan) (f figures, err error) {
+// runOnce runs one side in the current process, which is a child.
+func runOnce(p plan) (f figures, err error) {
 	began, peak := time.Now(), watchMemory()
 	if p.Bare {
-		err = bare(p)
+		err = runBaseline(p)
 	} else {
-		err = audited(p)
+		err = runAudit(p)
 	}
 	var used syscall.Rusage
 	err = errors.Join(err, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
@@ -140,17 +140,17 @@ func watchMemory() (peak func() float64) {
 		for most := 0.0; ; {
 			select {
 			case <-time.After(50 * time.Millisecond):
-				most = max(most, anonymous())
+				most = max(most, anonymousMiB())
 			case result <- most:
 				return
 			}
 		}
 	}()
-	return func() float64 { return max(<-result, anonymous()) }
+	return func() float64 { return max(<-result, anonymousMiB()) }
 }
 
-// anonymous is the memory that the process has now, beside mapped files, in MiB.
-func anonymous() float64 {
+// anonymousMiB returns the process's current memory, excluding mapped files.
+func anonymousMiB() float64 {
 	b, _ := os.ReadFile("/proc/self/status")
 	for line := range strings.Lines(string(b)) {
 		var kib float64
@@ -161,7 +161,7 @@ func anonymous() float64 {
 	return 0
 }
 
-func audited(p plan) error {
+func runAudit(p plan) error {
 	if p.Profile != "" {
 		f, err := os.Create(p.Profile)
 		if err != nil {

@@ -18,35 +18,35 @@ import (
 
 const (
 	origin       = "example.com/bench"
-	sealed       = 200_000 // entries that a memtable gives
-	merged       = 16      // memtables that a merge makes one segment of
+	sealed       = 200_000 // entries per memtable
+	merged       = 16      // memtables per compacted segment
 	firstTime    = 1_790_000_000_000_000
 	segmentsName = "segments"
 )
 
-// row is an entry on its way into a segment. The value of a put follows from its number.
+// A row is an entry to be written to a segment. The value of a put is derived from its number.
 type row struct {
 	key    [dataset.KeyBytes]byte
-	record []byte // descriptor, of a segment entry
+	record []byte // the descriptor, for a segment entry
 	seq    uint64
 	number uint64
 	leaf   merkle.Hash
 }
 
-// maker writes a ledger's segments one after the other.
+// A maker writes a ledger's segments in order.
 type maker struct {
 	dir      string
-	left     uint64 // puts to come
+	left     uint64 // remaining puts
 	puts     uint64
-	next     uint64 // seq
-	rows     []row  // of the segment being gathered
+	next     uint64 // next seq
+	rows     []row  // of the current segment
 	frontier tlog.Frontier
 	records  []tlog.Descriptor // to be recorded by the next entries
 	state    manifest.State
 	plan     plan
 }
 
-// makeLedger makes a directory as a node has it.
+// makeLedger builds a node's data directory.
 func makeLedger(dir string, entries uint64) (plan, error) {
 	m := &maker{dir: dir, left: entries, plan: plan{Dir: dir}}
 	if err := os.MkdirAll(filepath.Join(dir, segmentsName), 0o755); err != nil {
@@ -55,18 +55,18 @@ func makeLedger(dir string, entries uint64) (plan, error) {
 	for m.left > 0 {
 		for range merged {
 			if m.left > 0 {
-				m.memtable()
+				m.addMemtable()
 			}
 		}
-		if err := m.segment(); err != nil {
+		if err := m.writeSegment(); err != nil {
 			return m.plan, err
 		}
 	}
 	return m.plan, m.finish()
 }
 
-// memtable adds the entries of one memtable, and has the next one record it.
-func (m *maker) memtable() {
+// addMemtable adds the entries of one memtable. The next memtable records its segment.
+func (m *maker) addMemtable() {
 	from := len(m.rows)
 	for _, d := range m.records {
 		m.add(row{record: d.Append(nil)}, tlog.Record{Op: tlog.OpSegment, Key: []byte(d.ID())}, d.Append(nil))
@@ -79,7 +79,7 @@ func (m *maker) memtable() {
 		m.left--
 	}
 	own := slices.Clone(m.rows[from:])
-	m.records = []tlog.Descriptor{m.describe(own)}
+	m.records = []tlog.Descriptor{m.describeSegment(own)}
 }
 
 func (m *maker) add(r row, record tlog.Record, value []byte) {
@@ -91,8 +91,8 @@ func (m *maker) add(r row, record tlog.Record, value []byte) {
 	m.next++
 }
 
-// describe sorts entries as a segment has them.
-func (m *maker) describe(rows []row) tlog.Descriptor {
+// describeSegment sorts entries in segment order and returns their descriptor.
+func (m *maker) describeSegment(rows []row) tlog.Descriptor {
 	d := tlog.Descriptor{FirstSeq: rows[0].seq, LastSeq: rows[len(rows)-1].seq, Entries: uint64(len(rows))}
 	slices.SortFunc(rows, func(a, b row) int {
 		if a.record != nil || b.record != nil {
@@ -109,8 +109,8 @@ func (m *maker) describe(rows []row) tlog.Descriptor {
 	return d
 }
 
-// segment writes what was gathered.
-func (m *maker) segment() error {
+// writeSegment writes the collected rows.
+func (m *maker) writeSegment() error {
 	var leaves []merkle.Hash
 	for i := range m.rows {
 		leaves = append(leaves, m.rows[i].leaf)
@@ -118,11 +118,11 @@ func (m *maker) segment() error {
 	nodes := m.frontier.AppendLeaves(leaves)
 	m.plan.Nodes += uint64(len(leaves))
 	several := len(m.rows) > sealed+merged
-	d := m.describe(m.rows)
+	d := m.describeSegment(m.rows)
 	if several {
 		m.records = append(m.records, d)
 	} else {
-		m.plan.Nodes -= d.Entries // it is the memtable's
+		m.plan.Nodes -= d.Entries // The memtable's tree has already been counted.
 	}
 	f, err := os.Create(filepath.Join(m.dir, segmentsName, d.ID()+".seg"))
 	if err != nil {

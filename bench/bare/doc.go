@@ -1,3 +1,3 @@
-// Command bare is the ceiling that the HTTP load is measured against: net/http and httprouter with a handler that does
-// nothing but read the body of a PUT and answer a GET with a value of 256 bytes.
+// Command bare is the baseline for the HTTP benchmarks: net/http and httprouter with a handler that
+// only reads the body of a PUT, and responds to a GET with 256 bytes.
 package main

@@ -14,11 +14,11 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// runBuild loads all entries into a node, waits until its merges are done, and has it upload its segments and publish them. Its
-// files stay.
+// runBuild loads all entries into a node, waits for its compactions, and makes it upload and
+// publish its segments. The local files are kept.
 func runBuild(p plan) (figures, error) {
 	m, err := p.openMember(p.Dir, dataPrefix, nil, false, func(o *node.Options) {
-		o.Tier.MinAge = 1000 * time.Hour // not before it is asked to
+		o.Tier.MinAge = 1000 * time.Hour // Upload only on request.
 		o.Ledger.CompactBytesPerSecond = -1
 	})
 	if err != nil {
@@ -44,7 +44,7 @@ func runBuild(p plan) (figures, error) {
 	return out, errors.Join(err, m.end())
 }
 
-func (m *place) load(first, n int) error {
+func (m *benchNode) load(first, n int) error {
 	ops := make([]ledger.WriteOp, n)
 	kv := make([]byte, 0, n*dataset.EntryBytes)
 	for i := range n {
@@ -56,8 +56,8 @@ func (m *place) load(first, n int) error {
 	return err
 }
 
-// settle seals what is in memory, and waits for the merges that are due.
-func (m *place) settle() error {
+// settle seals the memtable and waits for pending compactions.
+func (m *benchNode) settle() error {
 	if _, err := m.Seal(context.Background()); err != nil {
 		return err
 	}

@@ -67,19 +67,19 @@ func BenchmarkCold(b *testing.B) {
 	for _, p := range parts {
 		ran := false
 		b.Run(p.name, func(b *testing.B) {
-			if ran { // a call of a part is one measurement, however often it is asked for
+			if ran { // Measure each part once, however often the benchmark is called.
 				return
 			}
 			ran = true
 			if err := l.part(b.Context(), p); err != nil {
 				b.Fatal(err)
 			}
-			b.ReportMetric(0, "ns/op") // says nothing here
+			b.ReportMetric(0, "ns/op") // not meaningful here
 		})
 	}
 }
 
-// TestPartsRun runs every phase on little data; the phases check what they read.
+// TestPartsRun runs every phase on a small data set. The phases verify what they read.
 func TestPartsRun(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {

@@ -1,42 +1,47 @@
-// Package cold measures the cold tier against the store that it uses: versitygw, which the benchmark starts in a process of
-// its own, with data in a directory of its own.
+// Package cold compares the cold tier with direct use of its object store. The store is versitygw,
+// which the benchmark starts as a separate process with its own data directory.
 //
 //	go test -C bench/cold -run '^$' -bench Cold -timeout 0 . -args -entries 2000000
 //
-// and one part at a time: -bench 'Cold/point', scan, upload, restore or writes.
+// To run one part, use -bench 'Cold/point', or scan, upload, restore or writes.
 //
-// # What is compared
+// # Comparisons
 //
-// Every ratio is to what the same store gives to the plainest client of it, in the same run:
+// Each result is a ratio to the simplest client of the same store, in the same run:
 //
-//   - point: ledger.Get of a key whose segment is in the store only, with the block cache off and no cache of ranges,
-//     beside a GET of the range that this read asks for, through the same client. The requests are counted where they leave
-//     the process, and their answers where they come in.
-//   - scan: all entries of such a ledger in order of keys, beside parallel GETs of the same blocks.
-//   - upload: segment files by tier.Uploader, two at a time as a node has it, beside the SDK's transfer manager, as it
-//     comes, two files at a time. The uploader hashes each file before it sends it, sends it under conditions, and reads
-//     every byte back. Shown are the puts alone, the reading back alone, both together, and both with what the daemon
-//     does first: the file held against the segment's root.
-//   - restore: a new node that begins with what is published and fetches all of it, verified, beside parallel GETs of the
-//     same objects into files; and how long such a node takes to its first read when it fetches nothing.
-//   - writes: durable writes at an even rate into a node that uploads what it seals, while the store works, answers 503 to
-//     everything, answers nothing, or works again after either. The conditions take turns; quantiles are over all turns of
-//     one. Left out, and counted, are the five seconds in which other machines on the host took more than 1 % of the
-//     processors: they do so for minutes at a time, and it would be in one condition's figures and not in the other's.
+//   - point: ledger.Get of a key whose segment is only in the store, with the block and range
+//     caches off. The baseline is a GET of the same byte range through the same client. Requests
+//     and responses are counted at the HTTP transport.
+//   - scan: all entries of such a ledger in key order. The baseline is parallel GETs of the same
+//     blocks.
+//   - upload: tier.Uploader with two segment files at a time, as in a node. The baseline is the
+//     SDK's transfer manager with default settings, also with two files. The uploader hashes each
+//     file, sends it with conditional requests, and reads every byte back. The report shows the
+//     PUTs alone, the read-back alone, both, and both preceded by the daemon's verification of the
+//     file against the segment root.
+//   - restore: a new node that starts from the published archive, and fetches and verifies all of
+//     it. The baseline is parallel GETs of the same objects into files. The report also shows the
+//     time to the first read of a node that fetches nothing.
+//   - writes: durable writes at a constant rate into a node that uploads its segments, while the
+//     store works, returns 503 for everything, does not respond, or is recovering from either
+//     fault. The conditions alternate, and quantiles cover all periods of one condition.
+//     Five-second windows in which the hypervisor stole more than 1% of the CPU are counted and
+//     excluded, because steal lasts for minutes and would affect one condition more than another.
 //
-// # How
+// # Method
 //
-// As in bench/peers/engine, each measurement runs in a process of its own, the test binary again with -child, and the sides
-// change their order from round to round; medians over the rounds are compared. The store's files are in the page
-// cache as far as it reaches, for both sides. Client and store share the machine's processors, so what either burns slows
-// down the other; on a machine with few of them this is a comparison of work done.
+// As in bench/peers/engine, each measurement runs in its own process (the test binary with -child),
+// the two sides swap order each round, and the medians over the rounds are compared. For both
+// sides, the store's files are in the page cache as far as they fit. The client and the store share
+// the CPUs, so on a small machine the benchmark compares total work.
 //
-// A store on the same machine gives bytes faster than any network, and takes processor time from its client. -delay and
-// -mbps put it farther away, for scan and restore on both sides: -delay 15ms -mbps 100.
+// A local store delivers bytes faster than any network, and takes CPU time from its client. For
+// scan and restore, -delay and -mbps simulate a remote store on both sides: -delay 15ms -mbps 100.
 //
-// It is a module of its own: the transfer manager stays out of the ledger's go.mod.
+// This is a separate module, to keep the transfer manager out of the main go.mod.
 //
 // # Ownership
 //
-// A lab owns the store's process and one temporary directory, and ends both. A child leaves nothing but objects.
+// A lab owns the store's process and a temporary directory, and removes both. A child process
+// leaves only objects.
 package cold

@@ -4,23 +4,23 @@ import (
 	"time"
 )
 
-// figure is one thing that was measured.
+// A figure is one measurement.
 type figure struct {
 	Name  string
 	Value float64
 }
 
-// figures in the order in which they were measured.
+// figures lists measurements in the order in which they were taken.
 type figures []figure
 
 func (f *figures) add(name string, value float64) { *f = append(*f, figure{name, value}) }
 
-// rate adds bytes a second.
+// rate adds a figure in bytes per second.
 func (f *figures) rate(name string, bytes int64, took time.Duration) {
 	f.add(name+", MB/s", float64(bytes)/1e6/took.Seconds())
 }
 
-// phases by name. build comes before those that read what it has left.
+// phases maps names to phases. build must run before the phases that read its data.
 var phases = map[string]func(plan) (figures, error){
 	"build": runBuild,
 	"point": runPoint,
@@ -30,12 +30,12 @@ var phases = map[string]func(plan) (figures, error){
 	"writes": runWrites,
 }
 
-// part is what can be asked for by itself.
+// A part is a benchmark that can be selected by name.
 type part struct {
 	name      string
-	phases    []string // their order is turned in every other round
+	phases    []string // run in reverse order in every other round
 	needsData bool
-	once      bool // it has rounds of its own
+	once      bool // runs its own rounds
 }
 
 var parts = []part{

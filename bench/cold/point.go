@@ -11,15 +11,15 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// asked is the one request that a read makes.
-type asked struct {
+// A rangeRequest is the single request that a read makes.
+type rangeRequest struct {
 	key    uint64
 	object string
 	off, n int64
 }
 
-// runPoint reads keys of cold segments one after the other, and the ranges that this asks for by themselves. Both in turns, so
-// that a change of the machine's speed meets both.
+// runPoint alternates between reading keys of cold segments and requesting the same ranges
+// directly, so that changes in machine speed affect both.
 func runPoint(p plan) (out figures, err error) {
 	way := newTraffic()
 	m, err := p.openMember(p.Dir, dataPrefix, way, true, coldOnly)
@@ -27,7 +27,7 @@ func runPoint(p plan) (out figures, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, m.end()) }()
-	if err := errors.Join(m.allCold(), m.calm()); err != nil {
+	if err := errors.Join(m.allCold(), m.awaitIdle()); err != nil {
 		return nil, err
 	}
 	reads, err := p.findRanges(m, way, &out)
@@ -66,15 +66,16 @@ func runPoint(p plan) (out figures, err error) {
 	return out, nil
 }
 
-// coldOnly keeps no block in memory, and the daemon from working meanwhile.
+// coldOnly disables the block cache and the tiering daemon.
 func coldOnly(o *node.Options) { o.Ledger.BlockCacheBytes, o.Tier.Interval = -1, time.Hour }
 
-// findRanges reads each key once, which also brings what the store needs for it into the page cache, and says what it cost.
-func (p plan) findRanges(m *place, way *traffic, out *figures) ([]asked, error) {
+// findRanges reads each key once, which also warms the store's page cache, and returns the requests
+// that the reads made.
+func (p plan) findRanges(m *benchNode, way *traffic, out *figures) ([]rangeRequest, error) {
 	way.reset()
 	prefix := "/" + p.Bucket.Name + "/" + dataPrefix + "/"
-	var list []asked
-	var sum, most taken
+	var list []rangeRequest
+	var sum, most trafficCounts
 	for i := range p.Reads {
 		key := drawn(i, p.Entries)
 		if err := m.get(key); err != nil {
@@ -89,8 +90,8 @@ func (p plan) findRanges(m *place, way *traffic, out *figures) ([]asked, error) 
 		}
 		most.requests, most.bytes = max(most.requests, got.requests), max(most.bytes, got.bytes)
 		sum.requests, sum.bytes = sum.requests+got.requests, sum.bytes+got.bytes
-		if got.requests == 1 { // no single GET is like the others, which the figures for requests tell of
-			list = append(list, asked{key, strings.TrimPrefix(got.path, prefix), got.off, got.n})
+		if got.requests == 1 { // Reads with several requests have no single GET to compare with.
+			list = append(list, rangeRequest{key, strings.TrimPrefix(got.path, prefix), got.off, got.n})
 		}
 	}
 	out.add("point read: requests, mean", float64(sum.requests)/float64(p.Reads))

@@ -7,7 +7,8 @@ import (
 	"runtime/pprof"
 )
 
-// profile begins a CPU profile of this phase, if that is wanted, and returns what ends it and writes down the allocations.
+// profile starts a CPU profile of this phase if one was requested. The returned function stops it
+// and writes an allocation profile.
 func (p plan) profile() (stop func() error, err error) {
 	if p.Profiles == "" {
 		return func() error { return nil }, nil

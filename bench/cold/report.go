@@ -9,13 +9,14 @@ import (
 	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
-// row of the table: a figure of ours, what it is held against, and the goal.
+// A row of the report has a measurement, its baseline and the goal.
 type row struct {
 	ours, against string
 	goal          string
 }
 
-// rows of the parts. A row without a figure to hold it against has its goal for the figure itself.
+// rows lists the report's rows. In a row without a baseline, the goal applies to the measurement
+// itself.
 var rows = []row{
 	{"point read, median, ms", "point read: the store's own GET, median, ms", ""},
 	{"point read: difference of medians, ms", "", "≤ 0.5"},
@@ -56,7 +57,7 @@ func (l *lab) median(name string) (float64, bool) {
 	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2, true
 }
 
-// report writes the table of what was measured.
+// report writes the table of results.
 func (l *lab) report(w io.Writer) {
 	fmt.Fprintln(w, "| | Scribe | beside | | ratio | goal |")
 	fmt.Fprintln(w, "|---|---|---|---|---|---|")

@@ -13,8 +13,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// runFetch is a new node that begins with what is published, and brings all of it here, verified and durable, before it
-// serves: the time is from the first request to the last segment.
+// runFetch starts a new node from the published archive. The node fetches, verifies and syncs every
+// segment before it serves. The time runs from the first request to the last segment.
 func runFetch(p plan) (out figures, err error) {
 	stop, err := p.profile()
 	if err != nil {
@@ -42,8 +42,8 @@ func runFetch(p plan) (out figures, err error) {
 	return out, nil
 }
 
-// check reads some keys.
-func (m *place) check(p plan) error {
+// check reads and verifies some keys.
+func (m *benchNode) check(p plan) error {
 	for i := range 100 {
 		if err := m.get(drawn(i, p.Entries)); err != nil {
 			return err
@@ -52,7 +52,8 @@ func (m *place) check(p plan) error {
 	return nil
 }
 
-// runServe is one that fetches nothing: the time is from the first request to the first read.
+// runServe starts a node that fetches nothing. The time runs from the first request to the first
+// read.
 func runServe(p plan) (out figures, err error) {
 	began := time.Now()
 	m, err := p.openMember(p.Dir, dataPrefix, nil, true, nil)
@@ -71,7 +72,7 @@ func runServe(p plan) (out figures, err error) {
 	return out, nil
 }
 
-// runDownload gets the same objects, as they are, into files, which are synced at the end.
+// runDownload downloads the same objects into files, and syncs them at the end.
 func runDownload(p plan) (out figures, err error) {
 	store, err := p.Bucket.open(dataPrefix, nil)
 	if err != nil {

@@ -14,29 +14,29 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
-// Options say what is measured. Zero means the default given.
+// Options configures the benchmark. A zero field selects the default in its comment.
 type Options struct {
-	Entries     int           // in the ledger that is read, uploaded and restored; 2,000,000
-	Rounds      int           // of each part; 3
-	Reads       int           // point reads of a round; 2000
-	Gets        int           // plain GETs at a time; 8
-	PieceBytes  int64         // of a plain GET; 4 MiB
-	Files       int           // uploads at a time; 2
-	UploadBytes int64         // of a round and a side; 2 GiB
-	PartBytes   int64         // of our uploads; s3store's default
-	Parallel    int           // parts of ours under way; s3store's default
-	Delay       time.Duration // of each answer of the store, and bytes per second of all: it is on this machine, and gives
-	Rate        float64       // them faster than any other would
-	Writers     int           // 64
-	WriteRate   int           // writes a second, in all; 2000
-	Turn        time.Duration // of one condition of the store; 6 s
-	Calm        time.Duration // of each turn in which it works; as Turn
-	Zstd        bool          // in place of S2
-	Kind        string        // of the store's server; versitygw
-	Profiles    string        // directory for CPU profiles of our own side; none
-	Dir         string        // for temporary data; the system's
-	Program     string        // that runs a phase when it is given -child and a plan
-	Log         io.Writer     // a line for each phase; none
+	Entries     int           // size of the ledger; default 2,000,000
+	Rounds      int           // per part; default 3
+	Reads       int           // point reads per round; default 2000
+	Gets        int           // concurrent plain GETs; default 8
+	PieceBytes  int64         // size of a plain GET; default 4 MiB
+	Files       int           // concurrent uploads; default 2
+	UploadBytes int64         // per round and side; default 2 GiB
+	PartBytes   int64         // upload part size; default as in s3store
+	Parallel    int           // concurrent parts; default as in s3store
+	Delay       time.Duration // simulated latency of each response
+	Rate        float64       // simulated bandwidth in bytes per second
+	Writers     int           // default 64
+	WriteRate   int           // total writes per second; default 2000
+	Turn        time.Duration // duration of one store condition; default 6 s
+	Calm        time.Duration // duration of the working condition; default Turn
+	Zstd        bool          // use zstd instead of S2
+	Kind        string        // S3 server; default versitygw
+	Profiles    string        // directory for CPU profiles of Scribe's side
+	Dir         string        // for temporary data; default os.TempDir
+	Program     string        // runs a phase when given -child and a plan
+	Log         io.Writer     // receives one line per phase
 }
 
 func (o Options) withDefaults() Options {
@@ -70,16 +70,16 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// plan is what a child is told.
+// A plan holds the parameters of a child process.
 type plan struct {
 	Phase  string
-	Dir    string // of its own, empty
-	Source string // data directory of the node that has made the data
+	Dir    string // an empty directory for the child
+	Source string // data directory of the node that built the data
 	Bucket bucket
 	Options
 }
 
-// lab is a store, and a ledger that was published in it.
+// A lab is a store with a published ledger.
 type lab struct {
 	opts    Options
 	dir     string
@@ -87,7 +87,7 @@ type lab struct {
 	bucket  bucket
 	built   bool
 	results map[string][]float64
-	names   []string // of results, in the order of measurement
+	names   []string // result names in measurement order
 }
 
 func newLab(o Options) (*lab, error) {
@@ -110,7 +110,7 @@ func (l *lab) close() error {
 	return os.RemoveAll(l.dir)
 }
 
-// part runs the phases of one part of the benchmark, as often as there are rounds.
+// part runs the phases of one part for all rounds.
 func (l *lab) part(ctx context.Context, p part) error {
 	if p.needsData && !l.built {
 		l.built = true
@@ -136,7 +136,7 @@ func (l *lab) part(ctx context.Context, p part) error {
 	return nil
 }
 
-// phase runs a phase in a process of its own and keeps its figures.
+// phase runs a phase in a child process and records its figures.
 func (l *lab) phase(ctx context.Context, name string) error {
 	p := plan{Phase: name, Dir: filepath.Join(l.dir, name), Source: filepath.Join(l.dir, "build"), Bucket: l.bucket, Options: l.opts}
 	p.Log = nil
@@ -157,13 +157,13 @@ func (l *lab) phase(ctx context.Context, name string) error {
 		l.results[f.Name] = append(l.results[f.Name], f.Value)
 	}
 	fmt.Fprintln(l.opts.Log)
-	if name == "build" { // its files are uploaded later
+	if name == "build" { // Its files are uploaded later.
 		return nil
 	}
 	return os.RemoveAll(p.Dir)
 }
 
-// runPhase does what a plan says.
+// runPhase executes a plan.
 func runPhase(p plan) (figures, error) {
 	run, ok := phases[p.Phase]
 	if !ok {

@@ -13,14 +13,14 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// runScan reads all entries of a cold ledger, in order of keys.
+// runScan reads all entries of a cold ledger in key order.
 func runScan(p plan) (out figures, err error) {
 	m, err := p.openMember(p.Dir, dataPrefix, nil, true, coldOnly)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, m.end()) }()
-	if err := errors.Join(m.allCold(), m.calm()); err != nil {
+	if err := errors.Join(m.allCold(), m.awaitIdle()); err != nil {
 		return nil, err
 	}
 	var stored int64
@@ -54,13 +54,14 @@ func runScan(p plan) (out figures, err error) {
 	return out, nil
 }
 
-// span is a piece of an object.
+// A span is a byte range of an object.
 type span struct {
 	object string
 	off, n int64
 }
 
-// spans cuts the objects of what is published into pieces: all of them, or their blocks only.
+// spans divides the published objects into ranges, covering either whole objects or only their
+// blocks.
 func (p plan) spans(ctx context.Context, store objstore.Store, blocksOnly bool) (list []span, bytes int64, err error) {
 	a, err := archive.Read(ctx, store)
 	if err != nil {
@@ -79,7 +80,7 @@ func (p plan) spans(ctx context.Context, store objstore.Store, blocksOnly bool) 
 	return list, bytes, nil
 }
 
-// runScanPlain gets the same bytes as they are, and drops them.
+// runScanPlain downloads the same bytes and discards them.
 func runScanPlain(p plan) (out figures, err error) {
 	store, err := p.Bucket.open(dataPrefix, nil)
 	if err != nil {

@@ -14,34 +14,35 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// conditions of the way to the store.
+// Simulated conditions of the store.
 const (
 	working  int32 = iota
-	refusing       // every request is answered with 503 at once
-	silent         // no request is answered
-	again          // as working, with all that was held up before
+	refusing       // every request fails immediately with 503
+	silent         // no request gets a response
+	again          // working, with a backlog from the previous fault
 )
 
-// traffic is the way of all requests to the store: it counts those that read segments, and can be closed.
+// traffic is the transport for all requests to the store. It counts segment reads and injects
+// faults.
 type traffic struct {
 	next      *http.Transport
 	condition atomic.Int32
 
-	mu sync.Mutex // guards all below, which is since take
-	taken
-	header string // Range of the last request
+	mu sync.Mutex // guards the fields below, which take resets
+	trafficCounts
+	header string // Range header of the last request
 }
 
-// taken is what was counted.
-type taken struct {
+// trafficCounts holds the counters of a traffic.
+type trafficCounts struct {
 	requests int
-	bytes    int64  // of bodies that came
-	path     string // of the last request, and the range that it asked for
+	bytes    int64  // response body bytes
+	path     string // path and range of the last request
 	off, n   int64
 }
 
 func newTraffic() *traffic {
-	// As s3store has it for itself.
+	// Use the same settings as s3store.
 	return &traffic{next: &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}).DialContext,
 		MaxIdleConns:        128,
@@ -79,17 +80,17 @@ func (t *traffic) RoundTrip(q *http.Request) (*http.Response, error) {
 	}
 	a, err := t.next.RoundTrip(q)
 	if err == nil && counts {
-		a.Body = &counted{a.Body, t}
+		a.Body = &countedBody{a.Body, t}
 	}
 	return a, err
 }
 
-// take returns what was counted since it was called last.
-func (t *traffic) take() (taken, error) {
+// take returns and resets the counters.
+func (t *traffic) take() (trafficCounts, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	got := t.taken
-	t.taken = taken{}
+	got := t.trafficCounts
+	t.trafficCounts = trafficCounts{}
 	if got.requests == 0 {
 		return got, nil
 	}
@@ -101,20 +102,20 @@ func (t *traffic) take() (taken, error) {
 	return got, nil
 }
 
-// reset forgets what was counted.
+// reset resets the counters.
 func (t *traffic) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.taken = taken{}
+	t.trafficCounts = trafficCounts{}
 }
 
-// counted is the body of an answer.
-type counted struct {
+// A countedBody is a response body that counts its bytes.
+type countedBody struct {
 	io.ReadCloser
 	t *traffic
 }
 
-func (c *counted) Read(p []byte) (int, error) {
+func (c *countedBody) Read(p []byte) (int, error) {
 	n, err := c.ReadCloser.Read(p)
 	c.t.mu.Lock()
 	c.t.bytes += int64(n)

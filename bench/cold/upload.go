@@ -26,7 +26,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// uploads is what a round uploads: the segments of the data, over and over until there is enough of them.
+// uploads is the workload of a round: the ledger's segments, repeated until the total is large
+// enough.
 type uploads struct {
 	segments []manifest.Segment
 	source   string
@@ -66,7 +67,8 @@ func (u *uploads) open(i int) (*os.File, manifest.Segment, error) {
 	return f, g, err
 }
 
-// file is what the uploader is given for task i. One name can be put once, so each turn has seqs of its own.
+// file returns the uploader's input for task i. An object name can be written only once, so each
+// repetition uses different seqs.
 func (u *uploads) file(f *os.File, i int) objstore.SegmentFile {
 	g, turn := u.task(i), uint64(i/len(u.segments))<<40
 	return objstore.SegmentFile{SegmentMetadata: objstore.SegmentMetadata{FirstSeq: g.FirstSeq + turn, LastSeq: g.LastSeq + turn,
@@ -78,13 +80,14 @@ func nameOf(f objstore.SegmentFile) string {
 	return objstore.SegmentName(f.FirstSeq, f.LastSeq, f.Root)
 }
 
-// step is what is done to each segment, and measured apart.
+// A step is a separately measured operation on each segment.
 type step struct {
 	name string
 	do   func(ctx context.Context, s *s3store.Store, u *uploads, i int) error
 }
 
-// measureUploads has each step done for all tasks, in a folder of the bucket of its own, and removes what that made.
+// measureUploads runs each step for all tasks under its own prefix in the bucket, and then deletes
+// the objects.
 func (p plan) measureUploads(steps ...step) (out figures, err error) {
 	ctx := context.Background()
 	u, err := p.uploads(ctx)
@@ -95,7 +98,7 @@ func (p plan) measureUploads(steps ...step) (out figures, err error) {
 	if err != nil {
 		return nil, err
 	}
-	collect(64<<20, 64<<20)
+	tuneGC(64<<20, 64<<20)
 	stop, err := p.profile()
 	if err != nil {
 		return nil, err
@@ -131,14 +134,15 @@ func removeAll(ctx context.Context, s *s3store.Store) error {
 	}
 }
 
-// runUpload is the node's own uploader: hashed, put and read back.
+// runUpload measures the node's uploader, which hashes, uploads and reads back.
 func runUpload(p plan) (figures, error) {
 	return p.measureUploads(step{"upload, hashed and read back", func(ctx context.Context, s *s3store.Store, u *uploads, i int) error {
 		return u.upload(ctx, s, i, true, nil)
 	}})
 }
 
-// runDaemon is that, and before it what the daemon does: it holds the file against the segment's root.
+// runDaemon is like runUpload, but first verifies the file against the segment root, as the daemon
+// does.
 func runDaemon(p plan) (figures, error) {
 	return p.measureUploads(step{"upload, verified, hashed and read back",
 		func(ctx context.Context, s *s3store.Store, u *uploads, i int) error {
@@ -169,7 +173,8 @@ func (u *uploads) upload(ctx context.Context, s *s3store.Store, i int, make bool
 	return err
 }
 
-// runPut hashes and puts, and then, for a figure of its own, has the uploader read back what it finds there.
+// runPut measures hashing and uploading, and then separately the uploader's read-back of the
+// existing object.
 func runPut(p plan) (figures, error) {
 	return p.measureUploads(step{"upload: hash and put", func(ctx context.Context, s *s3store.Store, u *uploads, i int) error {
 		f, g, err := u.open(i)
@@ -209,12 +214,13 @@ func verify(ctx context.Context, f *os.File, g manifest.Segment) error {
 	return table.Verify(ctx, nil)
 }
 
-// runTransferManager is the SDK's transfer manager as it comes: parts of 8 MiB, five at a time of each file, CRC32.
+// runTransferManager measures the SDK's transfer manager with its defaults: 8 MiB parts, five at a
+// time per file, and CRC32.
 func runTransferManager(p plan) (figures, error) {
 	return p.transferManager("upload: the SDK's transfer manager", "")
 }
 
-// runTransferManagerSHA256 has it send the checksums that the uploader sends.
+// runTransferManagerSHA256 makes it send the same checksums as the uploader.
 func runTransferManagerSHA256(p plan) (figures, error) {
 	return p.transferManager("upload: the SDK's transfer manager with SHA-256", types.ChecksumAlgorithmSha256)
 }

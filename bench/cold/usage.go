@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// memory is what this process has resident: all of it, and what is no mapped file.
+// memory is the process's resident memory, in total and excluding mapped files.
 type memory struct{ all, anonymous int64 }
 
 func resident() (memory, error) {
@@ -25,7 +25,7 @@ func resident() (memory, error) {
 		if len(words) < 2 {
 			continue
 		}
-		v, _ := strconv.ParseInt(words[1], 10, 64) // 0 of lines that hold no number
+		v, _ := strconv.ParseInt(words[1], 10, 64) // 0 for lines without a number
 		switch words[0] {
 		case "VmRSS:":
 			m.all = v << 10
@@ -39,7 +39,8 @@ func resident() (memory, error) {
 	return m, nil
 }
 
-// watch samples what is resident until the function it returns is called, which says by how much it has grown at most.
+// watch samples resident memory until the returned function is called, which returns the peak
+// growth.
 func watch() (growth func() (memory, error), err error) {
 	began, err := resident()
 	if err != nil {
@@ -71,7 +72,7 @@ func watch() (growth func() (memory, error), err error) {
 	}, nil
 }
 
-// quantile returns a duration that the share q does not exceed. It sorts d.
+// quantile returns the q-quantile of d, which it sorts.
 func quantile(d []time.Duration, q float64) time.Duration {
 	if len(d) == 0 {
 		return 0

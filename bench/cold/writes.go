@@ -16,18 +16,18 @@ import (
 
 const (
 	writesPrefix = "writes"
-	// Small segments, so that some are sealed, uploaded and evicted in every turn.
+	// Segments are small, so that some are sealed, uploaded and evicted in every period.
 	writesSealBytes = 2 << 20
-	// Other machines on the same host take the processors for seconds or minutes at a time. Windows that are not calm for
-	// that are left out.
+	// The hypervisor steals CPU time for seconds or minutes at a time. Windows with too much steal
+	// are excluded.
 	writesWindow = 5 * time.Second
 )
 
 var conditionNames = [...]string{working: "the store works", refusing: "it answers 503", silent: "it answers nothing",
 	again: "it works again"}
 
-// runWrites writes at an even rate through turns of the store's conditions. A write's time runs from when it was due, so one that
-// holds up others is counted with all that it holds up.
+// runWrites writes at a constant rate while the store's condition changes. Latency is measured from
+// the scheduled time of each write, so a stall counts against all writes that it delays.
 func runWrites(p plan) (out figures, err error) {
 	way := newTraffic()
 	m, err := p.openMember(p.Dir, writesPrefix, way, false, func(o *node.Options) {
@@ -69,7 +69,7 @@ func runWrites(p plan) (out figures, err error) {
 		}
 		return nil
 	}
-	err = turn(working, false) // until the log's files are there
+	err = turn(working, false) // Warm up until the log files exist.
 	for range p.Rounds {
 		for _, c := range []int32{working, refusing, again, working, silent, again} {
 			err = errors.Join(err, turn(c, true))
@@ -111,8 +111,8 @@ func runWrites(p plan) (out figures, err error) {
 	return out, nil
 }
 
-// writeFor writes for that long, at an even rate, and says how long each write took.
-func (m *place) writeFor(p plan, d time.Duration, number *atomic.Int64) ([]time.Duration, error) {
+// writeFor writes at a constant rate for the given time and returns each write's latency.
+func (m *benchNode) writeFor(p plan, d time.Duration, number *atomic.Int64) ([]time.Duration, error) {
 	began, every := time.Now(), time.Second/time.Duration(p.WriteRate)
 	n := int64(d / every)
 	times := make([]time.Duration, n)

@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// runAlone measures -verify and -against. Each round has a new node with the machine to itself, so that the flushes and merges of one
-// never slow another. The two programs take turns at going first.
+// runAlone implements -verify and -against. Each round starts a new node that has the machine to
+// itself, so that one node's flushes and compactions never slow another. The two builds alternate
+// in going first.
 func (m *measurement) runAlone(dir string) error {
 	phases := []phase{{"PUT", "PUT", false}}
 	if *verify {
@@ -49,20 +50,21 @@ func (m *measurement) onNewNode(s *server, data string, phases []phase) error {
 	if err := s.fill(); err != nil {
 		return err
 	}
-	time.Sleep(time.Second) // a checkpoint covers the keys then, and a follower does not read them during the run
+	// Wait for a checkpoint of the keys, so that a follower does not read them during the run.
+	time.Sleep(time.Second)
 	for _, p := range phases {
 		unfollow := func() error { return nil }
 		if s.followed {
 			unfollow = s.follow()
 		}
-		if err := errors.Join(m.once(p, s), unfollow()); err != nil {
+		if err := errors.Join(m.runOnce(p, s), unfollow()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// cpuTime is the user and system time that the server has taken so far; 0 on a system without Linux's /proc.
+// cpuTime returns the server's user and system time, or 0 without Linux's /proc.
 func (s *server) cpuTime() time.Duration {
 	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.pid))
 	_, rest, _ := strings.Cut(string(b), ") ")

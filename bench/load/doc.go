@@ -1,8 +1,10 @@
-// Command load measures durable PUTs and linearizable GETs over HTTP against a bare net/http + httprouter handler, under
-// the same load, one after the other, in the same run. With -secure it measures a node with TLS and keys against an open one.
+// Command load compares durable PUTs and linearizable GETs over HTTP with a bare net/http and
+// httprouter handler. Both get the same load, one after the other, in the same run. With -secure,
+// it compares a node that uses TLS and access keys with an unprotected node.
 //
-// With -verify it measures GET /verify, and the server's CPU time for each. With -against it compares the PUTs of a node, whose checkpoints
-// and tiles a reader follows, with those of another build: against one that signs nothing, that is the cost of signing and tiles.
+// With -verify, it measures GET /verify and the server's CPU time per request. With -against, it
+// compares the PUT rate of a node, whose checkpoints and tiles a reader follows, with another
+// build. Against a build that does not sign, this shows the cost of signing and tiles.
 //
-// It needs wrk (Debian package wrk).
+// It requires wrk (Debian package wrk).
 package main

@@ -10,14 +10,15 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// follower reads what a mirror of the ledger would: the checkpoint once a second, and every tile and entry bundle that is new in it.
+// A follower reads like a mirror of the ledger: the checkpoint once per second, and all new tiles
+// and entry bundles.
 type follower struct {
 	at                 *server
-	size               uint64 // of the last checkpoint that was read
-	checkpoints, tiles int    // new ones so far
+	size               uint64 // size of the last checkpoint read
+	checkpoints, tiles int    // totals
 }
 
-// follow has a follower read from the present checkpoint on. stop ends it, and prints what it has read.
+// follow starts a follower at the current checkpoint. stop ends it and prints its totals.
 func (s *server) follow() (stop func() error) {
 	f := &follower{at: s}
 	quit, done := make(chan struct{}), make(chan error, 1)

@@ -18,13 +18,13 @@ import (
 //go:embed kv.lua
 var script string
 
-// result is what wrk reports of one run.
+// A result is wrk's report of one run.
 type result struct {
-	rate          float64 // requests a second
+	rate          float64 // requests per second
 	requests      int
 	errors        int
 	p50, p99, max time.Duration
-	cpu           float64 // µs that the server has taken for a request
+	cpu           float64 // server CPU time per request, in µs
 }
 
 var (
@@ -82,7 +82,7 @@ func run() error {
 		return err
 	}
 	defer stop()
-	// Every key exists before it is read.
+	// Write every key before it is read.
 	for _, s := range []*server{reference, node} {
 		if s.ledger {
 			if err := s.fill(); err != nil {
@@ -91,7 +91,8 @@ func run() error {
 		}
 	}
 	m.reference, m.node = reference, node
-	// First what was written once, then writes at random and reads among all that they leave behind.
+	// First read keys that were written once. Then write random keys, and read among the resulting
+	// versions.
 	if err := m.run(phase{"GET", "GET", false}); err != nil {
 		return err
 	}
@@ -103,7 +104,7 @@ func run() error {
 	return nil
 }
 
-// measurement is what the runs gave, by phase and server.
+// A measurement holds the results by phase and server.
 type measurement struct {
 	lua             string
 	reference, node *server
@@ -111,7 +112,7 @@ type measurement struct {
 	results         map[string][]result
 }
 
-// run does the phases in turn, on both servers, rounds times over.
+// run runs the phases on both servers for all rounds.
 func (m *measurement) run(phases ...phase) error {
 	for _, p := range phases {
 		m.names = append(m.names, p.name)
@@ -119,7 +120,7 @@ func (m *measurement) run(phases ...phase) error {
 	for range *rounds {
 		for _, p := range phases {
 			for _, at := range []*server{m.reference, m.node} {
-				if err := m.once(p, at); err != nil {
+				if err := m.runOnce(p, at); err != nil {
 					return err
 				}
 			}
@@ -128,15 +129,15 @@ func (m *measurement) run(phases ...phase) error {
 	return nil
 }
 
-// once does one phase on one server.
-func (m *measurement) once(p phase, at *server) error {
+// runOnce runs one phase on one server.
+func (m *measurement) runOnce(p phase, at *server) error {
 	if p.sealed && at.ledger {
 		if err := at.post("/v1/admin/seal", "", nil, http.StatusOK); err != nil {
 			return err
 		}
 	}
 	before := at.cpuTime()
-	r, err := wrk(m.lua, at, p.method)
+	r, err := runWrk(m.lua, at, p.method)
 	if err != nil {
 		return err
 	}
@@ -160,13 +161,13 @@ func (m *measurement) print() {
 	}
 }
 
-// phase is one kind of load.
+// A phase is one kind of load.
 type phase struct {
 	name, method string
-	sealed       bool // seal before it, so that reads come from segments and no flush runs beside them
+	sealed       bool // seal first, so that reads use segments and no flush runs concurrently
 }
 
-func wrk(lua string, at *server, method string) (result, error) {
+func runWrk(lua string, at *server, method string) (result, error) {
 	args := []string{"-t", strconv.Itoa(*threads), "-c", strconv.Itoa(*conns), "-d", strconv.Itoa(*seconds) + "s", "-s", lua,
 		at.url, "--", method, strconv.Itoa(*keys)}
 	if at.key != "" {
@@ -182,11 +183,11 @@ func wrk(lua string, at *server, method string) (result, error) {
 	if n, err := fmt.Sscanf(line, "%f %d %d %f %f %f", &r.rate, &r.requests, &r.errors, &p50, &p99, &most); !found || n != 6 {
 		return result{}, fmt.Errorf("wrk said: %s (%v)", out, err)
 	}
-	r.p50, r.p99, r.max = micros(p50), micros(p99), micros(most)
+	r.p50, r.p99, r.max = parseMicros(p50), parseMicros(p99), parseMicros(most)
 	return r, nil
 }
 
-func micros(v float64) time.Duration { return time.Duration(v) * time.Microsecond }
+func parseMicros(v float64) time.Duration { return time.Duration(v) * time.Microsecond }
 
 func medians(rs []result) (rate, cpu float64) {
 	var rates, cpus []float64

@@ -17,18 +17,18 @@ import (
 	"time"
 )
 
-// server is one that is measured.
+// A server is a process under measurement.
 type server struct {
 	name, url string
-	ledger    bool   // it holds what it is sent
-	key       string // to show with each request; empty for none
+	ledger    bool   // stores what it receives
+	key       string // access key for each request, or empty
 	client    *http.Client
-	program   string // of a node; empty for that of -node
-	followed  bool   // a follower reads beside the load
+	program   string // node binary; empty means -node
+	followed  bool   // a follower reads during the load
 	pid       int
 }
 
-// barePair is the bare program and a node.
+// barePair returns the bare handler and a node.
 func barePair(dir string) (reference, node *server, stop func(), err error) {
 	if *bareBin == "" {
 		*bareBin = filepath.Join(dir, "bare")
@@ -44,7 +44,7 @@ func barePair(dir string) (reference, node *server, stop func(), err error) {
 	return reference, node, stop, err
 }
 
-// securePair is an open node, and one with TLS and keys.
+// securePair returns an unprotected node and one with TLS and access keys.
 func securePair(dir string) (reference, node *server, stop func(), err error) {
 	certs, keyFile := filepath.Join(dir, "certs"), filepath.Join(dir, "admin.key")
 	err = errors.Join(command(*cli, "certs", "ca", "--dir", certs), command(*cli, "certs", "node", "n", "127.0.0.1", "--dir", certs),
@@ -92,7 +92,7 @@ func (s *server) startNode(data string, args ...string) (stop func(), err error)
 	return s.start("/readyz", cmp.Or(s.program, *nodeBin), append([]string{"--listen", addr, "--data-dir", data, "--log-level", "warn"}, args...)...)
 }
 
-// start runs a server until it answers at a path.
+// start runs a server and waits until it responds at a path.
 func (s *server) start(path, program string, args ...string) (stop func(), err error) {
 	cmd := exec.Command(program, args...)
 	cmd.Stderr = os.Stderr
@@ -122,7 +122,7 @@ func (s *server) start(path, program string, args ...string) (stop func(), err e
 func (s *server) fill() error {
 	value := strings.Repeat("v", 256)
 	number := func(i int) int { return i }
-	if *verify { // a proof reads the leaves of neighbouring seqs, which keys in order would keep in one place
+	if *verify { // A proof reads the leaves of adjacent seqs, which sorted keys would keep together.
 		order := rand.New(rand.NewPCG(1, 1)).Perm(*keys)
 		number = func(i int) int { return order[i] }
 	}

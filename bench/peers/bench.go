@@ -12,26 +12,27 @@ import (
 	"time"
 )
 
-// Options say what is measured. Zero means the default given.
+// Options configures the benchmark. A zero field selects the default in its comment.
 type Options struct {
-	Rows     []row         // put and get on three members
-	Rounds   int           // 5
-	Half     int           // rounds at half of the peak rate, behind those of put and get; none
-	Measured time.Duration // of each run; 10 s
-	Warm     time.Duration // before each run, not counted; 1 s
-	Conns    int           // callers of each run; 256
-	Keys     int           // different keys; 100,000
-	Value    int           // bytes; 256
-	Batch    int           // entries that a raft core is given at once; 64
-	// EtcdConns is how many gRPC connections the callers of etcd share; two a member.
+	Rows     []row         // default: put and get on three members
+	Rounds   int           // default 5
+	Half     int           // extra rounds of put and get at half of the peak rate
+	Measured time.Duration // duration of each run; default 10 s
+	Warm     time.Duration // unmeasured time before each run; default 1 s
+	Conns    int           // concurrent callers; default 256
+	Keys     int           // distinct keys; default 100,000
+	Value    int           // value size in bytes; default 256
+	Batch    int           // entries per proposal to a Raft core; default 64
+	// EtcdConns is the number of gRPC connections that etcd's callers share. The default is two per
+	// member.
 	EtcdConns int
-	Drivers   []string // out of driverNames; "etcd", "etcd-clientv3" and "scribe"
-	// EtcdMember, ScribeNode and Bare are the programs to run; empty: built here.
+	Drivers   []string // from driverNames; default "etcd", "etcd-clientv3" and "scribe"
+	// EtcdMember, ScribeNode and Bare are the binaries to run. By default they are built.
 	EtcdMember, ScribeNode, Bare string
-	Before                       string    // a second scribe-node, which takes part as the system "before"; none
-	Profile                      string    // directory for a CPU profile of each node in each run; none
-	Dir                          string    // where the temporary data goes; the system's temporary directory
-	Log                          io.Writer // a line for each run; none
+	Before                       string    // a second scribe-node, measured as the system "before"
+	Profile                      string    // directory for a CPU profile of each node in each run
+	Dir                          string    // for temporary data; default os.TempDir
+	Log                          io.Writer // receives one line per run
 }
 
 func (o Options) withDefaults() Options {
@@ -72,7 +73,8 @@ func (o Options) check() error {
 	return nil
 }
 
-// Run measures the rows in their order. Neighbouring rows with the same number of members share their clusters.
+// Run measures the rows in order. Adjacent rows with the same number of members share their
+// clusters.
 func Run(ctx context.Context, opts Options) ([]sample, error) {
 	b := &bench{Options: opts.withDefaults(), clusters: make(map[string]*cluster)}
 	err := b.check()
@@ -89,10 +91,10 @@ func Run(ctx context.Context, opts Options) ([]sample, error) {
 			b.stop()
 		}
 		if err = b.prepare(ctx, r); err == nil {
-			err = b.rounds(ctx, r, b.Rounds)
+			err = b.runRounds(ctx, r, b.Rounds)
 		}
 		if err == nil && (r.name == "put" || r.name == "get") {
-			err = b.rounds(ctx, r.atHalf(), b.Half)
+			err = b.runRounds(ctx, r.atHalf(), b.Half)
 		}
 		if err != nil {
 			break
@@ -101,7 +103,7 @@ func Run(ctx context.Context, opts Options) ([]sample, error) {
 	return b.samples, err
 }
 
-// bench is one Run.
+// bench holds the state of one Run.
 type bench struct {
 	Options
 	dir      string
@@ -120,7 +122,7 @@ func (b *bench) driversOf(r row) []string {
 	return slices.DeleteFunc(slices.Clone(b.Drivers), func(name string) bool { return !takesPart(name, r) })
 }
 
-// prepare starts and fills the clusters that a row needs and that do not run yet.
+// prepare starts and fills the clusters that a row needs, unless they are already running.
 func (b *bench) prepare(ctx context.Context, r row) error {
 	for _, name := range b.driversOf(r) {
 		system := systemOf(name)
@@ -140,7 +142,7 @@ func (b *bench) prepare(ctx context.Context, r row) error {
 	return nil
 }
 
-// fill writes every key once, by pipelines where the system has them.
+// fill writes every key once, with pipelining where the system supports it.
 func (b *bench) fill(ctx context.Context, c *cluster) error {
 	d, err := driverNamed(c.name, len(c.addrs), b.Options, b.dir)
 	if err != nil || c.name == "bare" {
@@ -158,11 +160,11 @@ func (b *bench) fill(ctx context.Context, c *cluster) error {
 		return fmt.Errorf("%d of %d writes failed, the first with: %s", got.errors, b.Keys, got.firstError)
 	}
 	fmt.Fprintf(b.Log, "%s: %d keys written in %v\n", c.name, got.ops, got.elapsed.Round(time.Millisecond))
-	return c.rest(ctx)
+	return c.awaitIdle(ctx)
 }
 
-// rounds has the drivers take turns, the other way round in every second round.
-func (b *bench) rounds(ctx context.Context, r row, n int) error {
+// runRounds alternates the drivers, reversing their order in every other round.
+func (b *bench) runRounds(ctx context.Context, r row, n int) error {
 	rates := make(map[string]float64)
 	if r.half {
 		for _, peak := range summarize(b.samples, row{name: r.name, members: r.members}) {
@@ -179,7 +181,7 @@ func (b *bench) rounds(ctx context.Context, r row, n int) error {
 			b.samples = append(b.samples, s)
 			fmt.Fprintf(b.Log, "%d %-10s %-14s %8.0f/s  p50 %8v  p99 %8v  CPU/op server %5.1f µs client %5.1f µs  "+
 				"others %3.0f %% of a core  errors %d\n", round+1, r.id(), name, s.rate(), s.p50, s.p99, s.perOp(s.serverCPU),
-				s.perOp(s.clientCPU), 100*(s.strangers()+s.idleCPU.Seconds()/s.elapsed.Seconds()), s.errors)
+				s.perOp(s.clientCPU), 100*(s.otherLoad()+s.idleCPU.Seconds()/s.elapsed.Seconds()), s.errors)
 			if s.errors > 0 {
 				fmt.Fprintf(b.Log, "  the first: %s\n", s.firstError)
 			}

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// BenchmarkPeers measures one round of 5 s a run for each iteration: go test -bench . -benchtime 5x
+// BenchmarkPeers measures one round of 5 s runs per iteration: go test -bench . -benchtime 5x
 func BenchmarkPeers(b *testing.B) {
 	samples, err := Run(b.Context(), Options{Rounds: b.N, Measured: 5 * time.Second, Log: os.Stderr})
 	if err != nil {
@@ -22,7 +22,7 @@ func BenchmarkPeers(b *testing.B) {
 		b.ReportMetric(scribe.rate, "scribe-"+r.id()+"/s")
 		b.ReportMetric(scribe.rate/etcd.rate, r.id()+"-ratio")
 	}
-	b.ReportMetric(0, "ns/op") // says nothing here
+	b.ReportMetric(0, "ns/op") // not meaningful here
 }
 
 func TestKeysDiffer(t *testing.T) {
@@ -36,7 +36,7 @@ func TestKeysDiffer(t *testing.T) {
 	}
 }
 
-// TestWrkRequests: wrk is given requests by cutting a file, so all must be of one length.
+// wrk splits a file into requests, so all must have the same length.
 func TestWrkRequests(t *testing.T) {
 	for _, k := range []kind{put, get} {
 		for _, gateway := range []bool{false, true} {

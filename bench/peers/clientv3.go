@@ -11,17 +11,18 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// callTime is what a call may take before it counts as failed.
+// callTime is the timeout of a call.
 const callTime = 10 * time.Second
 
-// etcdGo drives etcd through its Go client, a goroutine a caller.
+// etcdGo drives etcd through its Go client, with one goroutine per caller.
 type etcdGo struct {
-	conns int // over all members
-	// stubs calls the generated gRPC stubs over the client's connection, past its retries and its copying of answers.
+	conns int // total over all members
+	// stubs calls the generated gRPC stubs on the client's connection, which bypasses its retries
+	// and response copying.
 	stubs bool
 }
 
-// call does one request and returns how many bytes the value had.
+// A call performs one request and returns the size of the value.
 type call func(ctx context.Context, key string, value []byte) (int, error)
 
 func (d etcdGo) run(l load) (outcome, error) {

@@ -22,22 +22,22 @@ const (
 	stopTime  = 20 * time.Second
 )
 
-// cluster is the processes of one system.
+// A cluster is the set of processes of one system.
 type cluster struct {
 	name  string
-	addrs []string // for clients, host:port
+	addrs []string // client addresses, host:port
 	procs []*proc
 }
 
-// proc is one member's process; exited is closed once it has been waited for.
+// A proc is one member's process. exited is closed once it has been waited for.
 type proc struct {
 	cmd     *exec.Cmd
 	log     string
-	profile string // where a node puts its CPU profile
+	profile string // path of the node's CPU profile
 	exited  chan struct{}
 }
 
-// start runs one member whose data is in dir, with its output in a file beside that.
+// start runs one member with its data in dir and its output in a file next to dir.
 func (c *cluster) start(dir, program string, args ...string) error {
 	p := &proc{cmd: exec.Command(program, args...), log: dir + ".log", profile: dir + ".pprof", exited: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), "CPU_PROFILE="+p.profile)
@@ -61,14 +61,15 @@ func (c *cluster) start(dir, program string, args ...string) error {
 	return nil
 }
 
-// awaitReady waits until all members answer path with 200 or, without a path, take a connection.
+// awaitReady waits until all members respond to path with 200 or, if path is empty, accept a
+// connection.
 func (c *cluster) awaitReady(path string) error {
 	client := http.Client{Timeout: time.Second}
 	defer client.CloseIdleConnections()
 	deadline := time.Now().Add(startTime)
 	for i, addr := range c.addrs {
-		for !answers(&client, addr, path) {
-			err := c.alive()
+		for !isResponding(&client, addr, path) {
+			err := c.checkAlive()
 			if err == nil && time.Now().After(deadline) {
 				err = fmt.Errorf("%s: member %d is not ready after %v; it said: %s", c.name, i+1, startTime, c.procs[i].tail())
 			}
@@ -81,7 +82,7 @@ func (c *cluster) awaitReady(path string) error {
 	return nil
 }
 
-func answers(client *http.Client, addr, path string) bool {
+func isResponding(client *http.Client, addr, path string) bool {
 	if path == "" {
 		c, err := net.DialTimeout("tcp4", addr, client.Timeout)
 		return err == nil && c.Close() == nil
@@ -95,8 +96,8 @@ func answers(client *http.Client, addr, path string) bool {
 	return resp.StatusCode == http.StatusOK
 }
 
-// alive returns an error once a member's process has ended.
-func (c *cluster) alive() error {
+// checkAlive returns an error if a member's process has exited.
+func (c *cluster) checkAlive() error {
 	for i, p := range c.procs {
 		select {
 		case <-p.exited:
@@ -107,16 +108,16 @@ func (c *cluster) alive() error {
 	return nil
 }
 
-// rest waits until the members have finished their background work, for restTime at most. They rest when they have no child process
-// and take little more than their heartbeats cost.
-func (c *cluster) rest(ctx context.Context) error {
+// awaitIdle waits, for at most restTime, until the members have finished their background work:
+// they have no child process and use little more CPU than their heartbeats need.
+func (c *cluster) awaitIdle(ctx context.Context) error {
 	const step = 100 * time.Millisecond
 	for began := time.Now(); time.Since(began) < restTime && ctx.Err() == nil; {
 		before, err := c.cpu()
 		time.Sleep(step)
 		after, errAfter := c.cpu()
 		forked := slices.ContainsFunc(c.pids(), func(pid int) bool {
-			running, _ := children(pid) // cpu reports the error
+			running, _ := children(pid) // cpu reports the error.
 			return len(running) > 0
 		})
 		if err = cmp.Or(err, errAfter); err != nil || !forked && after-before < step*time.Duration(3+2*len(c.procs))/100 {
@@ -126,7 +127,7 @@ func (c *cluster) rest(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// cpu is what all members have taken so far.
+// cpu returns the total CPU time of all members.
 func (c *cluster) cpu() (time.Duration, error) {
 	var total time.Duration
 	for _, p := range c.procs {
@@ -153,7 +154,7 @@ func (c *cluster) signal(s os.Signal) {
 	}
 }
 
-// stop asks all members to end and kills those that do not in time.
+// stop terminates all members and kills those that do not exit in time.
 func (c *cluster) stop() {
 	c.signal(syscall.SIGTERM)
 	late := time.After(stopTime)
@@ -168,7 +169,7 @@ func (c *cluster) stop() {
 	}
 }
 
-// tail is the end of what the process printed.
+// tail returns the end of the process's output.
 func (p *proc) tail() string {
 	b, err := os.ReadFile(p.log)
 	if err != nil {
@@ -177,8 +178,8 @@ func (p *proc) tail() string {
 	return strings.TrimSpace(string(b[max(0, len(b)-1000):]))
 }
 
-// freePorts returns loopback addresses that nothing listens on now. They lie below the range that Linux takes the ports of
-// outgoing connections from, of which the clients open hundreds before the last member listens.
+// freePorts returns unused loopback addresses. They are below Linux's ephemeral port range, because
+// the clients open hundreds of connections before the last member listens.
 func freePorts(n int) ([]string, error) {
 	const lowest, highest = 20_000, 32_000
 	var out []string

@@ -11,10 +11,12 @@ import (
 	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
-// clockTick is the unit of /proc/<pid>/stat on Linux: USER_HZ is 100 on every architecture that Go runs on.
+// clockTick is the unit of /proc/<pid>/stat on Linux: USER_HZ is 100 on every architecture that Go
+// runs on.
 const clockTick = 10 * time.Millisecond
 
-// processTime is the CPU time, user and system, that a process has taken so far, with all its threads and children.
+// processTime returns the user and system CPU time of a process, including its threads and
+// children.
 func processTime(pid int) (time.Duration, error) {
 	total, err := phase.CPUTime(pid)
 	if err != nil {
@@ -26,13 +28,13 @@ func processTime(pid int) (time.Duration, error) {
 	}
 	running, err := children(pid)
 	for _, child := range running {
-		t, _ := phase.CPUTime(child) // a child that has just ended is in the next reading
+		t, _ := phase.CPUTime(child) // A child that has just exited is included in the next reading.
 		total += t
 	}
 	return total + ended, err
 }
 
-// children are the processes that the main thread has forked, as Redis does to rewrite its log.
+// children returns the processes forked by the main thread, such as Redis's log rewriter.
 func children(pid int) ([]int, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid))
 	if err != nil {
@@ -58,7 +60,8 @@ func endedChildrenTime(pid int) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	// The second field is the program's name in parentheses, and may hold anything; cutime and cstime are 16 and 17.
+	// The second field is the program name in parentheses and may contain anything. cutime and
+	// cstime are fields 16 and 17.
 	_, rest, _ := strings.Cut(string(b), ") ")
 	fields := strings.Fields(rest)
 	if len(fields) < 15 {
@@ -71,8 +74,8 @@ func endedChildrenTime(pid int) (time.Duration, error) {
 	return time.Duration(ticks[0]+ticks[1]) * clockTick, nil
 }
 
-// machineTime is the CPU time that all processes and the kernel have taken so far, and what the hypervisor took from
-// this machine: the first line of /proc/stat without idle and iowait.
+// machineTime returns the CPU time used by all processes and the kernel, plus steal time: the first
+// line of /proc/stat without idle and iowait.
 func machineTime() (time.Duration, error) {
 	b, err := os.ReadFile("/proc/stat")
 	if err != nil {
@@ -96,7 +99,8 @@ func machineTime() (time.Duration, error) {
 	return total, nil
 }
 
-// ownTime is that of this process and of the children that it has waited for, wrk among them.
+// ownTime returns the CPU time of this process and of the children that it has waited for,
+// including wrk.
 func ownTime() time.Duration {
 	var total time.Duration
 	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {

@@ -1,25 +1,29 @@
-// Command peers measures Scribe beside etcd, Redis, a bare HTTP handler and another build of itself, on one machine, in the
-// same run. A row (rows.go) is a load and a number of members. The systems take turns under it, so that a change of the
-// machine's speed meets all; the medians over the rounds are compared. docs/reference/benchmarks.md has the commands.
+// Command peers compares Scribe with etcd, Redis, a bare HTTP handler and another Scribe build, on
+// one machine in the same run. A row (rows.go) is a workload and a number of members. The systems
+// alternate under each row, so that changes in machine speed affect all of them, and the medians
+// over the rounds are compared. docs/reference/benchmarks.md has the commands.
 //
-// It is a module of its own: etcd's dependencies stay out of the ledger's go.mod.
+// This is a separate module, to keep etcd's dependencies out of the main go.mod.
 //
-// # What makes the comparison fair
+// # Fairness
 //
-// Clients share the cores with the servers, so a costly client would decide the result. All systems are therefore driven by
-// one event loop on one thread (loop.go) that speaks HTTP/1.1 (http1.go, stream.go), gRPC (grpc.go) or RESP (resp.go) with no
-// library between it and the socket. etcd can also be driven by its own Go client (clientv3.go) and by generated stubs, and
-// the ratio is taken to whichever of the drivers that were asked for makes etcd fastest. A gRPC connection carries several
-// requests at a time: -etcd-conns says over how many connections etcd's callers are spread.
+// Clients share the cores with the servers, so an expensive client would decide the result. All
+// systems are therefore driven by one single-threaded event loop (loop.go) that implements HTTP/1.1
+// (http1.go, stream.go), gRPC (grpc.go) and RESP (resp.go) directly on sockets. etcd can also be
+// driven by its own Go client (clientv3.go) or by generated stubs, and the ratio uses whichever
+// selected driver makes etcd fastest. A gRPC connection carries several concurrent requests;
+// -etcd-conns sets the number of connections that etcd's callers share.
 //
-// Every member is a process with its own data directory and default settings (systems.go), but that Redis is told to sync each
-// batch of writes, as etcd and Scribe do, and to take no snapshots beside its log.
+// Every member is a process with its own data directory and default settings (systems.go). The
+// exception is Redis, which is configured to sync each batch of writes, as etcd and Scribe do, and
+// to take no snapshots.
 //
-// A window begins when the system of the last one has come to rest. The report has the CPU time that a system took until then
-// ("after"), the most that the resting systems took in a window ("peers"), and what the rest of the machine took ("others").
+// A measurement window starts once the previous system is idle. The report shows the CPU time that
+// a system used until it became idle ("after"), the most that the idle systems used in a window
+// ("peers"), and what the rest of the machine used ("others").
 //
 // # Ownership
 //
-// Run owns the processes and ends them. A driver owns its connections for the length of one run and leaves no goroutine
-// and no open connection behind.
+// Run starts and stops the processes. A driver owns its connections for one run, and leaves no
+// goroutine or connection open.
 package main

@@ -20,10 +20,10 @@ const (
 	chartFile = "peers.svg"
 )
 
-// comparison is Scribe's rate beside a peer's, in a row that has a goal for it.
+// A comparison is Scribe's rate and a peer's, for a row that has a goal.
 type comparison struct {
 	row         row
-	peer        string // as the documentation spells it
+	peer        string // display name
 	ratio, goal float64
 }
 
@@ -40,7 +40,8 @@ func compare(samples []sample, r row) []comparison {
 	return out
 }
 
-// writeDocs replaces the marked part of benchmarks.md in dir, and the chart beside it. A run with a failed request is not written.
+// writeDocs replaces the marked part of benchmarks.md in dir, and its chart. It rejects a run in
+// which a request failed.
 func writeDocs(dir, setting string, samples []sample) error {
 	var idle float64
 	for _, s := range samples {
@@ -72,7 +73,7 @@ func writeDocs(dir, setting string, samples []sample) error {
 		}
 	}
 	fmt.Fprintf(&out, "\n%s.\nResting systems took at most %.0f%% of a core in a window, and the rest of the machine %.0f%% at the median.\n%s%s",
-		setting, 100*idle, 100*median(samples, sample.strangers), endMark, after)
+		setting, 100*idle, 100*median(samples, sample.otherLoad), endMark, after)
 	return errors.Join(os.WriteFile(filepath.Join(dir, chartFile), chart(all), 0o644), os.WriteFile(file, out.Bytes(), 0o644))
 }
 
@@ -104,7 +105,7 @@ func verdicts(samples []sample, r row) string {
 	return strings.Join(lines, "<br>")
 }
 
-// chart draws a bar for each ratio, with a stroke at its goal.
+// chart draws a bar for each ratio, with a mark at its goal.
 func chart(all []comparison) []byte {
 	const width, left, span, top, step = 800, 290, 380, 56, 28
 	most := 1.0
@@ -141,9 +142,9 @@ func chart(all []comparison) []byte {
 	return out.Bytes()
 }
 
-// setting says on what, and with what sizes, the figures were taken.
+// setting describes the machine and the parameters of the run.
 func (o Options) setting() string {
-	info, _ := os.ReadFile("/proc/cpuinfo") // without it, the architecture stands for the processor
+	info, _ := os.ReadFile("/proc/cpuinfo") // If it is missing, the architecture is shown instead.
 	_, model, _ := strings.Cut(string(info), "model name\t: ")
 	model, _, _ = strings.Cut(model, "\n")
 	return fmt.Sprintf("%s, %d cores. %d callers, %s keys of %d bytes, values of %d bytes, raft batches of %d; medians of %d windows of %v",

@@ -9,8 +9,8 @@ import (
 
 const driverNames = "scribe, before, etcd, redis, bare, etcd-clientv3, etcd-stubs, etcd-gateway, scribe-wrk"
 
-// driverNamed says which clients there are. The name begins with the system that it drives; for those that speak gRPC
-// it may end with a number of connections, as in etcd:48.
+// driverNamed returns the driver with the given name. A name starts with the system that it drives.
+// A gRPC driver's name may end with a number of connections, as in etcd:48.
 func driverNamed(name string, members int, o Options, dir string) (driver, error) {
 	o.EtcdConns = cmp.Or(o.EtcdConns, 2*members)
 	name, conns, given := strings.Cut(name, ":")
@@ -50,7 +50,7 @@ func systemOf(driver string) string {
 	return system
 }
 
-// takesPart reports whether a driver can put the load of a row on its system.
+// takesPart reports whether a driver supports the workload of a row.
 func takesPart(name string, r row) bool {
 	system := systemOf(name)
 	switch {

@@ -11,41 +11,42 @@ import (
 
 const (
 	frameHead = 9
-	// recvWindow is what the server may send on a connection before it must be told to go on; streams have as much.
+	// recvWindow is the flow-control window offered to the server, for the connection and for each
+	// stream.
 	recvWindow = 1 << 30
-	// initialWindow is what either side of HTTP/2 may send before it hears otherwise (RFC 9113 §6.9.2).
+	// initialWindow is HTTP/2's initial flow-control window (RFC 9113 §6.9.2).
 	initialWindow = 65_535
-	// requestRoom is more than the DATA of any request here takes beside its value.
-	requestRoom = 256
-	// maxFrame is the payload that every server takes in one frame (RFC 9113 §4.2).
+	// requestOverhead is an upper bound on a request's DATA, excluding its value.
+	requestOverhead = 256
+	// maxFrame is the frame payload size that every server accepts (RFC 9113 §4.2).
 	maxFrame = 16 << 10
 	// maxGRPCValue keeps a request within the window of a new stream.
 	maxGRPCValue = 32 << 10
 )
 
-// grpc is one HTTP/2 connection to an etcd member that calls Put or Range, depth calls at a time.
+// grpc is one HTTP/2 connection to an etcd member, with up to depth concurrent Put or Range calls.
 type grpc struct {
 	load
-	body        []byte // room for one request
+	body        []byte // buffer for one request
 	encoder     *hpack.Encoder
 	encoded     bytes.Buffer
 	header      []byte // the header block once all its fields are in the server's dynamic table
 	decoder     *hpack.Decoder
 	status      string // grpc-status and grpc-message of the block being decoded
 	message     string
-	window      int // bytes of DATA that the server still takes
-	unacked     int // bytes of DATA received since the server's window was last widened
+	window      int // remaining send window
+	unacked     int // DATA bytes received since the last window update
 	nextID      uint32
 	streams     map[uint32]stream
-	firstHeader []byte // the block of the first call, which fills that table
+	firstHeader []byte // the first call's header block, which fills the dynamic table
 }
 
-// stream is a call in flight.
+// A stream is a call in flight.
 type stream struct {
 	slot     int
 	key      int
 	received int
-	mentions int // of the key in the answer
+	mentions int // occurrences of the key in the response
 }
 
 func dialGRPC(l load, addr string) protocol {
@@ -65,7 +66,8 @@ func dialGRPC(l load, addr string) protocol {
 	}
 	fields := []hpack.HeaderField{{Name: ":method", Value: "POST"}, {Name: ":scheme", Value: "http"}, {Name: ":path", Value: path},
 		{Name: ":authority", Value: addr}, {Name: "content-type", Value: "application/grpc"}, {Name: "te", Value: "trailers"}}
-	// The first block puts the fields into the dynamic table; from the second on it is a few index bytes, always the same.
+	// The first block adds the fields to the dynamic table. All later blocks are the same few index
+	// bytes.
 	for range 2 {
 		g.encoded.Reset()
 		for _, f := range fields {
@@ -89,7 +91,7 @@ func (g *grpc) open(out []byte) []byte {
 	return appendWindow(out, recvWindow-initialWindow)
 }
 
-func (g *grpc) ready() bool { return g.window >= requestRoom+g.valueSize() }
+func (g *grpc) ready() bool { return g.window >= requestOverhead+g.valueSize() }
 
 func (g *grpc) request(out []byte, slot, key int, w *work) []byte {
 	block := g.header
@@ -98,8 +100,10 @@ func (g *grpc) request(out []byte, slot, key int, w *work) []byte {
 	}
 	out = appendFrame(out, http2.FrameHeaders, http2.FlagHeadersEndHeaders, g.nextID, len(block))
 	out = append(out, block...)
-	body := append(g.body[:0], 0, 0, 0, 0, 0)             // not compressed, and room for the length
-	body = appendKey(append(body, 1<<3|2, keyBytes), key) // field 1 of PutRequest and of RangeRequest: the key
+	// uncompressed flag and a placeholder for the length
+	body := append(g.body[:0], 0, 0, 0, 0, 0)
+	// field 1 of PutRequest and of RangeRequest: the key
+	body = appendKey(append(body, 1<<3|2, keyBytes), key)
 	if g.kind == put {
 		body = binary.AppendUvarint(append(body, 2<<3|2), uint64(w.size)) // field 2: the value
 		body = w.appendValue(body, key)
@@ -150,7 +154,7 @@ func (g *grpc) frame(kind http2.FrameType, flags http2.Flags, id uint32, payload
 			return out, fmt.Errorf("DATA for stream %d, which is not open", id)
 		}
 		s.received += len(payload)
-		s.mentions += mentions(payload[:min(len(payload), requestRoom)], s.key)
+		s.mentions += mentions(payload[:min(len(payload), requestOverhead)], s.key)
 		g.streams[id] = s
 		g.unacked += len(payload)
 	case http2.FrameHeaders:
@@ -170,7 +174,7 @@ func (g *grpc) frame(kind http2.FrameType, flags http2.Flags, id uint32, payload
 				return out, fmt.Errorf("an answer for stream %d, which is not open", id)
 			}
 			delete(g.streams, id)
-			done(s.slot, g.judge(s))
+			done(s.slot, g.checkResponse(s))
 		}
 	case http2.FrameSettings:
 		if !flags.Has(http2.FlagSettingsAck) {
@@ -185,7 +189,8 @@ func (g *grpc) frame(kind http2.FrameType, flags http2.Flags, id uint32, payload
 			g.window += int(binary.BigEndian.Uint32(payload))
 		}
 	case http2.FrameRSTStream:
-		// After its answer a server may reset a stream whose end it had not yet noticed (RFC 9113 §8.1).
+		// A server may reset a stream after responding, if it has not yet seen the end of the
+		// request (RFC 9113 §8.1).
 		if s, ok := g.streams[id]; ok {
 			delete(g.streams, id)
 			done(s.slot, fmt.Sprintf("the stream was reset: %x", payload))
@@ -196,9 +201,9 @@ func (g *grpc) frame(kind http2.FrameType, flags http2.Flags, id uint32, payload
 	return out, nil
 }
 
-// judge gives the reason why a call is not the wanted one. A RangeResponse that holds the value is longer than it,
-// and has the key twice: as such, and at the beginning of the value.
-func (g *grpc) judge(s stream) string {
+// checkResponse returns the reason why a response is wrong, or "". A RangeResponse is longer than
+// its value and contains the key twice: as the key, and at the start of the value.
+func (g *grpc) checkResponse(s stream) string {
 	if g.status == "0" && (g.kind == put && s.received > 0 || s.received > g.valueSize() && s.mentions == 2) {
 		return ""
 	}
@@ -210,7 +215,7 @@ func appendFrame(out []byte, kind http2.FrameType, flags http2.Flags, id uint32,
 	return binary.BigEndian.AppendUint32(out, id)
 }
 
-// appendWindow lets the server send more on the connection.
+// appendWindow appends a WINDOW_UPDATE frame for the connection.
 func appendWindow(out []byte, more int) []byte {
 	return binary.BigEndian.AppendUint32(appendFrame(out, http2.FrameWindowUpdate, 0, 0, 4), uint32(more))
 }

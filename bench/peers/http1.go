@@ -9,10 +9,10 @@ import (
 // http1 is one keep-alive connection to a scribe-node, with one request at a time.
 type http1 struct {
 	load
-	bare  bool // the server keeps nothing, so only status and length are checked
-	key   int  // of the last request
-	addr  string
-	asked bool // and not yet answered
+	bare     bool // the server stores nothing, so only status and length are checked
+	key      int  // key of the last request
+	addr     string
+	inFlight bool // a request is in flight
 }
 
 func dialHTTP1(l load, addr string) protocol {
@@ -29,7 +29,7 @@ func (h *http1) open(out []byte) []byte { return out }
 func (h *http1) ready() bool { return true }
 
 func (h *http1) request(out []byte, _, key int, w *work) []byte {
-	h.asked, h.key = true, key
+	h.inFlight, h.key = true, key
 	out = append(out, h.kind.String()...)
 	out = append(out, " /v1/kv/"...)
 	out = appendKey(out, key)
@@ -47,15 +47,15 @@ func (h *http1) request(out []byte, _, key int, w *work) []byte {
 	return w.appendValue(out, key)
 }
 
-// maxAnswer is more than any answer that is asked for here.
-const maxAnswer = 1 << 20
+// maxResponse exceeds the size of every expected response.
+const maxResponse = 1 << 20
 
 var (
 	headEnd       = []byte("\r\n\r\n")
 	contentLength = []byte("\r\nContent-Length: ")
 )
 
-// consume wants every answer to say its length, as the node's do.
+// consume requires a Content-Length in every response, which the node always sends.
 func (h *http1) consume(in, out []byte, done func(int, string)) (int, []byte, error) {
 	took := 0
 	for {
@@ -72,18 +72,18 @@ func (h *http1) consume(in, out []byte, done func(int, string)) (int, []byte, er
 		digits := head[at+len(contentLength):]
 		digits = digits[:bytes.IndexByte(digits, '\r')]
 		length, err := strconv.Atoi(string(digits))
-		if err != nil || length < 0 || length > maxAnswer {
+		if err != nil || length < 0 || length > maxResponse {
 			return took, out, fmt.Errorf("a wrong Content-Length: %q", digits)
 		}
 		total := end + len(headEnd) + length
 		if len(rest) < total {
 			return took, out, nil
 		}
-		if len(head) < len("HTTP/1.1 200") || !h.asked {
+		if len(head) < len("HTTP/1.1 200") || !h.inFlight {
 			return took, out, fmt.Errorf("not an answer to a request: %q", head)
 		}
-		h.asked = false
-		done(0, h.judge(string(head[9:12]), rest[end+len(headEnd):total]))
+		h.inFlight = false
+		done(0, h.checkResponse(string(head[9:12]), rest[end+len(headEnd):total]))
 		took += total
 	}
 }
@@ -93,8 +93,8 @@ func isReceipt(text []byte, key int) bool {
 	return bytes.HasPrefix(text, []byte(`{"seq":`)) && mentions(text, key) > 0
 }
 
-// judge gives the reason why an answer is not the wanted one.
-func (h *http1) judge(status string, body []byte) string {
+// checkResponse returns the reason why a response is wrong, or "".
+func (h *http1) checkResponse(status string, body []byte) string {
 	switch {
 	case h.kind == put && status == "201" && (h.bare || isReceipt(body, h.key)),
 		h.kind == get && status == "200" && (h.bare && len(body) == h.valueSize() || h.isValue(body, h.key)):

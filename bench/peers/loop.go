@@ -9,25 +9,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// drainTime is how long answers are waited for once no more requests are sent.
+// drainTime is how long to wait for responses after the last request.
 const drainTime = 10 * time.Second
 
-// protocol is one connection's side of HTTP/1.1, gRPC or RESP. A slot is a request in flight, 0 ≤ slot < depth.
+// A protocol is the client side of one HTTP/1.1, gRPC or RESP connection. A slot identifies a
+// request in flight, 0 ≤ slot < depth.
 type protocol interface {
-	// open appends what a new connection begins with.
+	// open appends the connection preface.
 	open(out []byte) []byte
 	// ready reports whether flow control allows one more request.
 	ready() bool
 	// request appends the request for key in slot.
 	request(out []byte, slot, key int, w *work) []byte
-	// consume takes whole answers off in and returns how many bytes it took. It calls done for each answer, with an
-	// empty reason if it is as it should be, and appends to out what the protocol itself has to say.
+	// consume parses complete responses from in and returns the number of bytes consumed. It calls
+	// done for each response, with an empty reason if it is correct, and appends protocol-level
+	// frames to out.
 	consume(in, out []byte, done func(slot int, reason string)) (int, []byte, error)
 }
 
-// lean drives a load from one thread over non-blocking sockets.
+// lean drives a workload from one thread over non-blocking sockets.
 type lean struct {
-	// conns is how many connections the callers share; 0 = one each.
+	// conns is the number of connections that the callers share; 0 means one each.
 	conns int
 	dial  func(l load, addr string) protocol
 }
@@ -51,16 +53,16 @@ type loop struct {
 	work       *work
 	tally      tally
 	base       time.Time
-	now        time.Duration // since base, as of the last return from the kernel
-	begin, end time.Duration // of the measured time; 0 until then
+	now        time.Duration // time since base at the last return from the kernel
+	begin, end time.Duration // the measurement window; 0 until known
 	epoll      int
 	conns      []*conn
 	inFlight   int
 	stopping   bool
-	pacer      pacer // of an open loop
+	pacer      pacer // for an open loop
 }
 
-// connect opens all connections and shares the callers out among them.
+// connect opens all connections and distributes the callers over them.
 func (lp *loop) connect(d lean) error {
 	n := lp.load.conns
 	if d.conns > 0 {
@@ -145,7 +147,7 @@ func (lp *loop) run() error {
 	}
 }
 
-// step passes the edges of the measured time.
+// step handles the start and end of the measurement window.
 func (lp *loop) step() {
 	switch {
 	case lp.fill:
@@ -188,7 +190,8 @@ func (lp *loop) done(c *conn, slot int, reason string) {
 	}
 }
 
-// issue appends a request in a free slot, if there is a slot and work for it. Its latency counts from started.
+// issue appends a request if there is a free slot and remaining work. Its latency is measured from
+// started.
 func (lp *loop) issue(c *conn, started time.Duration) bool {
 	if len(c.freeSlot) == 0 || !c.proto.ready() {
 		return false
@@ -206,7 +209,7 @@ func (lp *loop) issue(c *conn, started time.Duration) bool {
 	return true
 }
 
-// fillSlots sends a request for each free slot of a closed loop, and whatever else the connection has to write.
+// fillSlots sends a request for each free slot of a closed loop, and flushes the connection.
 func (lp *loop) fillSlots(i int, c *conn) error {
 	if lp.rate == 0 && !lp.stopping && (!lp.pipelined || len(c.freeSlot) == pipeline) {
 		for lp.issue(c, lp.now) {

@@ -14,33 +14,33 @@ import (
 	"github.com/scribe-ledger/scribe/bench/peers/cores"
 )
 
-// sample is one run of one driver.
+// A sample is one run of one driver.
 type sample struct {
 	outcome
 	round  int
 	row    row
 	driver string
-	// What was taken while the run was measured: by the cluster under load, by this process and its children, by the
-	// clusters that are not under load, and by the whole machine.
+	// CPU time during the measurement window: of the loaded cluster, of this process and its
+	// children, of the idle clusters, and of the whole machine.
 	serverCPU, clientCPU, idleCPU, machineCPU time.Duration
-	// afterCPU is what the cluster took from the end of the run until it had come to rest.
+	// afterCPU is the cluster's CPU time from the end of the run until it became idle.
 	afterCPU time.Duration
 }
 
-// strangers is the part of one core that no cluster and no client took. Some of it is the kernel's, for the network;
-// a part that differs much between runs means that something else was running.
-func (s sample) strangers() float64 {
+// otherLoad returns the fraction of one core used by neither a cluster nor a client. Part of it is
+// the kernel's networking. Large differences between runs indicate other processes.
+func (s sample) otherLoad() float64 {
 	return max(0, (s.machineCPU-s.serverCPU-s.clientCPU-s.idleCPU).Seconds()/s.elapsed.Seconds())
 }
 
 func (s sample) rate() float64 { return float64(s.ops) / s.elapsed.Seconds() }
 
-// perOp is in microseconds.
+// perOp returns microseconds per request.
 func (s sample) perOp(d time.Duration) float64 {
 	return float64(d.Microseconds()) / float64(max(s.ops, 1))
 }
 
-// measure runs one window, and waits until the system has come to rest. With a rate the loop is an open one.
+// measure runs one window and waits until the system is idle. A rate selects an open loop.
 func (b *bench) measure(ctx context.Context, round int, r row, name string, rate float64) (sample, error) {
 	s := sample{round: round, row: r, driver: name}
 	if r.name == "raft" {
@@ -65,10 +65,10 @@ func (b *bench) measure(ctx context.Context, round int, r row, name string, rate
 		err = c.collectProfiles(filepath.Join(b.Profile, fmt.Sprintf("%s-round%d", r.id(), round+1)))
 	}
 	if err == nil {
-		err = c.rest(ctx)
+		err = c.awaitIdle(ctx)
 	}
 	for _, c := range b.clusters {
-		err = cmp.Or(c.alive(), err)
+		err = cmp.Or(c.checkAlive(), err)
 	}
 	if err != nil {
 		return s, err
@@ -80,7 +80,7 @@ func (b *bench) measure(ctx context.Context, round int, r row, name string, rate
 	return s, cmp.Or(begin.err, end.err, rested.err)
 }
 
-// usage is one reading of the CPU times that a sample has the differences of.
+// usage is one reading of the CPU times. A sample holds the differences between two.
 type usage struct {
 	server, client, idle, machine time.Duration
 	err                           error
@@ -101,7 +101,8 @@ func (b *bench) usage(loaded *cluster) usage {
 	return u
 }
 
-// measureCore runs one window of three raft cores in this process, whose CPU time counts as the server's.
+// measureCore runs one window with three Raft cores in this process, whose CPU time counts as the
+// server's.
 func (b *bench) measureCore(s *sample) error {
 	found := cores.Scribe
 	if s.driver == "etcd" {
@@ -122,7 +123,8 @@ func (b *bench) measureCore(s *sample) error {
 	return cmp.Or(err, begin.err, end.err)
 }
 
-// collectProfiles has the nodes end their CPU profiles, and moves these to files whose names begin with prefix.
+// collectProfiles stops the nodes' CPU profiles and moves them to files whose names start with
+// prefix.
 func (c *cluster) collectProfiles(prefix string) error {
 	c.signal(syscall.SIGUSR2)
 	deadline := time.Now().Add(5 * time.Second)

@@ -9,18 +9,20 @@ import (
 )
 
 const (
-	// timerEvent stands for the pacer's timer where epoll names a connection.
+	// timerEvent identifies the pacer's timer in epoll events.
 	timerEvent = -1
-	// shortestTick bounds how often the timer wakes the loop. A request may leave that much late, which counts as latency.
+	// shortestTick limits how often the timer wakes the loop. A request may be sent that much late,
+	// which counts as latency.
 	shortestTick = 100 * time.Microsecond
 )
 
-// pacer is the schedule of an open loop: request n is due at n/rate. The timeout of epoll goes by milliseconds, hence the timer.
+// A pacer schedules an open loop: request n is due at n/rate. It uses a timerfd because epoll's
+// timeout has only millisecond resolution.
 type pacer struct {
 	timer   int // a timerfd
 	sent    int
-	next    int   // the connection whose turn it is
-	touched []int // room for the connections that sendDue has to flush
+	next    int   // the next connection to use
+	touched []int // buffer for the connections that sendDue must flush
 }
 
 func (lp *loop) startPacer() error {
@@ -32,7 +34,8 @@ func (lp *loop) startPacer() error {
 		return fmt.Errorf("timerfd: %w", err)
 	}
 	lp.pacer.timer = timer
-	tick := unix.NsecToTimespec(int64(max(lp.due(1)+1, shortestTick))) // rounded up: an early tick would find nothing due
+	// Round up, because an early tick would find nothing due.
+	tick := unix.NsecToTimespec(int64(max(lp.due(1)+1, shortestTick)))
 	lp.base = time.Now()
 	return errors.Join(unix.TimerfdSettime(timer, 0, &unix.ItimerSpec{Interval: tick, Value: tick}, nil),
 		unix.EpollCtl(lp.epoll, unix.EPOLL_CTL_ADD, timer, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: timerEvent}))
@@ -48,8 +51,8 @@ func (l *load) due(n int) time.Duration {
 	return time.Duration(float64(n) * float64(time.Second) / l.rate)
 }
 
-// sendDue sends the requests that are due. One that finds no free slot waits for one, past the end of the window too, and its
-// wait counts: a server that stalls cannot thin out the requests by which it is judged.
+// sendDue sends the requests that are due. A request waits for a free slot, even past the end of
+// the window, and the wait counts as latency. This avoids coordinated omission.
 func (lp *loop) sendDue() error {
 	if lp.rate == 0 {
 		return nil

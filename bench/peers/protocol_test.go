@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// store is what both servers of these tests keep; broken makes them refuse.
+// A store backs both test servers. broken makes them reject requests.
 type store struct {
 	etcdserverpb.UnimplementedKVServer
 	mu     sync.Mutex
@@ -36,7 +36,7 @@ func (s *store) breakDown() {
 	s.broken = true
 }
 
-// counts are the calls so far and the keys that there are.
+// counts returns the number of calls and of keys.
 func (s *store) counts() (puts, gets, keys int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -116,8 +116,8 @@ func serveHTTP(t *testing.T, s *store) string {
 	return server.Listener.Addr().String()
 }
 
-// TestDriversDoWhatTheyCount: a fill writes each key once, with a whole value; reads of what was written succeed, reads of
-// what was not are errors; refusals are counted and end a run.
+// A fill writes each key once with a complete value. Reads of written keys succeed and other reads
+// fail. Rejections are counted and end a run.
 func TestDriversDoWhatTheyCount(t *testing.T) {
 	const keys = 3000
 	for _, c := range []struct {
@@ -172,7 +172,7 @@ func TestDriversDoWhatTheyCount(t *testing.T) {
 	}
 }
 
-// TestConsumeInPieces: an answer that comes byte by byte counts once, when it is whole.
+// A response that arrives byte by byte counts once, when it is complete.
 func TestConsumeInPieces(t *testing.T) {
 	h := dialHTTP1(load{kind: get}, "a")
 	w := newWork(load{kind: get, keys: 10}, 0)
@@ -195,9 +195,9 @@ func TestConsumeInPieces(t *testing.T) {
 	}
 }
 
-// TestWindowIsKept: a gRPC connection sends no more DATA than the server has said it takes (RFC 9113 §6.9), and goes on when
-// it takes more. A call that brought a value but ended with an error has failed.
-func TestWindowIsKept(t *testing.T) {
+// A gRPC connection respects the server's flow-control window (RFC 9113 §6.9) and resumes when it
+// grows. A call that returns a value but ends with an error has failed.
+func TestFlowControl(t *testing.T) {
 	g := dialGRPC(load{kind: put}, "a").(*grpc)
 	w := newWork(load{kind: put, keys: 10}, 0)
 	calls, sent := 0, 0
@@ -215,12 +215,12 @@ func TestWindowIsKept(t *testing.T) {
 		t.Fatalf("not ready with a wider window: %v", err)
 	}
 	g.status = "14"
-	if g.judge(stream{received: 1000}) == "" {
+	if g.checkResponse(stream{received: 1000}) == "" {
 		t.Fatal("an error was taken for success")
 	}
 }
 
-// FuzzConsume: whatever a server sends, a connection takes no more than came and answers no request twice.
+// For any input, a connection consumes no more than it received and completes no request twice.
 func FuzzConsume(f *testing.F) {
 	f.Add(true, []byte("HTTP/1.1 201 Created\r\nContent-Length: 2\r\n\r\n{}"))
 	f.Add(true, []byte("HTTP/1.1 201 Created\r\nContent-Length: 9223372036854775807\r\n\r\n{}"))

@@ -8,20 +8,20 @@ import (
 	"time"
 )
 
-// summary is the medians of one driver's runs of one row.
+// A summary holds the medians of one driver's runs of one row.
 type summary struct {
 	driver               string
 	rate                 float64
 	lowest, highest      float64
 	p50, p99             time.Duration
-	serverCPU, clientCPU float64 // microseconds a request
-	afterCPU             float64 // the same, as a mean: background work is too rare for a median
-	strangers            float64 // of a core
-	idle                 float64 // of a core: the most that the other systems took in a run
-	errors               int     // in all
+	serverCPU, clientCPU float64 // microseconds per request
+	afterCPU             float64 // a mean, because background work is too rare for a median
+	otherLoad            float64 // fraction of a core
+	idle                 float64 // fraction of a core: the most that the other systems used in a run
+	errors               int     // total
 }
 
-// summarize goes by driver, in the order in which they first ran.
+// summarize returns one summary per driver, in the order in which they first ran.
 func summarize(samples []sample, r row) []summary {
 	var names []string
 	by := make(map[string][]sample)
@@ -42,7 +42,7 @@ func summarize(samples []sample, r row) []summary {
 			p99:       time.Duration(median(of, func(s sample) float64 { return float64(s.p99) })),
 			serverCPU: median(of, func(s sample) float64 { return s.perOp(s.serverCPU) }),
 			clientCPU: median(of, func(s sample) float64 { return s.perOp(s.clientCPU) }),
-			strangers: median(of, sample.strangers)}
+			otherLoad: median(of, sample.otherLoad)}
 		for i, s := range of {
 			sum.errors += s.errors
 			sum.afterCPU += s.perOp(s.afterCPU) / float64(len(of))
@@ -57,7 +57,7 @@ func summarize(samples []sample, r row) []summary {
 	return out
 }
 
-// median of an even number is the mean of the two in the middle.
+// median returns the median, or the mean of the two middle values.
 func median(samples []sample, of func(sample) float64) float64 {
 	var v []float64
 	for _, s := range samples {
@@ -67,7 +67,7 @@ func median(samples []sample, of func(sample) float64) float64 {
 	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }
 
-// fastest is the best that the system did by any of its drivers.
+// fastest returns a system's best result over all of its drivers.
 func fastest(sums []summary, system string) (best summary, ok bool) {
 	for _, s := range sums {
 		if systemOf(s.driver) == system && s.rate > best.rate {
@@ -77,7 +77,7 @@ func fastest(sums []summary, system string) (best summary, ok bool) {
 	return best, ok
 }
 
-// rowsOf lists the rows that were measured, in their order.
+// rowsOf lists the measured rows in order.
 func rowsOf(samples []sample) []row {
 	var rows []row
 	for _, s := range samples {
@@ -86,14 +86,15 @@ func rowsOf(samples []sample) []row {
 	return slices.Compact(rows)
 }
 
-// report prints the table, how the best of Scribe's drivers compares with each other one, and with the best of etcd's.
+// report prints the table, and the ratios of Scribe's best driver to each other driver and to
+// etcd's best.
 func report(out io.Writer, samples []sample) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(table, "load\tclient\trequests/s\tlowest\thighest\tp50\tp99\tserver CPU/op\tafter\tclient CPU/op\tpeers\tothers\terrors\t")
 	for _, r := range rowsOf(samples) {
 		for _, s := range summarize(samples, r) {
 			fmt.Fprintf(table, "%s\t%s\t%.0f\t%.0f\t%.0f\t%v\t%v\t%.2f µs\t%.1f µs\t%.1f µs\t%.0f %%\t%.0f %%\t%d\t\n", r.id(), s.driver,
-				s.rate, s.lowest, s.highest, s.p50, s.p99, s.serverCPU, s.afterCPU, s.clientCPU, 100*s.idle, 100*s.strangers, s.errors)
+				s.rate, s.lowest, s.highest, s.p50, s.p99, s.serverCPU, s.afterCPU, s.clientCPU, 100*s.idle, 100*s.otherLoad, s.errors)
 		}
 	}
 	table.Flush()

@@ -6,10 +6,11 @@ import (
 	"strconv"
 )
 
-// pending is a request that is not answered yet.
+// pending is a request that has no response yet.
 type pending struct{ slot, key int }
 
-// queue holds the pending requests of a connection that answers in order. Its room is used again once all are answered.
+// A queue holds the pending requests of a connection that responds in order. Its buffer is reused
+// once it is empty.
 type queue struct {
 	all      []pending
 	answered int
@@ -32,7 +33,7 @@ func (q *queue) pop() (pending, bool) {
 
 const crlf = "\r\n"
 
-// resp is one connection to Redis, which is sent SET or GET.
+// resp is one connection to Redis that sends SET or GET.
 type resp struct {
 	load
 	queue queue
@@ -63,7 +64,7 @@ func (r *resp) consume(in, out []byte, done func(int, string)) (int, []byte, err
 		var value []byte
 		if digits, bulk := bytes.CutPrefix(line, []byte("$")); bulk && string(digits) != "-1" {
 			length, err := strconv.Atoi(string(digits))
-			if err != nil || length < 0 || length > maxAnswer {
+			if err != nil || length < 0 || length > maxResponse {
 				return took, out, fmt.Errorf("a wrong length: %.200q", line)
 			}
 			if len(rest) < length+len(crlf) {

@@ -11,18 +11,20 @@ import (
 
 const (
 	rowNames = "put, get, stale, stream, one-put, one-get, raft"
-	// goalRows are the rows that have goals. The stream is the last on its node, as it leaves millions of entries behind.
+	// goalRows lists the rows that have goals. The stream runs last on its node, because it leaves
+	// millions of entries.
 	goalRows = "put@1,get@1,one-put@1,one-get@1,stream@1,put@3,get@3,stale@3,raft"
 )
 
-// row is a load on clusters of one size.
+// A row is a workload on clusters of one size.
 type row struct {
-	name    string // out of rowNames
-	members int    // processes of each system; 0 for raft, which runs in this one
+	name    string // one of rowNames
+	members int    // processes per system; 0 for the in-process Raft benchmark
 	half    bool   // an open loop at half of the peak rate
 }
 
-// parseRows reads the flags -rows and -members. A row without a size of its own is measured at each of members.
+// parseRows parses -rows and -members. A row without its own size is measured at each size in
+// members.
 func parseRows(names, members string) ([]row, error) {
 	if names == "goals" {
 		names = goalRows
@@ -90,7 +92,7 @@ func (r row) load(o Options) load {
 	return l
 }
 
-// goal is the least ratio of Scribe's rate to a peer's that is aimed at; 0 for none.
+// goal returns the target ratio of Scribe's rate to a peer's, or 0.
 func (r row) goal(peer string) float64 {
 	return map[string]float64{
 		"put@1 etcd": 1.6, "put@1 redis": 0.7, "get@1 etcd": 1.5,
@@ -99,7 +101,7 @@ func (r row) goal(peer string) float64 {
 	}[r.id()+" "+peer]
 }
 
-// p99Goal is what Scribe's p99 is to stay below at half of its peak rate; 0 for none.
+// p99Goal returns the target p99 latency at half of Scribe's peak rate, or 0.
 func (r row) p99Goal() time.Duration {
 	return map[string]time.Duration{"put@1": 10, "get@1": 1, "put@3": 50, "get@3": 10}[r.id()] * time.Millisecond
 }

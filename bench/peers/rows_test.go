@@ -24,8 +24,8 @@ func TestParseRows(t *testing.T) {
 	}
 }
 
-// TestAnswersAreJudged: of two answers that come byte by byte, the second is a refusal or belongs to another key.
-func TestAnswersAreJudged(t *testing.T) {
+// Two responses arrive byte by byte. The second is an error or is for another key.
+func TestResponsesAreChecked(t *testing.T) {
 	w := newWork(load{}, 0)
 	value := fmt.Sprintf("$256\r\n%s\r\n", w.appendValue(nil, 0))
 	receipts := strings.Repeat(fmt.Sprintf("{\"seq\":1,\"key\":%q}\n", appendKey(nil, 0)), 2)
@@ -49,7 +49,7 @@ func TestAnswersAreJudged(t *testing.T) {
 	}
 }
 
-// TestOpenLoopCountsAStall: a server answers nothing until the window is over. All requests that were due count, with their wait.
+// The server stalls until the window ends. All requests that were due must count, with their wait.
 func TestOpenLoopCountsAStall(t *testing.T) {
 	s := &store{values: make(map[string][]byte)}
 	s.mu.Lock()

@@ -9,19 +9,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// conn is one socket. All conns belong to the loop's goroutine.
+// A conn is one socket. It is owned by the loop's goroutine.
 type conn struct {
 	fd       int
 	proto    protocol
-	in       []byte // in[:filled] is what was read and not yet consumed
+	in       []byte // in[:filled] has been read but not consumed
 	filled   int
 	out      []byte
-	waiting  bool            // for the socket to take more
-	started  []time.Duration // by slot, since the loop began
+	waiting  bool            // waiting for the socket to become writable
+	started  []time.Duration // start time of each slot's request
 	freeSlot []int
 }
 
-// read takes what the socket has, once; epoll tells again if there is more.
+// read reads from the socket once. epoll reports it again if more data is available.
 func (lp *loop) read(c *conn) error {
 	n, err := unix.Read(c.fd, c.in[c.filled:])
 	switch {
@@ -46,7 +46,7 @@ func (lp *loop) read(c *conn) error {
 	return nil
 }
 
-// write gives the socket what it takes now and has epoll tell when it takes the rest.
+// write writes as much as the socket accepts, and waits through epoll to write the rest.
 func (lp *loop) write(i int, c *conn) error {
 	n, err := unix.Write(c.fd, c.out)
 	if err != nil && !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EINTR) {

@@ -8,17 +8,18 @@ import (
 	"strconv"
 )
 
-// chunkHead is room for the size of a chunk, which is written once it is known.
+// chunkHead is a placeholder for the size of a chunk, which is filled in once it is known.
 const chunkHead = "00000000\r\n"
 
-// writeStream is one POST /v1/stream of binary operations. Each pipeline is a chunk of its body.
+// A writeStream is one POST /v1/stream of binary operations. Each pipeline is one chunk of its
+// body.
 type writeStream struct {
 	addr  string
 	queue queue
-	chunk int    // bytes of the chunk that is being built
-	begun bool   // the head of the answer has come
-	left  int    // bytes that the answer's current chunk still has
-	lines []byte // what has come of the answer's body and is not judged yet
+	chunk int    // size of the chunk being built
+	begun bool   // the response headers have arrived
+	left  int    // remaining bytes of the current response chunk
+	lines []byte // response body bytes that have not been checked yet
 }
 
 func (s *writeStream) open(out []byte) []byte {
@@ -28,7 +29,7 @@ func (s *writeStream) open(out []byte) []byte {
 
 func (s *writeStream) ready() bool { return true }
 
-// request relies on the loop, which appends a whole pipeline before it writes any of it.
+// request relies on the loop to append a whole pipeline before writing any of it.
 func (s *writeStream) request(out []byte, slot, key int, w *work) []byte {
 	if s.queue.push(slot, key); len(s.queue.all) == 1 {
 		out, s.chunk = append(out, chunkHead...), 0
@@ -65,7 +66,7 @@ func (s *writeStream) consume(in, out []byte, done func(int, string)) (int, []by
 	return len(in) - len(rest), out, nil
 }
 
-// unframe moves the body's bytes from in to s.lines, and returns what it cannot read yet.
+// unframe moves body bytes from in to s.lines, and returns the bytes that it cannot parse yet.
 func (s *writeStream) unframe(in []byte) ([]byte, error) {
 	if !s.begun {
 		head, rest, whole := bytes.Cut(in, headEnd)

@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// start runs n members of a system, each with a data directory of its own. The caller stops the cluster, after an error too.
+// start runs n members of a system, each with its own data directory. The caller must stop the
+// cluster, even after an error.
 func (b *bench) start(ctx context.Context, c *cluster, n int) error {
 	program, err := b.program(ctx, c.name)
 	if err != nil {
@@ -38,7 +39,7 @@ func (b *bench) start(ctx context.Context, c *cluster, n int) error {
 	return c.awaitReady(ready)
 }
 
-// arguments returns the command line of member i, and the path at which it tells that it is ready.
+// arguments returns the command line of member i, and its readiness path.
 func (b *bench) arguments(system string, i int, addr string, peers []string, dir string) (args []string, ready string) {
 	founders := func(format string) string {
 		var all []string
@@ -64,7 +65,7 @@ func (b *bench) arguments(system string, i int, addr string, peers []string, dir
 	return args, "/readyz"
 }
 
-// program returns the program of a system.
+// program returns the binary of a system.
 func (b *bench) program(ctx context.Context, system string) (string, error) {
 	switch system {
 	case "etcd":
@@ -86,8 +87,8 @@ func (b *bench) program(ctx context.Context, system string) (string, error) {
 	return build(ctx, b.ScribeNode, "cmd/scribe-node")
 }
 
-// build compiles a package of the source tree around the working directory, unless a program is given. The program stays in
-// .bin/peers, where the next run finds it up to date.
+// build compiles a package of the enclosing source tree, unless a binary was given. The result
+// stays in .bin/peers for the next run.
 func build(ctx context.Context, given, pkg string) (string, error) {
 	if given != "" {
 		return given, nil

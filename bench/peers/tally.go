@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// tally gathers what a driver sees. It belongs to one goroutine.
+// A tally collects a driver's results. It is owned by one goroutine.
 type tally struct {
-	latencies  []uint32 // microseconds, of what succeeded within the measured time
+	latencies  []uint32 // in microseconds, of the successes within the measurement window
 	errors     int
 	firstError string
 }
@@ -21,7 +21,7 @@ func (t *tally) fail(reason string) {
 	t.errors++
 }
 
-// merge adds what another goroutine saw.
+// merge adds another goroutine's results.
 func (t *tally) merge(other *tally) {
 	t.latencies = append(t.latencies, other.latencies...)
 	if t.errors == 0 {
@@ -36,7 +36,7 @@ func (t *tally) outcome(elapsed time.Duration) outcome {
 		p50: t.percentile(0.50), p99: t.percentile(0.99)}
 }
 
-// percentile wants sorted latencies.
+// percentile requires sorted latencies.
 func (t *tally) percentile(p float64) time.Duration {
 	if len(t.latencies) == 0 {
 		return 0

@@ -10,16 +10,18 @@ import (
 
 const (
 	keyBytes   = 16
-	valueBytes = 256 // unless a load says otherwise
-	// pipeline is how many writes a connection of a pipelined load sends at once.
+	valueBytes = 256 // default
+	// pipeline is the number of writes that a pipelined connection sends together.
 	pipeline = 100
-	// poolBytes is what values are cut from: incompressible, so that no store gains by compressing.
+	// poolBytes is the size of the random pool that values are cut from. Values are incompressible,
+	// so that no store gains from compression.
 	poolBytes = 1 << 20
-	// maxErrors ends a run: answers that fail at once would be asked for again for ever.
+	// maxErrors ends a run. Requests that fail immediately would otherwise be repeated without
+	// limit.
 	maxErrors = 1000
 )
 
-// kind is what a request does.
+// kind is the operation of a request.
 type kind int
 
 const (
@@ -34,21 +36,23 @@ func (k kind) String() string {
 	return "GET"
 }
 
-// load is one run of one driver.
+// A load describes one run of one driver.
 type load struct {
 	kind  kind
-	addrs []string // host:port, one a member
+	addrs []string // host:port of each member
 	conns int      // callers, each with one request in flight, spread evenly over addrs
-	keys  int      // different keys
-	fill  bool     // every key once, in turn, then the run ends; else keys at random for the time below
-	value int      // bytes of a value; 0 = valueBytes
-	stale bool     // a read is answered from the member's own state
-	// pipelined makes each caller a connection that sends a pipeline of writes, and the next one when all are answered.
+	keys  int      // distinct keys
+	fill  bool     // write every key once and stop; otherwise use random keys for the duration below
+	value int      // value size in bytes; 0 means valueBytes
+	stale bool     // reads are served from the member's local state
+	// pipelined makes each caller a connection that sends a pipeline of writes, and sends the next
+	// once all have completed.
 	pipelined bool
-	// rate, if not 0, makes the loop an open one: so many requests are due each second, whether or not earlier ones are answered.
+	// rate, if not 0, selects an open loop: this many requests are due each second, whether or not
+	// earlier ones have completed.
 	rate float64
 	warm time.Duration
-	// measured follows warm. edge is called as it begins and as it ends.
+	// The measurement window follows the warm-up. edge is called at its start and end.
 	measured time.Duration
 	edge     func()
 	seed     uint64
@@ -56,7 +60,8 @@ type load struct {
 
 func (l *load) valueSize() int { return cmp.Or(l.value, valueBytes) }
 
-// outcome is what a driver saw between the edges. Answers that failed count as errors and as nothing else.
+// An outcome holds a driver's results for the measurement window. Failed requests count only as
+// errors.
 type outcome struct {
 	ops, errors int
 	firstError  string
@@ -64,19 +69,19 @@ type outcome struct {
 	p50, p99    time.Duration
 }
 
-// driver puts a load on a cluster.
+// A driver applies a load to a cluster.
 type driver interface {
 	run(l load) (outcome, error)
 }
 
-// work draws the requests of one caller, or of one event loop.
+// work generates the requests of one caller or one event loop.
 type work struct {
 	rng    *rand.Rand
 	pool   []byte
 	keys   int
-	size   int // of a value
+	size   int // value size
 	issued int
-	limit  int // requests in all; 0 = no limit
+	limit  int // total requests; 0 means no limit
 }
 
 func newWork(l load, caller int) *work {
@@ -96,7 +101,7 @@ func newWork(l load, caller int) *work {
 	return w
 }
 
-// next draws a key's number, or says that there is nothing left to do.
+// next returns the next key number, or reports that the work is done.
 func (w *work) next() (number int, ok bool) {
 	if w.limit > 0 {
 		if w.issued == w.limit {
@@ -108,25 +113,26 @@ func (w *work) next() (number int, ok bool) {
 	return w.rng.IntN(w.keys), true
 }
 
-// appendValue appends a value for a key: the key itself, by which a read is checked, and random bytes.
+// appendValue appends a value for a key: the key itself, which lets reads be checked, followed by
+// random bytes.
 func (w *work) appendValue(out []byte, key int) []byte {
 	from := w.rng.IntN(len(w.pool) - w.size)
 	return append(appendKey(out, key), w.pool[from:from+w.size-keyBytes]...)
 }
 
-// isValue reports whether value is one that was written for the key.
+// isValue reports whether value was written for the key.
 func (l *load) isValue(value []byte, key int) bool {
 	return len(value) == l.valueSize() && mentions(value[:keyBytes], key) == 1
 }
 
-// mentions counts how often the key stands in text.
+// mentions counts the occurrences of the key in text.
 func mentions(text []byte, key int) int {
 	var room [keyBytes]byte
 	return bytes.Count(text, appendKey(room[:0], key))
 }
 
-// appendKey appends key number i: 16 hexadecimal digits that look drawn at random, and differ for different i since
-// the mixing (splitmix64) is a bijection.
+// appendKey appends key number i as 16 pseudo-random hexadecimal digits. Keys are distinct because
+// the mixing function (splitmix64) is a bijection.
 func appendKey(out []byte, i int) []byte {
 	z := uint64(i)*0x9e3779b97f4a7c15 + 0x9e3779b97f4a7c15
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9

@@ -13,10 +13,11 @@ import (
 	"time"
 )
 
-// wrkRequests is how many requests are made up beforehand; wrk sends them at random.
+// wrkRequests is the number of pregenerated requests, which wrk sends in random order.
 const wrkRequests = 16_384
 
-// wrkScript cuts a file into requests of the same length, so that Lua has next to nothing to do for each.
+// wrkScript splits a file into requests of equal length, so that Lua does almost no work per
+// request.
 const wrkScript = `
 local requests, thread = {}, 0
 function setup(t) t:set("id", thread); thread = thread + 1 end
@@ -39,11 +40,11 @@ function done(summary, latency)
 end
 `
 
-// wrk drives HTTP/1.1 with one wrk for each member. It has no warm-up of its own, so all its time is measured; its
-// percentiles are the mean and the worst of the members'.
+// wrk drives HTTP/1.1 with one wrk process per member. It has no warm-up, so its whole run is
+// measured. Its percentiles are the mean and the worst over the members.
 type wrk struct {
 	dir     string // for the script and the requests
-	gateway bool   // etcd's JSON gateway instead of a node's own HTTP
+	gateway bool   // use etcd's JSON gateway instead of a node's HTTP API
 }
 
 func (d wrk) run(l load) (outcome, error) {

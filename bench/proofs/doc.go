@@ -1,7 +1,9 @@
-// Command proofs measures the size and the time of proofs in a large ledger: of inclusion, of a newest version, of absence, and of ranges.
+// Command proofs measures the size and latency of inclusion, newest-version, absence and range
+// proofs in a large ledger.
 //
-// It starts a scribe-node, fills it with the keys of package dataset, and asks over one connection. Every answer is checked against the
-// ledger's key. A directory given with -data is kept, and not filled again by a later run.
+// It starts a scribe-node, fills it with the keys of package dataset, and sends requests over one
+// connection. Every response is verified against the ledger's verifier key. A directory given with
+// -data is kept and reused by later runs.
 //
 //	go run ./bench/proofs -entries 10000000 -data /var/tmp/proofs
 package main

@@ -60,8 +60,8 @@ func run(ctx context.Context) error {
 	}
 	fmt.Printf("%d entries in %d segments; medians of %d proofs of random keys\n\n", absent.AsOf, absent.Segments, *samples)
 	fmt.Println("| proof | bytes | answered in | p99 | checked in |\n|---|---|---|---|---|")
-	for _, k := range []kind{inclusion(keys), latest("newest version", 0, keys), latest("absence", *entries, keys),
-		complete(100, keys), complete(1000, keys)} {
+	for _, k := range []kind{checkInclusion(keys), checkLatest("newest version", 0, keys), checkLatest("absence", *entries, keys),
+		checkComplete(100, keys), checkComplete(1000, keys)} {
 		if err := k.measure(); err != nil {
 			return fmt.Errorf("%s: %w", k.name, err)
 		}
@@ -71,15 +71,15 @@ func run(ctx context.Context) error {
 
 func keyOf(i uint64) string { return string(dataset.AppendKey(nil, i)) }
 
-// kind is one row of the table.
+// A kind is one row of the table.
 type kind struct {
 	name   string
-	target string // the key follows it
-	first  uint64 // number of the first key that may be asked for
+	target string // followed by the key
+	first  uint64 // the smallest key number to request
 	check  func(answer []byte, key string) error
 }
 
-func inclusion(keys []string) kind {
+func checkInclusion(keys []string) kind {
 	return kind{"inclusion", "/verify/", 0, func(answer []byte, key string) error {
 		p, err := client.ParseProof(answer)
 		if err == nil {
@@ -92,7 +92,7 @@ func inclusion(keys []string) kind {
 	}}
 }
 
-func latest(name string, first uint64, keys []string) kind {
+func checkLatest(name string, first uint64, keys []string) kind {
 	return kind{name, "/v1/proof/latest/", first, func(answer []byte, key string) error {
 		l, err := client.CheckLatest(answer, client.LatestClaim{Key: key, Verifiers: keys, AsOf: *entries})
 		if err == nil && l.Live() != (first == 0) {
@@ -102,7 +102,7 @@ func latest(name string, first uint64, keys []string) kind {
 	}}
 }
 
-func complete(n int, keys []string) kind {
+func checkComplete(n int, keys []string) kind {
 	return kind{fmt.Sprintf("range of %d keys", n), fmt.Sprintf("/v1/proof/range?limit=%d&start=", n), 0, func(answer []byte, key string) error {
 		p, err := client.CheckComplete(answer, client.CompleteClaim{Start: key, Verifiers: keys})
 		if err == nil && p.Next != "" && len(p.Newest) != n {
@@ -118,7 +118,7 @@ func (k *kind) measure() error {
 	for range *samples {
 		key := keyOf(k.first + rand.Uint64N(*entries))
 		began := time.Now()
-		answer, err := ask(http.MethodGet, k.target+strings.ReplaceAll(url.QueryEscape(key), "+", "%20"), nil)
+		answer, err := fetch(http.MethodGet, k.target+strings.ReplaceAll(url.QueryEscape(key), "+", "%20"), nil)
 		if err != nil {
 			return err
 		}

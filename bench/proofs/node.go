@@ -21,7 +21,7 @@ const batchOps = 5000
 
 // startNode runs a node without a cold tier, and waits until it is ready.
 func startNode() (stop func(), err error) {
-	free, err := net.Listen("tcp", *listen) // else another ledger would be filled
+	free, err := net.Listen("tcp", *listen) // Fail if the port is in use, to avoid filling another ledger.
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func startNode() (stop func(), err error) {
 	}
 	if err = cmd.Start(); err == nil {
 		for range 600 {
-			if _, err = ask(http.MethodGet, "/readyz", nil); err == nil {
+			if _, err = fetch(http.MethodGet, "/readyz", nil); err == nil {
 				return stop, nil
 			}
 			time.Sleep(50 * time.Millisecond)
@@ -55,7 +55,8 @@ func startNode() (stop func(), err error) {
 	return nil, err
 }
 
-// fill writes the batches that the ledger lacks. Then it has them sealed and merged, so that nothing runs beside the measurement.
+// fill writes the batches that the ledger lacks, and then seals and compacts, so that no background
+// work runs during the measurement.
 func fill(ctx context.Context, c *client.Client) error {
 	var body []byte
 	for from := uint64(0); from < *entries; from += batchOps {
@@ -70,22 +71,22 @@ func fill(ctx context.Context, c *client.Client) error {
 			body = dataset.AppendKey(append(body, byte(tlog.OpPut), dataset.KeyBytes), i)
 			body = dataset.AppendValue(binary.AppendUvarint(body, dataset.ValueBytes), i)
 		}
-		if _, err := ask(http.MethodPost, "/v1/batch", body); err != nil {
+		if _, err := fetch(http.MethodPost, "/v1/batch", body); err != nil {
 			return err
 		}
 	}
 	if body == nil {
 		return nil
 	}
-	_, err := ask(http.MethodPost, "/v1/admin/seal", nil)
+	_, err := fetch(http.MethodPost, "/v1/admin/seal", nil)
 	if err == nil {
-		_, err = ask(http.MethodPost, "/v1/admin/compact", nil)
+		_, err = fetch(http.MethodPost, "/v1/admin/compact", nil)
 	}
 	return err
 }
 
-// ask returns the body of an answer that is a success. batch is nil, or a batch in its binary form.
-func ask(method, target string, batch []byte) ([]byte, error) {
+// fetch returns the body of a successful response. batch is nil or a batch in binary form.
+func fetch(method, target string, batch []byte) ([]byte, error) {
 	r, err := http.NewRequest(method, "http://"+*listen+target, bytes.NewReader(batch))
 	if err != nil {
 		return nil, err

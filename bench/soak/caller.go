@@ -19,22 +19,22 @@ const (
 	rangeKeys  = 10
 )
 
-// caller is the only writer of its keys, and has one request in flight.
+// A caller is the only writer of its keys, and has one request in flight.
 type caller struct {
 	conn
 	id       int
 	prefix   string // of its keys
 	rng      *rand.Rand
-	versions []version // by the number of the key
+	versions []version // by key number
 	writes   uint64
-	bare     bool     // the server keeps nothing, so only the status is checked
-	watcher  *watcher // is told of each write; nil for none
+	bare     bool     // the server stores nothing, so only the status is checked
+	watcher  *watcher // notified of each write, if set
 }
 
-// version is the newest one of a key.
+// A version is the newest version of a key.
 type version struct {
 	seq  uint64
-	seed uint64 // of the value; 0 for a key that is deleted
+	seed uint64 // seed of the value; 0 for a deleted key
 }
 
 func (v version) value() []byte {
@@ -45,7 +45,7 @@ func (v version) value() []byte {
 	for rng := rand.NewPCG(v.seed, 0); len(out) < valueBytes; {
 		out = binary.LittleEndian.AppendUint64(out, rng.Uint64())
 	}
-	out[0] = 0xff // never UTF-8, so that a list always has it as value_b64
+	out[0] = 0xff // Never valid UTF-8, so that lists always use value_b64.
 	return out
 }
 
@@ -56,7 +56,7 @@ func newCaller(id, keys int, addr string) *caller {
 
 func (c *caller) key(n int) string { return fmt.Sprintf("%s%012d", c.prefix, n) }
 
-func (c *caller) draw() int { return c.rng.IntN(len(c.versions)) }
+func (c *caller) randomKey() int { return c.rng.IntN(len(c.versions)) }
 
 func (c *caller) fill(ctx context.Context) error {
 	for n := range c.versions {
@@ -67,9 +67,10 @@ func (c *caller) fill(ctx context.Context) error {
 	return nil
 }
 
-// mixed sends one request of the steady load. A key that is deleted already gets a put in place of a delete.
-func (c *caller) mixed(ctx context.Context) error {
-	switch n, percent := c.draw(), c.rng.IntN(100); {
+// sendMixed sends one request of the steady load. It puts instead of deleting a key that is already
+// deleted.
+func (c *caller) sendMixed(ctx context.Context) error {
+	switch n, percent := c.randomKey(), c.rng.IntN(100); {
 	case percent < 50:
 		return c.get(ctx, n)
 	case percent < 55:
@@ -121,7 +122,7 @@ func (c *caller) get(ctx context.Context, n int) error {
 	return err
 }
 
-// entry is what is compared of an entry in a range or a watch.
+// An entry holds the fields that are compared in a range or a watch.
 type entry struct {
 	Seq   uint64
 	Key   string

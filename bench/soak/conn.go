@@ -10,10 +10,11 @@ import (
 	"time"
 )
 
-// patience is how long a request is repeated, and a watch waited for, before the run fails.
-const patience = 2 * time.Minute
+// retryTimeout is how long a request is retried, or a watch awaited, before the run fails.
+const retryTimeout = 2 * time.Minute
 
-// conn is one HTTP/1.1 connection, without the goroutines and hand-overs that make http.Client cost as much as the server.
+// A conn is one HTTP/1.1 connection. It avoids http.Client, whose goroutine hand-offs cost as much
+// as the server.
 type conn struct {
 	addr    string
 	socket  net.Conn // nil until the next request dials
@@ -25,14 +26,14 @@ type conn struct {
 
 type request struct {
 	method, target string
-	idempotencyKey string // of a write, which makes it safe to repeat
+	idempotencyKey string // makes a write safe to retry
 	body           []byte
-	status         int // that the answer must have
+	status         int // the expected status
 }
 
-// do returns the body of the answer, which is valid until the next call.
+// do returns the response body, which is valid until the next call.
 func (c *conn) do(ctx context.Context, r request) ([]byte, error) {
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(retryTimeout)
 	for ctx.Err() == nil {
 		status, err := c.attempt(r, deadline)
 		if err == nil && status == r.status {

@@ -51,7 +51,7 @@ func main() {
 	}
 }
 
-// soak is one run.
+// soak holds the state of one run.
 type soak struct {
 	options
 	node, bare *server
@@ -81,7 +81,7 @@ func run(ctx context.Context, o options, out io.Writer) error {
 	w := newWatcher()
 	s.node.callers[0].watcher = w
 	go func() { fail(w.follow(ctx, s.node.addr, s.node.callers[0].prefix)) }()
-	if err := s.node.each(func(c *caller) error { return c.fill(ctx) }); err != nil {
+	if err := s.node.runCallers(func(c *caller) error { return c.fill(ctx) }); err != nil {
 		return err
 	}
 	var periods []figures
@@ -89,7 +89,7 @@ func run(ctx context.Context, o options, out io.Writer) error {
 	printHeader(out)
 	for began := time.Now(); time.Since(began)+o.period/2 < o.total; {
 		var f figures
-		if err := cmp.Or(s.steady(ctx, &f), s.node.gauges(ctx, &f), s.bursts(ctx, &f), w.await(ctx)); err != nil {
+		if err := cmp.Or(s.runSteady(ctx, &f), s.node.readGauges(ctx, &f), s.runBursts(ctx, &f), w.await(ctx)); err != nil {
 			return err
 		}
 		for _, c := range s.node.callers {
@@ -102,8 +102,9 @@ func run(ctx context.Context, o options, out io.Writer) error {
 	return nil
 }
 
-// steady sends the mixed load. On a machine that cannot keep up it still ends in time, and the rate shows the shortfall.
-func (s *soak) steady(ctx context.Context, f *figures) error {
+// runSteady sends the mixed load. It ends on time even if the machine cannot keep up, and the rate
+// shows the shortfall.
+func (s *soak) runSteady(ctx context.Context, f *figures) error {
 	length, gap := s.period-2*s.burst, time.Second/time.Duration(s.rate)
 	var latencies [callers][]time.Duration
 	var t tally
@@ -111,7 +112,7 @@ func (s *soak) steady(ctx context.Context, f *figures) error {
 	err := t.measure(s.node, func(c *caller) error {
 		for due := time.Duration(c.id) * gap; due < length && time.Since(began) < length; due += callers * gap {
 			time.Sleep(due - time.Since(began))
-			if err := c.mixed(ctx); err != nil {
+			if err := c.sendMixed(ctx); err != nil {
 				return err
 			}
 			latencies[c.id] = append(latencies[c.id], time.Since(began)-due)
@@ -126,13 +127,13 @@ func (s *soak) steady(ctx context.Context, f *figures) error {
 	return err
 }
 
-func (s *soak) bursts(ctx context.Context, f *figures) error {
+func (s *soak) runBursts(ctx context.Context, f *figures) error {
 	var node, bare tally
 	turn := func(t *tally, at *server) error {
 		end := time.Now().Add(s.burst / burstTurns)
 		return t.measure(at, func(c *caller) error {
 			for more := true; more; more = time.Now().Before(end) {
-				if err := cmp.Or(c.put(ctx, c.draw()), c.get(ctx, c.draw())); err != nil {
+				if err := cmp.Or(c.put(ctx, c.randomKey()), c.get(ctx, c.randomKey())); err != nil {
 					return err
 				}
 				t.requests.Add(2)
@@ -149,7 +150,7 @@ func (s *soak) bursts(ctx context.Context, f *figures) error {
 	return nil
 }
 
-// tally adds up windows of load on one server.
+// A tally sums the load windows of one server.
 type tally struct {
 	requests     atomic.Int64
 	elapsed, cpu time.Duration
@@ -158,7 +159,7 @@ type tally struct {
 func (t *tally) measure(s *server, do func(*caller) error) error {
 	began := time.Now()
 	before, errBefore := phase.CPUTime(s.cmd.Process.Pid)
-	err := s.each(do)
+	err := s.runCallers(do)
 	after, errAfter := phase.CPUTime(s.cmd.Process.Pid)
 	t.elapsed, t.cpu = t.elapsed+time.Since(began), t.cpu+after-before
 	return cmp.Or(err, errBefore, errAfter)

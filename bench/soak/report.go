@@ -12,12 +12,12 @@ import (
 
 // The columns of the report.
 const (
-	rate = iota // requests a second of the steady part
-	cpu         // the node's microseconds for each
+	rate = iota // requests per second in the steady phase
+	cpu         // node CPU time per request, in µs
 	p99
-	peak      // requests a second of the burst
-	peakRatio // that, divided by the bare handler's
-	cpuRatio  // the node's CPU time a request of the burst, divided by the bare handler's
+	peak      // requests per second in the burst
+	peakRatio // peak, divided by the bare handler's
+	cpuRatio  // node CPU time per burst request, divided by the bare handler's
 	heap
 	anonymous
 	goroutines
@@ -26,7 +26,7 @@ const (
 	columns
 )
 
-// figures are those of one period.
+// figures holds the measurements of one period.
 type figures [columns]float64
 
 func printHeader(out io.Writer) {
@@ -57,7 +57,8 @@ func printLine(out io.Writer, label string, f figures) {
 	printCells(out, label, cells)
 }
 
-// printComparison sets the medians of the last ten periods against those of the first ten; in a short run, of its halves.
+// printComparison compares the medians of the last ten periods with those of the first ten, or the
+// two halves of a short run.
 func printComparison(out io.Writer, periods []figures, period time.Duration) {
 	n := min(10, len(periods)/2)
 	if n == 0 {

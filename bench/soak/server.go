@@ -17,17 +17,18 @@ import (
 	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
-// server is a process under load.
+// A server is a process under load.
 type server struct {
 	addr    string
 	cmd     *exec.Cmd
 	exited  chan struct{}
 	fail    func(error)  // ends the run
-	liveMiB atomic.Int64 // the heap that the last garbage collection left
+	liveMiB atomic.Int64 // live heap after the last garbage collection
 	callers [callers]*caller
 }
 
-// start runs a program on a free port of loopback, until it answers at the path ready. Its end is reported to fail.
+// start runs a program on a free loopback port and waits until it responds at the path ready. If it
+// exits, fail is called.
 func start(ctx context.Context, fail func(error), program, ready string, args ...string) (*server, error) {
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
@@ -57,7 +58,7 @@ func start(ctx context.Context, fail func(error), program, ready string, args ..
 	return s, nil
 }
 
-// readLog takes the live heap from the collector's trace, and passes all other lines on.
+// readLog extracts the live heap from the GC trace and forwards all other lines.
 func (s *server) readLog(r io.Reader) {
 	trace := regexp.MustCompile(`\d+->\d+->(\d+) MB`)
 	for lines := bufio.NewScanner(r); lines.Scan(); {
@@ -70,14 +71,14 @@ func (s *server) readLog(r io.Reader) {
 	}
 }
 
-// stop kills the process, whose data is of no more use.
+// stop kills the process. Its data is no longer needed.
 func (s *server) stop() {
 	s.cmd.Process.Kill()
 	<-s.exited
 }
 
-// each runs all callers at once. The first error ends the run.
-func (s *server) each(do func(*caller) error) error {
+// runCallers runs all callers concurrently. The first error ends the run.
+func (s *server) runCallers(do func(*caller) error) error {
 	return phase.Together(callers, callers, func(i int) error {
 		err := do(s.callers[i])
 		if err != nil {
@@ -93,8 +94,8 @@ func (s *server) fetch(ctx context.Context, path string) ([]byte, error) {
 	return c.do(ctx, request{method: "GET", target: path, status: http.StatusOK})
 }
 
-// gauges reads what must stay flat.
-func (s *server) gauges(ctx context.Context, f *figures) error {
+// readGauges reads the metrics that must not grow.
+func (s *server) readGauges(ctx context.Context, f *figures) error {
 	metrics, err := s.fetch(ctx, "/metrics/prometheus")
 	if err != nil {
 		return err

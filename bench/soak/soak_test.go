@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// TestWrongAnswersFail: a server that answers everything with one wrong entry is found out by each kind of request.
-func TestWrongAnswersFail(t *testing.T) {
+// Every kind of request detects a server that always returns one wrong entry.
+func TestWrongResponsesFail(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == "PUT" {
 			w.WriteHeader(http.StatusCreated)

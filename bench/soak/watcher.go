@@ -8,9 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// watcher checks that a watch shows the writes of one caller, each once and in order.
+// A watcher checks that a watch returns one caller's writes exactly once and in order.
 type watcher struct {
-	written chan entry // acknowledged, and not yet seen in the watch
+	written chan entry // acknowledged but not yet seen in the watch
 }
 
 func newWatcher() *watcher { return &watcher{written: make(chan entry, 1<<16)} }
@@ -24,7 +24,7 @@ func (w *watcher) expect(e entry) error {
 	}
 }
 
-// follow returns at the first wrong entry, or with the context.
+// follow returns at the first wrong entry, or when the context ends.
 func (w *watcher) follow(ctx context.Context, addr, prefix string) error {
 	c, err := client.New([]string{"http://" + addr}, client.Options{})
 	if err != nil {
@@ -46,11 +46,11 @@ func (w *watcher) follow(ctx context.Context, addr, prefix string) error {
 	return ctx.Err()
 }
 
-// await waits until the watch has shown all that was written.
+// await waits until the watch has returned all writes.
 func (w *watcher) await(ctx context.Context) error {
 	for began := time.Now(); len(w.written) > 0 && ctx.Err() == nil; time.Sleep(time.Millisecond) {
-		if time.Since(began) > patience {
-			return fmt.Errorf("the watch lacks %d writes after %v", len(w.written), patience)
+		if time.Since(began) > retryTimeout {
+			return fmt.Errorf("the watch lacks %d writes after %v", len(w.written), retryTimeout)
 		}
 	}
 	return context.Cause(ctx)

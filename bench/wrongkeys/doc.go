@@ -1,8 +1,10 @@
-// Command wrongkeys measures what a flood of wrong keys costs the clients that have a right one. It starts a protected node of its own
-// on loopback, and compares the latency of reads and writes in turns: seconds without a flood, and seconds with one.
+// Command wrongkeys measures how a flood of invalid access keys affects valid clients. It starts a
+// protected node on loopback, and compares read and write latency in alternating periods with and
+// without the flood.
 //
 //	go run ./bench/wrongkeys -node .bin/scribe-node
 //
-// Honest clients keep their connections and send at a steady rate, so that a slow answer delays no later request: latency counts from
-// when a request was due. The flood comes over kept connections or, with -reconnect, over a new one for each key.
+// Valid clients reuse their connections and send at a fixed rate, with latency measured from each
+// request's scheduled time. The flood reuses connections too or, with -reconnect, opens one per
+// request.
 package main

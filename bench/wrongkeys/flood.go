@@ -14,13 +14,14 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// tally is what became of the wrong keys.
+// A tally counts the outcomes of requests with invalid access keys.
 type tally struct{ sent, refused, limited atomic.Int64 }
 
-// flood sends the wrong keys of a turn. It spares the processors that it shares with the node: a flood comes from elsewhere.
+// flood sends the invalid access keys of one period. It uses little CPU, because a real flood would
+// not share the node's machine.
 func (l *load) flood(t *tally) {
 	idle := make(chan *wire, workers)
-	steady(*wrong, func(int, time.Time) {
+	sendPaced(*wrong, func(int, time.Time) {
 		var w *wire
 		select {
 		case w = <-idle:
@@ -32,11 +33,11 @@ func (l *load) flood(t *tally) {
 			w = &wire{conn, bufio.NewReader(conn)}
 		}
 		t.sent.Add(1)
-		key, _ := access.NewSecret(rand.Reader) // which never fails
+		key, _ := access.NewSecret(rand.Reader) // never fails
 		if *right {
 			key = l.key
 		}
-		status, err := w.ask(key)
+		status, err := w.roundTrip(key)
 		switch status {
 		case http.StatusUnauthorized:
 			t.refused.Add(1)
@@ -47,7 +48,7 @@ func (l *load) flood(t *tally) {
 			w.Close()
 			return
 		}
-		idle <- w // which has room for one of each worker
+		idle <- w // has capacity for every worker
 	})
 	close(idle)
 	for w := range idle {
@@ -55,14 +56,14 @@ func (l *load) flood(t *tally) {
 	}
 }
 
-// wire is a connection with the answers that come over it.
+// A wire is a connection and its response reader.
 type wire struct {
 	net.Conn
 	answers *bufio.Reader
 }
 
-// ask sends a request with a key and reads the answer: the status, the length, and past the body.
-func (w *wire) ask(key string) (status int, err error) {
+// roundTrip sends a request with an access key, reads the response and discards its body.
+func (w *wire) roundTrip(key string) (status int, err error) {
 	if _, err := w.Write([]byte("GET /v1/kv/k HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + key + "\r\n\r\n")); err != nil {
 		return 0, err
 	}

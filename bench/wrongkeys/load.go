@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	workers   = 64 // of honest clients, and as many of the flood
+	workers   = 64 // valid clients, and as many for the flood
 	valueSize = 256
 )
 
-// load is what both sides send.
+// A load holds the state of both kinds of client.
 type load struct {
 	url, key string
-	client   *http.Client // of honest clients
+	client   *http.Client // for valid clients
 }
 
-// figures are those of the honest requests of one turn.
+// figures holds the results of the valid requests in one period.
 type figures struct {
 	p50, p99 time.Duration
 	failed   int
@@ -32,20 +32,20 @@ func newLoad(url, key string) *load {
 	return &load{url: url, key: key, client: &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: workers}}}
 }
 
-// turn measures the honest requests of some seconds.
-func (l *load) turn(flooded bool, t *tally) figures {
+// runPeriod measures the valid requests for some seconds.
+func (l *load) runPeriod(flooded bool, t *tally) figures {
 	var group sync.WaitGroup
 	if flooded {
 		group.Go(func() { l.flood(t) })
 	}
 	took := make([]time.Duration, *honest**seconds)
 	var failed atomic.Int64
-	steady(*honest, func(i int, due time.Time) {
+	sendPaced(*honest, func(i int, due time.Time) {
 		method := "GET"
 		if i%2 == 0 {
 			method = "PUT"
 		}
-		if got := status(l.client, method, l.url+"/v1/kv/key-"+strconv.Itoa(i/2), l.key); got/100 != 2 && got != http.StatusNotFound {
+		if got := statusOf(l.client, method, l.url+"/v1/kv/key-"+strconv.Itoa(i/2), l.key); got/100 != 2 && got != http.StatusNotFound {
 			failed.Add(1)
 		}
 		took[i] = time.Since(due)
@@ -55,8 +55,9 @@ func (l *load) turn(flooded bool, t *tally) figures {
 	return figures{p50: took[len(took)/2], p99: took[len(took)*99/100], failed: int(failed.Load())}
 }
 
-// steady calls send for each request of a turn when it is due, or as soon after it as a worker is free.
-func steady(perSecond int, send func(i int, due time.Time)) {
+// sendPaced calls send for each request of a period at its scheduled time, or as soon as a worker
+// is free.
+func sendPaced(perSecond int, send func(i int, due time.Time)) {
 	begin, next := time.Now(), atomic.Int64{}
 	var group sync.WaitGroup
 	for range workers {
@@ -71,8 +72,8 @@ func steady(perSecond int, send func(i int, due time.Time)) {
 	group.Wait()
 }
 
-// status sends a request and returns its status; 0 when there was no answer.
-func status(client *http.Client, method, url, key string) int {
+// statusOf sends a request and returns its status, or 0 if there was no response.
+func statusOf(client *http.Client, method, url, key string) int {
 	var body io.Reader
 	if method == "PUT" {
 		body = strings.NewReader(strings.Repeat("v", valueSize))

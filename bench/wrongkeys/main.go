@@ -57,13 +57,13 @@ func run() error {
 	defer stop()
 	fmt.Printf("%d honest requests and %d wrong keys a second, turns of %d s\n", *honest, *wrong, *seconds)
 	load := newLoad(url, key)
-	load.turn(false, new(tally)) // warms up
+	load.runPeriod(false, new(tally)) // Warm up.
 	var quiet, flooded []figures
-	var cost [2]time.Duration // of the node's processor time, without and with a flood
+	var cost [2]time.Duration // node CPU time without and with the flood
 	for i := range *rounds {
-		for _, flood := range []bool{i%2 == 1, i%2 == 0} { // what comes first changes
+		for _, flood := range []bool{i%2 == 1, i%2 == 0} { // Alternate which goes first.
 			got, before := new(tally), processorTime(node)
-			f := load.turn(flood, got)
+			f := load.runPeriod(flood, got)
 			took := processorTime(node) - before
 			fmt.Printf("flood %-5v  p50 %8v  p99 %8v  failed %d  wrong keys %d, of them 401 %d, 429 %d\n", flood, f.p50, f.p99, f.failed,
 				got.sent.Load(), got.refused.Load(), got.limited.Load())
@@ -83,7 +83,7 @@ func run() error {
 	return nil
 }
 
-// processorTime is what a process has used of the processors; 0 where the system does not tell.
+// processorTime returns the CPU time of a process, or 0 if the system does not report it.
 func processorTime(pid int) time.Duration {
 	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	_, rest, _ := strings.Cut(string(data), ") ")
@@ -101,7 +101,7 @@ func median(all []figures) time.Duration {
 	return all[len(all)/2].p99
 }
 
-// start runs a node on a free port until it serves who has the key.
+// start runs a node on a free port and waits until it accepts the access key.
 func start(key string, args ...string) (url string, pid int, stop func(), err error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -119,8 +119,8 @@ func start(key string, args ...string) (url string, pid int, stop func(), err er
 		_ = cmd.Wait()
 	}
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if status(http.DefaultClient, "GET", "http://"+addr+"/v1/range", "") == http.StatusUnauthorized &&
-			status(http.DefaultClient, "GET", "http://"+addr+"/v1/range", key) == http.StatusOK {
+		if statusOf(http.DefaultClient, "GET", "http://"+addr+"/v1/range", "") == http.StatusUnauthorized &&
+			statusOf(http.DefaultClient, "GET", "http://"+addr+"/v1/range", key) == http.StatusOK {
 			return "http://" + addr, cmd.Process.Pid, stop, nil
 		}
 	}

@@ -14,24 +14,24 @@ import (
 )
 
 const (
-	// readyTimeout bounds the wait for all nodes to be ready.
+	// readyTimeout limits the wait for all nodes to become ready.
 	readyTimeout = 30 * time.Second
 	readyPoll    = 50 * time.Millisecond
-	// stopTimeout is what a node takes to stop at most, and some more.
+	// stopTimeout is a node's maximum shutdown time plus a margin.
 	stopTimeout = 15 * time.Second
 )
 
-// cluster is the nodes of one run.
+// A cluster is the set of local node processes.
 type cluster struct {
-	opts  options
-	out   io.Writer
-	nodes []*process
-	ended chan *process // each node whose process has ended
-	tls   *tls.Config   // for nodes that serve https
+	opts   options
+	out    io.Writer
+	nodes  []*process
+	exited chan *process // receives each node whose process has exited
+	tls    *tls.Config   // set if the nodes serve HTTPS
 }
 
 func newCluster(o options, out io.Writer) (*cluster, error) {
-	c := &cluster{opts: o, out: out, ended: make(chan *process, o.nodes)}
+	c := &cluster{opts: o, out: out, exited: make(chan *process, o.nodes)}
 	for id := 1; id <= o.nodes; id++ {
 		c.nodes = append(c.nodes, newProcess(o, id))
 	}
@@ -43,12 +43,12 @@ func newCluster(o options, out io.Writer) (*cluster, error) {
 	return c, err
 }
 
-// run starts the nodes and stops them when ctx ends. A node that ends by itself, or is killed to see what happens, is
-// reported and left alone.
+// run starts the nodes and stops them when ctx is done. A node that exits or is killed is reported
+// but not restarted, so that the user can observe a failure.
 func (c *cluster) run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, c.stop()) }()
 	for _, p := range c.nodes {
-		if err := p.start(c.ended); err != nil {
+		if err := p.start(c.exited); err != nil {
 			return err
 		}
 	}
@@ -56,18 +56,18 @@ func (c *cluster) run(ctx context.Context) (err error) {
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	c.explain(leader)
+	c.printUsage(leader)
 	for running := len(c.nodes); running > 0; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case p := <-c.ended:
+		case p := <-c.exited:
 			running--
-			fmt.Fprintf(c.out, "node %d has ended (%v); its log is %s. To start it again, in another terminal:\n  %s\n",
+			fmt.Fprintf(c.out, "node %d has exited (%v); its log is %s. To restart it, run this in another terminal:\n  %s\n",
 				p.id, p.result, p.logFile, strings.Join(p.args, " "))
 		}
 	}
-	return errors.New("no node is left")
+	return errors.New("all nodes have exited")
 }
 
 // awaitReady returns the leader once every node is ready.
@@ -77,14 +77,14 @@ func (c *cluster) awaitReady(ctx context.Context) (leader uint64, err error) {
 	defer ticker.Stop()
 	waiting := ""
 	for {
-		if leader, waiting = c.ready(ctx); waiting == "" {
+		if leader, waiting = c.checkReady(ctx); waiting == "" {
 			return leader, nil
 		}
 		select {
 		case <-ctx.Done():
 			return 0, nil
-		case p := <-c.ended:
-			return 0, fmt.Errorf("node %d ended before it was ready (%v):\n%s", p.id, p.result, p.lastLines())
+		case p := <-c.exited:
+			return 0, fmt.Errorf("node %d exited before it was ready (%v):\n%s", p.id, p.result, p.lastLines())
 		case <-deadline:
 			return 0, fmt.Errorf("not ready within %v: %s; the logs are in %s", readyTimeout, waiting, c.opts.data)
 		case <-ticker.C:
@@ -92,14 +92,15 @@ func (c *cluster) awaitReady(ctx context.Context) (leader uint64, err error) {
 	}
 }
 
-// ready returns the leader when all nodes are ready and name the same one, else why not.
-func (c *cluster) ready(ctx context.Context) (leader uint64, waiting string) {
+// checkReady returns the leader if all nodes are ready and agree on it. Otherwise it returns the
+// reason to keep waiting.
+func (c *cluster) checkReady(ctx context.Context) (leader uint64, waiting string) {
 	for _, p := range c.nodes {
 		conn, err := client.New([]string{p.url}, client.Options{Rounds: 1, AttemptTimeout: time.Second, TLS: c.tls})
 		if err != nil {
 			return 0, err.Error()
 		}
-		s, err := conn.Health(ctx) // which takes no key
+		s, err := conn.Health(ctx) // needs no access key
 		conn.CloseIdleConnections()
 		switch {
 		case err != nil:
@@ -107,15 +108,15 @@ func (c *cluster) ready(ctx context.Context) (leader uint64, waiting string) {
 		case s.Status != "ok" && s.Status != "degraded":
 			return 0, fmt.Sprintf("node %d is %s: %s", p.id, s.Status, s.Detail)
 		case leader != 0 && s.Leader != leader:
-			return 0, fmt.Sprintf("node %d follows node %d, and another one node %d", p.id, s.Leader, leader)
+			return 0, fmt.Sprintf("node %d follows node %d, but another node follows node %d", p.id, s.Leader, leader)
 		}
 		leader = s.Leader
 	}
 	return leader, ""
 }
 
-// explain tells a person at a terminal what there is now.
-func (c *cluster) explain(leader uint64) {
+// printUsage prints the nodes' addresses and example commands.
+func (c *cluster) printUsage(leader uint64) {
 	fmt.Fprintf(c.out, "\n  Scribe Ledger: %d local nodes, node %d leads\n\n", len(c.nodes), leader)
 	var urls []string
 	for _, p := range c.nodes {
@@ -152,7 +153,7 @@ func (c *cluster) explain(leader uint64) {
 `, urls[0], urls[len(urls)-1], variables, c.nodes[max(int(leader)-1, 0)].cmd.Process.Pid, c.opts.data, curl)
 }
 
-// stop ends the nodes that run, all at once, and waits for them.
+// stop terminates the running nodes concurrently and waits for them.
 func (c *cluster) stop() error {
 	var errs []error
 	for _, p := range c.nodes {

@@ -25,17 +25,18 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// fakeNode makes this test binary a node that says it is ready; its value is what the node does beside that.
+// fakeNode is the variable that makes the test binary act as a ready node. Its value selects
+// additional behaviour.
 const fakeNode = "TEST_CLUSTER_NODE"
 
 func TestMain(m *testing.M) {
 	if does := os.Getenv(fakeNode); does != "" {
-		os.Exit(beNode(does, os.Args[1:]))
+		os.Exit(runFakeNode(does, os.Args[1:]))
 	}
 	os.Exit(m.Run())
 }
 
-func beNode(does string, args []string) int {
+func runFakeNode(does string, args []string) int {
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM)
 	flags := make(map[string]string)
@@ -66,7 +67,7 @@ func beNode(does string, args []string) int {
 	return 0
 }
 
-// freePort is the first of some ports that follow each other and that nobody listens on.
+// freePort returns the first of several consecutive unused ports.
 func freePort(t *testing.T) int {
 	t.Helper()
 search:
@@ -84,7 +85,7 @@ search:
 	return 0
 }
 
-// output is what the program prints, watched.
+// output collects the program's output.
 type output struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -111,7 +112,7 @@ func (o *output) await(t *testing.T, text string) {
 	}
 }
 
-// start runs the program and returns what ends it and gives its exit status.
+// start runs the program. The returned function stops it and returns its exit status.
 func start(t *testing.T, does string, port int, data string, more ...string) (out *output, end func() int) {
 	t.Helper()
 	t.Setenv(fakeNode, does)
@@ -132,7 +133,7 @@ func start(t *testing.T, does string, port int, data string, more ...string) (ou
 
 func TestCluster(t *testing.T) {
 	port, data := freePort(t), filepath.Join(t.TempDir(), "data")
-	for range 2 { // the second time on data that is there
+	for range 2 { // The second run reuses the data.
 		out, end := start(t, "serve", port, data)
 		out.await(t, "3 local nodes, node 2 leads")
 		out.await(t, "Ctrl-C")
@@ -162,8 +163,8 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// TestSharedKey: all nodes get the private keys that any of them has, and a new ledger gets one. Nodes that were started without keep
-// to their own.
+// All nodes get every signing key that any of them has, and a new ledger gets a new one. Nodes that
+// were started without a shared file keep their own.
 func TestSharedKey(t *testing.T) {
 	o := options{data: t.TempDir(), nodes: 3}
 	share := func(want int) []*sign.Key {
@@ -186,17 +187,17 @@ func TestSharedKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.MkdirAll(o.dir(2), 0o700); err != nil {
+	if err := os.MkdirAll(o.nodeDir(2), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := signer.AddToKeyFile(vfs.NewOS(), o.dir(2), another); err != nil {
+	if err := signer.AddToKeyFile(vfs.NewOS(), o.nodeDir(2), another); err != nil {
 		t.Fatal(err)
 	}
 	if keys := share(2); keys[0].Secret() != first.Secret() || keys[1].Secret() != another.Secret() {
 		t.Errorf("%v", keys)
 	}
 	o.data = t.TempDir()
-	if err := os.MkdirAll(o.dir(1), 0o700); err != nil {
+	if err := os.MkdirAll(o.nodeDir(1), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	share(0)
@@ -205,11 +206,11 @@ func TestSharedKey(t *testing.T) {
 	share(0)
 }
 
-// TestSecureCluster: certificates and a key are made once, the nodes get them, and whoever looks at the terminal sees how to use them.
+// The credentials are generated once, passed to the nodes, and explained in the output.
 func TestSecureCluster(t *testing.T) {
 	port, data := freePort(t), filepath.Join(t.TempDir(), "data")
 	before := ""
-	for _, args := range [][]string{{"--secure"}, nil} { // the second time it is so by itself
+	for _, args := range [][]string{{"--secure"}, nil} { // The second run is secure without the flag.
 		out, end := start(t, "serve", port, data, args...)
 		out.await(t, "SCRIBE_KEY_FROM="+data+"/admin.key")
 		out.await(t, "Ctrl-C")
@@ -227,8 +228,8 @@ func TestSecureCluster(t *testing.T) {
 	}
 }
 
-// TestStoreOfTheEnvironment: whoever names an object store gets that one.
-func TestStoreOfTheEnvironment(t *testing.T) {
+// An object store configured in the environment takes precedence.
+func TestStoreFromEnvironment(t *testing.T) {
 	const ours = "SCRIBE_TIER_DIR=data/store"
 	for variable, want := range map[string]bool{"SCRIBE_TIER_BACKEND=s3": false, "SCRIBE_TIER_DIR=/mnt": false,
 		"SCRIBE_CONFIG=scribe.toml": false, "SCRIBE_TIER_DIR=": true, "SCRIBE_TIER_POLICY_MIN_AGE=0": true} {
@@ -242,20 +243,20 @@ func TestStoreOfTheEnvironment(t *testing.T) {
 	}
 }
 
-func TestANodeThatEnds(t *testing.T) {
+func TestNodeExit(t *testing.T) {
 	port := freePort(t)
 	out, end := start(t, "serve", port, t.TempDir())
 	out.await(t, "Ctrl-C")
 	if resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/end", port+2)); err == nil {
 		resp.Body.Close()
 	}
-	out.await(t, "node 3 has ended")
+	out.await(t, "node 3 has exited")
 	out.await(t, "--node-id 3 ")
 	if code := end(); code != 0 {
 		t.Errorf("exit status %d\n%s", code, out)
 	}
 	out, end = start(t, "end", port, t.TempDir())
-	out.await(t, "node 2 ended before it was ready (exit status 3):\nthe node says --node-id 2")
+	out.await(t, "node 2 exited before it was ready (exit status 3):\nthe node says --node-id 2")
 	if code := end(); code != 1 || !strings.Contains(out.String(), "all nodes are stopped") {
 		t.Errorf("exit status %d\n%s", code, out)
 	}

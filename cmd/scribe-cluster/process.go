@@ -13,7 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// process is one node.
+// A process is one node's process.
 type process struct {
 	id       int
 	url      string
@@ -23,13 +23,14 @@ type process struct {
 	args     []string // the command line
 	env      []string
 	cmd      *exec.Cmd
-	done     chan struct{} // closed when the process has ended; nil before the start
-	result   error         // how it ended; valid when done is closed
+	done     chan struct{} // closed when the process exits; nil before it starts
+	result   error         // exit status; valid once done is closed
 }
 
-// newProcess describes a node that finds the others through node 1. A seed, unlike broadcast, keeps two clusters on one machine apart.
+// newProcess configures a node that discovers the others through node 1. Using a seed instead of
+// broadcast keeps two clusters on one machine separate.
 func newProcess(o options, id int) *process {
-	p := &process{id: id, dir: o.dir(id),
+	p := &process{id: id, dir: o.nodeDir(id),
 		logFile: filepath.Join(o.data, fmt.Sprintf("node-%d.log", id)), raftAddr: fmt.Sprintf("127.0.0.1:%d", o.raftPort+id-1)}
 	listen := fmt.Sprintf("127.0.0.1:%d", o.httpPort+id-1)
 	p.args = []string{o.node, "--node-id", fmt.Sprint(id), "--data-dir", p.dir, "--listen", listen,
@@ -45,17 +46,18 @@ func newProcess(o options, id int) *process {
 		p.env = append(p.env, o.secureEnv(id)...)
 	}
 	p.url = "http://" + listen
-	// A configuration that is wrong is the node's to explain.
+	// If the configuration is invalid, the node reports it.
 	if c, err := config.Load(p.args[1:], p.env, os.ReadFile); err == nil && c.TLS.On() {
 		p.url = "https://" + listen
 	}
 	return p
 }
 
-// storeDir is the object store that the nodes share. It is not cold: that may be the one of a single node on the same directory.
+// storeDir is the object store that the nodes share. It is not named "cold", because a single node
+// may have used that name in the same directory.
 const storeDir = "store"
 
-// choosesTier says whether a variable may name an object store.
+// choosesTier reports whether an environment variable may configure an object store.
 func choosesTier(variable string) bool {
 	name, value, _ := strings.Cut(variable, "=")
 	switch name {
@@ -65,14 +67,15 @@ func choosesTier(variable string) bool {
 	return false
 }
 
-// start runs the node with its log in a file, and tells when it has ended. It is in a process group of its own: a Ctrl-C
-// at the terminal is for this program, which then stops the nodes in an orderly way.
+// start runs the node with its output in a log file, and sends p to ended when it exits. The node
+// gets its own process group, so that Ctrl-C reaches only this program, which then stops the nodes
+// gracefully.
 func (p *process) start(ended chan<- *process) error {
 	log, err := os.OpenFile(p.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
-	defer log.Close() // the child has its own
+	defer log.Close() // The child has its own descriptor.
 	p.cmd = exec.Command(p.args[0], p.args[1:]...)
 	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Env = log, log, p.env
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -88,14 +91,14 @@ func (p *process) start(ended chan<- *process) error {
 	return nil
 }
 
-// terminate asks the node to stop. One that has ended is past asking.
+// terminate asks the node to stop, if it is still running.
 func (p *process) terminate() {
 	if p.done != nil {
 		_ = p.cmd.Process.Signal(syscall.SIGTERM)
 	}
 }
 
-// wait returns when the node has ended, which is made to happen after a while.
+// wait waits for the node to exit, and kills it after limit.
 func (p *process) wait(limit time.Duration) error {
 	if p.done == nil {
 		return nil
@@ -118,7 +121,7 @@ const (
 	lastLineBytes = 64 << 10
 )
 
-// lastLines are what the node wrote last.
+// lastLines returns the end of the node's log.
 func (p *process) lastLines() string {
 	b, err := os.ReadFile(p.logFile)
 	if err != nil {

@@ -13,11 +13,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
-// lifetime is that of the CA and the certificates, made anew with each start.
+// lifetime is the validity period of the CA and of the certificates, which are reissued at each
+// start.
 const lifetime = 365 * 24 * time.Hour
 
-// secure makes what closes the cluster to strangers: certificates for clients and between members, and the first key.
-func (o *options) secure() error {
+// createCredentials generates the TLS certificates and the first access key.
+func (o *options) createCredentials() error {
 	dir := filepath.Join(o.data, "certs")
 	now := time.Now()
 	if _, err := os.Stat(filepath.Join(dir, "ca.pem")); errors.Is(err, fs.ErrNotExist) {
@@ -43,12 +44,12 @@ func (o *options) secure() error {
 	return os.WriteFile(o.adminKey, []byte(client.DrawSecret()+"\n"), 0o600)
 }
 
-// keyFile is where the first key is, in a cluster that was started with --secure.
+// keyFile returns the path of the admin access key of a cluster started with --secure.
 func (o *options) keyFile() string { return filepath.Join(o.data, "admin.key") }
 
 func nodeName(id int) string { return fmt.Sprintf("node-%d", id) }
 
-// secureEnv are the settings with which a node uses what secure has made.
+// secureEnv returns the environment that makes a node use the generated credentials.
 func (o *options) secureEnv(id int) []string {
 	file := func(name string) string { return filepath.Join(o.data, "certs", name) }
 	cert, key := file(nodeName(id)+".pem"), file(nodeName(id)+"-key.pem")

@@ -15,8 +15,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// shareKey has all nodes sign checkpoints: it puts the private keys of the ledger into one file, for they go from node to node over TLS
-// alone. A new ledger gets its key here. The file is empty for nodes that see to it themselves, as those of an older version did.
+// shareKey collects the ledger's signing keys into one file for all nodes, because nodes exchange
+// them only over TLS. For a new ledger, it generates the signing key. It returns "" if the nodes
+// manage their own signing keys, as those of an older version did.
 func (o *options) shareKey() (file string, err error) {
 	if slices.ContainsFunc(os.Environ(), choosesKey) {
 		return "", nil
@@ -34,17 +35,17 @@ func (o *options) shareKey() (file string, err error) {
 	if err := add(signer.ReadOwnKeyFile(vfs.NewOS(), o.data)); err != nil {
 		return "", err
 	}
-	founded := false
+	hasData := false
 	for id := 1; id <= o.nodes; id++ {
-		dir := o.dir(id)
+		dir := o.nodeDir(id)
 		if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
-			founded = true
+			hasData = true
 		}
 		if err := add(signer.ReadOwnKeyFile(vfs.NewOS(), dir)); err != nil {
 			return "", err
 		}
 	}
-	if len(keys) == 0 && founded {
+	if len(keys) == 0 && hasData {
 		return "", nil
 	}
 	if len(keys) == 0 {
@@ -57,11 +58,11 @@ func (o *options) shareKey() (file string, err error) {
 	return file, signer.WriteKeyFile(vfs.NewOS(), o.data, signer.KeyFileName, keys...)
 }
 
-// choosesKey says whether a variable may say what the nodes sign with.
+// choosesKey reports whether an environment variable may configure the signing key.
 func choosesKey(variable string) bool {
 	name, value, _ := strings.Cut(variable, "=")
 	return value != "" && (name == "SCRIBE_CONFIG" || strings.HasPrefix(name, "SCRIBE_SIGNING_"))
 }
 
-// dir is the data directory of a node.
-func (o *options) dir(id int) string { return filepath.Join(o.data, fmt.Sprintf("node-%d", id)) }
+// nodeDir returns the data directory of a node.
+func (o *options) nodeDir(id int) string { return filepath.Join(o.data, fmt.Sprintf("node-%d", id)) }

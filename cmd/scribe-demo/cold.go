@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// evict uploads all segments and has the node delete their files, once it has read the objects back.
+// evict uploads all segments and makes the node delete their files after verifying the objects.
 func (d *demo) evict(ctx context.Context) error {
 	if !d.opts.cold {
 		return nil
@@ -27,51 +27,52 @@ func (d *demo) evict(ctx context.Context) error {
 		return fmt.Errorf("tier: %w", err)
 	}
 	took := time.Since(began)
-	left, err := d.lastSegments(ctx)
+	left, err := d.remainingSegments(ctx)
 	switch {
 	case err != nil:
 		return err
 	case len(before) == 0:
-		return errors.New("tier: there were no segment files to begin with")
+		return errors.New("tier: there are no segment files to upload")
 	case len(left) > 0 || r.Waiting > 0:
-		return fmt.Errorf("tier: %d of %d segment files are still here (%s), %d segments wait for their upload", len(left),
+		return fmt.Errorf("tier: %d of %d segment files remain (%s), and %d segments are not uploaded", len(left),
 			len(before), strings.Join(left, ", "), r.Waiting)
 	}
 	s, err := d.client.TierStatus(ctx)
 	if err != nil {
 		return fmt.Errorf("tier status: %w", err)
 	}
-	d.say("uploaded", "%d segments, %s, read back and verified, to %s in %s: %s", len(r.Uploaded),
+	d.addSummary("uploaded", "%d segments, %s, read back and verified, to %s in %s: %s", len(r.Uploaded),
 		mib(int64(r.UploadedBytes)), s.Store, round(took), rate(int64(r.UploadedBytes), took))
-	d.say("deleted", "all %d segment files here; what follows is read from the store", len(before))
+	d.addSummary("deleted", "all %d local segment files; the following reads use the object store", len(before))
 	return nil
 }
 
-// checkCold says how much came from the store.
+// checkCold reports how much was read from the object store.
 func (d *demo) checkCold(ctx context.Context) error {
 	if !d.opts.cold {
 		return nil
 	}
-	requests, err := d.metric(ctx, "scribe_tier_read_requests_total")
+	requests, err := d.readMetric(ctx, "scribe_tier_read_requests_total")
 	if err != nil {
 		return err
 	}
-	fetched, err := d.metric(ctx, "scribe_tier_read_bytes_total")
+	fetched, err := d.readMetric(ctx, "scribe_tier_read_bytes_total")
 	if err != nil {
 		return err
 	}
 	if requests == 0 {
 		return errors.New("nothing was read from the store")
 	}
-	d.say("from store", "%.0f range requests, %s", requests, mib(int64(fetched)))
+	d.addSummary("from store", "%.0f range requests, %s", requests, mib(int64(fetched)))
 	return nil
 }
 
-// goneWithin is how long the last reader of a file may hold it.
+// goneWithin is how long a reader may keep an evicted file open.
 const goneWithin = 5 * time.Second
 
-// lastSegments lists the segment files that stay: one that was given up goes with its last reader.
-func (d *demo) lastSegments(ctx context.Context) ([]string, error) {
+// remainingSegments waits for evicted files to be deleted, which happens when their last reader
+// closes, and lists those that remain.
+func (d *demo) remainingSegments(ctx context.Context) ([]string, error) {
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
 	for end := time.Now().Add(goneWithin); ; {
@@ -98,8 +99,8 @@ func (d *demo) localSegments() (names []string, err error) {
 	return names, err
 }
 
-// metric is one figure of the node's, without labels.
-func (d *demo) metric(ctx context.Context, name string) (float64, error) {
+// readMetric returns the value of a metric that has no labels.
+func (d *demo) readMetric(ctx context.Context, name string) (float64, error) {
 	resp, err := d.get(ctx, "/metrics/prometheus")
 	if err != nil {
 		return 0, err

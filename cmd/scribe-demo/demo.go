@@ -20,29 +20,29 @@ import (
 )
 
 const (
-	// maxFileBytes is the largest value a ledger takes by default.
+	// maxFileBytes is the default limit on the size of a value.
 	maxFileBytes = 32 << 20
-	// rewritten is how many keys get more versions, for the histories.
+	// rewritten is the number of keys that get several versions.
 	rewritten = 100
-	// scanPrefix is the folder that the scan walks; of another tree, the first folder there is.
+	// scanPrefix is the directory to scan. If the tree lacks it, the first directory is used.
 	scanPrefix = "net/http/"
 )
 
-// file is one file of the tree: its key in the ledger is its path.
+// A file is one file of the tree. Its relative path is its key.
 type file struct {
 	key  string
 	path string
 	size int64
 }
 
-// demo is one run.
+// A demo is one run of the demonstration.
 type demo struct {
 	opts   options
 	out    io.Writer // the summary
 	log    io.Writer // progress
 	node   process
 	client *client.Client
-	key    string // of the ledger; empty for an open one
+	key    string // access key; empty for an unprotected ledger
 	files  []file
 	bytes  int64
 	rng    *rand.Rand
@@ -51,7 +51,7 @@ type demo struct {
 	summary   []string
 }
 
-// version is what history must show of one write.
+// A version is the expected history entry of one write.
 type version struct {
 	seq  uint64
 	op   client.Op
@@ -61,7 +61,7 @@ type version struct {
 func (d *demo) run(ctx context.Context) error {
 	d.rng = rand.New(rand.NewPCG(d.opts.seed, 0))
 	d.histories = make(map[string][]version)
-	if err := d.gather(); err != nil {
+	if err := d.listFiles(); err != nil {
 		return err
 	}
 	dir := d.opts.data
@@ -77,7 +77,8 @@ func (d *demo) run(ctx context.Context) error {
 		return err
 	}
 	d.node = process{program: d.opts.node, dir: dir, addr: addr}
-	// Enough rounds to outlast the kill: every write that it cuts off is sent again with its idempotency key.
+	// Use enough rounds to outlast the kill. Interrupted writes are retried with their idempotency
+	// keys.
 	if d.key, err = keyOfNode(); err != nil {
 		return err
 	}
@@ -89,19 +90,19 @@ func (d *demo) run(ctx context.Context) error {
 		return err
 	}
 	for _, step := range []func(context.Context) error{
-		d.store, d.rewrite, d.seal, d.evict, d.readBack, d.checkHistories, d.checkScan, d.checkProofs, d.checkRoot,
+		d.storeFiles, d.rewriteKeys, d.seal, d.evict, d.readBack, d.checkHistories, d.checkScan, d.checkProofs, d.checkRoot,
 		d.checkCold,
 	} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	d.print()
+	d.printSummary()
 	return nil
 }
 
-// gather lists the tree's regular files.
-func (d *demo) gather() error {
+// listFiles lists the tree's regular files.
+func (d *demo) listFiles() error {
 	err := filepath.WalkDir(d.opts.tree, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || !e.Type().IsRegular() {
 			return err
@@ -127,9 +128,10 @@ func (d *demo) gather() error {
 	return err
 }
 
-// store puts every file, and kills the node when half of them are acknowledged, while the others are on their way.
-func (d *demo) store(ctx context.Context) error {
-	progress := d.progress("store", d.bytes)
+// storeFiles writes every file, and kills the node once half of them are acknowledged, while other
+// writes are in flight.
+func (d *demo) storeFiles(ctx context.Context) error {
+	progress := d.startProgress("store", d.bytes)
 	began := time.Now()
 	half := make(chan struct{})
 	var done atomic.Int64
@@ -150,7 +152,7 @@ func (d *demo) store(ctx context.Context) error {
 		return err
 	})
 	g.Go(func() error {
-		return d.each(ctx, d.files, func(ctx context.Context, f file) error {
+		return d.forEachFile(ctx, d.files, func(ctx context.Context, f file) error {
 			content, err := os.ReadFile(f.path)
 			if err != nil {
 				return err
@@ -168,15 +170,15 @@ func (d *demo) store(ctx context.Context) error {
 	err := g.Wait()
 	progress.finish()
 	took := time.Since(began)
-	d.say("stored", "%d files, %s in %s: %s, %.0f puts/s", len(d.files), mib(d.bytes), round(took),
+	d.addSummary("stored", "%d files, %s in %s: %s, %.0f puts/s", len(d.files), mib(d.bytes), round(took),
 		rate(d.bytes, took), float64(len(d.files))/took.Seconds())
-	d.say("killed", "with SIGKILL after %d puts; ready again after %s", (len(d.files)+1)/2, round(restart))
+	d.addSummary("killed", "with SIGKILL after %d puts; ready again after %s", (len(d.files)+1)/2, round(restart))
 	return err
 }
 
-// rewrite gives some keys a history: another value, a tombstone, and the file's content again.
-func (d *demo) rewrite(ctx context.Context) error {
-	for _, f := range d.pick(rewritten) {
+// rewriteKeys gives some keys a history: another value, a tombstone, and the file's content again.
+func (d *demo) rewriteKeys(ctx context.Context) error {
+	for _, f := range d.pickFiles(rewritten) {
 		content, err := os.ReadFile(f.path)
 		if err != nil {
 			return err
@@ -212,14 +214,14 @@ func (d *demo) seal(ctx context.Context) error {
 	if _, err := d.client.Seal(ctx); err != nil {
 		return fmt.Errorf("seal: %w", err)
 	}
-	d.say("sealed", "in %s", round(time.Since(began)))
+	d.addSummary("sealed", "in %s", round(time.Since(began)))
 	return nil
 }
 
 func (d *demo) readBack(ctx context.Context) error {
-	progress := d.progress("read back", d.bytes)
+	progress := d.startProgress("read back", d.bytes)
 	began := time.Now()
-	err := d.each(ctx, d.files, func(ctx context.Context, f file) error {
+	err := d.forEachFile(ctx, d.files, func(ctx context.Context, f file) error {
 		v, err := d.client.Get(ctx, f.key, client.GetOptions{})
 		if err != nil {
 			return fmt.Errorf("get %s: %w", f.key, err)
@@ -236,7 +238,7 @@ func (d *demo) readBack(ctx context.Context) error {
 	})
 	progress.finish()
 	took := time.Since(began)
-	d.say("read back", "%d files, every byte equal, in %s: %s, %.0f gets/s", len(d.files), round(took),
+	d.addSummary("read back", "%d files, every byte equal, in %s: %s, %.0f gets/s", len(d.files), round(took),
 		rate(d.bytes, took), float64(len(d.files))/took.Seconds())
 	return err
 }
@@ -257,7 +259,7 @@ func (d *demo) checkHistories(ctx context.Context) error {
 			return fmt.Errorf("history of %s: %d versions, want %d", key, i, len(want))
 		}
 	}
-	d.say("histories", "of %d keys, 4 versions each, tombstones included", len(d.histories))
+	d.addSummary("histories", "of %d keys, 4 versions each, tombstones included", len(d.histories))
 	return nil
 }
 
@@ -288,11 +290,11 @@ func (d *demo) checkScan(ctx context.Context) error {
 	if i != len(want) {
 		return fmt.Errorf("scan of %s: %d keys, want %d", prefix, i, len(want))
 	}
-	d.say("scan", "of prefix %s: %d keys in order, values equal", prefix, i)
+	d.addSummary("scan", "of prefix %s: %d keys in order, values equal", prefix, i)
 	return nil
 }
 
-// withPrefix are the files whose keys begin with prefix, in key order.
+// withPrefix returns the files whose keys start with prefix, in key order.
 func (d *demo) withPrefix(prefix string) []file {
 	var out []file
 	for _, f := range d.files {
@@ -305,11 +307,11 @@ func (d *demo) withPrefix(prefix string) []file {
 }
 
 func (d *demo) checkProofs(ctx context.Context) error {
-	picked := d.pick(d.opts.proofs)
-	progress := d.progress("prove", int64(len(picked)))
+	picked := d.pickFiles(d.opts.proofs)
+	progress := d.startProgress("prove", int64(len(picked)))
 	var sealed atomic.Int64
 	began := time.Now()
-	err := d.each(ctx, picked, func(ctx context.Context, f file) error {
+	err := d.forEachFile(ctx, picked, func(ctx context.Context, f file) error {
 		content, err := os.ReadFile(f.path)
 		if err != nil {
 			return err
@@ -319,19 +321,19 @@ func (d *demo) checkProofs(ctx context.Context) error {
 			return fmt.Errorf("proof of %s: %w", f.key, err)
 		}
 		if e.Segment == nil {
-			return fmt.Errorf("proof of %s: no segment proof, though all is sealed", f.key)
+			return fmt.Errorf("proof of %s: no segment proof, although all entries are sealed", f.key)
 		}
 		sealed.Add(1)
 		progress.add(1)
 		return nil
 	})
 	progress.finish()
-	d.say("proofs", "of %d random keys, ledger and segment, checked by the client in %s", sealed.Load(),
+	d.addSummary("proofs", "of %d random keys, ledger and segment, checked by the client in %s", sealed.Load(),
 		round(time.Since(began)))
 	return err
 }
 
-// checkRoot replays the whole feed and compares the root it gives with the node's.
+// checkRoot recomputes the root from all entries and compares it with the node's.
 func (d *demo) checkRoot(ctx context.Context) error {
 	status, err := d.client.Status(ctx)
 	if err != nil {
@@ -342,9 +344,9 @@ func (d *demo) checkRoot(ctx context.Context) error {
 		return fmt.Errorf("replay: %w", err)
 	}
 	if replay.Root != status.Root {
-		return fmt.Errorf("replaying %d entries gives root %v, the node says %v", status.TreeSize, replay.Root, status.Root)
+		return fmt.Errorf("replaying %d entries gives root %v, but the node reports %v", status.TreeSize, replay.Root, status.Root)
 	}
-	segments, size, err := d.segments(ctx)
+	segments, size, err := d.countSegments(ctx)
 	if err != nil {
 		return err
 	}
@@ -352,14 +354,14 @@ func (d *demo) checkRoot(ctx context.Context) error {
 	if d.opts.cold {
 		where = "in the store"
 	}
-	d.say("segments", "%d, %s %s for %s of values", segments, mib(size), where, mib(d.bytes))
-	d.say("entries", "%d", status.TreeSize)
-	d.say("root", "%v, the same by replay of all entries", status.Root)
+	d.addSummary("segments", "%d, %s %s for %s of values", segments, mib(size), where, mib(d.bytes))
+	d.addSummary("entries", "%d", status.TreeSize)
+	d.addSummary("root", "%v, the same by replay of all entries", status.Root)
 	return nil
 }
 
-// pick chooses n different files at random.
-func (d *demo) pick(n int) []file {
+// pickFiles chooses n distinct files at random.
+func (d *demo) pickFiles(n int) []file {
 	out := make([]file, 0, n)
 	for _, i := range d.rng.Perm(len(d.files)) {
 		if len(out) == n {
@@ -370,8 +372,8 @@ func (d *demo) pick(n int) []file {
 	return out
 }
 
-// each calls do for every file, several at a time, until one fails.
-func (d *demo) each(ctx context.Context, files []file, do func(context.Context, file) error) error {
+// forEachFile calls do for every file concurrently, and stops at the first error.
+func (d *demo) forEachFile(ctx context.Context, files []file, do func(context.Context, file) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(d.opts.workers)
 	for _, f := range files {

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// process is the node under the demo: a real one, on a port of its own.
+// A process is the demo's node, running on its own port.
 type process struct {
 	program, dir, addr string
 	cmd                *exec.Cmd
 	output             tail
 }
 
-// freeAddr finds a loopback address that nobody listens on.
+// freeAddr returns an unused loopback address.
 func freeAddr() (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -47,7 +47,7 @@ func (p *process) start(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-deadline:
-			return fmt.Errorf("the node was not ready after a minute; it said:\n%s", p.output.String())
+			return fmt.Errorf("the node was not ready after a minute; its output:\n%s", p.output.String())
 		}
 	}
 }
@@ -65,7 +65,7 @@ func (p *process) isReady(ctx context.Context) bool {
 	return resp.StatusCode == http.StatusOK
 }
 
-// kill ends the node without a chance to tidy up.
+// kill stops the node with SIGKILL.
 func (p *process) kill() error {
 	if p.cmd == nil {
 		return nil
@@ -73,12 +73,12 @@ func (p *process) kill() error {
 	if err := p.cmd.Process.Kill(); err != nil {
 		return err
 	}
-	p.cmd.Wait() // says "killed", which is what was asked for
+	p.cmd.Wait() // The error reports the signal, as expected.
 	p.cmd = nil
 	return nil
 }
 
-// tail keeps the end of what a process wrote.
+// A tail keeps the end of a process's output.
 type tail struct {
 	mu  sync.Mutex
 	buf bytes.Buffer

@@ -11,10 +11,10 @@ import (
 	"golang.org/x/term"
 )
 
-// progress is a bar on a terminal, and nothing elsewhere.
+// progress shows a progress bar if the output is a terminal.
 type progress struct{ bar *progressbar.ProgressBar }
 
-func (d *demo) progress(what string, total int64) progress {
+func (d *demo) startProgress(what string, total int64) progress {
 	f, ok := d.log.(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {
 		fmt.Fprintf(d.log, "%s …\n", what)
@@ -37,20 +37,20 @@ func (p progress) finish() {
 	}
 }
 
-// say adds a line to the summary.
-func (d *demo) say(what, format string, args ...any) {
+// addSummary adds a line to the summary.
+func (d *demo) addSummary(what, format string, args ...any) {
 	d.summary = append(d.summary, fmt.Sprintf("  %-11s %s", what, fmt.Sprintf(format, args...)))
 }
 
-func (d *demo) print() {
+func (d *demo) printSummary() {
 	fmt.Fprintln(d.out, "Everything that went in came out, and is proven:")
 	for _, line := range d.summary {
 		fmt.Fprintln(d.out, line)
 	}
 }
 
-// segments returns how many segments there are and their bytes on disk.
-func (d *demo) segments(ctx context.Context) (count int, size int64, err error) {
+// countSegments returns the number of segments and their total size.
+func (d *demo) countSegments(ctx context.Context) (count int, size int64, err error) {
 	resp, err := d.get(ctx, "/v1/segments")
 	if err != nil {
 		return 0, 0, err

@@ -1,3 +1,3 @@
-// Package phase runs the phases of a benchmark in processes of their own, so that one leaves the next no memory, no cache and
-// no goroutine, and writes down what they have measured.
+// Package phase runs each phase of a benchmark in its own process, so that no memory, cache or
+// goroutine carries over to the next, and formats the results.
 package phase

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 )
 
-// Child has program, which is the benchmark's own, run the phase that plan describes, and decodes its answer into got. What
-// the phase writes to standard error is the caller's standard error.
+// Child runs the benchmark's own program to execute plan, and decodes its result into got. The
+// child inherits standard error.
 func Child(ctx context.Context, program string, plan, got any) error {
 	told, err := json.Marshal(plan)
 	if err != nil {
@@ -28,7 +28,7 @@ func Child(ctx context.Context, program string, plan, got any) error {
 	return json.Unmarshal(answer, got)
 }
 
-// Answer is what a program does that was given -child: it runs the phase and writes what it returns to w.
+// Answer implements -child: it runs the phase and writes the result to w.
 func Answer[Plan, Figures any](told string, w io.Writer, run func(Plan) (Figures, error)) error {
 	var p Plan
 	if err := json.Unmarshal([]byte(told), &p); err != nil {
@@ -41,7 +41,7 @@ func Answer[Plan, Figures any](told string, w io.Writer, run func(Plan) (Figures
 	return json.NewEncoder(w).Encode(got)
 }
 
-// Together has workers do the tasks 0 to n-1. The first error ends it.
+// Together runs tasks 0 to n-1 on several workers, and stops at the first error.
 func Together(workers, n int, do func(i int) error) error {
 	var next atomic.Int64
 	var group sync.WaitGroup
@@ -59,7 +59,7 @@ func Together(workers, n int, do func(i int) error) error {
 	return errs[max(0, slices.IndexFunc(errs, func(err error) bool { return err != nil }))]
 }
 
-// Number is a figure as tables show it: three digits, or a whole number with commas.
+// Number formats a figure for a table, with three significant digits or as an integer with commas.
 func Number(v float64) string {
 	if v < 1000 {
 		return fmt.Sprintf("%.3g", v)

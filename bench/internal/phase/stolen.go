@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Stolen is how long other machines on the host have had this one's processors, all taken together, since it started.
-// It is 0 where the system does not tell. It goes by steps of 10 ms.
+// Stolen returns the total CPU time that the hypervisor has stolen since boot, in steps of 10 ms.
+// It returns 0 if the system does not report it.
 func Stolen() time.Duration {
 	data, _ := os.ReadFile("/proc/stat")
 	line, _, _ := strings.Cut(string(data), "\n")
@@ -20,8 +20,8 @@ func Stolen() time.Duration {
 	return 0
 }
 
-// Calm says whether other machines, which took that much of the processors in a window of time, left 99 % of them. Less
-// than a second is too short to tell, by the steps of Stolen, and passes for calm.
+// Calm reports whether the time stolen during a window is at most 1% of the CPU. A window shorter
+// than a second is too short to measure and is considered calm.
 func Calm(stolen, window time.Duration) bool {
 	return window < time.Second || stolen <= window*time.Duration(runtime.NumCPU())/100
 }

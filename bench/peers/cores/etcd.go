@@ -10,7 +10,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Etcd founds a group of go.etcd.io/raft/v3 that commits batches of entries of size bytes. Its limits are the defaults of Scribe's.
+// Etcd returns a go.etcd.io/raft/v3 group that commits batches of entries of size bytes. It uses
+// Scribe's default limits.
 func Etcd(batch, size int) (*Group, error) {
 	var nodes [members]*raft.RawNode
 	var logs [members]etcdLog
@@ -25,7 +26,7 @@ func Etcd(batch, size int) (*Group, error) {
 		}
 	}
 	g := newGroup(batch, size)
-	// RawNode.Propose takes one entry, and would send a message for each.
+	// RawNode.Propose accepts one entry, and would send a message for each.
 	proposal := raftpb.Message{Type: raftpb.MsgProp, From: 1, Entries: slices.Repeat([]raftpb.Entry{{Data: make([]byte, size)}}, batch)}
 	g.propose = func() error { return nodes[0].Step(proposal) }
 	g.step = func(i int) (bool, error) {

@@ -9,19 +9,20 @@ import (
 
 const (
 	members = 3
-	// compactAt is the number of entries at which a log is emptied.
+	// compactAt is the number of entries at which a log is truncated.
 	compactAt = 4096
-	// ballastBytes stands for the heap of a server. Without it the collector would run hundreds of times a second.
+	// ballastBytes simulates a server's heap. Without it, the garbage collector would run hundreds
+	// of times per second.
 	ballastBytes = 32 << 20
 )
 
-// Group is three members, the first of which leads.
+// A Group has three members. The first is the leader.
 type Group struct {
 	batch, size int
 	propose     func() error
-	// step does one Ready of a member, if it has one.
+	// step processes one Ready of a member, if it has one.
 	step func(member int) (moved bool, err error)
-	// compact empties the log of a member that has applied all of it.
+	// compact truncates the log of a member that has applied all of it.
 	compact             func(member int) error
 	machines            [members]machine
 	proposed, compacted int
@@ -47,7 +48,7 @@ func (m *machine) apply(index uint64, command bool, data []byte) {
 	}
 }
 
-// Run commits batches for about d, and returns how many entries they had.
+// Run commits batches for about d and returns the number of entries.
 func (g *Group) Run(d time.Duration) (int, error) {
 	before := g.proposed
 	for began := time.Now(); time.Since(began) < d; {
@@ -60,7 +61,7 @@ func (g *Group) Run(d time.Duration) (int, error) {
 	return g.proposed - before, nil
 }
 
-// commit takes one batch to all state machines.
+// commit replicates one batch to all state machines.
 func (g *Group) commit() error {
 	if err := cmp.Or(g.propose(), g.settle()); err != nil {
 		return err
@@ -78,7 +79,7 @@ func (g *Group) commit() error {
 	return cmp.Or(g.compact(0), g.compact(1), g.compact(2))
 }
 
-// settle gives the members turns until none has work.
+// settle steps the members until none has work.
 func (g *Group) settle() error {
 	for i, idle := 0, 0; idle < members; i = (i + 1) % members {
 		moved, err := g.step(i)
@@ -92,9 +93,9 @@ func (g *Group) settle() error {
 	return nil
 }
 
-// memoryLog is a member's log. No entry is ever replaced, as the leader stays.
+// memoryLog is a member's log. Entries are never replaced, because the leader does not change.
 type memoryLog[Entry any] struct {
-	base, baseTerm uint64 // of the entry before the first one
+	base, baseTerm uint64 // index and term of the entry before the first
 	entries        []Entry
 }
 

@@ -11,7 +11,7 @@ import (
 
 var sides = map[string]func(batch, size int) (*Group, error){"scribe": Scribe, "etcd": Etcd}
 
-// TestEntriesCountOnceAllHaveApplied: batches commit across compactions, and do not count while a member is left out.
+// Batches commit across log truncations, and do not count until every member has applied them.
 func TestEntriesCountOnceAllHaveApplied(t *testing.T) {
 	for name, found := range sides {
 		g, err := found(100, 16)

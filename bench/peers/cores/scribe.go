@@ -7,7 +7,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Scribe founds a group of package raft that commits batches of entries of size bytes.
+// Scribe returns a group of package raft that commits batches of entries of size bytes.
 func Scribe(batch, size int) (*Group, error) {
 	voters, err := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter}, raft.Member{ID: 2, Role: raft.Voter},
 		raft.Member{ID: 3, Role: raft.Voter})

@@ -2,10 +2,10 @@ package engine
 
 import "github.com/scribe-ledger/scribe/internal/test/dataset"
 
-// absentFrom is where the numbers of keys begin that are in no store.
+// absentFrom is the first key number that is never written.
 const absentFrom = 1 << 40
 
-// random draws numbers below n, the same ones for either side.
+// random generates numbers below n, identically for both sides.
 type random struct{ state uint64 }
 
 func (r *random) below(n int) uint64 {

@@ -12,9 +12,10 @@ import (
 )
 
 const (
-	// groupEvery is how far apart groups begin at least: what an engine does with a group beside syncing it.
+	// groupEvery is the minimum interval between group commits. It models an engine's work other
+	// than the sync.
 	groupEvery = 750 * time.Microsecond
-	// tablesPerLog is how many bytes go into tables for one in the log.
+	// tablesPerLog is the number of bytes written to tables per byte of log.
 	tablesPerLog   = 3
 	deviceLogBytes = 64 << 20
 	deviceLogs     = 4
@@ -26,15 +27,16 @@ const (
 
 var errNotOfDevice = errors.New("the device alone takes durable writes, and nothing else")
 
-// deviceStore is no store: it does to the device what one does for durable writes, in the least time. Groups of all that
-// is waiting are written into a log of files that are filled already, and synced; beside that, tables are written, in
-// pieces that are sent on their way at once, and removed. How long writes wait for it, no engine can be below.
+// A deviceStore stores nothing, but performs the minimum I/O of durable writes. It writes all
+// waiting requests as a group into preallocated log files and syncs them. Concurrently, it writes
+// tables in chunks, starts their writeback immediately, and removes them. No engine can have lower
+// write latency.
 type deviceStore struct {
 	dir     string
 	logs    []vfs.File
-	at      int64 // in all log files, one behind the other
+	at      int64 // offset in the concatenated log files
 	queue   chan deviceWrite
-	owed    chan int64 // bytes that are to go into tables
+	owed    chan int64 // bytes to write to tables
 	failed  chan struct{}
 	failure error
 	fail    sync.Once
@@ -104,7 +106,7 @@ func (s *deviceStore) writeLog() {
 			f = s.logs[s.at/deviceLogBytes%deviceLogs]
 		}
 		for i := 0; i < len(buf); i += dataset.EntryBytes {
-			buf[i] = byte(s.at >> 8) // not what stood there
+			buf[i] = byte(s.at >> 8) // Differ from the previous contents.
 		}
 		_, err := f.WriteAt(buf, s.at%deviceLogBytes)
 		if err == nil {

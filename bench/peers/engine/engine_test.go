@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
-		os.Exit(0) // what is open stays so, as after a crash
+		os.Exit(0) // Leave the store open, as after a crash.
 	}
 	os.Exit(m.Run())
 }
@@ -59,11 +59,11 @@ func BenchmarkEngine(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	b.ReportMetric(0, "ns/op") // says nothing here
+	b.ReportMetric(0, "ns/op") // not meaningful here
 }
 
-// TestBothSidesAnswerAlike runs every phase on a few entries; the phases check what they read.
-func TestBothSidesAnswerAlike(t *testing.T) {
+// TestBothSidesAgree runs every phase on a few entries. The phases verify what they read.
+func TestBothSidesAgree(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestBothSidesAnswerAlike(t *testing.T) {
 	}
 }
 
-// TestDeviceAlone has the floor under durable writes measured, through more than one table and once around the log.
+// TestDeviceAlone runs the device side through more than one table and once around the log.
 func TestDeviceAlone(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {

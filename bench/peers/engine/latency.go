@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
-// latencies counts durations in buckets of which each is at most 1/64 of its value wide.
+// latencies is a histogram of durations, with buckets at most 1/64 of their value wide.
 type latencies struct {
 	counts [64 * 64]atomic.Int64
 	most   atomic.Int64
@@ -16,7 +16,8 @@ type latencies struct {
 
 func newLatencies() *latencies { return new(latencies) }
 
-// bucket is the place of a duration of ns nanoseconds: its power of two, and the six bits behind the first.
+// bucket returns the bucket for ns nanoseconds: its power of two, and the six bits after the
+// leading one.
 func bucket(ns uint64) int {
 	if ns < 64 {
 		return int(ns)
@@ -25,7 +26,7 @@ func bucket(ns uint64) int {
 	return power*64 + int(ns>>power)
 }
 
-// floor is the least duration in a bucket.
+// floor returns the smallest duration in a bucket.
 func floor(b int) time.Duration {
 	if b < 128 {
 		return time.Duration(b)
@@ -40,7 +41,7 @@ func (l *latencies) add(d time.Duration) {
 	}
 }
 
-// quantile returns a duration that the share q of all does not exceed by more than a bucket.
+// quantile returns the q-quantile, accurate to one bucket.
 func (l *latencies) quantile(q float64) time.Duration {
 	total := int64(0)
 	for i := range l.counts {
@@ -55,7 +56,7 @@ func (l *latencies) quantile(q float64) time.Duration {
 	return time.Duration(l.most.Load())
 }
 
-// merge adds what more has counted.
+// merge adds the counts of more.
 func (l *latencies) merge(more *latencies) {
 	for i := range more.counts {
 		if n := more.counts[i].Load(); n > 0 {
@@ -65,10 +66,10 @@ func (l *latencies) merge(more *latencies) {
 	l.most.Store(max(l.most.Load(), more.most.Load()))
 }
 
-// timings are the latencies of all, and of the seconds in which no other machine on the host had the processors.
+// timings holds the latencies of all requests, and of those in seconds without CPU steal.
 type timings struct {
 	all, calm          *latencies
-	window             atomic.Pointer[latencies] // of this second
+	window             atomic.Pointer[latencies] // the current second
 	windows, disturbed int
 	stop, stopped      chan struct{}
 }
@@ -107,13 +108,13 @@ func (t *timings) watch() {
 	}
 }
 
-// end ends the watch.
+// end stops the watch goroutine.
 func (t *timings) end() {
 	close(t.stop)
 	<-t.stopped
 }
 
-// report may be called behind end.
+// report may be called after end.
 func (t *timings) report(out *figures) {
 	ms := func(d time.Duration) float64 { return d.Seconds() * 1e3 }
 	out.add("durable writes, p50, ms", ms(t.all.quantile(0.5)))

@@ -15,7 +15,7 @@ import (
 
 type pebbleStore struct{ db *pebble.DB }
 
-// quiet drops what Pebble tells, but for what ends it.
+// quiet discards Pebble's log messages, except fatal ones.
 type quiet struct{}
 
 func (quiet) Infof(string, ...any)           {}
@@ -24,7 +24,7 @@ func (quiet) Fatalf(format string, a ...any) { panic(fmt.Sprintf(format, a...)) 
 
 func openPebble(s settings) (store, error) {
 	cache := pebble.NewCache(s.CacheBytes)
-	defer cache.Unref() // the store holds it
+	defer cache.Unref() // The store holds a reference.
 	o := &pebble.Options{Cache: cache, Logger: quiet{}, FormatMajorVersion: pebble.FormatNewest,
 		MemTableSize: uint64(s.MemtableBytes), MemTableStopWritesThreshold: 4}
 	for i := range o.Levels {

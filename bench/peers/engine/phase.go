@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 )
 
-// plan is what a child is told.
+// A plan holds the parameters of a child process.
 type plan struct {
 	Side, Phase string
 	Dir         string
@@ -19,25 +19,26 @@ type plan struct {
 	CacheBytes  int64
 	Writers     int
 	Batch       int
-	LogBytes    int64         // of keys and values in the log that is recovered
-	Durable     int           // entries that are written durably
-	Soak        time.Duration // how long durable writes go on, in place of Durable
+	LogBytes    int64         // key and value bytes in the log to recover
+	Durable     int           // number of durable writes
+	Soak        time.Duration // duration of durable writes; replaces Durable
 	Zstd        bool
 }
 
-// figure is one thing that was measured. CPU is the processor time for it, in the same unit, 0 when it means nothing.
+// A figure is one measurement. CPU is the same measurement in CPU time, or 0 if that does not
+// apply.
 type figure struct {
 	Name  string
 	Value float64
 	CPU   float64
 }
 
-// figures in the order in which they were measured.
+// figures lists measurements in the order in which they were taken.
 type figures []figure
 
 func (f *figures) add(name string, value float64) { *f = append(*f, figure{Name: name, Value: value}) }
 
-// rate adds operations a second, and as CPU what they would be if all time were that of one processor.
+// rate adds operations per second, in wall time and in CPU time.
 func (f *figures) rate(name string, ops int, from, to usage) {
 	*f = append(*f, figure{name, float64(ops) / to.at.Sub(from.at).Seconds(), float64(ops) / (to.cpu - from.cpu).Seconds()})
 }
@@ -46,7 +47,8 @@ func (p plan) settings(cache int64) settings {
 	return settings{Dir: p.Dir, CacheBytes: cache, MemtableBytes: 64 << 20, Zstd: p.Zstd}
 }
 
-// phases in the order in which they are run. bulk leaves what open and read find, crash what recover finds.
+// phases lists the phases in order. open and read use the data of bulk, and recover uses that of
+// crash.
 var phases = []struct {
 	name string
 	run  func(plan) (figures, error)
@@ -89,7 +91,7 @@ func runBulk(p plan) (out figures, err error) {
 	return out, err
 }
 
-// runDurable has many writers write one entry at a time.
+// runDurable runs many writers that each write one entry at a time.
 func runDurable(p plan) (out figures, err error) {
 	var samples *timings
 	var done atomic.Int64
@@ -130,10 +132,11 @@ func runDurable(p plan) (out figures, err error) {
 	return out, os.RemoveAll(p.Dir)
 }
 
-// costs are what had been used before the first write, once the last was accepted, and once nothing was left to do.
+// costs holds the resource usage before the first write, after the last write, and once the store
+// is idle.
 type costs struct{ began, accepted, settled usage }
 
-// write opens a store, has it written to and settled, and closes it.
+// write opens a store, writes to it, lets it settle, and closes it.
 func (p plan) write(accept, settle func(store) error) (costs, error) {
 	s, err := open(p.Side, p.settings(64<<20))
 	if err != nil {
@@ -152,7 +155,7 @@ func (p plan) write(accept, settle func(store) error) (costs, error) {
 
 var errEnough = errors.New("time is up")
 
-// openCold opens what another phase has left, with nothing of it in the page cache.
+// openCold opens the data of an earlier phase with an empty page cache.
 func openCold(p plan, o settings) (s store, began, opened usage, err error) {
 	if err = dropCached(p.Dir); err != nil {
 		return nil, began, opened, err
@@ -169,7 +172,7 @@ func openCold(p plan, o settings) (s store, began, opened usage, err error) {
 	return s, began, opened, nil
 }
 
-// runOpen opens what bulk has left.
+// runOpen opens the data of bulk.
 func runOpen(p plan) (out figures, err error) {
 	s, began, opened, err := openCold(p, p.settings(64<<20))
 	if err != nil {
@@ -180,14 +183,14 @@ func runOpen(p plan) (out figures, err error) {
 	return out, s.Close()
 }
 
-// unflushed are settings with which the log that is recovered stays out of tables.
+// unflushed returns settings that prevent the log to recover from being flushed.
 func (p plan) unflushed() settings {
 	o := p.settings(64 << 20)
-	o.MemtableBytes = min(8*p.LogBytes, 4<<30-1) // Pebble takes no more
+	o.MemtableBytes = min(8*p.LogBytes, 4<<30-1) // Pebble's maximum
 	return o
 }
 
-// runCrash leaves a log of which nothing is in tables.
+// runCrash leaves a log that has not been flushed.
 func runCrash(p plan) (figures, error) {
 	s, err := open(p.Side, p.unflushed())
 	if err != nil {
@@ -195,10 +198,10 @@ func runCrash(p plan) (figures, error) {
 	}
 	const batch = 100
 	err = phase.Together(4, int(p.LogBytes/dataset.EntryBytes/batch), func(i int) error { return s.Load(i*batch, batch) })
-	return nil, errors.Join(err, s.Sync()) // and the process ends without closing it
+	return nil, errors.Join(err, s.Sync()) // The process exits without closing the store.
 }
 
-// runRecover opens what crash has left.
+// runRecover opens the data of crash.
 func runRecover(p plan) (out figures, err error) {
 	s, began, ended, err := openCold(p, p.unflushed())
 	if err != nil {

@@ -21,7 +21,7 @@ func runHot(p plan) (out figures, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// Warm: neighbours in key order are in one block, and 16 of them are always in fewer than 16 blocks.
+	// Warm the cache. Adjacent keys share a block, so 16 of them always span fewer than 16 blocks.
 	step := max(1, p.Entries/(1<<22))
 	for i := 0; i < p.Entries; i += step {
 		if err := present(s, uint64(i)); err != nil {
@@ -38,7 +38,7 @@ func runHot(p plan) (out figures, err error) {
 	return out, errors.Join(err, s.Close())
 }
 
-// runTenth reads with a cache of a tenth of the keys and values.
+// runTenth reads with a cache that holds a tenth of the data.
 func runTenth(p plan) (out figures, err error) {
 	memory := watchMemory()
 	s, err := open(p.Side, p.settings(int64(p.Entries)*dataset.EntryBytes/10))
@@ -59,7 +59,7 @@ func runTenth(p plan) (out figures, err error) {
 	return out, errors.Join(err, uerr, s.Close())
 }
 
-// points times reads of random entries.
+// points measures reads of random entries.
 func points(out *figures, name string, reads, entries int, read func(i uint64) error) error {
 	r := random{state: uint64(len(name)) << 32}
 	began, err := used()

@@ -9,7 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
-// goals are what the ratio Scribe to Pebble, or where absolute is set the figure of Scribe alone, should be.
+// goals holds the target ratio of Scribe to Pebble or, if absolute is set, the target for Scribe's
+// own figure.
 var goals = map[string]string{
 	"durable writes, 256 writers, entries/s":   "≥ 1.0",
 	"bulk load, entries/s":                     "≥ 0.8",
@@ -30,7 +31,7 @@ var goals = map[string]string{
 	"durable writes, slowest, ms":              "≤ 250 ms",
 }
 
-// row is one line of the table: medians of either side.
+// A row of the table has the medians of each side.
 type row struct {
 	name                   string
 	pebble, scribe, device float64
@@ -39,7 +40,7 @@ type row struct {
 	hasPebble, hasCPURatio bool
 }
 
-// rows puts the medians side by side, in the order of measurement.
+// rows returns the medians in measurement order.
 func rows(r results) []row {
 	var out []row
 	var names []string
@@ -88,7 +89,7 @@ func middle(v []float64) float64 {
 	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }
 
-// report writes the table, with a column for the device where it was measured.
+// report writes the table, with a column for the device if it was measured.
 func report(w io.Writer, r results) {
 	head, rule := "| | Pebble | Scribe | ratio | ratio by CPU time | goal |", "|---|---|---|---|---|---|"
 	if len(r["device"]) > 0 {

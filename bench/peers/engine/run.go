@@ -13,22 +13,22 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 )
 
-// Options say what is measured. Zero means the default given.
+// Options configures the benchmark. A zero field selects the default in its comment.
 type Options struct {
-	Entries    int           // 1,000,000
-	Rounds     int           // 3
-	CacheBytes int64         // of the hot cache; twice the keys and values
-	Writers    int           // 256
-	Batch      int           // entries in one batch of the bulk load; 1000
-	LogBytes   int64         // of the log that is recovered; 256 MiB
-	Durable    int           // entries that are written durably; a fifth of all, at least 500,000
-	Soak       time.Duration // how long each side takes durable writes, in place of Durable
-	Zstd       bool          // in place of Snappy and S2
-	Phases     []string      // all
-	Sides      []string      // "pebble" and "scribe"; "device" only when asked for
-	Dir        string        // for temporary data; the system's
-	Program    string        // that runs a phase when it is given -child and a plan
-	Log        io.Writer     // a line for each phase; none
+	Entries    int           // default 1,000,000
+	Rounds     int           // default 3
+	CacheBytes int64         // size of the hot cache; default twice the data
+	Writers    int           // default 256
+	Batch      int           // entries per batch of the bulk load; default 1000
+	LogBytes   int64         // size of the log to recover; default 256 MiB
+	Durable    int           // number of durable writes; default a fifth of Entries, at least 500,000
+	Soak       time.Duration // duration of durable writes per side; replaces Durable
+	Zstd       bool          // use zstd instead of Snappy and S2
+	Phases     []string      // default all
+	Sides      []string      // default "pebble" and "scribe"; "device" is optional
+	Dir        string        // for temporary data; default os.TempDir
+	Program    string        // runs a phase when given -child and a plan
+	Log        io.Writer     // receives one line per phase
 }
 
 func (o Options) withDefaults() Options {
@@ -62,7 +62,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// results are the figures of all rounds, by side.
+// results holds the figures of all rounds, by side.
 type results map[string][]figures
 
 // Run measures both sides.

@@ -27,7 +27,8 @@ func openScribe(s settings) (store, error) {
 	if s.Zstd {
 		o.Ledger.Compression = segfile.Zstd
 	}
-	// As scribe-node sets the collector for its sizes. Pebble's memtables and cache are none of the collector's business.
+	// Configure the garbage collector as scribe-node does. Pebble allocates its memtables and cache
+	// outside the Go heap.
 	debug.SetGCPercent(400)
 	debug.SetMemoryLimit(5*s.MemtableBytes + s.CacheBytes + 64<<20)
 	n, err := node.Open(o)
@@ -60,7 +61,7 @@ func (s *scribeStore) Load(first, n int) error {
 	return err
 }
 
-func (s *scribeStore) Sync() error { return nil } // what was acknowledged is durable
+func (s *scribeStore) Sync() error { return nil } // Acknowledged writes are already durable.
 
 func (s *scribeStore) Settle() error {
 	if _, err := s.node.Seal(context.Background()); err != nil {
@@ -70,7 +71,7 @@ func (s *scribeStore) Settle() error {
 		if err := s.ledger.CompactError(); err != nil {
 			return err
 		}
-		// Those among them that wait for writes to slow down are due too.
+		// Include the compactions that are deferred until writes slow down.
 		if idle++; !s.ledger.MergesDone() || len(s.ledger.MergesLeft(false)) > 0 {
 			idle = 0
 		}
@@ -105,7 +106,7 @@ func (s *scribeStore) Scan(start []byte, reverse bool, limit int) (n int, err er
 	return n, it.Err()
 }
 
-// Count leaves out the ledger's own entries of segments only when there are none yet.
+// Count includes the ledger's own segment entries, if there are any.
 func (s *scribeStore) Count() int {
 	for begin := time.Now(); time.Since(begin) < time.Second; time.Sleep(time.Millisecond) {
 		if err := s.node.Barrier(context.Background()); err == nil {

@@ -1,29 +1,30 @@
 package engine
 
-// settings of a store that is opened.
+// settings configures a store.
 type settings struct {
 	Dir        string
 	CacheBytes int64
-	// MemtableBytes is how much is gathered before it goes into a table.
+	// MemtableBytes is the size at which a memtable is flushed.
 	MemtableBytes int64
 	Zstd          bool
 }
 
-// store is one side of the comparison. Write may be called by many goroutines at once, all else by one.
+// A store is one side of the comparison. Write and Load are safe for concurrent use; the other
+// methods are not.
 type store interface {
-	// Write is durable when it returns.
+	// Write returns once the entry is durable.
 	Write(key, value []byte) error
-	// Load writes entries [first, first+n) as one batch, which need not be durable before Sync. It may be called by many
-	// goroutines at once.
+	// Load writes the entries [first, first+n) as one batch, which need not be durable until Sync.
 	Load(first, n int) error
 	Sync() error
-	// Settle flushes all and waits until no compaction is due.
+	// Settle flushes everything and waits until no compaction is pending.
 	Settle() error
-	// Get says whether key is there, with this value.
+	// Get reports whether key exists with this value.
 	Get(key, value []byte) (bool, error)
-	// Scan visits up to limit entries from start on (empty: from the end) and says how many there were.
+	// Scan visits up to limit entries from start (or from the end, if start is empty) and returns
+	// their number.
 	Scan(start []byte, reverse bool, limit int) (int, error)
-	// Count is how many entries there are after an open, cheaply; -1 when it cannot be said.
+	// Count cheaply returns the number of entries after opening, or -1 if it is unknown.
 	Count() int
 	Close() error
 }

@@ -14,13 +14,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// usage is what this process has used of the machine since it began.
+// usage is the process's resource usage since it started.
 type usage struct {
 	at           time.Time
 	cpu          time.Duration
-	written      int64 // by write calls
+	written      int64 // bytes passed to write calls
 	fromDevice   int64
-	peakResident int64 // the most memory that was resident, mapped files included
+	peakResident int64 // peak resident memory, including mapped files
 }
 
 func used() (usage, error) {
@@ -40,7 +40,7 @@ func used() (usage, error) {
 	return u, err
 }
 
-// fields reads a file of lines like "name: 123 kB".
+// fields parses a file of lines like "name: 123 kB".
 func fields(name string) (map[string]int64, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -59,7 +59,7 @@ func fields(name string) (map[string]int64, error) {
 	return out, nil
 }
 
-// anonymous is the memory of this process that is no mapped file.
+// anonymous returns the process's memory, excluding mapped files.
 func anonymous() int64 {
 	status, err := fields("/proc/self/status")
 	if err != nil {
@@ -68,7 +68,8 @@ func anonymous() int64 {
 	return status["RssAnon"] << 10
 }
 
-// watchMemory samples the memory that is no mapped file until the function it returns is called, which gives the peak.
+// watchMemory samples anonymous memory until the returned function is called, which returns the
+// peak.
 func watchMemory() func() int64 {
 	stop, peak := make(chan struct{}), make(chan int64)
 	go func() {
@@ -88,7 +89,7 @@ func watchMemory() func() int64 {
 	return func() int64 { close(stop); return <-peak }
 }
 
-// diskBytes is what the files under dir take; of log files, apart.
+// diskBytes returns the size of the files under dir, with log files counted separately.
 func diskBytes(dir string) (tables, logs int64, err error) {
 	err = filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -109,7 +110,7 @@ func diskBytes(dir string) (tables, logs int64, err error) {
 	return tables, logs, err
 }
 
-// dropCached takes the files under dir out of the page cache, so that what reads them asks the device.
+// dropCached evicts the files under dir from the page cache.
 func dropCached(dir string) error {
 	return filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {

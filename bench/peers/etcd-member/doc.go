@@ -1,3 +1,4 @@
-// Command etcd-member runs one etcd member, the embedded server as it comes: every write synced, default quota, snapshot
-// count and timing. Only addresses, the data directory and the log level are given.
+// Command etcd-member runs one embedded etcd member with default settings: every write is synced,
+// and quota, snapshot count and timing are unchanged. Only the addresses, data directory and log
+// level are set.
 package main

@@ -1,5 +1,5 @@
-// Command growth makes a table and a plot of how the figures of reads grow with the number of entries, out of what the
-// engine benchmark printed for each:
+// Command growth tabulates and plots read performance against the number of entries, from the
+// output of the engine benchmark:
 //
 //	for n in 1000000 3000000 10000000 30000000; do
 //	  go test -C bench/peers -run '^$' -bench Engine -timeout 0 ./engine -args -entries $n -phases bulk,open,hot,tenth >$n.txt

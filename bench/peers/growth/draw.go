@@ -16,8 +16,8 @@ var colors = []color.Color{
 	color.RGBA{0x7b, 0x4f, 0x9d, 0xff}, color.RGBA{0x96, 0x73, 0x1a, 0xff}, color.RGBA{0x55, 0x55, 0x55, 0xff},
 }
 
-// draw writes what point reads cost, beside the rates of scans. On the left, a cost that grows with the logarithm of the
-// entries is a straight line.
+// draw plots the cost of point reads next to the scan rates. In the left plot, logarithmic growth
+// is a straight line.
 func draw(name string, sizes []size) (err error) {
 	points, scans := plot.New(), plot.New()
 	points.Title.Text, points.Y.Label.Text = "A point read", "µs"
@@ -56,8 +56,8 @@ func draw(name string, sizes []size) (err error) {
 			p.Legend.Add(f.short+", "+side, l)
 		}
 	}
-	room(points)
-	room(scans)
+	reserveLegend(points)
+	reserveLegend(scans)
 	c := vgsvg.New(24*vg.Centimeter, 11*vg.Centimeter)
 	tiles := vgdraw.Tiles{Rows: 1, Cols: 2, PadX: vg.Centimeter, PadTop: vg.Points(8), PadBottom: vg.Points(8),
 		PadLeft: vg.Points(8), PadRight: vg.Points(8)}
@@ -77,10 +77,10 @@ func draw(name string, sizes []size) (err error) {
 	return err
 }
 
-// room leaves the upper part of a plot to its legend.
-func room(p *plot.Plot) { p.Y.Max *= 1.5 }
+// reserveLegend reserves the top of a plot for its legend.
+func reserveLegend(p *plot.Plot) { p.Y.Max *= 1.5 }
 
-// ticks are the numbers of entries that were measured.
+// ticks returns the measured numbers of entries.
 func ticks(sizes []size) plot.ConstantTicks {
 	var out plot.ConstantTicks
 	for _, s := range sizes {

@@ -12,10 +12,10 @@ import (
 	"strings"
 )
 
-// figures are the rates, in 1/s, whose growth is looked at, by the names that the benchmark gives them.
+// figures lists the rates to plot, per second, by their names in the benchmark's output.
 var figures = []struct {
 	name, short string
-	points      bool // a point read, and so not to grow faster than the logarithm
+	points      bool // a point read, whose cost should grow at most logarithmically
 }{
 	{"point reads, present, hot cache, reads/s", "present", true},
 	{"point reads, absent, reads/s", "absent", true},
@@ -25,7 +25,7 @@ var figures = []struct {
 	{"reverse scan, entries/s", "reverse", false},
 }
 
-// size is what was measured with one number of entries.
+// A size holds the measurements for one number of entries.
 type size struct {
 	entries        int
 	pebble, scribe map[string]float64 // by name
@@ -40,7 +40,7 @@ func readFile(name string) (size, error) {
 	return read(f)
 }
 
-// read finds the benchmark's table.
+// read parses the benchmark's table.
 func read(r io.Reader) (size, error) {
 	s := size{pebble: map[string]float64{}, scribe: map[string]float64{}}
 	lines := bufio.NewScanner(r)
@@ -83,7 +83,7 @@ func sortSizes(sizes []size) {
 	slices.SortFunc(sizes, func(a, b size) int { return cmp.Compare(a.entries, b.entries) })
 }
 
-// table writes, for either side, what each read costs with each number of entries.
+// table writes the cost of each read, for each side and number of entries.
 func table(w io.Writer, sizes []size) {
 	fmt.Fprint(w, "| µs |")
 	for _, s := range sizes {

@@ -40,8 +40,8 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// What was cut off before its table was whole is refused.
-func TestReadRefuses(t *testing.T) {
+// Output with a truncated table is rejected.
+func TestReadRejectsTruncatedOutput(t *testing.T) {
 	for _, cut := range []string{"round 1", "10000000 entries", "| reverse", "| 50,000"} {
 		if s, err := read(strings.NewReader(printed[:strings.Index(printed, cut)])); err == nil {
 			t.Errorf("cut before %q: %+v", cut, s)

@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// keyOfNode is the key that the node will take. It is protected where the environment gives it a first key, as it gives it all its
-// settings.
+// keyOfNode returns the access key for the node. The node inherits this process's environment, and
+// is protected if that sets an admin access key.
 func keyOfNode() (string, error) {
 	if key := os.Getenv("SCRIBE_KEY"); key != "" {
 		return key, nil
@@ -23,7 +23,8 @@ func keyOfNode() (string, error) {
 	return client.ReadKey(file)
 }
 
-// get asks the node for what the client library has no call for. The caller closes the answer's body.
+// get requests a route that the client library does not cover. The caller must close the response
+// body.
 func (d *demo) get(ctx context.Context, path string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+d.node.addr+path, nil)
 	if err != nil {
@@ -35,7 +36,7 @@ func (d *demo) get(ctx context.Context, path string) (*http.Response, error) {
 	resp, err := http.DefaultClient.Do(req)
 	if err == nil && resp.StatusCode != http.StatusOK {
 		resp.Body.Close()
-		return nil, fmt.Errorf("%s was answered %s", path, resp.Status)
+		return nil, fmt.Errorf("GET %s: %s", path, resp.Status)
 	}
 	return resp, err
 }

@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// far is the way to a store that is not on this machine: the first byte of an answer takes a while, and all answers together
-// come at a rate.
-type far struct {
+// A remoteTransport simulates a remote store. It delays the first byte of each response and limits
+// the total bandwidth.
+type remoteTransport struct {
 	next  http.RoundTripper
 	delay time.Duration
-	rate  float64 // bytes per second; 0 is as fast as they come
+	rate  float64 // bytes per second; 0 means unlimited
 
 	mu   sync.Mutex
-	free time.Time // when the next byte may come
+	free time.Time // when the next byte may be delivered
 }
 
-// farBurst is how much time without traffic is made up for: sleeping is not exact.
+// farBurst is the idle time that can be made up later, because sleeping is imprecise.
 const farBurst = 10 * time.Millisecond
 
 // RoundTrip implements http.RoundTripper.
-func (f *far) RoundTrip(q *http.Request) (*http.Response, error) {
+func (f *remoteTransport) RoundTrip(q *http.Request) (*http.Response, error) {
 	t := time.NewTimer(f.delay)
 	defer t.Stop()
 	select {
@@ -32,18 +32,18 @@ func (f *far) RoundTrip(q *http.Request) (*http.Response, error) {
 	}
 	a, err := f.next.RoundTrip(q)
 	if err == nil && f.rate > 0 {
-		a.Body = &slowed{a.Body, f}
+		a.Body = &throttledBody{a.Body, f}
 	}
 	return a, err
 }
 
-// slowed is the body of an answer.
-type slowed struct {
+// A throttledBody is a rate-limited response body.
+type throttledBody struct {
 	io.ReadCloser
-	f *far
+	f *remoteTransport
 }
 
-func (s *slowed) Read(p []byte) (int, error) {
+func (s *throttledBody) Read(p []byte) (int, error) {
 	n, err := s.ReadCloser.Read(p)
 	f, now := s.f, time.Now()
 	f.mu.Lock()
